@@ -13,7 +13,6 @@ import json
 import pathlib
 import sqlite3
 import statistics
-import struct
 import sys
 import time
 import uuid
@@ -21,42 +20,13 @@ from collections.abc import Callable
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from lab.laboratory import Laboratory, client, port  # noqa: E402  (its folder is no package)
+from lab.laboratory import Laboratory, port  # noqa: E402  (its folder is no package)
 from lab.namespaces import wait_until  # noqa: E402
+from lab.replay import Section, replay_sections  # noqa: E402
 
 NEAR, FAR = "10.9.0.1", "10.9.0.2"
-BOX_MAC, AGENT_MAC, SENDER_MAC = (f"02:00:00:00:00:0{number}" for number in (1, 2, 3))
-REPLAYED = 512  # frames in the capture; all of them lie in buffers of their own
 SAMPLE_SECONDS = 0.1
 LONGEST_SECONDS = 60.0
-
-Section = tuple[str, dict[str, Any]]  # of an ini: header, keys
-
-
-def ones_complement(data: bytes) -> int:
-    total = sum(struct.unpack(f">{len(data) // 2}H", data))
-    total = (total & 0xffff) + (total >> 16)
-    return ~(total + (total >> 16)) & 0xffff
-
-
-def frame(message: bytes) -> bytes:
-    """A message from 10.2.0.9 to the box at 10.2.0.1, in Ethernet, IPv4 and UDP."""
-    def ip(checksum: int) -> bytes:
-        return struct.pack(">BBHHHBBH4s4s", 0x45, 0, 28 + len(message), 0, 0, 64, 17, checksum,
-                           bytes((10, 2, 0, 9)), bytes((10, 2, 0, 1)))
-    udp = struct.pack(">HHHH", client.PORT, client.PORT, 8 + len(message), 0)
-    macs = bytes.fromhex((BOX_MAC + SENDER_MAC).replace(":", ""))
-    return macs + b"\x08\x00" + ip(ones_complement(ip(0))) + udp + message
-
-
-def write_capture(path: pathlib.Path, agent: uuid.UUID) -> None:
-    """In the classic format of libpcap."""
-    with open(path, "wb") as out:
-        out.write(struct.pack("<IHHiIII", 0xa1b2c3d4, 2, 4, 0, 0, 65535, 1))
-        for number in range(REPLAYED):
-            data = frame(client.Message(type=client.MESSAGE, source=uuid.UUID(int=number + 1),
-                                        destination=agent, payload=bytes(8)).encode())
-            out.write(struct.pack("<IIII", 0, 0, len(data), len(data)) + data)
 
 
 def fill_store(path: pathlib.Path, count: int) -> None:
@@ -97,18 +67,9 @@ class Pair:
                            "addresses": "10.1.0.1/24"}),
             port("fabric", "fabric", ["10.0.0.1/24"], device="net_null1,no-rx=1"),
             ("store", {"path": self.store})), self.space)
-        agent = uuid.uuid4()
-        capture = lab.folder / "in.pcap"
-        write_capture(capture, agent)
         self.far = lab.router("r2", sections(
-            options, FAR, f"{first},{rest[0]}",
-            ("port edge", {"device": f"net_pcap0,rx_pcap={capture},infinite_rx=1", "role": "edge",
-                           "addresses": "10.2.0.1/24", "mac": BOX_MAC, "source_check": "off"}),
-            ("port out", {"device": "net_null2,no-rx=1", "role": "edge",
-                          "addresses": "10.3.0.1/24"}),
-            port("fabric", "fabric", ["10.0.0.2/24"], device="net_null3,no-rx=1"),
-            (f"agent {agent}", {"port": "out", "address": "10.3.0.2", "mac": AGENT_MAC})),
-            self.space)
+            options, FAR, f"{first},{rest[0]}", *replay_sections(lab.folder),
+            port("fabric", "fabric", ["10.0.0.2/24"], device="net_null3,no-rx=1")), self.space)
 
     def start_near(self) -> float:
         """Seconds until r1 has all agents of its store and forwards."""
