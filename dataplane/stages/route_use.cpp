@@ -8,51 +8,88 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// The fast path does not need the Fib entry, so it is looked up for the sample.
-const routing::FibEntry* route_of(const Burst& burst,
-                                  unsigned lane,
-                                  const ForwardingState& forwarding,
-                                  const routing::Fib& fib) noexcept {
-    const routing::FibEntry* route = burst.dst_route[lane];
-    if (burst.finished.has(lane) && !burst.anycast.has(lane)) {
-        const PortView& port = forwarding.ports[burst.egress[lane]];
-        const auto* const agent = reinterpret_cast<const routing::AgentId*>(
-            bytes_of(burst.frame[lane]) + port.plain_writer.tag_bytes() +
-            routing::kPlainDestination);
-        fib.lookup(std::span(&agent, 1), &route);
+constexpr std::uint32_t kSamplePeriodMs = 250;
+constexpr std::uint32_t kExtrasPerPeriod = 64;
+
+const routing::WireHeader& sampled_header(const Burst& burst,
+                                          unsigned lane,
+                                          const ForwardingState& forwarding) noexcept {
+    if (!burst.finished.has(lane)) {
+        return header_in(burst, lane);
     }
-    return route;
+    const PortView& port = forwarding.ports[burst.egress[lane]];
+    return *reinterpret_cast<const routing::WireHeader*>(
+        bytes_of(burst.frame[lane]) + port.plain_writer.tag_bytes() + routing::kPlainMessage);
+}
+
+unsigned nth_lane(LaneMask lanes, unsigned skip) noexcept {
+    for (; skip > 0; --skip) {
+        lanes.clear(*lanes.begin());
+    }
+    return *lanes.begin();
 }
 
 }  // namespace
+
+// Linear congruential generator from Numerical Recipes (Press et al.); its quality is sufficient
+// here.
+std::uint32_t RouteSampler::random_below(std::uint32_t bound) noexcept {
+    random_ = random_ * 1664525U + 1013904223U;
+    return (random_ >> 16) % bound;
+}
+
+// The rate of the last period decides how far apart extra samples are.
+void RouteSampler::begin_period(std::uint32_t now_ms) noexcept {
+    const std::uint32_t periods = (now_ms - period_ms_) / kSamplePeriodMs;
+    extra_gap_ = period_frames_ / periods / kExtrasPerPeriod;
+    extras_left_ = extra_gap_ < kUseSampling ? 2 * kExtrasPerPeriod : 0;
+    if (periods > 1) {
+        frames_ = extra_at_ = 0;  // frames before a pause say nothing about the next sender
+    }
+    period_ms_ = now_ms;
+    period_frames_ = 0;
+}
 
 void RouteSampler::sample(const Burst& burst,
                           LaneMask lanes,
                           const ForwardingState& forwarding,
                           const routing::Fib& fib,
                           SpscRing<RouteUse>& uses) noexcept {
+    if (burst.now_ms - period_ms_ >= kSamplePeriodMs) [[unlikely]] {
+        begin_period(burst.now_ms);
+    }
     const unsigned count = lanes.count();
-    if (count < left_) [[likely]] {
+    frames_ += count;
+    const bool is_regular = count >= left_;
+    if (is_regular) [[unlikely]] {
+        left_ = kUseSampling / 2 + random_below(kUseSampling);
+    } else {
         left_ -= count;
-        return;
-    }
-    unsigned skip = left_ == 0 ? 0 : left_ - 1;
-    for (const unsigned lane : lanes) {
-        if (skip-- != 0) {
-            continue;
+        if (extras_left_ == 0 || count == 0 || frames_ < extra_at_) [[likely]] {
+            return;
         }
-        // The route is the capability's own if no provider was chosen, because the router shuts
-        // down.
-        if (const routing::FibEntry* const target = route_of(burst, lane, forwarding, fib);
-            target != nullptr && target->kind != routing::RouteKind::capability) {
-            static_cast<void>(uses.push({target->agent_slot, burst.now_ms, target->version}));
-        }
-        break;
+        --extras_left_;
     }
-    // Linear congruential generator from Numerical Recipes (Press et al.); its quality is
-    // sufficient here.
-    random_ = random_ * 1664525U + 1013904223U;
-    left_ = kUseSampling / 2 + (random_ >> 16) % kUseSampling;
+    const unsigned lane = nth_lane(lanes, random_below(count));
+    const routing::WireHeader& header = sampled_header(burst, lane, forwarding);
+    const routing::FibEntry* route = burst.dst_route[lane];
+    if (burst.finished.has(lane) && !burst.anycast.has(lane)) {
+        // The fast path does not need the Fib entry, so it is looked up for the sample.
+        const routing::AgentId* const agent = &header.destination;
+        fib.lookup(std::span(&agent, 1), &route);
+    }
+    // The route is the capability's own if no provider was chosen, because the router shuts down.
+    if (route != nullptr && route->kind != routing::RouteKind::capability) {
+        static_cast<void>(uses.push({route->agent_slot,
+                                     burst.now_ms,
+                                     route->version,
+                                     static_cast<std::uint16_t>(frames_),
+                                     !is_regular,
+                                     header.source}));
+    }
+    period_frames_ += frames_;
+    frames_ = 0;
+    extra_at_ = random_below(2 * extra_gap_ + 1);
 }
 
 }  // namespace posthaste::dataplane

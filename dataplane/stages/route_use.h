@@ -3,6 +3,8 @@
 // a ring, which records how recently and how often a route is used (routing/rib/access_log.h). So
 // the lcores write no shared memory for this, and nothing at all for the other frames. Multicast
 // frames are not sampled.
+//
+// While there are few frames, extra samples are taken, so that `top` shows slow senders too.
 #pragma once
 
 #include <cstdint>
@@ -19,9 +21,12 @@ struct alignas(16) RouteUse {
     std::uint32_t agent_slot = 0;  // of the Fib entry; the agent keeps it while it has a route
     std::uint32_t at_ms = 0;
     std::uint32_t version = 0;  // of the route when it was used
+    std::uint16_t frames = 0;   // that the sample stands for
+    bool is_extra = false;
+    routing::AgentId sender{};
 };
 
-static_assert(sizeof(RouteUse) == 16);
+static_assert(sizeof(RouteUse) == 32);
 
 // Chooses the samples. Owned by one lcore. The gaps are random with a mean of about kUseSampling,
 // so that periodic traffic is sampled evenly.
@@ -36,7 +41,16 @@ class RouteSampler {
                 SpscRing<RouteUse>& uses) noexcept;
 
   private:
-    std::uint32_t left_ = kUseSampling;  // lanes until the next sample
+    [[nodiscard]] std::uint32_t random_below(std::uint32_t bound) noexcept;
+    void begin_period(std::uint32_t now_ms) noexcept;
+
+    std::uint32_t left_ = kUseSampling;  // lanes until the next regular sample
+    std::uint32_t frames_ = 0;           // since the last sample
+    std::uint32_t extra_at_ = 0;         // value of frames_ at which an extra sample is due
+    std::uint32_t extra_gap_ = 0;        // mean of extra_at_
+    std::uint32_t extras_left_ = 0;      // in this period
+    std::uint32_t period_ms_ = 0;        // when it began
+    std::uint32_t period_frames_ = 0;
     std::uint32_t random_ = 1;
 };
 

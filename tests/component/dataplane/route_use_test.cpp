@@ -28,7 +28,7 @@ std::vector<RouteUse> uses_of(CapabilityRouter& router, FrameSpec (*frame)(unsig
         router.discard(kEdge);
         router.discard(kFabric);
         RouteUse use;
-        if (router.worker().sample_ring().pop(std::span(&use, 1)) == 1) {
+        if (router.worker().sample_ring().pop(std::span(&use, 1)) == 1 && !use.is_extra) {
             uses.push_back(use);
         }
     }
