@@ -53,6 +53,15 @@ inline constexpr std::array kTopOptions{
     Parameter{"limit", ValueKind::number, Need::optional, "Number of agents. Default: 20."},
 };
 
+inline constexpr std::array kRateOptions{
+    Parameter{
+        "seconds", ValueKind::number, Need::optional, "Time to average over, 1 to 60. Default: 1."},
+};
+
+inline constexpr std::array kLogOptions{
+    Parameter{"limit", ValueKind::number, Need::optional, "Number of lines. Default: 100."},
+};
+
 inline constexpr std::array kHelpWords{
     Parameter{"words", ValueKind::word, Need::repeated, "First words of a command."},
 };

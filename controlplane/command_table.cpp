@@ -5,6 +5,7 @@
 #include <array>
 
 #include "controlplane/admin/change_log.h"
+#include "controlplane/admin/command_access.h"
 #include "controlplane/admin/event_stream.h"
 #include "controlplane/cluster/cluster_commands.h"
 #include "controlplane/cluster/cluster_text.h"
@@ -120,6 +121,16 @@ constexpr std::array kCommands{
             [](Operations& o, const Arguments& a) {
                 return o.set_state(a.agent("agent"), routing::AgentState::running);
             }},
+    Command{"check",
+            {},
+            {},
+            "Judge the health of this router, as a plugin of Nagios does.",
+            [](Operations& o, const Arguments&) { return o.check(); }},
+    Command{"clear counters",
+            {},
+            {},
+            "Count the frames of show ports, drops, lcores and stages from 0. Metrics go on.",
+            [](Operations& o, const Arguments&) { return o.clear_counters(); }},
     Command{"cluster check",
             {},
             kCheckOptions,
@@ -303,6 +314,11 @@ constexpr std::array kCommands{
             {},
             "Show the threads with their load and frame counters.",
             [](Operations& o, const Arguments&) { return o.show_lcores(); }},
+    Command{"show log",
+            {},
+            kLogOptions,
+            "Show the last lines of the log.",
+            [](Operations& o, const Arguments& a) { return o.show_log(a.number("limit", 100)); }},
     Command{"show lookup",
             {},
             {},
@@ -313,6 +329,11 @@ constexpr std::array kCommands{
             {},
             "Show planned and used memory of tables, pools and the process.",
             [](Operations& o, const Arguments&) { return o.show_memory(); }},
+    Command{"show metrics",
+            {},
+            {},
+            "Show all metrics, as /metrics does.",
+            [](Operations& o, const Arguments&) { return o.show_metrics(); }},
     Command{"show neighbours",
             {},
             kPortPageOptions,
@@ -343,6 +364,11 @@ constexpr std::array kCommands{
             {},
             "Show the ports, with link state and counters.",
             [](Operations& o, const Arguments&) { return o.show_ports(); }},
+    Command{"show rates",
+            {},
+            kRateOptions,
+            "Show frames, bits and drops a second, by port.",
+            [](Operations& o, const Arguments& a) { return o.show_rates(a.number("seconds", 1)); }},
     Command{"show rekey",
             {},
             {},
@@ -376,7 +402,7 @@ constexpr std::array kCommands{
     Command{"show top",
             {},
             kTopOptions,
-            "Show the agents that receive most frames (sampled, without multicast).",
+            "Show the most used routes, and what top shows.",
             [](Operations& o, const Arguments& a) { return o.show_top(a.number("limit", 20)); }},
     Command{"show topology",
             {},
@@ -400,6 +426,11 @@ constexpr std::array kCommands{
                     return cluster.show_versions(page_of(a));
                 });
             }},
+    Command{"top",
+            {},
+            kTopOptions,
+            "Show the agents that send and receive most frames now (sampled, without multicast).",
+            [](Operations& o, const Arguments& a) { return o.top(a.number("limit", 20)); }},
     Command{"tree",
             {},
             {},
@@ -428,6 +459,11 @@ Reply execute(Operations& operations,
     }
     parsed->arguments.caller = caller;
     const Command& command = *parsed->command;
+    if (caller.read_only && !is_for_monitoring(command)) {
+        return {refuse(code::refused,
+                       "'" + std::string(command.path) +
+                           "' needs the admin socket; this one is for monitoring")};
+    }
     Reply reply = command.begin != nullptr
                       ? command.begin(operations, parsed->arguments)
                       : Reply{command.run(operations, parsed->arguments), nullptr};

@@ -11,6 +11,7 @@
 #include <cstring>
 #include <utility>
 
+#include <cstdlib>
 #include "controlplane/command_table.h"
 #include "controlplane/conservation.h"
 #include "controlplane/process/log.h"
@@ -91,28 +92,41 @@ tl::expected<std::unique_ptr<EventLoop>, std::string> EventLoop::open(Router& ro
                                                                       const Options& options,
                                                                       const std::string& socket) {
     std::unique_ptr<EventLoop> loop(new EventLoop(router, signals, options));
-    AdminSocketOptions admin;
-    admin.path = socket;
-    admin.connections_max = router.config.admin.connections_max;
-    auto opened =
-        AdminSocket::open(admin,
-                          [&operations = loop->operations_](
-                              const auto& words, const auto& named, const Caller& caller) {
-                              return execute(operations, words, named, caller);
-                          });
-    if (!opened.has_value()) {
-        return tl::unexpected(opened.error());
-    }
-    loop->admin_ = std::move(*opened);
     loop->epoll_fd_ = epoll_create1(EPOLL_CLOEXEC);
     if (loop->epoll_fd_ < 0 || !watch(loop->epoll_fd_, signals.fd()) ||
-        !watch(loop->epoll_fd_, loop->admin_->epoll_fd()) ||
         !watch_event(loop->epoll_fd_, router.wake_control.fd()) ||
         (router.store != nullptr && !watch_event(loop->epoll_fd_, router.store->event_fd())) ||
         (router.cluster != nullptr && !watch(loop->epoll_fd_, router.cluster->epoll_fd()))) {
         return tl::unexpected(std::string("event loop: ") + std::strerror(errno));
     }
+    auto opened = loop->open_socket(socket, false);
+    if (opened && !router.config.admin.monitor_socket.empty()) {
+        opened = loop->open_socket(router.config.admin.monitor_socket, true);
+    }
+    if (!opened) {
+        return tl::unexpected(opened.error());
+    }
+    loop->http_.emplace(router, loop->operations_);
     return loop;
+}
+
+tl::expected<void, std::string> EventLoop::open_socket(const std::string& path, bool read_only) {
+    auto opened =
+        AdminSocket::open({.path = path,
+                           .connections_max = router_.config.admin.connections_max,
+                           .mode = read_only ? 0666U : 0660U},
+                          [this, read_only](const auto& words, const auto& named, Caller caller) {
+                              caller.read_only = read_only;
+                              return execute(operations_, words, named, caller);
+                          });
+    if (!opened) {
+        return tl::unexpected(opened.error());
+    }
+    if (!watch(epoll_fd_, (*opened)->epoll_fd())) {
+        return tl::unexpected(std::string("event loop: ") + std::strerror(errno));
+    }
+    sockets_.push_back(std::move(*opened));
+    return {};
 }
 
 int EventLoop::run() {
@@ -128,6 +142,8 @@ int EventLoop::run() {
     static_cast<void>(control_loop_.do_work(started_at_ms));
     router_.rib.restart_leases(router_.now_ms());
     router_.start_workers();
+    http_->turn(router_.now_ms());
+    service_.notify("READY=1\nSTATUS=forwarding");
     log_notice("ready: " + std::to_string(router_.ports.size()) + " ports, " +
                std::to_string(router_.workers.size()) + " workers, " +
                std::to_string(router_.rib.agents().size()) + " agents, " +
@@ -147,7 +163,12 @@ int EventLoop::run() {
         tables_.turn(now_ms);
         watch_store();
         watch_memory();
-        admin_->poll(now_ms);
+        operations_.sample_counters(now_ms);
+        service_.turn(operations_.liveness().has_value(), now_ms);
+        for (const auto& socket : sockets_) {
+            socket->poll(now_ms);
+        }
+        http_->turn(now_ms);
         if (now_ms - flushed_at_ms >= kLogFlushMs) {
             log_flush();
             watch_checksums();
@@ -224,9 +245,10 @@ void EventLoop::wait(bool busy) {
         !control_loop_.is_work_pending() &&
         std::ranges::all_of(workers, [](const auto& worker) { return worker->wakes_control(); });
     const int longest_ms = busy ? 0 : only_timers ? kTickForTimersMs : kTickMs;
-    const auto has_reports = [&workers] {
-        return std::ranges::any_of(workers,
-                                   [](const auto& worker) { return worker->has_reports(); });
+    const auto has_reports = [this, &workers] {
+        return http_->has_request() || std::ranges::any_of(workers, [](const auto& worker) {
+                   return worker->has_reports();
+               });
     };
     router_.wake_control.sleep_unless(has_reports, [this, longest_ms] {
         std::array<epoll_event, 5> events;
@@ -253,6 +275,7 @@ void EventLoop::begin_drain(const std::string& why) {
     log_notice(why + ": draining for at most " + std::to_string(router_.config.system.drain_ms) +
                " ms");
     router_.draining = true;
+    service_.notify("STOPPING=1\nSTATUS=draining");
     router_.forwarding_stale = true;
     router_.registrar->set_draining(true);
     router_.shared_addresses.leave();
@@ -301,8 +324,14 @@ bool EventLoop::finished(std::uint64_t now_ms) {
 }
 
 int EventLoop::close() {
-    admin_.reset();
+    sockets_.clear();
+    http_.reset();
     router_.keep_sessions();
+    if (const Outcome live = operations_.liveness(); !live) {
+        log_error(live.error().message + ": ending without it");
+        log_flush_all();
+        std::_Exit(1);
+    }
     router_.stop_workers();
     control_loop_.drop_everything();
     router_.close_ports();  // their rings hold mbufs

@@ -12,11 +12,14 @@
 #include <string>
 #include <tl/expected.hpp>
 
+#include <vector>
 #include "controlplane/admin/admin_socket.h"
 #include "controlplane/control_loop.h"
+#include "controlplane/http_service.h"
 #include "controlplane/operations.h"
 #include "controlplane/options.h"
 #include "controlplane/process/drain.h"
+#include "controlplane/process/service_notifier.h"
 #include "controlplane/router.h"
 #include "controlplane/table_watch.h"
 
@@ -56,6 +59,8 @@ class EventLoop {
 
   private:
     EventLoop(Router& router, const SignalSource& signals, const Options& options);
+    [[nodiscard]] tl::expected<void, std::string> open_socket(const std::string& path,
+                                                              bool read_only);
     void wait(bool busy);
     void watch_pauses(std::uint64_t passed_ms, std::uint64_t now_ms);
     void watch_checksums();
@@ -73,7 +78,9 @@ class EventLoop {
     const SignalSource& signals_;
     ControlLoop control_loop_;
     Operations operations_;
-    std::unique_ptr<AdminSocket> admin_;
+    std::vector<std::unique_ptr<AdminSocket>> sockets_;  // for operators, and for monitoring
+    std::optional<HttpService> http_;
+    ServiceNotifier service_;
     int epoll_fd_ = -1;
     TableWatch tables_;
     std::optional<std::uint32_t> exit_when_idle_ms_;

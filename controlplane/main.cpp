@@ -8,7 +8,9 @@
 #include <memory>
 #include <utility>
 
+#include "controlplane/command_table.h"
 #include "controlplane/event_loop.h"
+#include "controlplane/monitoring/open_metrics.h"
 #include "controlplane/options.h"
 #include "controlplane/policy/policy_rules.h"
 #include "controlplane/process/eal.h"
@@ -111,6 +113,13 @@ int main(int argc, char** argv) {
     }
     if (options->action == Action::print_defaults) {
         return say({0, print_defaults(), {}});
+    }
+    if (options->action == Action::print_commands) {
+        const Names none = [](ValueKind) { return std::vector<std::string>(); };
+        return say({0, to_line(describe_commands(commands(), none)), {}});
+    }
+    if (options->action == Action::print_metrics) {
+        return say({0, to_line(describe_metrics(metrics())), {}});
     }
     if (options->action == Action::check) {
         return say(check_file(*options));

@@ -11,6 +11,7 @@ controlplane_lib = static_library(
     'admin/admin_socket.cpp',
     'admin/change_event.cpp',
     'admin/change_log.cpp',
+    'admin/command_access.cpp',
     'admin/command_arguments.cpp',
     'admin/command_tree.cpp',
     'admin/event_stream.cpp',
@@ -73,6 +74,7 @@ controlplane_lib = static_library(
     'process/instance.cpp',
     'process/log.cpp',
     'process/log_writer.cpp',
+    'process/service_notifier.cpp',
     'process/version.cpp',
     'reload.cpp',
     'routes/path_tests.cpp',
@@ -82,6 +84,7 @@ controlplane_lib = static_library(
     'routes/rekeying.cpp',
     'routes/fib_maintenance.cpp',
     'routes/route_waits.cpp',
+    'routes/top_talkers.cpp',
     'routes/warm_list.cpp',
     'shared_address/advertisement.cpp',
     'shared_address/shared_addresses.cpp',
@@ -119,6 +122,7 @@ controlplane = declare_dependency(
 )
 
 subdir('cluster')
+subdir('monitoring')
 
 # All but the program's main function, for the test that runs a router in its own process.
 router_lib = static_library(
@@ -141,6 +145,7 @@ router_lib = static_library(
     'control_loop_store.cpp',
     'conservation.cpp',
     'event_loop.cpp',
+    'http_service.cpp',
     'start_check.cpp',
     'operations_capabilities.cpp',
     'operations_fib_maintenance.cpp',
@@ -148,21 +153,23 @@ router_lib = static_library(
     'live_cluster.cpp',
     'live_fib.cpp',
     'operations_lookup.cpp',
+    'operations_monitoring.cpp',
     'operations_policies.cpp',
     'operations_routes.cpp',
     'operations_show.cpp',
+    'operations_snapshot.cpp',
     'operations_tables.cpp',
     'memory/memory_guard.cpp',
     'memory/process_memory.cpp',
     'punted_frame.cpp',
     'forwarding_state_builder.cpp',
   ],
-  dependencies: [cluster, controlplane, dependency('jemalloc'), dpdk, pipeline],
+  dependencies: [cluster, controlplane, dependency('jemalloc'), dpdk, monitoring, pipeline],
   override_options: control_optimization,
 )
 router = declare_dependency(
   link_with: router_lib,
-  dependencies: [cluster, controlplane, dependency('jemalloc'), dpdk, pipeline],
+  dependencies: [cluster, controlplane, dependency('jemalloc'), dpdk, monitoring, pipeline],
 )
 executable(
   'posthaste',

@@ -23,7 +23,10 @@
 #include "controlplane/command/streaming_reply.h"
 #include "controlplane/config/config.h"
 #include "controlplane/control_loop.h"
+#include "controlplane/counter_base.h"
 #include "controlplane/live_cluster.h"
+#include "controlplane/monitoring/rates.h"
+#include "controlplane/monitoring/stall_watch.h"
 #include "controlplane/reload.h"
 #include "controlplane/router.h"
 #include "routing/base/address.h"
@@ -240,8 +243,40 @@ class Operations {
     // frames_estimated: since the agent was attached}], most used first, sampled_one_in,
     // samples, outdated: samples of routes that were replaced meanwhile, ages: [{from_ms,
     // samples}]: age of routes when used, from from_ms up to twice that, warmed: agents put into
-    // caches, still_to_warm}
+    // caches, still_to_warm, and the keys of top()}
     [[nodiscard]] Outcome show_top(unsigned count);
+
+    // {senders, receivers: [{agent, name: string|null, port: string|null (not attached here),
+    // frames_per_second: in the last 5 to 10 s, from samples}]}, most frames first
+    [[nodiscard]] Outcome top(unsigned count);
+
+    // {interval_ms, ports: [{port, received_per_second, transmitted_per_second,
+    // dropped_per_second, rx_bits_per_second, tx_bits_per_second}], drops: [{port, reason,
+    // dropped_per_second}]}
+    [[nodiscard]] Outcome show_rates(unsigned seconds);
+
+    // [{time, level, message}], oldest first
+    [[nodiscard]] Outcome show_log(unsigned count);
+
+    // {text: all metrics as OpenMetrics}
+    [[nodiscard]] Outcome show_metrics();
+
+    // {status: "ok"|"warning"|"critical", summary, findings: [{status, text}], the worst first,
+    // values: {agents, received_per_second, transmitted_per_second, dropped_per_second}}
+    [[nodiscard]] Outcome check();
+
+    // {outcome: "cleared"}. The frame counters of show_ports(), show_drops(), show_lcores() and
+    // show_stages() begin at 0 again.
+    [[nodiscard]] Outcome clear_counters();
+
+    // For HTTP: the values of all metrics, and why the router is not live or not ready. Their keys
+    // are no contract.
+    [[nodiscard]] Outcome snapshot();
+    [[nodiscard]] Outcome liveness();
+    [[nodiscard]] Outcome readiness();
+
+    // Reads counters for rates, and to notice workers that hang. Call it every turn.
+    void sample_counters(std::uint64_t now_ms);
 
     // {state: "never"|"running"|"done"|"given_up", reason: "operator"|"spilled"|null, took_ms:
     // number|null, rekeyed: how often in total, spilled: ids for which the table has no room,
@@ -334,7 +369,8 @@ class Operations {
         std::uint64_t total = 0;
     };
 
-    [[nodiscard]] Json port_row(std::size_t index) const;
+    [[nodiscard]] Json port_row(std::size_t index, const CounterBase& base) const;
+    [[nodiscard]] RateSample port_totals() const;
     [[nodiscard]] Json worker_row(std::size_t index);
     [[nodiscard]] Json control_row() const;
     [[nodiscard]] Json agent_row(const routing::AgentRecord& record) const;
@@ -360,6 +396,10 @@ class Operations {
     ChangeRate change_rate_;
     Reload reload_{router_.builder, reload_steps()};
     std::vector<BusySample> last_busy_;  // by worker
+    std::vector<StallWatch> stalls_;     // by worker
+    std::uint64_t stalls_observed_ms_ = 0;
+    CounterBase cleared_{router_.ports.size()};
+    Rates rates_;
 };
 
 }  // namespace posthaste::controlplane

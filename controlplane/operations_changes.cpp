@@ -24,9 +24,6 @@ using routing::AgentId;
 using routing::ErrorCode;
 using routing::Origin;
 
-constexpr std::array<std::string_view, 4> kOutcomeNames = {
-    "added", "refreshed", "moved", "changed"};
-
 OperationError error_of(const routing::RibError& error) {
     std::string_view why = code::failed;
     if (error.code == ErrorCode::unknown_agent) {
@@ -173,9 +170,10 @@ Reply Operations::add_agent(const AgentAddition& addition) {
         return {tl::unexpected(error_of(outcome.error()))};
     }
     publish();
-    return answer_when_stored(addition.agent,
-                              {{"agent", addition.agent.to_text()},
-                               {"outcome", kOutcomeNames[static_cast<std::size_t>(*outcome)]}});
+    return answer_when_stored(
+        addition.agent,
+        {{"agent", addition.agent.to_text()},
+         {"outcome", routing::kRegisterOutcomeNames[static_cast<std::size_t>(*outcome)]}});
 }
 
 Reply Operations::remove_agent(const AgentId& agent) {

@@ -56,13 +56,15 @@ Outcome Operations::show_top(unsigned count) {
              {"frames_estimated", std::uint64_t{used.use.uses} * dataplane::kUseSampling}});
     }
     const routing::AccessLog& log = router_.fib_maintenance->access();
-    return Json{{"agents", std::move(rows)},
+    Json answer{{"agents", std::move(rows)},
                 {"sampled_one_in", dataplane::kUseSampling},
                 {"samples", log.samples()},
                 {"outdated", log.outdated()},
                 {"ages", ages_of(log)},
                 {"warmed", router_.fib_maintenance->warmed()},
                 {"still_to_warm", router_.fib_maintenance->still_to_warm()}};
+    answer.update(*top(count));
+    return answer;
 }
 
 Outcome Operations::show_rekey() {

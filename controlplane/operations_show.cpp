@@ -22,22 +22,47 @@ namespace {
 using dataplane::Counter;
 using dataplane::PortCounters;
 
+constexpr std::array<std::pair<const char*, Counter PortCounters::*>, 12> kPortCells = {{
+    {"received", &PortCounters::received},
+    {"received_bytes", &PortCounters::received_bytes},
+    {"resubmitted", &PortCounters::resubmitted},
+    {"copied", &PortCounters::copied},
+    {"sent", &PortCounters::sent},
+    {"punted", &PortCounters::punted},
+    {"dropped", &PortCounters::dropped},
+    {"answered", &PortCounters::answered},
+    {"answers_suppressed", &PortCounters::answers_suppressed},
+    {"transmitted", &PortCounters::transmitted},
+    {"transmitted_bytes", &PortCounters::transmitted_bytes},
+    {"tx_discarded", &PortCounters::tx_discarded},
+}};
+
 // One counter of a port, summed over all workers.
-std::uint64_t sum(const Router& router, std::size_t port, Counter PortCounters::*cell) {
+std::uint64_t sum(const Router& router,
+                  const CounterBase& base,
+                  std::size_t port,
+                  Counter PortCounters::*cell) {
     std::uint64_t total = 0;
     for (const auto& worker : router.workers) {
-        total += (worker->counters().port[port].*cell).read();
+        total += base.since(worker->counters().port[port].*cell);
     }
     return total;
 }
 
 // One counter of a worker, summed over all ports.
-std::uint64_t sum(const dataplane::Worker& worker, Counter PortCounters::*cell) {
+std::uint64_t sum(const dataplane::Worker& worker,
+                  const CounterBase& base,
+                  Counter PortCounters::*cell) {
     std::uint64_t total = 0;
     for (const PortCounters& port : worker.counters().port) {
-        total += (port.*cell).read();
+        total += base.since(port.*cell);
     }
     return total;
+}
+
+// The counters of a device begin at 0 when it is reset.
+std::uint64_t device_count(std::uint64_t now, std::uint64_t base) {
+    return now >= base ? now - base : now;
 }
 
 Json ratio(std::uint64_t part, std::uint64_t whole) {
@@ -48,18 +73,24 @@ Json ratio(std::uint64_t part, std::uint64_t whole) {
     return static_cast<double>(static_cast<std::int64_t>(value * 100 + 0.5)) / 100;
 }
 
-Json drop_row(const Router& router, std::size_t port, std::size_t reason) {
+// null: there are no such drops, and `all` is false.
+Json drop_row(
+    const Router& router, const CounterBase& base, std::size_t port, std::size_t reason, bool all) {
     Json lcores = Json::array();
-    std::uint64_t frames = router.counters.port[port].drops[reason];
+    std::uint64_t frames =
+        router.counters.port[port].drops[reason] - base.control[port].drops[reason];
     if (frames > 0) {
         lcores.push_back({{"lcore", rte_get_main_lcore()}, {"frames", frames}});
     }
     for (const auto& worker : router.workers) {
-        const std::uint64_t here = worker->counters().port[port].drops[reason].read();
+        const std::uint64_t here = base.since(worker->counters().port[port].drops[reason]);
         if (here > 0) {
             lcores.push_back({{"lcore", lcore_of_worker(worker->id())}, {"frames", here}});
         }
         frames += here;
+    }
+    if (frames == 0 && !all) {
+        return nullptr;
     }
     const routing::ErrorCode error = routing::error_of(static_cast<routing::Drop>(reason));
     return {{"port", router.config.ports[port].name},
@@ -78,7 +109,8 @@ Operations::Operations(Router& router, ControlLoop& control_loop, std::optional<
     : router_(router),
       control_loop_(control_loop),
       log_level_(log_level),
-      last_busy_(router.workers.size()) {
+      last_busy_(router.workers.size()),
+      stalls_(router.workers.size()) {
     if (router.cluster != nullptr) {
         cluster_.emplace(router);
     }
@@ -102,7 +134,7 @@ std::vector<std::string> Operations::names(ValueKind kind) const {
     return names;
 }
 
-Json Operations::port_row(std::size_t index) const {
+Json Operations::port_row(std::size_t index, const CounterBase& base) const {
     const PortConfig& config = router_.config.ports[index];
     const PortSlot& slot = router_.ports[index];
     const ControlPortCounters& control = router_.counters.port[index];
@@ -138,32 +170,18 @@ Json Operations::port_row(std::size_t index) const {
                 {"link_mbps", link_mbps},
                 {"rx_queues", slot.device->rx_queues()},
                 {"tx_queues", slot.device->tx_queues()}};
-    constexpr std::array<std::pair<const char*, Counter PortCounters::*>, 13> cells = {{
-        {"received", &PortCounters::received},
-        {"received_bytes", &PortCounters::received_bytes},
-        {"resubmitted", &PortCounters::resubmitted},
-        {"copied", &PortCounters::copied},
-        {"sent", &PortCounters::sent},
-        {"punted", &PortCounters::punted},
-        {"dropped", &PortCounters::dropped},
-        {"answered", &PortCounters::answered},
-        {"answers_suppressed", &PortCounters::answers_suppressed},
-        {"transmitted", &PortCounters::transmitted},
-        {"transmitted_bytes", &PortCounters::transmitted_bytes},
-        {"tx_discarded", &PortCounters::tx_discarded},
-        {"tx_backlog", &PortCounters::backlog},
-    }};
-    for (const auto& [name, cell] : cells) {
-        row[name] = sum(router_, index, cell);
+    for (const auto& [name, cell] : kPortCells) {
+        row[name] = sum(router_, base, index, cell);
     }
-    row["control_consumed"] = control.consumed;
-    row["control_resubmitted"] = control.resubmitted;
-    row["control_dropped"] = control.dropped;
-    row["control_originated"] = control.originated;
-    row["missed"] = device.rx_missed;
-    row["rx_errors"] = device.rx_errors;
-    row["no_mbuf"] = device.rx_no_mbuf;
-    row["tx_errors"] = device.tx_errors;
+    row["tx_backlog"] = sum(router_, base, index, &PortCounters::backlog);
+    row["control_consumed"] = control.consumed - base.control[index].consumed;
+    row["control_resubmitted"] = control.resubmitted - base.control[index].resubmitted;
+    row["control_dropped"] = control.dropped - base.control[index].dropped;
+    row["control_originated"] = control.originated - base.control[index].originated;
+    row["missed"] = device_count(device.rx_missed, base.devices[index].rx_missed);
+    row["rx_errors"] = device_count(device.rx_errors, base.devices[index].rx_errors);
+    row["no_mbuf"] = device_count(device.rx_no_mbuf, base.devices[index].rx_no_mbuf);
+    row["tx_errors"] = device_count(device.tx_errors, base.devices[index].tx_errors);
     row["reconnects"] = slot.reconnect.restarts();
     return row;
 }
@@ -171,7 +189,7 @@ Json Operations::port_row(std::size_t index) const {
 Outcome Operations::show_ports() {
     Json rows = Json::array();
     for (std::size_t i = 0; i < router_.ports.size(); ++i) {
-        rows.push_back(port_row(i));
+        rows.push_back(port_row(i, cleared_));
     }
     return rows;
 }
@@ -203,11 +221,12 @@ Outcome Operations::show_shared_addresses() {
 
 Json Operations::control_row() const {
     ControlPortCounters all;
-    for (const ControlPortCounters& port : router_.counters.port) {
-        all.punted += port.punted;
-        all.originated += port.originated;
-        all.resubmitted += port.resubmitted;
-        all.dropped += port.dropped;
+    for (std::size_t i = 0; i < router_.ports.size(); ++i) {
+        const ControlPortCounters& port = router_.counters.port[i];
+        all.punted += port.punted - cleared_.control[i].punted;
+        all.originated += port.originated - cleared_.control[i].originated;
+        all.resubmitted += port.resubmitted - cleared_.control[i].resubmitted;
+        all.dropped += port.dropped - cleared_.control[i].dropped;
     }
     return {{"lcore", rte_get_main_lcore()},
             {"cpu", router_.cpus.front()},
@@ -245,14 +264,14 @@ Json Operations::worker_row(std::size_t index) {
             {"queues", queues},
             {"busy_percent", total == 0 ? Json(nullptr) : ratio(busy * 100, total)},
             {"loops", counters.loops.read()},
-            {"received", sum(worker, &PortCounters::received)},
-            {"resubmitted", sum(worker, &PortCounters::resubmitted)},
-            {"copied", sum(worker, &PortCounters::copied)},
-            {"injected", counters.injected.read()},
-            {"sent", sum(worker, &PortCounters::sent)},
-            {"punted", sum(worker, &PortCounters::punted)},
-            {"dropped", sum(worker, &PortCounters::dropped)},
-            {"transmitted", sum(worker, &PortCounters::transmitted)}};
+            {"received", sum(worker, cleared_, &PortCounters::received)},
+            {"resubmitted", sum(worker, cleared_, &PortCounters::resubmitted)},
+            {"copied", sum(worker, cleared_, &PortCounters::copied)},
+            {"injected", cleared_.since(counters.injected)},
+            {"sent", sum(worker, cleared_, &PortCounters::sent)},
+            {"punted", sum(worker, cleared_, &PortCounters::punted)},
+            {"dropped", sum(worker, cleared_, &PortCounters::dropped)},
+            {"transmitted", sum(worker, cleared_, &PortCounters::transmitted)}};
 }
 
 Outcome Operations::show_lcores() {
@@ -272,9 +291,9 @@ Outcome Operations::show_stages() {
         std::uint64_t cycles = 0;
         for (const auto& worker : router_.workers) {
             const dataplane::StageCounters& stage = worker->counters().stage[s];
-            calls += stage.calls.read();
-            frames += stage.frames.read();
-            cycles += stage.cycles.read();
+            calls += cleared_.since(stage.calls);
+            frames += cleared_.since(stage.frames);
+            cycles += cleared_.since(stage.cycles);
         }
         rows.push_back({{"stage", dataplane::kStageNames[s]},
                         {"calls", calls},
@@ -290,15 +309,56 @@ Outcome Operations::show_drops(bool all) {
     std::uint64_t frames = 0;
     for (std::size_t port = 0; port < router_.ports.size(); ++port) {
         for (std::size_t reason = 1; reason < routing::kDropCount; ++reason) {
-            Json row = drop_row(router_, port, reason);
-            const auto here = row["frames"].get<std::uint64_t>();
-            frames += here;
-            if (all || here > 0) {
+            if (Json row = drop_row(router_, cleared_, port, reason, all); !row.is_null()) {
+                frames += row["frames"].get<std::uint64_t>();
                 rows.push_back(std::move(row));
             }
         }
     }
     return Json{{"drops", rows}, {"frames", frames}};
+}
+
+RateSample Operations::port_totals() const {
+    RateSample sample{router_.now_ms(), std::vector<PortTotals>(router_.ports.size())};
+    for (std::size_t i = 0; i < router_.ports.size(); ++i) {
+        PortTotals& totals = sample.ports[i];
+        totals.drops = router_.counters.port[i].drops;
+        for (const auto& worker : router_.workers) {
+            const PortCounters& port = worker->counters().port[i];
+            totals.received += port.received.read();
+            totals.received_bytes += port.received_bytes.read();
+            totals.transmitted += port.transmitted.read();
+            totals.transmitted_bytes += port.transmitted_bytes.read();
+            for (std::size_t reason = 0; reason < routing::kDropCount; ++reason) {
+                totals.drops[reason] += port.drops[reason].read();
+            }
+        }
+    }
+    return sample;
+}
+
+Outcome Operations::clear_counters() {
+    for (const auto& worker : router_.workers) {
+        for (const PortCounters& port : worker->counters().port) {
+            for (const auto& [name, cell] : kPortCells) {
+                cleared_.clear(port.*cell);
+            }
+            for (const Counter& drops : port.drops) {
+                cleared_.clear(drops);
+            }
+        }
+        for (const dataplane::StageCounters& stage : worker->counters().stage) {
+            cleared_.clear(stage.calls);
+            cleared_.clear(stage.frames);
+            cleared_.clear(stage.cycles);
+        }
+        cleared_.clear(worker->counters().injected);
+    }
+    cleared_.control = router_.counters.port;
+    for (std::size_t i = 0; i < router_.ports.size(); ++i) {
+        cleared_.devices[i] = router_.ports[i].device->stats();
+    }
+    return Json{{"outcome", "cleared"}};
 }
 
 Outcome Operations::show_config() {

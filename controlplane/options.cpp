@@ -30,16 +30,32 @@ constexpr const char* kExamples =
     "\n"
     "Use posthastectl to inspect and change a running router.";
 
+struct PrintOption {
+    const char* name;
+    Action action;
+    const char* help;
+};
+
+constexpr PrintOption kPrintOptions[] = {
+    {"--print-defaults",
+     Action::print_defaults,
+     "Print a configuration file with every key, its help and its default"},
+    {"--print-commands", Action::print_commands, "Print the commands of posthastectl as JSON"},
+    {"--print-metrics", Action::print_metrics, "Print the names and help of all metrics as JSON"},
+};
+
 std::string unknown_word(const std::string& word) {
-    constexpr std::array<std::string_view, 9> known = {"--config",
-                                                       "--check",
-                                                       "--elsewhere",
-                                                       "--print-defaults",
-                                                       "--exit-when-idle",
-                                                       "--replace",
-                                                       "--log-level",
-                                                       "--help",
-                                                       "--version"};
+    constexpr std::array<std::string_view, 11> known = {"--config",
+                                                        "--check",
+                                                        "--elsewhere",
+                                                        "--print-defaults",
+                                                        "--print-commands",
+                                                        "--print-metrics",
+                                                        "--exit-when-idle",
+                                                        "--replace",
+                                                        "--log-level",
+                                                        "--help",
+                                                        "--version"};
     if (!word.starts_with('-')) {
         return word + ": unexpected argument";
     }
@@ -58,7 +74,6 @@ struct Words {  // filled by CLI11
     std::string check;
     std::string log_level;
     std::string exit_when_idle_ms;
-    bool print_defaults = false;
     bool elsewhere = false;
     bool replace = false;
 };
@@ -77,8 +92,17 @@ tl::expected<Options, Answer> to_options(const Words& words, const CLI::App& app
     Options options;
     const bool check = app.count("--check") > 0;
     const std::size_t files = app.count("--config") + app.count("FILE");
-    if (int{check} + int{words.print_defaults} > 1) {
-        return tl::unexpected(refused("--check and --print-defaults cannot be combined"));
+    options.action = check ? Action::check : Action::run;
+    std::string action = check ? "--check" : "";
+    for (const PrintOption& print : kPrintOptions) {
+        if (app.count(print.name) == 0) {
+            continue;
+        }
+        if (!action.empty()) {
+            return tl::unexpected(refused(action + " and " + print.name + " cannot be combined"));
+        }
+        action = print.name;
+        options.action = print.action;
     }
     if (app.count("--log-level") > 0) {
         options.log_level = log_level_from_text(words.log_level);
@@ -100,15 +124,14 @@ tl::expected<Options, Answer> to_options(const Words& words, const CLI::App& app
     }
     options.elsewhere = words.elsewhere;
     options.replace = words.replace;
-    if (words.replace && (check || words.print_defaults)) {
+    if (words.replace && options.action != Action::run) {
         return tl::unexpected(refused("--replace runs a router: it needs only a file"));
     }
-    if (check || words.print_defaults) {
-        options.action = check ? Action::check : Action::print_defaults;
+    if (options.action != Action::run) {
         options.config_path = words.check;
         if (files > 0) {
-            return tl::unexpected(refused(check ? "--check takes exactly one file"
-                                                : "--print-defaults takes no file"));
+            return tl::unexpected(
+                refused(check ? "--check takes exactly one file" : action + " takes no file"));
         }
         return options;
     }
@@ -145,9 +168,9 @@ tl::expected<Options, Answer> parse_options(int argc, const char* const* argv) {
                  words.elsewhere,
                  "With --check: the file is for another machine, so leave out everything that "
                  "belongs to this one");
-    app.add_flag("--print-defaults",
-                 words.print_defaults,
-                 "Print a configuration file with every key, its help and its default");
+    for (const PrintOption& print : kPrintOptions) {
+        app.add_flag(print.name)->description(print.help);
+    }
     app.add_flag("--replace",
                  words.replace,
                  "Prepare everything, then take over the ports and agents of the running router");

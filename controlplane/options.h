@@ -14,7 +14,7 @@
 
 namespace posthaste::controlplane {
 
-enum class Action : std::uint8_t { run, check, print_defaults };
+enum class Action : std::uint8_t { run, check, print_defaults, print_commands, print_metrics };
 
 struct Options {
     Action action = Action::run;

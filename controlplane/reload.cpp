@@ -97,6 +97,7 @@ void Reload::submit(Builder::Job job) {
 
 void Reload::finish(Outcome outcome) {
     log_outcome(outcome);
+    failed_ = !outcome.has_value();
     *std::exchange(result_, nullptr) = std::move(outcome);
 }
 

@@ -45,6 +45,9 @@ class Reload {
 
     [[nodiscard]] bool is_running() const noexcept { return result_ != nullptr; }
 
+    // Whether the last reload that has ended was refused.
+    [[nodiscard]] bool has_failed() const noexcept { return failed_; }
+
     // The errors of the policies that the last reload has refused, one per line; empty: none.
     [[nodiscard]] const std::string& policy_errors() const noexcept { return policy_errors_; }
 
@@ -59,6 +62,7 @@ class Reload {
     std::string path_;
     std::shared_ptr<std::optional<Outcome>> result_;  // null: no reload is running
     bool building_ = false;                           // a job, perhaps of a replaced reload
+    bool failed_ = false;
     std::string policy_errors_;
 };
 

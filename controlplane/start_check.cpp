@@ -22,6 +22,7 @@
 #include "controlplane/config/key_lines.h"
 #include "controlplane/config/memory_plan.h"
 #include "controlplane/config/queue_owners.h"
+#include "controlplane/http_service.h"
 #include "controlplane/memory/machine_memory.h"
 #include "controlplane/policy/policy_rules.h"
 #include "controlplane/process/eal.h"
@@ -106,17 +107,28 @@ class StartCheck {
             (is_complete ? "" : header + (names_key ? "" : std::string(key) + ": ")) + text);
     }
 
-    void check_process() {
-        add("system", "run_dir", check_folder(config_.system.run_dir, true));
-        const std::string socket = admin_path(config_);
-        if (!config_.admin.socket.empty()) {
-            add("admin", "socket", check_folder(fs::path(socket).parent_path(), false));
+    void check_socket(std::string_view key, const std::string& socket) {
+        const fs::path folder = fs::path(socket).parent_path();
+        if (folder / "" != fs::path(config_.system.run_dir) / "") {  // the start creates run_dir
+            add("admin", key, check_folder(folder, false));
         }
         const dataplane::SocketState state = dataplane::probe_socket(socket);
         if (state == dataplane::SocketState::other_file) {
-            add("admin", "socket", tl::unexpected(socket + " exists and is not a socket"));
+            add("admin", key, tl::unexpected(socket + " exists and is not a socket"));
         } else if (state == dataplane::SocketState::live && machine_ == Machine::free) {
-            add("admin", "socket", tl::unexpected("another process listens on " + socket));
+            add("admin", key, tl::unexpected("another process listens on " + socket));
+        }
+    }
+
+    void check_process() {
+        add("system", "run_dir", check_folder(config_.system.run_dir, true));
+        check_socket("socket", admin_path(config_));
+        if (config_.admin.monitor_socket == admin_path(config_)) {
+            add("admin",
+                "monitor_socket",
+                tl::unexpected(std::string("the admin socket has this path")));
+        } else if (!config_.admin.monitor_socket.empty()) {
+            check_socket("monitor_socket", config_.admin.monitor_socket);
         }
         if (const auto cpus = place_threads(config_, available_cpus()); !cpus.has_value()) {
             add("eal", "cores", tl::unexpected(cpus.error()));
@@ -231,6 +243,19 @@ PolicySource source_for(const Options& options, const Config& config, std::strin
     return source;
 }
 
+// The router starts without HTTP, too. Nobody has asked for the default address.
+std::string http_warning(const Config& config) {
+    const std::optional<SocketAddress> local = http_address(config.http);
+    if (!local || config.http == HttpConfig{}) {
+        return {};
+    }
+    const std::optional<std::string> why =
+        is_in_use(*local, SocketKind::tcp) ? "another process uses it" : not_an_own_address(*local);
+    return why ? config.path + ": warning: [http] listen = " + config.http.listen + ": " + *why +
+                     '\n'
+               : "";
+}
+
 std::string joined(const std::vector<std::string>& lines) {
     std::string text;
     for (const std::string& line : lines) {
@@ -280,6 +305,7 @@ Answer check_file(const Options& options) {
         warnings += config->path + ": warning: " + disk->text +
                     "; until then the router refuses new agents\n";
     }
+    warnings += machine == Machine::free ? http_warning(*config) : "";
     if (machine == Machine::other) {
         if (const auto fits = check_machine(*config, plan, read_machine_memory()); !fits) {
             warnings += config->path + ": does not fit this machine: " + fits.error() + "\n";

@@ -161,7 +161,7 @@ tl::expected<void, std::string> AdminSocket::listen() {
         device_ = made.st_dev;
         inode_ = made.st_ino;
     }
-    if (::chmod(path.c_str(), 0660) != 0 || ::listen(listen_fd_, SOMAXCONN) != 0) {
+    if (::chmod(path.c_str(), options_.mode) != 0 || ::listen(listen_fd_, SOMAXCONN) != 0) {
         return tl::unexpected(failure(path, "cannot set the mode or listen", errno));
     }
     epoll_event event{};

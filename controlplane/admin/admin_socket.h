@@ -24,11 +24,12 @@ struct AdminSocketOptions {
     std::string path;
     unsigned connections_max = 16;
     std::uint32_t stall_ms = 5'000;
+    mode_t mode = 0660;
 };
 
 class AdminSocket {
   public:
-    // Creates the socket with mode 0660. A socket of that name on which no process listens is
+    // Creates the socket. A socket of that name on which no process listens is
     // replaced. Any other file there is an error.
     [[nodiscard]] static tl::expected<std::unique_ptr<AdminSocket>, std::string> open(
         const AdminSocketOptions& options, Execute execute);

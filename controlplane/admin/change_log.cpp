@@ -1,29 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/admin/change_log.h"
 
-#include <algorithm>
-#include <array>
-#include <string_view>
+#include "controlplane/admin/command_access.h"
 
 namespace posthaste::controlplane {
 
 namespace {
-
-constexpr std::array<std::string_view, 8> kWithoutChange = {"cluster check",
-                                                            "cluster keys list",
-                                                            "events",
-                                                            "help",
-                                                            "lookup",
-                                                            "policy test",
-                                                            "show",
-                                                            "tree"};
-
-bool changes_nothing(const Command& command) {
-    const std::string path = std::string(command.path) + ' ';
-    return std::ranges::any_of(kWithoutChange, [&path](std::string_view first) {
-        return path.starts_with(std::string(first) + ' ');
-    });
-}
 
 void add_values(const Parameter& parameter, const Arguments& arguments, std::string& text) {
     for (const std::string& value : arguments.texts(parameter.name)) {

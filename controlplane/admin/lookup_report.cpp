@@ -46,7 +46,7 @@ constexpr std::array<Named, LookupSample::kCounters> kNamed = {{
 }};
 
 // Fails to compile if a counter is missing in the list.
-static_assert(sizeof(LookupCounters) ==
+static_assert(sizeof(LookupCounters) - sizeof(LookupCounters::times) ==
               sizeof(Counter) *
                   (LookupSample::kCounters + LookupSample::kSizes + LookupSample::kCycles));
 

@@ -125,11 +125,20 @@ struct NeighboursConfig {  // [neighbours]
     friend bool operator==(const NeighboursConfig&, const NeighboursConfig&) = default;
 };
 
-struct AdminConfig {     // [admin]
-    std::string socket;  // empty: run_dir/NAME.sock
+struct AdminConfig {             // [admin]
+    std::string socket;          // empty: run_dir/NAME.sock
+    std::string monitor_socket;  // for commands that only read; empty: none
     std::uint16_t connections_max = 16;
 
     friend bool operator==(const AdminConfig&, const AdminConfig&) = default;
+};
+
+struct HttpConfig {  // [http]
+    static constexpr std::uint16_t kPort = 9747;
+
+    std::string listen = "127.0.0.1:9747";  // ADDRESS, ADDRESS:PORT or "off"
+
+    friend bool operator==(const HttpConfig&, const HttpConfig&) = default;
 };
 
 enum class ClusterProfile : std::uint8_t { lan, wan, local, fast };
@@ -258,6 +267,7 @@ struct Config {
     PoliciesConfig policies;
     NeighboursConfig neighbours;
     AdminConfig admin;
+    HttpConfig http;
     ClusterConfig cluster;
     StoreConfig store;
     std::vector<PortConfig> ports;  // in file order: index = Posthaste port index

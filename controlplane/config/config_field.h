@@ -36,6 +36,8 @@ inline constexpr SectionKind kKindOf<NeighboursConfig> = SectionKind::neighbours
 template <>
 inline constexpr SectionKind kKindOf<AdminConfig> = SectionKind::admin;
 template <>
+inline constexpr SectionKind kKindOf<HttpConfig> = SectionKind::http;
+template <>
 inline constexpr SectionKind kKindOf<ClusterConfig> = SectionKind::cluster;
 template <>
 inline constexpr SectionKind kKindOf<StoreConfig> = SectionKind::store;

@@ -357,10 +357,27 @@ constexpr KeyRow kGeneralKeys[] = {
          .rule = TextRule::path,
          .example = "/run/posthaste/posthaste.sock",
          .help = "Path of the Unix socket for posthastectl. Not set: RUN_DIR/NAME.sock."}),
+    field<&AdminConfig::monitor_socket>(
+        {.name = "monitor_socket",
+         .min = 2,
+         .max = kSocketBytesMax,
+         .rule = TextRule::path,
+         .example = "/run/posthaste/monitor.sock",
+         .help = "Path of a second socket, for monitoring. It takes only commands that change "
+                 "nothing and show neither keys nor payloads. Every user who can enter its folder "
+                 "may use it."}),
     field<&AdminConfig::connections_max>({.name = "connections_max",
                                           .min = 1,
                                           .max = 256,
-                                          .help = "Concurrent connections to the admin socket."}),
+                                          .help = "Concurrent connections to each socket."}),
+
+    field<&HttpConfig::listen>(
+        {.name = "listen",
+         .min = 2,
+         .max = 64,
+         .rule = TextRule::listen,
+         .help = "Kernel address and TCP port of the server. It has neither passwords nor TLS, so "
+                 "everybody who reaches it can read what the show commands answer."}),
 };
 
 static_assert(std::ranges::is_sorted(kGeneralKeys, std::less{}, &KeyRow::section));

@@ -36,6 +36,7 @@ constexpr std::array<SectionRow, kSectionKinds> kSections = {{
      "",
      "Neighbour discovery (ARP, ND), and frames that wait for a MAC address."},
     {SectionKind::admin, "admin", "", "", "Admin socket for posthastectl."},
+    {SectionKind::http, "http", "", "", "Read-only HTTP server: status page, metrics, health."},
     {SectionKind::cluster,
      "cluster",
      "",
@@ -149,6 +150,8 @@ std::string allowed_text(const KeyRow& key) {
             return "a PCI address as in 0000:03:00.0, or a vdev as in net_tap0,iface=tap0";
         case TextRule::capability:
             return "a capability name, as in vision/ocr; " + bytes;
+        case TextRule::listen:
+            return "ADDRESS, ADDRESS:PORT, [ADDRESS]:PORT or off; 0.0.0.0 is every IPv4 address";
         case TextRule::node:
             return std::to_string(key.min) + " to " + std::to_string(key.max) +
                    " characters of A-Z, a-z, 0-9, '.' and '-'";
@@ -167,6 +170,7 @@ std::array<Source, kSingleSections> single_sections(const Config& config) {
             &config.policies,
             &config.neighbours,
             &config.admin,
+            &config.http,
             &config.cluster,
             &config.store};
 }
@@ -181,6 +185,7 @@ std::array<Target, kSingleSections> single_sections(Config& config) {
             &config.policies,
             &config.neighbours,
             &config.admin,
+            &config.http,
             &config.cluster,
             &config.store};
 }

@@ -27,6 +27,7 @@ enum class SectionKind : std::uint8_t {
     policies,
     neighbours,
     admin,
+    http,
     cluster,
     store,
     port,
@@ -36,8 +37,8 @@ enum class SectionKind : std::uint8_t {
     policy,
 };
 
-inline constexpr std::size_t kSectionKinds = 16;
-inline constexpr std::size_t kSingleSections = 11;  // the first ones occur at most once
+inline constexpr std::size_t kSectionKinds = 17;
+inline constexpr std::size_t kSingleSections = 12;  // the first ones occur at most once
 
 struct SectionRow {
     SectionKind kind;
@@ -75,6 +76,7 @@ enum class TextRule : std::uint8_t {
     capability,  // a capability name
     node,        // [A-Za-z0-9.-]
     seed,        // for lists: ADDRESS or ADDRESS:PORT
+    listen,      // ADDRESS, ADDRESS:PORT or off
 };
 
 using Target = std::variant<SystemConfig*,
@@ -86,6 +88,7 @@ using Target = std::variant<SystemConfig*,
                             PoliciesConfig*,
                             NeighboursConfig*,
                             AdminConfig*,
+                            HttpConfig*,
                             ClusterConfig*,
                             StoreConfig*,
                             PortConfig*,
@@ -102,6 +105,7 @@ using Source = std::variant<const SystemConfig*,
                             const PoliciesConfig*,
                             const NeighboursConfig*,
                             const AdminConfig*,
+                            const HttpConfig*,
                             const ClusterConfig*,
                             const StoreConfig*,
                             const PortConfig*,

@@ -132,7 +132,7 @@ void LogLines::tell_suppressed(Time now, std::string& out) {
     }
 }
 
-void LogLines::emit(LogLevel level, std::string_view text, Time now, std::string& out) const {
+void LogLines::emit(LogLevel level, std::string_view text, Time now, std::string& out) {
     std::string prefix;
     if (style_ == LogStyle::journal) {
         prefix = {'<', kJournalPriority[static_cast<std::size_t>(level)], '>'};
@@ -142,8 +142,19 @@ void LogLines::emit(LogLevel level, std::string_view text, Time now, std::string
     for (std::size_t start = 0; start <= text.size();) {
         const std::size_t end = std::min(text.find('\n', start), text.size());
         out.append(prefix).append(text.substr(start, end - start)).append("\n");
+        if (recent_.size() == kRecentMax) {
+            recent_.pop_front();
+        }
+        recent_.push_back({timestamp(now),
+                           level,
+                           std::string(text.substr(start, std::min(end - start, kEntryBytesMax)))});
         start = end + 1;
     }
+}
+
+std::vector<LogEntry> LogLines::recent(std::size_t count) const {
+    return {recent_.end() - static_cast<std::ptrdiff_t>(std::min(count, recent_.size())),
+            recent_.end()};
 }
 
 // Writes the summary of a line and starts its next window.
@@ -225,6 +236,12 @@ void set_log_level(LogLevel level) {
     ProcessLog& log = process_log();
     const std::scoped_lock lock(log.mutex);
     log.lines.set_level(level);
+}
+
+std::vector<LogEntry> recent_log(std::size_t count) {
+    ProcessLog& log = process_log();
+    const std::scoped_lock lock(log.mutex);
+    return log.lines.recent(count);
 }
 
 void log_at(LogLevel level, std::string_view site, std::string_view text) {

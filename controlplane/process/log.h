@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include <deque>
 #include "controlplane/config/config.h"
 
 namespace posthaste::controlplane {
@@ -32,9 +33,18 @@ struct LogLimits {
     unsigned burst = 400;
 };
 
+struct LogEntry {
+    std::string time;  // ISO 8601, UTC
+    LogLevel level = LogLevel::info;
+    std::string text;  // one line, cut at kEntryBytesMax
+};
+
 class LogLines {
   public:
     using Time = std::chrono::system_clock::time_point;
+
+    static constexpr std::size_t kRecentMax = 1'000;
+    static constexpr std::size_t kEntryBytesMax = 1'000;
 
     LogLines(LogLevel level, LogStyle style, LogLimits limits = {});
 
@@ -50,6 +60,9 @@ class LogLines {
 
     void set_level(LogLevel level) { level_ = level; }
 
+    // The last lines that were written, oldest first.
+    [[nodiscard]] std::vector<LogEntry> recent(std::size_t count) const;
+
   private:
     struct Line {
         LogLevel level;
@@ -60,7 +73,7 @@ class LogLines {
     };
 
     void write(LogLevel level, std::string_view text, Time now, std::string& out);
-    void emit(LogLevel level, std::string_view text, Time now, std::string& out) const;
+    void emit(LogLevel level, std::string_view text, Time now, std::string& out);
     void tell_suppressed(Time now, std::string& out);
     void summarise(Line& line, Time now, std::string& out);
     [[nodiscard]] bool take_token(Time now);
@@ -69,6 +82,7 @@ class LogLines {
     LogStyle style_;
     LogLimits limits_;
     std::vector<Line> lines_;  // least recently used first, at most distinct_max
+    std::deque<LogEntry> recent_;
     double tokens_;
     Time refilled_{};
     std::uint64_t suppressed_ = 0;  // lines dropped by the rate limit and not reported yet
@@ -78,6 +92,7 @@ class LogLines {
 [[nodiscard]] LogStyle log_style_of_stderr();
 
 void set_log_level(LogLevel level);
+[[nodiscard]] std::vector<LogEntry> recent_log(std::size_t count);
 
 void log_error(std::string_view text);
 void log_warning(std::string_view text);

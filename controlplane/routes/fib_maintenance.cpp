@@ -106,14 +106,20 @@ void FibMaintenance::find_misrouted() {
 }
 
 void FibMaintenance::take_uses(std::uint64_t now_ms) {
+    senders_.advance(now_ms);
+    receivers_.advance(now_ms);
     std::array<dataplane::RouteUse, kUsesPerCycle> uses;
     for (const LcoreRings& lcore : lcores_) {
         const unsigned count = lcore.uses->pop(uses);
-        for (unsigned i = 0; i < count; ++i) {
-            access_.used(uses[i].agent_slot,
-                         uses[i].version,
-                         uses[i].at_ms,
-                         static_cast<std::uint32_t>(now_ms));
+        for (const dataplane::RouteUse& use : std::span(uses).first(count)) {
+            if (!use.is_extra) {
+                access_.used(
+                    use.agent_slot, use.version, use.at_ms, static_cast<std::uint32_t>(now_ms));
+            }
+            senders_.add(use.sender, use.frames);
+            if (const routing::FibEntry* const entry = fib_.entry_of_slot(use.agent_slot)) {
+                receivers_.add(entry->agent, use.frames);
+            }
         }
     }
 }

@@ -17,6 +17,7 @@
 
 #include "controlplane/routes/rekeying.h"
 #include "controlplane/routes/route_waits.h"
+#include "controlplane/routes/top_talkers.h"
 #include "dataplane/stages/misrouted.h"
 #include "dataplane/stages/route_use.h"
 #include "routing/lookup/fib.h"
@@ -81,6 +82,10 @@ class FibMaintenance {
 
     [[nodiscard]] const routing::AccessLog& access() const noexcept { return access_; }
 
+    [[nodiscard]] const TopTalkers& senders() const noexcept { return senders_; }
+
+    [[nodiscard]] const TopTalkers& receivers() const noexcept { return receivers_; }
+
     [[nodiscard]] routing::Discovery& discovery() noexcept { return discovery_; }
 
     [[nodiscard]] Rekeying& rekeying() noexcept { return rekeying_; }
@@ -100,6 +105,8 @@ class FibMaintenance {
     std::vector<LcoreRings> lcores_;
     routing::Discovery discovery_;
     routing::AccessLog access_;
+    TopTalkers senders_;
+    TopTalkers receivers_;
     Rekeying rekeying_;
     std::vector<dataplane::Misrouted> misrouted_;
     std::vector<routing::AgentId> expected_;

@@ -6,6 +6,7 @@
 #include <bit>
 #include <cstdint>
 
+#include <string_view>
 #include "routing/base/counter.h"
 
 namespace posthaste::routing {
@@ -20,6 +21,20 @@ struct Log2Histogram {
         const auto bits = static_cast<unsigned>(std::bit_width(value));
         bucket[bits < kBuckets ? bits : kBuckets - 1].add(1);
     }
+};
+
+// `cache`: an agent from the route cache. `local`, `remote`: an agent from the Fib.
+enum class LookupAnswer : std::uint8_t { cache, local, remote, unknown, capability };
+
+inline constexpr std::array<std::string_view, 5> kLookupAnswerNames = {
+    "cache", "local", "remote", "unknown", "capability"};
+
+// Times of single lookups.
+struct LookupTimes {
+    static constexpr unsigned kBuckets = 16;
+
+    Log2Histogram<kBuckets> ns;
+    Counter sum_ns;
 };
 
 // hit_positive + found + unknown == lookups. An id counts each time it is looked up: twice if the
@@ -59,6 +74,7 @@ struct LookupCounters {
     // TSC cycles per lookup, times 16, of one call in kLatencySampling. For resolve_announced()
     // this excludes hashing and prefetching, which announce() has done.
     Log2Histogram<20> batch_cycles;
+    std::array<LookupTimes, kLookupAnswerNames.size()> times;  // by LookupAnswer
 };
 
 inline constexpr unsigned kLatencySampling = 16;

@@ -320,6 +320,25 @@ const FibEntry* Resolver::resolve(const AgentId& agent,
     return fib_.entry(number);
 }
 
+LookupAnswer Resolver::classify(const AgentId& id, std::uint32_t now_ms) noexcept {
+    const FibIndex& index = current_index();
+    const std::uint64_t hash = index.key_hash().hash(id);
+    const std::uint32_t copy =
+        cached() ? cache_.find(id, hash, index.stripes().read(hash), now_ms) : RouteCache::kMiss;
+    const FibEntry* const entry =
+        fib_.entry(copy != RouteCache::kMiss ? copy : ask_one(index, id, hash));
+    if (entry == nullptr) {
+        return LookupAnswer::unknown;
+    }
+    if (entry->kind == RouteKind::capability) {
+        return LookupAnswer::capability;
+    }
+    if (copy != RouteCache::kMiss) {
+        return LookupAnswer::cache;
+    }
+    return entry->kind == RouteKind::local ? LookupAnswer::local : LookupAnswer::remote;
+}
+
 std::uint32_t Resolver::ask_one(const FibIndex& index,
                                 const AgentId& agent,
                                 std::uint64_t hash) const noexcept {

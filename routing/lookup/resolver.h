@@ -69,6 +69,9 @@ class alignas(64) Resolver {
                                           std::uint32_t now_ms,
                                           Outcome& outcome) noexcept;
 
+    // Looks up one id, only to time it. Counts no lookup and adds nothing to the cache.
+    [[nodiscard]] LookupAnswer classify(const AgentId& id, std::uint32_t now_ms) noexcept;
+
     // For code that reads the route table itself: the current index. Null if lookups use the route
     // cache, or rte_hash only.
     [[nodiscard]] const FibIndex* uncached_index() const noexcept {

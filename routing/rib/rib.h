@@ -135,6 +135,9 @@ struct RouteRecord {
 
 enum class RegisterOutcome : std::uint8_t { added, refreshed, moved, changed };
 
+inline constexpr std::array<std::string_view, 4> kRegisterOutcomeNames = {
+    "added", "refreshed", "moved", "changed"};
+
 struct RibError {
     ErrorCode code = ErrorCode::none;
     std::string detail;                        // one sentence for the agent or operator

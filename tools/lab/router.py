@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """One posthaste process: its ini, its start and end, its admin socket, its accounts."""
+import contextlib
+import http.client
 import itertools
 import json
 import os
@@ -14,6 +16,7 @@ from lab.namespaces import run, wait_until
 START_SECONDS = 20.0
 DRAIN_MS = 300  # agents of experiments seldom have another router to move to
 STOP_SECONDS = 15.0
+HTTP = ("127.0.0.1", 9747)
 
 # Small tables and few buffers: a router without hugepages that starts at once.
 SMALL: dict[str, dict[str, Any]] = {
@@ -217,6 +220,15 @@ class Router:
         for row in self.command("show", "drops")["drops"]:
             sums[row["reason"]] = sums.get(row["reason"], 0) + row["frames"]
         return sums if reason is None else sums.get(reason, 0)
+
+    def http(self, path: str, method: str = "GET", **headers: str) -> tuple[int, str]:
+        """Status and body of a request to the default address in the router's namespace."""
+        with contextlib.closing(http.client.HTTPConnection(*HTTP, timeout=30.0)) as connection:
+            with self.namespace.entered():
+                connection.connect()
+            connection.request(method, path, headers=headers)
+            response = connection.getresponse()
+            return response.status, response.read().decode()
 
     # Its accounts.
 

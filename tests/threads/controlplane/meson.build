@@ -3,8 +3,8 @@ test(
   'threads-controlplane',
   executable(
     'threads-controlplane',
-    ['builder_test.cpp'],
-    dependencies: [controlplane, gtest_main, threads],
+    ['builder_test.cpp', 'control_calls_test.cpp'],
+    dependencies: [controlplane, gtest_main, monitoring, threads],
   ),
   suite: 'threads',
   protocol: 'gtest',

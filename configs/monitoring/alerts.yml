@@ -1,0 +1,90 @@
+# Alert rules for Prometheus. The first one assumes that the scrape job is named posthaste.
+groups:
+  - name: posthaste
+    rules:
+      - alert: PosthasteRouterDown
+        expr: up{job="posthaste"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer scrapes"
+          description: See systemctl status posthaste and journalctl -u posthaste.
+      - alert: PosthasteWorkerHangs
+        expr: posthaste_worker_stalled == 1
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has a worker that hangs"
+          description: Restart the router. Keep other programs off the cores of workers.
+      - alert: PosthastePortDown
+        expr: posthaste_port_up == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has lost port {{ $labels.port }}"
+          description: Check the link. See posthastectl show log.
+      - alert: PosthasteStoreFails
+        expr: posthaste_store_failing == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its store"
+          description: New agents are refused. See posthastectl show log.
+      - alert: PosthasteMemoryLow
+        expr: posthaste_memory_low == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is short of memory"
+          description: New agents are refused. See posthastectl show memory.
+      - alert: PosthasteRestarts
+        expr: resets(posthaste_uptime_seconds[30m]) > 2
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} starts again and again"
+          description: See journalctl -u posthaste.
+      - alert: PosthasteTableFills
+        expr: posthaste_table_entries / posthaste_table_capacity >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has filled 80 % of table {{ $labels.table }}"
+          description: See posthastectl show memory, and raise the limit.
+      - alert: PosthasteOverloaded
+        expr: >-
+          rate(posthaste_port_dropped_frames_total{reason=~"shed|punt_full|tx_full|no_buffer"}[2m])
+          > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} drops frames as {{ $labels.reason }}"
+          description: See posthastectl top. Add workers or faster ports.
+      - alert: PosthasteMissesFrames
+        expr: rate(posthaste_port_missed_frames_total[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot keep up with port {{ $labels.port }}"
+          description: Add queues and workers.
+      - alert: PosthastePathDown
+        expr: posthaste_peer_path_down == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has lost a path to {{ $labels.peer }}"
+          description: Check the fabric. See posthastectl show routers.
+      - alert: PosthasteMemberFailed
+        expr: posthaste_cluster_members{status="failed"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sees a failed member"
+          description: See posthastectl show peers.
+      - alert: PosthasteReloadFailed
+        expr: posthaste_reload_failed == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has refused its configuration file"
+          description: posthastectl reload names the reasons.

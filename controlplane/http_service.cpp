@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/http_service.h"
+
+#include <utility>
+
+#include "controlplane/command_table.h"
+#include "controlplane/config/endpoint_text.h"
+#include "controlplane/process/log.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+bool is_loopback_address(const routing::IpAddress& ip) {
+    return ip.family == routing::Family::ipv4 ? ip.bytes[0] == 127 : ip.to_text() == "::1";
+}
+
+}  // namespace
+
+std::optional<SocketAddress> http_address(const HttpConfig& config) {
+    const std::optional<EndpointText> local = endpoint_from_text(config.listen);
+    if (!local) {
+        return std::nullopt;
+    }
+    return socket_address(local->address, local->port.value_or(HttpConfig::kPort));
+}
+
+HttpService::HttpService(Router& router, Operations& operations)
+    : address_(http_address(router.config.http)),
+      is_default_(router.config.http == HttpConfig{}),
+      calls_([&router] { router.wake_control.wake(); }) {
+    const auto question = [this, &operations](Outcome (Operations::*answer)()) {
+        return [this, &operations, answer] {
+            return calls_.call([&operations, answer] { return (operations.*answer)(); });
+        };
+    };
+    backend_.snapshot = question(&Operations::snapshot);
+    backend_.liveness = question(&Operations::liveness);
+    backend_.readiness = question(&Operations::readiness);
+    backend_.command = [this, &operations](const auto& words, const auto& named) {
+        return calls_.call([&operations, words, named] {
+            return execute(operations, words, named, {.read_only = true}).outcome;
+        });
+    };
+    backend_.on_loopback = address_ && is_loopback_address(ip_of(*address_));
+}
+
+void HttpService::turn(std::uint64_t now_ms) {
+    if (server_ == nullptr && address_ && now_ms >= next_try_ms_) {
+        next_try_ms_ = now_ms + 1'000;
+        listen(*address_);
+    }
+    calls_.serve();
+}
+
+void HttpService::listen(const SocketAddress& address) {
+    auto opened = HttpServer::open(
+        address, [this](const HttpRequest& request) { return route_request(backend_, request); });
+    if (opened) {
+        server_ = std::move(*opened);
+        log_notice("status page and metrics: http://" + text_of(address) + "/");
+    } else if (!std::exchange(failed_before_, true)) {
+        // Several routers on one machine have the same default.
+        log_at(is_default_ ? LogLevel::notice : LogLevel::warning,
+               {},
+               "no status page and no metrics: " + opened.error() +
+                   "; the router goes on trying, or set another [http] listen");
+    }
+}
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// HttpService: connects the HTTP server to the running router. Control thread only.
+//
+// Forwarding does not depend on HTTP. If the address is in use or does not exist yet, the log says
+// so once, and the service tries again every second.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "controlplane/monitoring/control_calls.h"
+#include "controlplane/monitoring/http_routes.h"
+#include "controlplane/operations.h"
+
+namespace posthaste::controlplane {
+
+// nullopt: HTTP is off.
+[[nodiscard]] std::optional<SocketAddress> http_address(const HttpConfig& config);
+
+class HttpService {
+  public:
+    HttpService(Router& router, Operations& operations);
+
+    ~HttpService() { calls_.close(); }
+
+    HttpService(const HttpService&) = delete;
+    HttpService& operator=(const HttpService&) = delete;
+
+    // Serves one request at most.
+    void turn(std::uint64_t now_ms);
+
+    [[nodiscard]] bool has_request() const noexcept { return calls_.is_pending(); }
+
+  private:
+    void listen(const SocketAddress& address);
+
+    const std::optional<SocketAddress> address_;
+    const bool is_default_;
+    ControlCalls calls_;
+    HttpBackend backend_;
+    std::uint64_t next_try_ms_ = 0;
+    bool failed_before_ = false;
+    std::unique_ptr<HttpServer> server_;  // last: its thread uses the other members
+};
+
+}  // namespace posthaste::controlplane

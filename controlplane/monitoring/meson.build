@@ -1,0 +1,31 @@
+fs = import('fs')
+microhttpd = dependency('libmicrohttpd', include_type: 'system')
+
+page_files = configure_file(
+  input: 'page_files.cpp.in',
+  output: 'page_files.cpp',
+  configuration: {
+    'HTML': fs.read('page/index.html'),
+    'CSS': fs.read('page/status.css'),
+    'JS': fs.read('page/status.js'),
+  },
+)
+monitoring_lib = static_library(
+  'monitoring',
+  [
+    'control_calls.cpp',
+    'health.cpp',
+    'http_routes.cpp',
+    'http_server.cpp',
+    'metric_table.cpp',
+    'open_metrics.cpp',
+    'rates.cpp',
+    page_files,
+  ],
+  dependencies: [cluster, controlplane, microhttpd],
+  override_options: control_optimization,
+)
+monitoring = declare_dependency(
+  link_with: monitoring_lib,
+  dependencies: [cluster, controlplane, microhttpd],
+)

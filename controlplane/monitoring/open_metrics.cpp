@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/monitoring/open_metrics.h"
+
+#include <array>
+
+namespace posthaste::controlplane {
+
+namespace {
+
+std::string type_name(const Metric& metric) {
+    constexpr std::array<const char*, 3> kTypes = {"counter", "gauge", "histogram"};
+    return kTypes[static_cast<std::size_t>(metric.type)];
+}
+
+std::string family_name(const Metric& metric) {
+    return "posthaste_" + std::string(metric.name);
+}
+
+std::string sample_name(const Metric& metric) {
+    return family_name(metric) + (metric.type == MetricType::counter ? "_total" : "");
+}
+
+// Names of cluster members come from the network. Invalid UTF-8 would spoil the whole scrape, so
+// only ASCII is passed on.
+std::string with_label(std::string labels, std::string_view name, const Json& value) {
+    labels.append(labels.empty() ? "" : ",").append(name).append("=\"");
+    for (const char c : value.is_string() ? value.get<std::string>() : value.dump()) {
+        if (c == '"' || c == '\\') {
+            labels += '\\';
+        }
+        labels += c >= ' ' && c <= '~' ? c : '?';
+    }
+    return labels + '"';
+}
+
+void add_sample(const std::string& name,
+                const std::string& labels,
+                const Json& value,
+                std::string& out) {
+    out += labels.empty() ? name : name + '{' + labels + '}';
+    out +=
+        ' ' + (value.is_boolean() ? std::to_string(int{value.get<bool>()}) : value.dump()) + '\n';
+}
+
+void add_series(const Metric& metric,
+                const std::string& labels,
+                const Json& row,
+                std::string& out) {
+    const std::string name = sample_name(metric);
+    const Json& value = row.at(std::string(metric.key));
+    if (metric.type == MetricType::histogram) {
+        for (const Json& bucket : value.at("buckets")) {
+            add_sample(name + "_bucket", with_label(labels, "le", bucket[0]), bucket[1], out);
+        }
+        add_sample(name + "_bucket", with_label(labels, "le", "+Inf"), value.at("count"), out);
+        add_sample(name + "_count", labels, value.at("count"), out);
+        add_sample(name + "_sum", labels, value.at("sum"), out);
+    } else if (metric.label.empty()) {
+        add_sample(name, labels, value, out);
+    } else {
+        for (const auto& [key, number] : value.items()) {
+            add_sample(name, with_label(labels, metric.label, key), number, out);
+        }
+    }
+}
+
+}  // namespace
+
+std::string to_open_metrics(std::span<const Metric> table, const Json& snapshot) {
+    std::string out;
+    for (const Metric& metric : table) {
+        const MetricSource& source = metric.source;
+        const Json::json_pointer pointer{std::string(source.pointer)};
+        if (!snapshot.contains(pointer)) {
+            continue;
+        }
+        out += "# TYPE " + family_name(metric) + ' ' + type_name(metric) + '\n';
+        out += "# HELP " + family_name(metric) + ' ' + std::string(metric.help) + '\n';
+        if (source.label.empty()) {
+            add_series(metric, {}, snapshot.at(pointer), out);
+            continue;
+        }
+        for (const Json& row : snapshot.at(pointer)) {
+            add_series(
+                metric, with_label({}, source.label, row.at(std::string(source.key))), row, out);
+        }
+    }
+    return out + "# EOF\n";
+}
+
+Json describe_metrics(std::span<const Metric> table) {
+    Json rows = Json::array();
+    for (const Metric& metric : table) {
+        Json labels = Json::array();
+        for (const std::string_view label : {metric.source.label, metric.label}) {
+            if (!label.empty()) {
+                labels.push_back(label);
+            }
+        }
+        rows.push_back({{"name", sample_name(metric)},
+                        {"type", type_name(metric)},
+                        {"labels", labels},
+                        {"help", metric.help}});
+    }
+    return rows;
+}
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/monitoring/rates.h"
+
+#include <utility>
+
+namespace posthaste::controlplane {
+
+std::uint64_t per_second(std::uint64_t count, std::uint64_t ms) noexcept {
+    return ms == 0 ? 0 : (count * 1'000 + ms - 1) / ms;
+}
+
+void Rates::add(RateSample sample) {
+    if (samples_.size() > kSecondsMax) {
+        samples_.pop_front();
+    }
+    samples_.push_back(std::move(sample));
+}
+
+Json Rates::until(const RateSample& now,
+                  unsigned seconds,
+                  const std::vector<std::string>& names) const {
+    const RateSample* begin = samples_.empty() ? &now : &samples_.front();
+    for (const RateSample& sample : samples_) {
+        begin = now.at_ms - sample.at_ms >= seconds * std::uint64_t{1'000} ? &sample : begin;
+    }
+    const std::uint64_t ms = now.at_ms - begin->at_ms;
+    Json ports = Json::array();
+    Json drops = Json::array();
+    for (std::size_t i = 0; i < names.size(); ++i) {
+        const PortTotals& from = begin->ports[i];
+        const PortTotals& to = now.ports[i];
+        std::uint64_t dropped = 0;
+        for (std::size_t reason = 0; reason < routing::kDropCount; ++reason) {
+            if (const std::uint64_t frames = to.drops[reason] - from.drops[reason]; frames > 0) {
+                dropped += frames;
+                drops.push_back({{"port", names[i]},
+                                 {"reason", routing::kDropNames[reason]},
+                                 {"dropped_per_second", per_second(frames, ms)}});
+            }
+        }
+        ports.push_back(
+            {{"port", names[i]},
+             {"received_per_second", per_second(to.received - from.received, ms)},
+             {"transmitted_per_second", per_second(to.transmitted - from.transmitted, ms)},
+             {"dropped_per_second", per_second(dropped, ms)},
+             {"rx_bits_per_second", per_second((to.received_bytes - from.received_bytes) * 8, ms)},
+             {"tx_bits_per_second",
+              per_second((to.transmitted_bytes - from.transmitted_bytes) * 8, ms)}});
+    }
+    return {{"interval_ms", ms}, {"ports", std::move(ports)}, {"drops", std::move(drops)}};
+}
+
+}  // namespace posthaste::controlplane

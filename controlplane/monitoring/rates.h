@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Rates: keeps the port counters of the last minute, and computes rates from them. Pure.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "controlplane/command/protocol.h"
+#include "routing/frame/drop.h"
+
+namespace posthaste::controlplane {
+
+struct PortTotals {
+    std::uint64_t received = 0;
+    std::uint64_t received_bytes = 0;
+    std::uint64_t transmitted = 0;
+    std::uint64_t transmitted_bytes = 0;
+    std::array<std::uint64_t, routing::kDropCount> drops{};
+};
+
+struct RateSample {
+    std::uint64_t at_ms = 0;
+    std::vector<PortTotals> ports;
+};
+
+// Rounded up, so that only nothing is 0.
+[[nodiscard]] std::uint64_t per_second(std::uint64_t count, std::uint64_t ms) noexcept;
+
+class Rates {
+  public:
+    static constexpr unsigned kSecondsMax = 60;
+
+    [[nodiscard]] bool wants_sample(std::uint64_t now_ms) const noexcept {
+        return samples_.empty() || now_ms - samples_.back().at_ms >= 1'000;
+    }
+
+    void add(RateSample sample);
+
+    // The answer of Operations::show_rates(), from the latest sample that is at least `seconds`
+    // old, or else from the first one. `names` are those of the ports.
+    [[nodiscard]] Json until(const RateSample& now,
+                             unsigned seconds,
+                             const std::vector<std::string>& names) const;
+
+  private:
+    std::deque<RateSample> samples_;  // oldest first
+};
+
+}  // namespace posthaste::controlplane

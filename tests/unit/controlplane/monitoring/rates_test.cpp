@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/monitoring/rates.h"
+
+#include <gtest/gtest.h>
+
+namespace posthaste::controlplane {
+
+TEST(rates, are_averages_over_the_time_asked_for) {
+    Rates rates;
+    for (std::uint64_t second = 0; second < 100; ++second) {
+        rates.add({second * 1'000, {PortTotals{}}});
+    }
+    RateSample now{100'000, {{.received = 600, .received_bytes = 6'000}}};
+    now.ports[0].drops[static_cast<std::size_t>(routing::Drop::shed)] = 1;
+    EXPECT_EQ(rates.until(now, 1, {"edge0"})["ports"][0]["received_per_second"], 600);
+    const Json minute = rates.until(now, 60, {"edge0"});
+    EXPECT_EQ(minute["ports"][0]["received_per_second"], 10);
+    EXPECT_EQ(minute["ports"][0]["rx_bits_per_second"], 800);
+    EXPECT_EQ(minute["drops"].dump(),
+              R"([{"port":"edge0","reason":"shed","dropped_per_second":1}])");
+}
+
+TEST(rates, are_zero_before_the_first_sample) {
+    EXPECT_EQ(
+        Rates().until({5, {{.received = 9}}}, 1, {"edge0"})["ports"][0]["received_per_second"], 0);
+}
+
+}  // namespace posthaste::controlplane
