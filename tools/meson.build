@@ -26,12 +26,14 @@ ctl = declare_dependency(
   dependencies: [libedit, nlohmann_json],
 )
 
+subdir('doctor')
+
 # Without DPDK: it runs on any machine the socket can be reached from.
 posthastectl = executable(
   'posthastectl',
   'ctl/main.cpp',
   cpp_args: '-DPOSTHASTE_VERSION="@0@"'.format(meson.project_version()),
-  dependencies: [cli11, ctl],
+  dependencies: [cli11, ctl, doctor],
   override_options: control_optimization,
   install: true,
 )

@@ -12,6 +12,7 @@
 #include "tools/ctl/batch.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/interactive.h"
+#include "tools/doctor/doctor.h"
 
 namespace posthaste::tools {
 namespace {
@@ -23,6 +24,7 @@ constexpr const char* kFooter =
     "Without COMMAND: an interactive shell on a terminal, with history and completion;\n"
     "from a pipe, one command per line up to the first error.\n"
     "Options may also follow the command. To list the commands: posthastectl help\n"
+    "To examine this machine, also before the first start: posthastectl doctor [--help]\n"
     "\n"
     "Examples:\n"
     "  posthastectl show ports\n"
@@ -97,6 +99,12 @@ int run(int argc, char** argv) {
     }
     if (line.help) {
         line.words.insert(line.words.begin(), "help");
+    }
+    if (line.words.size() > 1 && line.words[0] == "help" && line.words[1] == "doctor") {
+        return print(doctor::run_doctor({"--help"}, line.settings));
+    }
+    if (!line.words.empty() && line.words[0] == "doctor") {
+        return print(doctor::run_doctor({line.words.begin() + 1, line.words.end()}, line.settings));
     }
     RouterClient router(line.settings.socket, line.settings.timeout_ms);
     if (!line.words.empty()) {

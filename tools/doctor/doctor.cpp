@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/doctor/doctor.h"
+
+#include <algorithm>
+#include <array>
+#include <iomanip>
+#include <sstream>
+
+#include "controlplane/command/protocol.h"
+#include "tools/ctl/text.h"
+#include "tools/doctor/checks.h"
+#include "tools/doctor/offer.h"
+
+namespace posthaste::tools::doctor {
+namespace {
+
+constexpr const char* kDoctorHelp =
+    R"(Usage: posthastectl doctor [--config FILE | --all | --ini] [--json]
+
+Examines whether this machine is ready for a router: CPU, clock, cores, hugepages, IOMMU,
+network cards with their drivers and firmware, and interfaces of the kernel. Prints the
+commands that mend what it finds. It changes nothing, and needs no running router.
+
+Options:
+  --config FILE  Examine the ports, cores and memory of this file only
+                 (default: /etc/posthaste/posthaste.ini, if it exists)
+  --all          Examine all cards and interfaces, and read no file
+  --ini          Print a configuration for the spare cards of this machine
+  -j,--json      Print findings and errors as JSON
+
+Examples:
+  posthastectl doctor --ini > posthaste.ini
+  posthastectl doctor --config posthaste.ini
+
+Exit status: 0 no problem (there may be warnings), 1 problems, or --ini finds no port,
+2 wrong usage, or the file is unreadable or invalid.
+)";
+
+constexpr std::array<const char*, 4> kLevelNames = {"ok", "note", "warning", "problem"};
+
+struct DoctorOptions {
+    std::string config;
+    bool ini = false;
+};
+
+tl::expected<DoctorOptions, std::string> parse_options(const Words& arguments) {
+    DoctorOptions options;
+    int choices = 0;
+    for (std::size_t i = 0; i < arguments.size(); ++i, ++choices) {
+        const std::string& word = arguments[i];
+        if (word == "--ini") {
+            options.ini = true;
+        } else if (word == "--config") {
+            options.config = ++i < arguments.size() ? arguments[i] : "";
+        } else if (word.starts_with("--config=")) {
+            options.config = word.substr(word.find('=') + 1);
+        } else if (word != "--all") {
+            return tl::unexpected("doctor has no option '" + word + "'");
+        }
+        if (word.starts_with("--config") && options.config.empty()) {
+            return tl::unexpected(std::string("--config needs a file"));
+        }
+    }
+    if (choices > 1) {
+        return tl::unexpected(std::string("give only one of --config, --all and --ini"));
+    }
+    // If this user may not look into its folder, the error about the file says so.
+    if (std::error_code error; choices == 0 && (fs::exists(kDefaultConfig, error) || error)) {
+        options.config = kDefaultConfig;
+    }
+    return options;
+}
+
+std::ptrdiff_t count_of(const Findings& findings, Level level) {
+    return std::ranges::count(findings, level, &Finding::level);
+}
+
+std::string level_name(Level level) {
+    return kLevelNames.at(static_cast<std::size_t>(level));
+}
+
+std::string findings_text(const Findings& findings) {
+    constexpr int kLevelWidth = 9;
+    constexpr int kTopicWidth = 11;
+    std::ostringstream text;
+    bool has_commands = false;
+    for (const Finding& finding : findings) {
+        text << std::left << std::setw(kLevelWidth) << level_name(finding.level)
+             << std::setw(kTopicWidth) << finding.topic
+             << printable(join({finding.subject, finding.text}, ": ")) << '\n';
+        for (const std::string& command : finding.commands) {
+            text << std::string(kLevelWidth + kTopicWidth + 2, ' ') << command << '\n';
+            has_commands = true;
+        }
+    }
+    const auto counted = [&](Level level) {
+        const auto count = count_of(findings, level);
+        return std::to_string(count) + " " + level_name(level) + (count == 1 ? "" : "s");
+    };
+    text << '\n'
+         << counted(Level::problem) << ", " << counted(Level::warning) << '.'
+         << (has_commands ? " Nothing was changed; run the commands as root.\n" : "\n");
+    return text.str();
+}
+
+std::string json_text(const Json& json) {
+    return json.dump(2, ' ', false, Json::error_handler_t::replace) + '\n';
+}
+
+std::string findings_json(const Findings& findings, const Needs& needs) {
+    Json rows = Json::array();
+    for (const Finding& finding : findings) {
+        rows.push_back({{"level", level_name(finding.level)},
+                        {"topic", finding.topic},
+                        {"subject", finding.subject},
+                        {"text", finding.text},
+                        {"commands", finding.commands}});
+    }
+    return json_text({{"config", needs.path.empty() ? Json() : Json(needs.path)},
+                      {"problems", count_of(findings, Level::problem)},
+                      {"warnings", count_of(findings, Level::warning)},
+                      {"findings", rows}});
+}
+
+}  // namespace
+
+Result run_doctor(const Words& arguments, const Settings& settings) {
+    namespace code = controlplane::code;
+    if (has(arguments, "--help")) {
+        return {.out = kDoctorHelp};
+    }
+    const auto options = parse_options(arguments);
+    if (!options) {
+        return failure(settings,
+                       kExitUsage,
+                       code::usage,
+                       options.error() + "; see posthastectl doctor --help");
+    }
+    const auto needs = options->config.empty() ? Needs{} : load_needs(options->config);
+    if (!needs) {
+        if (settings.json) {
+            return failure(settings, kExitUsage, code::bad_config, needs.error());
+        }
+        return {.exit_code = kExitUsage,
+                .err = printable_lines(needs.error()) +
+                       "\nTo examine the machine without a file: posthastectl doctor --all\n"};
+    }
+    const Machine machine = read_machine("/", read_interfaces());
+    if (options->ini) {
+        const auto ini = offer_ini(machine);
+        if (!ini) {
+            return failure(settings,
+                           kExitFailed,
+                           code::not_found,
+                           "no card or interface is spare; posthastectl doctor --all says why");
+        }
+        return {.out = settings.json ? json_text({{"ini", *ini}}) : *ini};
+    }
+    const Findings findings = examine(machine, *needs);
+    return {.exit_code = count_of(findings, Level::problem) > 0 ? kExitFailed : kExitOk,
+            .out = settings.json ? findings_json(findings, *needs) : findings_text(findings)};
+}
+
+}  // namespace posthaste::tools::doctor

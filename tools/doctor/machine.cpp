@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/doctor/machine.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace posthaste::tools::doctor {
+namespace {
+
+constexpr const char* kPciDevices = "sys/bus/pci/devices";
+constexpr const char* kCpus = "sys/devices/system/cpu";
+constexpr std::string_view kEthernetClass = "0x0200";
+
+void read_cpus(Machine& machine) {
+    for (const std::string& line : split(file_text(machine.root / "proc/cpuinfo"), "\n")) {
+        machine.is_intel |= line.ends_with("GenuineIntel");
+        if (line.starts_with("flags")) {
+            machine.cpu_flags = split(line.substr(line.find(':') + 1));
+            break;
+        }
+    }
+    const auto online = cores_of(file_text(machine.root / kCpus / "online"));
+    const auto isolated = cores_of(file_text(machine.root / kCpus / "isolated"));
+    machine.online.insert(online.begin(), online.end());
+    machine.isolated.insert(isolated.begin(), isolated.end());
+}
+
+Words interfaces_below(const fs::path& device) {
+    for (const std::string& entry : names_in(device)) {
+        if (entry.starts_with("virtio")) {
+            return names_in(device / entry / "net");
+        }
+    }
+    return names_in(device / "net");
+}
+
+void read_iommu_group(const fs::path& device, Card& card) {
+    const fs::path group = device / "iommu_group";
+    card.has_iommu = is_present(group) && file_text(group / "name") != "vfio-noiommu";
+    card.is_translated = card.has_iommu && file_text(group / "type").starts_with("DMA");
+    for (const std::string& member : names_in(group / "devices")) {
+        const std::string driver = link_name(device.parent_path() / member / "driver");
+        if (member != card.address && !has({"", "vfio-pci", "pci-stub", "pcieport"}, driver)) {
+            card.group.push_back(member);
+        }
+    }
+}
+
+std::string find_use(const Machine& machine, const fs::path& device, const Card& card) {
+    if (card.driver.empty() || card.is_bound()) {
+        return {};
+    }
+    for (const std::string& name : card.interfaces) {
+        const Interface* const interface = machine.interface(name);
+        if (interface == nullptr) {
+            return name + " is in another network namespace";
+        }
+        if (std::string use = kernel_use(*interface); !use.empty()) {
+            return use;
+        }
+    }
+    if (!card.is_bifurcated() && number_of(file_text(device / "sriov_numvfs")) > 0U) {
+        return "it serves virtual functions";
+    }
+    return card.interfaces.empty() ? "it has no interface in this network namespace" : "";
+}
+
+Card read_card(const Machine& machine,
+               const fs::path& device,
+               const std::vector<PollModeDriver>& drivers) {
+    const auto id = [&](const char* file) {
+        return number_of(file_text(device / file)).value_or(0);
+    };
+    Card card{.address = device.filename(),
+              .id = {id("vendor"), id("device"), id("subsystem_vendor"), id("subsystem_device")},
+              .driver = link_name(device / "driver"),
+              .interfaces = interfaces_below(device)};
+    read_iommu_group(device, card);
+    card.use = find_use(machine, device, card);
+    for (const PollModeDriver& driver : drivers) {
+        if (driver.drives(card.id)) {
+            card.poll_mode_driver = driver;
+            return card;
+        }
+    }
+    for (const std::string& library :
+         likely_libraries(card.id[0], card.is_bound() ? "" : card.driver)) {
+        if (!is_installed(machine.root, library)) {
+            card.missing_packages.push_back(debian_package(library));
+        }
+    }
+    return card;
+}
+
+// Until DHCP answers, the management interface differs from a spare one only by being up.
+void keep_cards_that_await_an_address(Machine& machine) {
+    if (std::ranges::any_of(machine.interfaces, &Interface::has_default_route) ||
+        std::ranges::any_of(machine.cards, [](const Card& card) { return !card.use.empty(); })) {
+        return;
+    }
+    for (Card& card : machine.cards) {
+        for (const Interface& interface : machine.interfaces) {
+            if (interface.is_up && has(card.interfaces, interface.name)) {
+                card.use = interface.name + " is up, and no card has a management address yet";
+                card.may_await_address = true;
+            }
+        }
+    }
+}
+
+}  // namespace
+
+bool Card::is_bound() const {
+    return has({"vfio-pci", "uio_pci_generic", "igb_uio"}, driver);
+}
+
+bool Card::is_bifurcated() const {
+    constexpr unsigned kMellanox = 0x15b3;
+    return id[0] == kMellanox;
+}
+
+const Card* Machine::card(const std::string& address) const {
+    const auto found = std::ranges::find(cards, address, &Card::address);
+    return found == cards.end() ? nullptr : &*found;
+}
+
+const Interface* Machine::interface(const std::string& name) const {
+    const auto found = std::ranges::find(interfaces, name, &Interface::name);
+    return found == interfaces.end() ? nullptr : &*found;
+}
+
+std::string Machine::obstacle(const Card& wanted) const {
+    const bool works_by_uio =
+        wanted.is_bound() && wanted.driver != "vfio-pci" && !wanted.is_translated;
+    if (!wanted.use.empty() || wanted.is_bifurcated() || works_by_uio) {
+        return wanted.use;
+    }
+    for (const std::string& address : wanted.group) {
+        const Card* const other = card(address);
+        if (other == nullptr || !other->use.empty() || other->is_bifurcated() ||
+            !other->is_supported()) {
+            return "it shares its IOMMU group with " + address + ", which the kernel drives";
+        }
+    }
+    return {};
+}
+
+std::vector<unsigned> Machine::siblings(unsigned core) const {
+    const auto threads = cores_of(
+        file_text(root / kCpus / ("cpu" + std::to_string(core)) / "topology/thread_siblings_list"));
+    return threads.empty() ? std::vector{core} : threads;
+}
+
+std::vector<unsigned> Machine::choose_cores(std::size_t workers) const {
+    std::vector<unsigned> chosen = {online.empty() ? 0 : *online.begin()};
+    const std::set<unsigned>& candidates = isolated.empty() ? online : isolated;
+    for (const unsigned core : candidates) {
+        if (chosen.size() <= workers && online.contains(core) &&
+            std::ranges::find_first_of(chosen, siblings(core)) == chosen.end()) {
+            chosen.push_back(core);
+        }
+    }
+    if (chosen.size() == 1 && online.size() > 1) {
+        chosen.push_back(*online.rbegin());  // the other thread of the only physical core
+    }
+    return chosen;
+}
+
+Machine read_machine(const fs::path& root, std::vector<Interface> interfaces) {
+    Machine machine{.root = root, .interfaces = std::move(interfaces)};
+    read_cpus(machine);
+    const std::vector<PollModeDriver> drivers = read_poll_mode_drivers(root);
+    for (const std::string& address : names_in(root / kPciDevices)) {
+        const fs::path device = root / kPciDevices / address;
+        if (file_text(device / "class").starts_with(kEthernetClass)) {
+            machine.cards.push_back(read_card(machine, device, drivers));
+        }
+    }
+    keep_cards_that_await_an_address(machine);
+    return machine;
+}
+
+}  // namespace posthaste::tools::doctor

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The cores and network cards of a machine, and which cards the machine needs for itself.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/doctor/interfaces.h"
+#include "tools/doctor/poll_mode_drivers.h"
+#include "tools/doctor/system_text.h"
+
+namespace posthaste::tools::doctor {
+
+struct Card {
+    std::string address;
+    PciId id{};
+    std::string driver;  // of the kernel; empty: none
+    Words interfaces;
+    std::optional<PollModeDriver> poll_mode_driver;  // if it is installed
+    Words missing_packages;                          // otherwise: packages that may have one
+    bool has_iommu = false;
+    bool is_translated = false;  // the IOMMU refuses physical addresses
+    Words group;      // other devices of its IOMMU group that vfio-pci cannot share it with
+    std::string use;  // why the kernel must keep it; empty: the router may have it
+    bool may_await_address = false;  // `use` is only a precaution
+
+    // Whether its kernel driver leaves it to DPDK.
+    [[nodiscard]] bool is_bound() const;
+    // Whether DPDK uses it through its ordinary kernel driver.
+    [[nodiscard]] bool is_bifurcated() const;
+
+    [[nodiscard]] bool is_supported() const {
+        return poll_mode_driver || !missing_packages.empty();
+    }
+};
+
+struct Machine {
+    fs::path root;  // of sys/, proc/, lib/ and so on
+    std::vector<Interface> interfaces;
+    std::vector<Card> cards;
+    Words cpu_flags;
+    bool is_intel = false;
+    std::set<unsigned> online;
+    std::set<unsigned> isolated;
+
+    // These two return nullptr if there is none.
+    [[nodiscard]] const Card* card(const std::string& address) const;
+    [[nodiscard]] const Interface* interface(const std::string& name) const;
+    // Why the router cannot have the card, also for the sake of its IOMMU group. Empty if it can.
+    [[nodiscard]] std::string obstacle(const Card& wanted) const;
+    // The hardware threads of the same physical core, with `core` itself.
+    [[nodiscard]] std::vector<unsigned> siblings(unsigned core) const;
+    // A core for the control thread, then one for each of at most `workers` workers.
+    [[nodiscard]] std::vector<unsigned> choose_cores(std::size_t workers) const;
+};
+
+[[nodiscard]] Machine read_machine(const fs::path& root, std::vector<Interface> interfaces);
+
+}  // namespace posthaste::tools::doctor

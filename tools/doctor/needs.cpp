@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/doctor/needs.h"
+
+#include <spawn.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <fstream>
+#include <span>
+#include <sstream>
+
+#include "controlplane/config/config.h"
+#include "controlplane/config/ini_scan.h"
+#include "controlplane/config/saved_text.h"
+#include "controlplane/process/file_locks.h"
+#include "tools/doctor/system_text.h"
+
+namespace posthaste::tools::doctor {
+namespace {
+
+// Reads values from a scanned file, and collects errors. A missing key leaves its target as it is.
+class ValueReader {
+  public:
+    ValueReader(const controlplane::IniScan& scan, const std::string& path)
+        : scan_(scan), path_(path) {
+        for (const controlplane::IniError& error : scan.errors) {
+            fail(error.line, error.text);
+        }
+    }
+
+    template <typename Value>
+    void read(std::string_view section_name, std::string_view key, Value& target) {
+        for (const controlplane::IniSection& section : scan_.sections) {
+            if (section.name != section_name) {
+                continue;
+            }
+            for (const auto& entry :
+                 std::span(scan_.entries).subspan(section.entry, section.entries)) {
+                if (entry.key == key && !convert(entry.value, target)) {
+                    fail(entry.line,
+                         std::string(key) + " = " + std::string(entry.value) +
+                             ": not a valid value");
+                }
+            }
+        }
+    }
+
+    void fail(int line, const std::string& text) {
+        errors_.push_back(path_ + ":" + std::to_string(line) + ": " + text);
+    }
+
+    [[nodiscard]] const Words& errors() const { return errors_; }
+
+  private:
+    static bool convert(std::string_view text, std::string& target) {
+        target = text;
+        return true;
+    }
+
+    static bool convert(std::string_view text, bool& target) {
+        const std::string word = controlplane::lower_case(text);
+        target = has({"yes", "true", "on"}, word);
+        return target || has({"no", "false", "off"}, word);
+    }
+
+    static bool convert(std::string_view text, unsigned& target) {
+        const auto number = number_of(text);
+        target = number.value_or(0);
+        return number.has_value();
+    }
+
+    static bool convert(std::string_view text, std::vector<unsigned>& target) {
+        target = cores_of(text);
+        return !target.empty();
+    }
+
+    const controlplane::IniScan& scan_;
+    const std::string& path_;
+    Words errors_;
+};
+
+PortNeeds read_port(ValueReader& reader, const controlplane::IniSection& section) {
+    PortNeeds port{.name = split(section.name).back()};
+    std::string device;
+    unsigned vlan = 0;
+    reader.read(section.name, "device", device);
+    reader.read(section.name, "vlan", vlan);
+    reader.read(section.name, "promiscuous", port.promiscuous);
+    if (device.empty()) {
+        reader.fail(section.line, "[port " + port.name + "] has no device");
+    }
+    port.device = dataplane::DeviceString(device);
+    port.has_vlan = vlan != 0;
+    return port;
+}
+
+// Beside this program, as it is installed or built; else by PATH.
+std::string router_program() {
+    std::error_code error;
+    const fs::path folder = fs::read_symlink("/proc/self/exe", error).parent_path();
+    for (const char* place : {"posthaste", "../sbin/posthaste", "../controlplane/posthaste"}) {
+        if (!error && is_present(folder / place)) {
+            return folder / place;
+        }
+    }
+    return "posthaste";
+}
+
+struct RouterCheck {
+    int status = -1;  // -1: it did not run to its end
+    std::string output;
+};
+
+RouterCheck run_router_check(const std::string& path) {
+    const int output = memfd_create("check", MFD_CLOEXEC);
+    if (output < 0) {
+        return {};
+    }
+    Words words = {
+        router_program(), "--check", path.starts_with('-') ? "./" + path : path, "--elsewhere"};
+    std::vector<char*> arguments;
+    for (std::string& word : words) {
+        arguments.push_back(word.data());
+    }
+    arguments.push_back(nullptr);
+    posix_spawn_file_actions_t actions;
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
+    posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO);
+    RouterCheck check;
+    pid_t child = 0;
+    int status = 0;
+    if (posix_spawnp(&child, arguments[0], &actions, nullptr, arguments.data(), environ) == 0 &&
+        waitpid(child, &status, 0) == child && WIFEXITED(status)) {
+        check = {WEXITSTATUS(status), file_text("/proc/self/fd/" + std::to_string(output))};
+    }
+    posix_spawn_file_actions_destroy(&actions);
+    close(output);
+    return check;
+}
+
+}  // namespace
+
+tl::expected<Needs, std::string> parse_needs(std::string_view text, const std::string& path) {
+    const auto saved = controlplane::saved_text(text);
+    if (!saved) {
+        return tl::unexpected(path + ": " + saved.error());
+    }
+    const controlplane::IniScan scan = controlplane::scan_ini(*saved);
+    ValueReader reader(scan, path);
+    if (!reader.errors().empty()) {
+        return tl::unexpected(join(reader.errors(), "\n"));
+    }
+    Needs needs{.path = path};
+    controlplane::SystemConfig system;
+    reader.read("system", "name", system.name);
+    reader.read("system", "run_dir", system.run_dir);
+    reader.read("eal", "hugepages", needs.hugepages);
+    reader.read("eal", "memory_mb", needs.memory_mb);
+    reader.read("eal", "cores", needs.cores);
+    reader.read("eal", "share_cores", needs.share_cores);
+    reader.read("dataplane", "workers", needs.workers);
+    reader.read("cluster", "address", needs.cluster_address);
+    for (const controlplane::IniSection& section : scan.sections) {
+        if (section.name.starts_with("port ") && needs.ports.size() < controlplane::kPortsMax) {
+            needs.ports.push_back(read_port(reader, section));
+        }
+    }
+    if (!reader.errors().empty()) {
+        return tl::unexpected(join(reader.errors(), "\n"));
+    }
+    if (needs.ports.empty()) {
+        return tl::unexpected(path + ": no [port NAME] section");
+    }
+    needs.is_running = controlplane::is_locked(fs::path(system.run_dir) / (system.name + ".lock"));
+    return needs;
+}
+
+tl::expected<Needs, std::string> load_needs(const std::string& path) {
+    if (access(path.c_str(), R_OK) != 0) {
+        return tl::unexpected(path + ": cannot read the file: " + std::strerror(errno));
+    }
+    // A pipe could not be read by both programs.
+    std::error_code error;
+    if (!fs::is_regular_file(path, error)) {
+        return tl::unexpected(path + ": not a regular file");
+    }
+    if (fs::file_size(path, error) > controlplane::kConfigFileBytesMax) {
+        return tl::unexpected(path + ": too long for a configuration");
+    }
+    const RouterCheck check = run_router_check(path);
+    if (check.status == controlplane::kExitSyntax || check.status == controlplane::kExitMeaning) {
+        return tl::unexpected(check.output);
+    }
+    std::ostringstream text;
+    text << std::ifstream(path).rdbuf();
+    auto needs = parse_needs(text.view(), path);
+    if (needs && check.status == 0) {
+        needs->is_checked = true;
+        if (const auto end = check.output.rfind(" MB in hugepages"); end != std::string::npos) {
+            const std::string before = check.output.substr(0, end);
+            needs->memory_mb = number_of(before.substr(before.rfind(' ') + 1)).value_or(0);
+        }
+    }
+    return needs;
+}
+
+}  // namespace posthaste::tools::doctor

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What a configuration file needs of the machine.
+//
+// The router's own scanner reads the file. Its checks of values and its memory plan need DPDK, so
+// these come from running `posthaste --check --elsewhere`.
+#pragma once
+
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "dataplane/ports/vdev.h"
+
+namespace posthaste::tools::doctor {
+
+// The file of posthaste.service.
+inline constexpr const char* kDefaultConfig = "/etc/posthaste/posthaste.ini";
+
+struct PortNeeds {
+    std::string name;
+    dataplane::DeviceString device{""};
+    bool has_vlan = false;
+    bool promiscuous = false;
+};
+
+struct Needs {
+    std::string path;  // empty: there is no file, so the whole machine is examined
+    bool hugepages = true;
+    unsigned memory_mb = 0;  // 0: not known
+    std::vector<unsigned> cores;
+    bool share_cores = false;
+    unsigned workers = 1;
+    std::string cluster_address;
+    std::vector<PortNeeds> ports;
+    bool is_running = false;  // a router with the name in this file
+    bool is_checked = false;  // posthaste has accepted the file
+};
+
+// Errors have the form FILE:LINE: TEXT.
+[[nodiscard]] tl::expected<Needs, std::string> parse_needs(std::string_view text,
+                                                           const std::string& path);
+// Also asks posthaste, if it is beside this program or in PATH.
+[[nodiscard]] tl::expected<Needs, std::string> load_needs(const std::string& path);
+
+}  // namespace posthaste::tools::doctor

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/doctor/poll_mode_drivers.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+namespace posthaste::tools::doctor {
+namespace {
+
+constexpr std::string_view kLibraryPrefix = "librte_net_";
+constexpr std::string_view kLibrarySuffix = ".so." POSTHASTE_DPDK_ABI;
+
+struct CardFamily {
+    unsigned vendor;
+    const char* library;
+    const char* kernel_drivers;
+};
+
+constexpr auto kCardFamilies = std::to_array<CardFamily>({
+    {0x1022, "axgbe", "amd-xgbe"},  {0x1077, "qede", "qede"},
+    {0x1137, "enic", "enic"},       {0x1425, "cxgbe", "cxgb4 cxgb4vf"},
+    {0x14e4, "bnx2x", "bnx2x"},     {0x14e4, "bnxt", "bnxt_en"},
+    {0x15ad, "vmxnet3", "vmxnet3"}, {0x15b3, "mlx4", "mlx4_core"},
+    {0x15b3, "mlx5", "mlx5_core"},  {0x1924, "sfc", "sfc"},
+    {0x19e5, "hinic", "hinic"},     {0x19ee, "nfp", "nfp nfp_netvf"},
+    {0x1ae0, "gve", "gve gvnic"},   {0x1af4, "virtio", "virtio-pci"},
+    {0x1d0f, "ena", "ena"},         {0x1d6a, "atlantic", "atlantic"},
+    {0x1dd8, "ionic", "ionic"},     {0x8086, "e1000", "e1000 e1000e igb igbvf"},
+    {0x8086, "fm10k", "fm10k"},     {0x8086, "i40e", "i40e"},
+    {0x8086, "iavf", "iavf"},       {0x8086, "ice", "ice"},
+    {0x8086, "igc", "igc"},         {0x8086, "ixgbe", "ixgbe ixgbevf"},
+    {0x8088, "ngbe", "ngbe"},       {0x8088, "txgbe", "txgbe"},
+});
+
+std::optional<PollModeDriver> parse_driver(const char* text, const std::string& library) {
+    try {
+        const auto json = nlohmann::json::parse(text);
+        return PollModeDriver{.name = json.value("name", ""),
+                              .library = library,
+                              .modules = split(json.value("kmod", ""), " *|&"),
+                              .cards = json.value("pci_ids", std::vector<PciId>{})};
+    } catch (const nlohmann::json::exception&) {
+        return std::nullopt;
+    }
+}
+
+}  // namespace
+
+bool PollModeDriver::drives(const PciId& card) const {
+    const auto matches = [](unsigned wanted, unsigned actual) {
+        constexpr unsigned kAnyId = 0xffff;
+        return wanted == kAnyId || wanted == actual;
+    };
+    return std::ranges::any_of(
+        cards, [&](const PciId& id) { return std::ranges::equal(id, card, matches); });
+}
+
+fs::path driver_folder(const fs::path& root) {
+    return root / fs::path(POSTHASTE_DPDK_DRIVERS).relative_path();
+}
+
+std::vector<PollModeDriver> read_poll_mode_drivers(const fs::path& root) {
+    constexpr std::string_view kMark = "PMD_INFO_STRING= ";
+    std::vector<PollModeDriver> drivers;
+    for (const std::string& file : names_in(driver_folder(root))) {
+        if (!file.starts_with(kLibraryPrefix) || !file.ends_with(kLibrarySuffix)) {
+            continue;
+        }
+        const std::string library = file.substr(0, file.find('.')).substr(kLibraryPrefix.size());
+        const std::string bytes = file_text(driver_folder(root) / file);
+        for (auto at = bytes.find(kMark); at != std::string::npos; at = bytes.find(kMark, at + 1)) {
+            const auto driver = parse_driver(bytes.c_str() + at + kMark.size(), library);
+            // net_ice_dcf lists the cards of net_iavf, but takes them only with cap=dcf.
+            if (driver && driver->name != "net_ice_dcf") {
+                drivers.push_back(*driver);
+            }
+        }
+    }
+    return drivers;
+}
+
+bool is_installed(const fs::path& root, const std::string& library) {
+    return is_present(driver_folder(root) /
+                      std::string(kLibraryPrefix).append(library).append(kLibrarySuffix));
+}
+
+std::string debian_package(std::string library) {
+    std::ranges::replace(library, '_', '-');
+    const bool ends_in_digit = library.find_last_of("0123456789") == library.size() - 1;
+    return "librte-net-" + library + (ends_in_digit ? "-" : "") + POSTHASTE_DPDK_ABI;
+}
+
+Words likely_libraries(unsigned vendor, const std::string& kernel_driver) {
+    Words libraries;
+    for (const CardFamily& family : kCardFamilies) {
+        if (family.vendor == vendor &&
+            (kernel_driver.empty() || has(split(family.kernel_drivers), kernel_driver))) {
+            libraries.emplace_back(family.library);
+        }
+    }
+    return libraries;
+}
+
+std::string software_library(const std::string& device) {
+    for (const std::string& library :
+         split("af_packet af_xdp bond failsafe memif null pcap ring tap vhost virtio")) {
+        if (device.starts_with("net_" + library) || device.starts_with(library)) {
+            return library;
+        }
+    }
+    return {};
+}
+
+}  // namespace posthaste::tools::doctor
