@@ -15,6 +15,19 @@ test(
   protocol: 'gtest',
 )
 
+# A program of its own: the doctor's library has some of the router's sources.
+test(
+  'unit-doctor',
+  executable(
+    'unit-doctor',
+    'doctor_test.cpp',
+    cpp_args: dpdk_abi_define,
+    dependencies: [doctor, gtest_main],
+  ),
+  suite: 'unit',
+  protocol: 'gtest',
+)
+
 test(
   'unit-benchmark',
   executable(
