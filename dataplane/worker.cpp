@@ -20,6 +20,7 @@
 #include "dataplane/stages/resolve.h"
 #include "dataplane/stages/rewrite.h"
 #include "dataplane/stages/source_check.h"
+#include "dataplane/trace/burst_tracer.h"
 #include "routing/base/check.h"
 
 namespace posthaste::dataplane {
@@ -173,22 +174,43 @@ unsigned Worker::serve_rx(const ForwardingState& forwarding) noexcept {
     return total;
 }
 
-// Forwards a burst: plain messages by the fast path, all other frames by the stages.
 void Worker::pipeline(const ForwardingState& forwarding,
                       std::uint8_t floor,
                       bool resubmitted,
                       StageTimer& timer) noexcept {
-    const unsigned frames = burst_.received.count();
     ++bursts_;
     burst_.origin = resubmitted ? Origin::resubmitted : Origin::received;
+    if (forwarding.recordings.empty()) [[likely]] {
+        forward(forwarding, floor, timer);
+    } else {
+        forward_recorded(forwarding, floor, timer);
+    }
+}
+
+// Forwards a burst while a trace or a capture runs.
+void Worker::forward_recorded(const ForwardingState& forwarding,
+                              std::uint8_t floor,
+                              StageTimer& timer) noexcept {
+    BurstTracer tracer(burst_, forwarding, options_.id);
+    timer.set_observer(tracer.follows_stages() ? &tracer : nullptr);
+    forward(forwarding, floor, timer);
+    timer.set_observer(nullptr);
+    tracer.finish();
+}
+
+// Forwards a burst: plain messages by the fast path, all other frames by the stages.
+void Worker::forward(const ForwardingState& forwarding,
+                     std::uint8_t floor,
+                     StageTimer& timer) noexcept {
+    const unsigned frames = burst_.received.count();
     const CapabilityTables tables{
         forwarding, fib_, provider_sets_, flow_cache_, names_, counters_.capability};
     IngressState& ingress = ingress_[burst_.ingress];
     if (ingress.skipped_bursts > 0) {
         --ingress.skipped_bursts;
-    } else if (fast_path_ && !resubmitted) {
+    } else if (fast_path_ && burst_.origin == Origin::received) {
         const LaneMask taken = forward_plain(burst_, tables, flows_, *resolver_, floor, tx_);
-        if (!taken.any() && frames >= kProbeFrames) {
+        if (!taken.any() && frames - burst_.traced.count() >= kProbeFrames) {
             ingress.skipped_bursts = options_.skipped_bursts;
         }
         sampler_.sample(burst_, taken, forwarding, fib_, sample_ring_);
@@ -260,6 +282,7 @@ unsigned Worker::serve_inject() noexcept {
     }
     std::array<Injected, kBurstMax> items;
     const std::span came = std::span(items).first(inject_.pop(items));
+    const ForwardingState& forwarding = forwarding_.read();
     for (const Injected& item : came) {
         if (item.kind != InjectKind::transmit) {
             continue;
@@ -270,9 +293,12 @@ unsigned Worker::serve_inject() noexcept {
         if (!enqueue(item.frame, tx_[item.port])) {
             rte_pktmbuf_free(item.frame);
             port.tx_discarded.add(1);
+        } else if (!forwarding.recordings.empty()) [[unlikely]] {
+            const FrameRecord sent{.port = item.port, .verdict = FrameVerdict::sent};
+            record_frame(forwarding, options_.id, FrameSegments::of(*item.frame), sent, now_ms_);
         }
     }
-    resubmit(forwarding_.read(), came);
+    resubmit(forwarding, came);
     return static_cast<unsigned>(came.size());
 }
 

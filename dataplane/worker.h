@@ -166,6 +166,10 @@ class alignas(64) Worker {
                   std::uint8_t floor,
                   bool resubmitted,
                   StageTimer& timer) noexcept;
+    [[gnu::noinline]] void forward_recorded(const ForwardingState& forwarding,
+                                            std::uint8_t floor,
+                                            StageTimer& timer) noexcept;
+    void forward(const ForwardingState& forwarding, std::uint8_t floor, StageTimer& timer) noexcept;
     void run_stages(const CapabilityTables& tables, std::uint8_t floor, StageTimer& timer) noexcept;
     void resubmit(const ForwardingState& forwarding, std::span<const Injected> held) noexcept;
     void warm_cache() noexcept;

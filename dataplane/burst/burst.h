@@ -60,6 +60,7 @@ struct BurstLanes {
     LaneMask multicast;       // subset of to_capability: to all providers; set by capability
     LaneMask misrouted;       // another router sent it here, but the destination is not here
     LaneMask unrouted;        // no usable route here: other routers are asked
+    LaneMask traced;          // the fast path leaves them to the stages
     LaneMask surplus_of;      // lanes that have an entry in `surplus`
 };
 

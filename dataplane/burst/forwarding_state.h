@@ -26,6 +26,8 @@ class PolicySet;
 
 namespace posthaste::dataplane {
 
+class Recording;
+
 enum class Role : std::uint8_t { edge, fabric };
 
 enum class SourceCheck : std::uint8_t { strict, port, off };  // MAC+IP and port; port only; none
@@ -77,6 +79,8 @@ struct ForwardingState {
     // Null: no policies. Several ForwardingStates may share one set. Only the control thread makes
     // and frees ForwardingStates, so workers never change the reference count.
     std::shared_ptr<const routing::PolicySet> policies;
+    // Traces and captures that run, at most kRecordingsMax. Shared like `policies`.
+    std::vector<std::shared_ptr<Recording>> recordings;
 
     // By router number: the route to that router, used for copies of multicast frames.
     std::vector<routing::FibEntry> routers;

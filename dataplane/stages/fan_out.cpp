@@ -13,6 +13,7 @@
 #include "dataplane/stages/resolve.h"
 #include "dataplane/stages/rewrite.h"
 #include "dataplane/stages/segments.h"
+#include "dataplane/trace/burst_tracer.h"
 
 namespace posthaste::dataplane {
 
@@ -259,6 +260,9 @@ void FanOut::send(const CapabilityTables& tables, const OnwardTables& onward) no
     copies.messages |= plain_;
     plain_ = LaneMask();
     transmit(copies, onward.tx);
+    if (!forwarding.recordings.empty()) [[unlikely]] {
+        record_copies(copies, forwarding, onward.policies.worker);
+    }
     count(copies, onward.counters);
     release(copies);
     for (std::size_t port = 0; port < onward.tx.size(); ++port) {

@@ -296,21 +296,22 @@ LaneMask forward_plain(Burst& burst,
     }
     PlainBurst path(burst, tables, *index, tx);
     path.look_ahead();
-    LaneMask allowed = path.allowed_lanes();
+    const LaneMask offered = burst.received - burst.traced;
+    LaneMask allowed = path.allowed_lanes() & offered;
     if (floor != 0) [[unlikely]] {
         allowed = path.at_least(floor, allowed);
     }
     // Frames of one kind often come together: begins with that of the first frame.
     LaneMask taken;
-    const bool begins_with_anycast = path.has_anycast(burst.received);
+    const bool begins_with_anycast = path.has_anycast(offered);
     if (!begins_with_anycast) {
         taken = path.forward(allowed & path.plain_lanes(Addressing::agent));
     }
-    if (path.has_anycast(burst.received - taken)) {
+    if (path.has_anycast(offered - taken)) {
         const LaneMask plain = path.plain_lanes(Addressing::capability_any);
         taken |= path.forward_anycast((allowed & plain) - taken, flows);
     }
-    if (begins_with_anycast && taken != burst.received) {
+    if (begins_with_anycast && taken != offered) {
         const LaneMask plain = path.plain_lanes(Addressing::agent);
         taken |= path.forward((allowed & plain) - taken);
     }

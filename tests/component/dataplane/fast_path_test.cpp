@@ -9,6 +9,7 @@
 
 #include <random>
 
+#include "dataplane/trace/recording.h"
 #include "routing/policy/policy_set.h"
 #include "tests/support/capability_router.h"
 #include "tests/support/fake_mbuf.h"
@@ -333,12 +334,17 @@ TEST(fast_path, gives_what_the_stages_give) {
     for (std::uint32_t round = 0; round < kRounds && !HasFailure(); ++round) {
         SCOPED_TRACE("round " + std::to_string(round));
         Draw draw(round);
-        const ForwardingState state = any_state(draw);
+        ForwardingState state = any_state(draw);
+        if (round % 4 == 0) {  // a trace takes the first frames from the fast path
+            state.recordings.push_back(std::make_shared<Recording>(
+                RecordingOptions{.count = 1 + round % 7, .slots = 8, .through_stages = true}));
+        }
         const bool router_out = draw.odd(4);
         const std::uint32_t now_ms = 1 + round * 7;
         for (CapabilityRouter* router : routers.both()) {
             router->set_ms(now_ms);
             router->publish(state);
+            state.recordings.clear();  // only the first router has the trace
             router->fib().routers().set_out(kRouterNumber, router_out);
         }
         if (draw.one_in(3)) {

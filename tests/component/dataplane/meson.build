@@ -3,6 +3,7 @@ test(
   executable(
     'component-dataplane',
     [
+      'burst_tracer_test.cpp',
       'capability_test.cpp',
       'flow_entries_test.cpp',
       'fan_out_test.cpp',

@@ -6,6 +6,7 @@ test(
       'capability_test.cpp',
       'idle_wait_test.cpp',
       'policy_test.cpp',
+      'recording_test.cpp',
       'ring_test.cpp',
       'worker_test.cpp',
     ],

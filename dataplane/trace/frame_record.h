@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// FrameRecord: what happened to one frame, for a trace or a capture. A plain value.
+#pragma once
+
+#include <cstdint>
+
+#include "dataplane/burst/counters.h"
+
+namespace posthaste::dataplane {
+
+enum class FrameVerdict : std::uint8_t {
+    forwarded,
+    answered,  // a heartbeat or a path test
+    punted,
+    dropped,
+    sent,  // the record has the frame as it leaves, and `port` is the egress port
+};
+
+// The parts of a Fib entry that a trace shows.
+struct RecordedRoute {
+    bool found = false;
+    routing::RouteKind kind = routing::RouteKind::local;
+    std::uint16_t router = routing::kNoRouter;
+    routing::AgentId agent{};
+};
+
+struct FrameRecord {
+    std::uint64_t tsc = 0;
+    std::uint64_t cycles = 0;  // that its burst took
+    std::uint32_t length = 0;  // of the whole frame
+    std::uint16_t port = 0;
+    std::uint16_t egress = 0;  // if forwarded or answered
+    Origin origin = Origin::received;
+    FrameVerdict verdict = FrameVerdict::dropped;
+    routing::Drop reason = routing::Drop::none;
+    PuntClass punt_class = PuntClass::count;
+    std::uint32_t stages = 0;         // one bit for each Stage that the frame has entered
+    Stage last_stage = Stage::count;  // it gave the verdict; count: the verdict is from elsewhere
+    bool error_sent = false;
+    bool error_suppressed = false;
+    bool to_capability = false;
+    bool multicast = false;
+    bool from_flow_cache = false;
+    RecordedRoute looked_up{};  // after `lookup`
+    RecordedRoute route{};      // at the end
+
+    [[nodiscard]] bool has_entered(Stage stage) const noexcept {
+        return (stages >> static_cast<unsigned>(stage) & 1) != 0;
+    }
+};
+
+static_assert(kStageCount <= 32, "FrameRecord::stages has a bit for each Stage");
+
+}  // namespace posthaste::dataplane
