@@ -101,6 +101,14 @@ tl::expected<std::uint32_t, std::string> Membership::ask_keys(KeyAction action,
     return state_->layer().ask_keys(action, key, now_ms);
 }
 
+void Membership::send_direct(std::string_view member, std::string_view payload) {
+    state_->layer().send_direct(member, payload);
+}
+
+std::vector<std::pair<std::string, std::string>> Membership::take_direct() {
+    return state_->layer().take_direct();
+}
+
 std::vector<MemberView> Membership::members() const {
     return state_->members();
 }

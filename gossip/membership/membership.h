@@ -83,6 +83,11 @@ class Membership {
                                                                     std::string_view key,
                                                                     std::uint64_t now_ms);
 
+    // Sends one datagram to a member. It may be lost. Members without direct messages ignore it.
+    void send_direct(std::string_view member, std::string_view payload);
+    // Sender and payload of the direct messages since the last call. Their number is bounded.
+    [[nodiscard]] std::vector<std::pair<std::string, std::string>> take_direct();
+
     [[nodiscard]] std::vector<MemberView> members() const;
     [[nodiscard]] std::optional<MemberView> member(std::string_view name) const;
     [[nodiscard]] std::size_t alive_count() const;

@@ -26,6 +26,11 @@ namespace posthaste::gossip::membership {
 // Limit of members that relay an answer, whatever the query requests.
 inline constexpr std::size_t kResponseRelaysMax = 16;
 
+// A direct message is the ack of a query that does not exist, with this flag and a payload. So
+// members that do not know the flag ignore it, as they do a late ack.
+inline constexpr std::uint32_t kResponseIsDirect = 1U << 16;
+inline constexpr std::size_t kDirectMessagesMax = 256;  // that wait to be taken
+
 class SerfLayer final : public UserLayer {
   public:
     // `host` must outlive the layer.
@@ -51,6 +56,9 @@ class SerfLayer final : public UserLayer {
     [[nodiscard]] tl::expected<std::uint32_t, std::string> ask_keys(KeyAction action,
                                                                     std::string_view key,
                                                                     std::uint64_t now_ms) override;
+
+    void send_direct(std::string_view member, std::string_view payload) override;
+    [[nodiscard]] std::vector<std::pair<std::string, std::string>> take_direct() override;
 
     void on_timer(std::uint64_t now_ms) override;
     [[nodiscard]] std::uint64_t next_due_ms() const override;
@@ -104,6 +112,7 @@ class SerfLayer final : public UserLayer {
                  std::uint32_t flags,
                  std::string payload);
     void take_response(const QueryResponse& response);
+    void keep_direct(const QueryResponse& response);
     void take_relay(const Relay& relay, std::uint64_t now_ms);
     [[nodiscard]] std::uint64_t query_timeout_ms() const;
     [[nodiscard]] bool ask(OwnQuery own,
@@ -122,6 +131,7 @@ class SerfLayer final : public UserLayer {
     QueryBuffer queries_;
     OwnQueries own_queries_;
     std::vector<std::string> prunes_;
+    std::vector<std::pair<std::string, std::string>> direct_;
     BroadcastNumber leave_number_ = 0;
     std::uint32_t questions_ = 0;
     bool leaving_ = false;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // SerfLayer: answers queries of other members, and sends our own.
 #include <algorithm>
+#include <utility>
 
 #include "gossip/membership/address.h"
 #include "gossip/membership/serf_codec.h"
@@ -234,7 +235,36 @@ tl::expected<std::uint32_t, std::string> SerfLayer::ask_keys(KeyAction action,
     return questions_;
 }
 
+void SerfLayer::send_direct(std::string_view member, std::string_view payload) {
+    const SwimMember receiver = host_.find(member);
+    if (const auto to = socket_address_of(receiver.address, receiver.port)) {
+        send(*to,
+             encode_serf(QueryResponse{.from = host_.options().name,
+                                       .flags = kResponseIsAck | kResponseIsDirect,
+                                       .payload = std::string(payload)}));
+    }
+}
+
+std::vector<std::pair<std::string, std::string>> SerfLayer::take_direct() {
+    return std::exchange(direct_, {});
+}
+
+void SerfLayer::keep_direct(const QueryResponse& response) {
+    if (!host_.find(response.from).found ||
+        response.payload.size() > host_.options().limits.packet_bytes) {
+        host_.refuse(Refusal::bad_query);
+    } else if (direct_.size() == kDirectMessagesMax) {
+        host_.refuse(Refusal::queue_full);
+    } else {
+        direct_.emplace_back(response.from, response.payload);
+    }
+}
+
 void SerfLayer::take_response(const QueryResponse& response) {
+    if ((response.flags & kResponseIsDirect) != 0) {
+        keep_direct(response);
+        return;
+    }
     if ((response.flags & kResponseIsAck) != 0) {
         return;
     }

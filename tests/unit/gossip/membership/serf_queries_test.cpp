@@ -58,6 +58,23 @@ KeyAnswers last_answers(const SerfScene& scene) {
     return scene.host.events.back().keys;
 }
 
+TEST(serf_direct, messages_pass_only_between_members_and_are_bounded) {
+    SerfScene scene;
+    scene.layer.send_direct("stranger", "hello");
+    scene.layer.send_direct("a", "hello");
+    ASSERT_EQ(scene.host.sent.size(), 1U);
+    auto message = std::get<QueryResponse>(*decode_serf(scene.host.sent[0].second));
+    EXPECT_NE(message.flags & kResponseIsAck, 0U) << "so that earlier releases ignore it";
+    message.from = "stranger";
+    scene.hear(message);
+    message.from = "b";
+    for (std::size_t i = 0; i <= kDirectMessagesMax; ++i) {
+        scene.hear(message);
+    }
+    const std::pair<std::string, std::string> expected{"b", "hello"};
+    EXPECT_EQ(scene.layer.take_direct(), std::vector(kDirectMessagesMax, expected));
+}
+
 TEST(serf_queries, a_query_is_relayed_once_as_it_came_unless_it_says_otherwise) {
     SerfScene scene;
     const std::string payload = encode_serf(query(5, 1, "uptime"));
