@@ -213,6 +213,7 @@ void AdminSession::answer(std::string_view line) {
         return;
     }
     Reply reply = execute_(call.words, call.named, call.caller);
+    waits_for_reader_ = reply.ongoing != nullptr && reply.ongoing->waits_for_reader();
     if (reply.ongoing == nullptr) {
         put(call.id, std::move(reply.outcome), false);
         return;

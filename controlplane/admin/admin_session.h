@@ -57,6 +57,9 @@ class AdminSession {
     // True: all answers have been sent, and no further request can arrive.
     [[nodiscard]] bool finished() const noexcept;
 
+    // Of the last request, also after its last answer: see StreamingReply.
+    [[nodiscard]] bool waits_for_reader() const { return waits_for_reader_; }
+
   private:
     [[nodiscard]] bool has_line() const noexcept { return line_end_ != std::string::npos; }
 
@@ -80,6 +83,7 @@ class AdminSession {
     bool input_ended_ = false;
     std::unique_ptr<StreamingReply> ongoing_;  // while set, no new request is served
     Json ongoing_id_;
+    bool waits_for_reader_ = false;
 };
 
 }  // namespace posthaste::controlplane

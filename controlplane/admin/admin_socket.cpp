@@ -116,7 +116,7 @@ void AdminSocket::poll(std::uint64_t now_ms) {
     for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
         // The last answer may have filled the buffer of the socket exactly.
         const auto waits = [](const AdminSession& session) {
-            return !session.output().empty() || session.has_work();
+            return (!session.output().empty() || session.has_work()) && !session.waits_for_reader();
         };
         if (slots_[slot] && waits(slots_[slot]->session) &&
             now_ms - slots_[slot]->progress_ms > options_.stall_ms) {

@@ -30,6 +30,9 @@ class StreamingReply {
     // True: it runs until the next request or the end of the connection. False: it ends by
     // itself within kOngoingMsMax, or before the patience of the caller ends.
     [[nodiscard]] virtual bool is_endless() const = 0;
+
+    // True: a client that does not read keeps its connection. The reply tells it what it missed.
+    [[nodiscard]] virtual bool waits_for_reader() const { return false; }
 };
 
 // The result of a command: its answer, or a StreamingReply that will have the answers.
