@@ -37,6 +37,7 @@ std::string place_text(const routing::Endpoint& endpoint) {
 bool ControlLoop::do_work(std::uint64_t now_ms) {
     router_.builder.collect();
     router_.forwarding_stale |= router_.policies.turn();
+    router_.forwarding_stale |= router_.tracing.turn();
     const bool more_claims = serve_cluster(now_ms);
     publish(now_ms);  // changes that operators and the builder have made since the last cycle
     note_refusal();
@@ -59,8 +60,9 @@ bool ControlLoop::do_work(std::uint64_t now_ms) {
 
 bool ControlLoop::is_work_pending() const {
     return router_.forwarding_stale || router_.fib_writer->is_behind() ||
-           !waiting_frames_.empty() || router_.pending_acks.size() > 0 ||
-           router_.route_waits.size() > 0 || router_.builder.pending() > 0 ||
+           router_.tracing.is_active() || !waiting_frames_.empty() ||
+           router_.pending_acks.size() > 0 || router_.route_waits.size() > 0 ||
+           router_.builder.pending() > 0 ||
            router_.capabilities->index().next_due_ms().has_value() ||
            router_.patterns->directory().next_due_ms().has_value();
 }
@@ -129,15 +131,18 @@ void ControlLoop::serve_neighbour(const Punted& punted, std::uint64_t now_ms) {
 
 void ControlLoop::serve_registration(unsigned worker, const Punted& punted, std::uint64_t now_ms) {
     const dataplane::PortView& port = router_.forwarding->read().ports[punted.ingress];
+    std::vector<std::uint8_t> request;  // for traces and captures: the answer overwrites the frame
+    if (!router_.forwarding->read().recordings.empty()) {
+        const auto bytes = first_segment(punted.frame);
+        request.assign(bytes.begin(), bytes.end());
+    }
     const ControlOutcome outcome =
         router_.registrar->receive(punted.ingress, port, first_segment(punted.frame), now_ms);
     note_registered(outcome, now_ms);
-    ControlPortCounters& counters = router_.counters.port[punted.ingress];
     if (outcome.drop == Drop::none) {
-        ++counters.consumed;
+        ++router_.counters.port[punted.ingress].consumed;
     } else {
-        ++counters.dropped;
-        ++counters.drops[static_cast<std::size_t>(outcome.drop)];
+        note_drop({request}, punted.ingress, outcome.drop);
     }
     const auto answer =
         first_segment(punted.frame)
@@ -328,6 +333,7 @@ void ControlLoop::publish_forwarding_state() {
     if (router_.forwarding->publish(next)) {
         ++router_.forwarding_version;
         router_.forwarding_stale = false;
+        router_.tracing.note_published();
     }
 }
 

@@ -14,6 +14,7 @@
 
 #include "controlplane/router.h"
 #include "dataplane/stages/punt.h"
+#include "dataplane/trace/recording.h"
 
 struct rte_mbuf;
 
@@ -100,6 +101,8 @@ class ControlLoop {
                                      std::span<const std::uint8_t> bytes);
     void originate(std::uint16_t port, std::span<const std::uint8_t> bytes);
     void send_answer(unsigned worker, rte_mbuf* frame, std::uint16_t port, std::size_t bytes);
+    // Counts a drop, and shows it to traces and captures.
+    void note_drop(const dataplane::FrameSegments& frame, std::uint16_t ingress, routing::Drop why);
     void drop(rte_mbuf* frame, std::uint16_t ingress, routing::Drop why);
     // As drop(), but sends an error reply if the sender has asked for one.
     void drop_answered(rte_mbuf* frame,

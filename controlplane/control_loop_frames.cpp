@@ -8,6 +8,7 @@
 
 #include "controlplane/control_loop.h"
 #include "controlplane/punted_frame.h"
+#include "dataplane/trace/burst_tracer.h"
 #include "routing/frame/frame.h"
 
 namespace posthaste::controlplane {
@@ -70,10 +71,21 @@ void ControlLoop::send_answer(unsigned worker,
     rte_pktmbuf_free(frame);
 }
 
-void ControlLoop::drop(rte_mbuf* frame, std::uint16_t ingress, Drop why) {
+void ControlLoop::note_drop(const dataplane::FrameSegments& frame,
+                            std::uint16_t ingress,
+                            Drop why) {
     ControlPortCounters& counters = router_.counters.port[ingress];
     ++counters.dropped;
     ++counters.drops[static_cast<std::size_t>(why)];
+    dataplane::record_frame(router_.forwarding->read(),
+                            router_.config.dataplane.workers,
+                            frame,
+                            {.port = ingress, .reason = why},
+                            static_cast<std::uint32_t>(router_.now_ms()));
+}
+
+void ControlLoop::drop(rte_mbuf* frame, std::uint16_t ingress, Drop why) {
+    note_drop(dataplane::FrameSegments::of(*frame), ingress, why);
     rte_pktmbuf_free(frame);
 }
 
@@ -81,9 +93,7 @@ void ControlLoop::drop_answered(rte_mbuf* frame,
                                 std::uint16_t ingress,
                                 Drop why,
                                 std::uint64_t now_ms) {
-    ControlPortCounters& counters = router_.counters.port[ingress];
-    ++counters.dropped;
-    ++counters.drops[static_cast<std::size_t>(why)];
+    note_drop(dataplane::FrameSegments::of(*frame), ingress, why);
     const dataplane::PortView& port = router_.forwarding->read().ports[ingress];
     const std::size_t bytes = router_.registrar->answer_dropped(
         ingress, port, first_segment(frame), rte_pktmbuf_pkt_len(frame), why, now_ms);

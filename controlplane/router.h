@@ -39,6 +39,7 @@
 #include "controlplane/store/pending_acks.h"
 #include "controlplane/store/saved_agents.h"
 #include "controlplane/store/store.h"
+#include "controlplane/trace/tracing.h"
 #include "dataplane/burst/coarse_clock.h"
 #include "dataplane/ports/pool.h"
 #include "dataplane/ports/port.h"
@@ -157,6 +158,7 @@ class Router {
     PendingAcks pending_acks;  // acknowledgements that wait for `saved`
     ControlCounters counters;
     EventLog events;
+    Tracing tracing{make_trace_host()};
     MemoryTaken taken;
     TableAlarm table_alarm;
     MemoryGuard memory_guard;
@@ -179,6 +181,7 @@ class Router {
     [[nodiscard]] tl::expected<void, std::string> open_tables();
     [[nodiscard]] tl::expected<void, std::string> create_workers();
     [[nodiscard]] tl::expected<void, std::string> open_cluster();
+    [[nodiscard]] std::unique_ptr<TraceHost> make_trace_host();
     void join_cluster();
     void start_fib_maintenance();
 

@@ -8,6 +8,7 @@
 #include "controlplane/command/protocol.h"
 #include "controlplane/config/endpoint_text.h"
 #include "routing/capability/offer.h"
+#include "routing/frame/drop.h"
 
 namespace posthaste::controlplane {
 
@@ -16,6 +17,7 @@ namespace {
 constexpr std::size_t kNameBytesMax = 255;
 constexpr std::size_t kSectionNameBytesMax = 64;
 constexpr std::size_t kCursorBytesMax = 128;
+constexpr unsigned kCountArgumentMax = 1'000'000'000;
 
 // Refuses control characters: nobody can type them back, and they could change the terminal.
 bool is_text(std::string_view value, std::size_t bytes_max) noexcept {
@@ -67,7 +69,12 @@ std::string_view name_of(ValueKind kind) noexcept {
         case ValueKind::payload:
             return "payload";
         case ValueKind::number:
+        case ValueKind::count:
             return "number";
+        case ValueKind::reason:
+            return "reason";
+        case ValueKind::file:
+            return "file";
         case ValueKind::endpoint:
             return "endpoint";
         case ValueKind::mac:
@@ -103,6 +110,12 @@ std::string_view allowed(ValueKind kind) noexcept {
             return "1 to 9000 bytes as hexadecimal digits; posthastectl also accepts a file";
         case ValueKind::number:
             return "a number from 1 to 1000";
+        case ValueKind::count:
+            return "a number from 1 to 1000000000";
+        case ValueKind::reason:
+            return "any, or a reason that 'show drops --all' lists";
+        case ValueKind::file:
+            return "the path of a file, or - for standard output";
         case ValueKind::endpoint:
             return "a unicast address: IP, IPv4:PORT or [IPv6]:PORT";
         case ValueKind::mac:
@@ -138,6 +151,15 @@ bool is_valid(ValueKind kind, std::string_view value) noexcept {
             const auto number = to_number<unsigned>(value);
             return number && *number >= 1 && *number <= kPageMax;
         }
+        case ValueKind::count: {
+            const auto number = to_number<unsigned>(value);
+            return number && *number >= 1 && *number <= kCountArgumentMax;
+        }
+        case ValueKind::reason:
+            return value == "any" ||
+                   (value != "none" && std::ranges::count(routing::kDropNames, value) > 0);
+        case ValueKind::file:
+            return !value.empty();
         case ValueKind::endpoint:
             return host_endpoint_from_text(value).has_value();
         case ValueKind::mac: {

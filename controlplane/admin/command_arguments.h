@@ -30,6 +30,9 @@ enum class ValueKind : std::uint8_t {
     cursor,      // opaque, from an earlier answer
     key,         // 16, 24 or 32 bytes in base64
     topic,       // of events
+    count,       // 1..1 000 000 000
+    reason,      // name of a drop reason, or "any"
+    file,        // path on the machine of the client
     word,        // word of a command, for help
     flag,        // takes no value
 };

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The commands `trace` and `capture`: their options and their start. frame_stream.h describes the
+// answers.
+#pragma once
+
+#include <array>
+
+#include "controlplane/admin/command_tree.h"
+#include "controlplane/trace/tracing.h"
+
+namespace posthaste::controlplane {
+
+// The options of both commands, followed by those of one.
+template <typename... Own>
+constexpr auto frame_options(const Own&... own) {
+    return std::array{
+        Parameter{"agent", ValueKind::agent, Need::optional, "Only frames from or to this id."},
+        Parameter{
+            "capability", ValueKind::name, Need::optional, "Only messages to this capability."},
+        Parameter{"port", ValueKind::port, Need::optional, "Only frames of this port."},
+        Parameter{"drop",
+                  ValueKind::reason,
+                  Need::optional,
+                  "Only frames dropped for this reason, or for any."},
+        Parameter{"flagged", ValueKind::flag, Need::optional, "Only frames with the trace flag."},
+        Parameter{"seconds", ValueKind::count, Need::optional, "Duration. Default: no limit."},
+        Parameter{"write",
+                  ValueKind::file,
+                  Need::optional,
+                  "File that posthastectl writes. Default: standard output."},
+        own...};
+}
+
+inline constexpr std::array kTraceOptions =
+    frame_options(Parameter{"count",
+                            ValueKind::count,
+                            Need::optional,
+                            "Frames to show. Default: 10; with --seconds no limit."},
+                  Parameter{"otlp",
+                            ValueKind::flag,
+                            Need::optional,
+                            "posthastectl prints OpenTelemetry spans as JSON."});
+
+inline constexpr std::array kCaptureOptions = frame_options(
+    Parameter{"count", ValueKind::count, Need::optional, "Frames to capture. Default: no limit."},
+    Parameter{"bytes", ValueKind::count, Need::optional, "Bytes to keep of a frame. Default: all."},
+    Parameter{"sent", ValueKind::flag, Need::optional, "Also capture frames as they leave."});
+
+// full: too many traces and captures run.
+[[nodiscard]] Reply begin_trace(Tracing& tracing, const Arguments& arguments);
+[[nodiscard]] Reply begin_capture(Tracing& tracing, const Arguments& arguments);
+
+}  // namespace posthaste::controlplane
