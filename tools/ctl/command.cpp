@@ -5,6 +5,8 @@
 #include <charconv>
 #include <optional>
 
+#include "tools/ctl/check.h"
+#include "tools/ctl/frames.h"
 #include "tools/ctl/payload.h"
 #include "tools/ctl/render.h"
 #include "tools/ctl/verdict.h"
@@ -15,14 +17,9 @@ namespace {
 
 namespace code = controlplane::code;
 
-std::string to_text(const Json& value, const Settings& settings) {
-    return value.dump(settings.one_line ? -1 : 2, ' ', false, Json::error_handler_t::replace) +
-           '\n';
-}
-
 Result refused(const Settings& settings, int exit_code, const Json& error) {
     if (settings.json) {
-        return {exit_code, to_text({{"error", error}}, settings), {}};
+        return {exit_code, json_text({{"error", error}}, settings), {}};
     }
     return {exit_code, {}, "posthastectl: " + render_error(error)};
 }
@@ -125,14 +122,11 @@ Result run_events(RouterClient& router,
     Result result;
     tl::expected<Json, std::string> answer = router.ask(words, -1);
     for (;;) {
-        if (!answer) {
-            return failure(settings, kExitUnreachable, "unreachable", answer.error());
-        }
-        if (!(*answer)["ok"].get<bool>()) {
-            return refused(settings, exit_code_of((*answer)["error"]), (*answer)["error"]);
+        if (!answer || !(*answer)["ok"].get<bool>()) {
+            return failure_of(answer, settings);
         }
         const Json& event = (*answer)["data"];
-        const std::string line = settings.json ? to_text(event, one_line) : event_line(event);
+        const std::string line = settings.json ? json_text(event, one_line) : event_line(event);
         if (print != nullptr) {
             print(line);
         } else {
@@ -158,6 +152,12 @@ Result run_command(RouterClient& router,
     const std::vector<std::string>& words = *loaded;
     if (!words.empty() && words.front() == "events") {
         return run_events(router, words, settings, print);
+    }
+    if (!words.empty() && (words.front() == "trace" || words.front() == "capture")) {
+        return run_frames(router, words, settings);
+    }
+    if (!words.empty() && words.front() == "check") {
+        return check_result(router.ask(words), settings);
     }
     const PageRequest request = split_page_request(words);
     std::vector<std::string> first = words;
@@ -188,8 +188,18 @@ Result run_command(RouterClient& router,
         return refused(settings, exit_code_of(**pages), **pages);
     }
     return {exit_code_of_answer(data),
-            settings.json ? to_text(data, settings) : render(view_of(words), data, settings.wide),
+            settings.json ? json_text(data, settings) : render(view_of(words), data, settings.wide),
             {}};
+}
+
+std::string json_text(const Json& value, const Settings& settings) {
+    return value.dump(settings.one_line ? -1 : 2, ' ', false, Json::error_handler_t::replace) +
+           '\n';
+}
+
+Result failure_of(const tl::expected<Json, std::string>& answer, const Settings& settings) {
+    return answer ? refused(settings, exit_code_of((*answer)["error"]), (*answer)["error"])
+                  : failure(settings, kExitUnreachable, "unreachable", answer.error());
 }
 
 Result failure(const Settings& settings,

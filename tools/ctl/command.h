@@ -24,11 +24,18 @@ using Print = std::function<void(const std::string&)>;
 
 // Reads files named in the command. Fetches pages until --limit, or the router's default, is
 // reached. Streaming answers are passed to `print` as they arrive; without `print` they must be
-// limited.
+// limited. `trace` and `capture` write their frames themselves.
 [[nodiscard]] Result run_command(RouterClient& router,
                                  const std::vector<std::string>& typed,
                                  const Settings& settings,
                                  const Print& print = nullptr);
+
+// A value as --json prints it.
+[[nodiscard]] std::string json_text(const Json& value, const Settings& settings);
+
+// For a result of RouterClient::ask() that is no answer, or a refusal.
+[[nodiscard]] Result failure_of(const tl::expected<Json, std::string>& answer,
+                                const Settings& settings);
 
 // An error of the client itself, formatted as the settings say.
 [[nodiscard]] Result failure(const Settings& settings,

@@ -33,6 +33,8 @@ class RouterClient {
                                                       std::optional<int> patience_ms = {});
     // Waits for the next answer of a request whose last answer had "more". No time limit.
     [[nodiscard]] tl::expected<Json, std::string> ask_on();
+    // Closes the connection. The next request opens another one.
+    void disconnect();
 
   private:
     [[nodiscard]] tl::expected<void, std::string> connect();
@@ -41,7 +43,6 @@ class RouterClient {
     [[nodiscard]] tl::expected<void, std::string> wait(short events, long deadline_ms) const;
     [[nodiscard]] tl::expected<Json, std::string> read_answer(long deadline_ms);
     [[nodiscard]] bool is_stale() const;
-    void disconnect();
 
     std::string path_;
     int timeout_ms_;
