@@ -62,6 +62,9 @@ local f = {
     tlv = ProtoField.bytes("posthaste.tlv", "TLV"),
     tlv_type = ProtoField.uint8("posthaste.tlv.type", "Type", base.DEC, tlv_types),
     tlv_text = ProtoField.string("posthaste.tlv.text", "Text"),
+    trace_id = ProtoField.bytes("posthaste.tlv.trace_id", "Trace id"),
+    parent_id = ProtoField.bytes("posthaste.tlv.parent_id", "Parent id"),
+    sampled = ProtoField.bool("posthaste.tlv.sampled", "Sampled", 8, nil, 1),
     lease = ProtoField.uint32("posthaste.tlv.lease_ms", "Lease, ms"),
     state = ProtoField.uint8("posthaste.tlv.state", "State", base.DEC, states),
     epoch = ProtoField.uint32("posthaste.tlv.epoch", "Epoch"),
@@ -94,6 +97,10 @@ local function add_tlvs(bytes, tree)
             local value = bytes(at + 2, length)
             if kind == 1 or kind == 32 then
                 branch:add(f.tlv_text, value, value:string(ENC_UTF_8))
+            elseif kind == 3 and length >= 29 then
+                branch:add(f.trace_id, value(2, 16))
+                branch:add(f.parent_id, value(19, 8))
+                branch:add(f.sampled, value(28, 1))
             elseif kind == 33 and length == 4 then
                 branch:add(f.lease, value)
             elseif kind == 34 and length == 1 then

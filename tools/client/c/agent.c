@@ -450,7 +450,21 @@ ph_error ph_request(ph_agent* agent,
                     size_t bytes,
                     int timeout_ms,
                     ph_message** answer) {
+    return ph_request_traced(agent, to, data, bytes, NULL, timeout_ms, answer);
+}
+
+ph_error ph_request_traced(ph_agent* agent,
+                           ph_address to,
+                           const void* data,
+                           size_t bytes,
+                           const char* traceparent,
+                           int timeout_ms,
+                           ph_message** answer) {
     *answer = NULL;
+    struct trace trace;
+    if (!trace_from_text(&trace, traceparent)) {
+        return PH_INVALID;
+    }
     if (message_error(&to, bytes) != PH_OK || to.addressing == TO_ALL) {
         return to.addressing == TO_ALL ? PH_INVALID : message_error(&to, bytes);
     }
@@ -460,7 +474,7 @@ ph_error ph_request(ph_agent* agent,
     const uint64_t now = now_us();
     struct waiter waiter = {
         .next = agent->waiters,
-        .ticket = ph_core_request(agent->core, &to, data, bytes, timeout, now),
+        .ticket = ph_core_request_traced(agent->core, &to, data, bytes, traceparent, timeout, now),
     };
     if (waiter.ticket == 0) {
         pthread_mutex_unlock(&agent->lock);
@@ -536,6 +550,26 @@ ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes,
     }
     stage->sent_at = now;
     pthread_mutex_unlock(&agent->staging);
+    return error;
+}
+
+ph_error ph_send_traced(ph_agent* agent,
+                        ph_address to,
+                        const void* data,
+                        size_t bytes,
+                        const char* traceparent,
+                        ph_flags flags) {
+    if (atomic_load(&agent->ended)) {
+        return PH_CLOSED;
+    }
+    await_room(agent);
+    unstage_all(agent);
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    const ph_error error =
+        ph_core_send_traced(agent->core, &to, data, bytes, traceparent, flags, now);
+    settle(agent, now);
+    pthread_mutex_unlock(&agent->lock);
     return error;
 }
 

@@ -160,6 +160,9 @@ ph_message* message_in(struct block* block,
     struct stored* const stored = &block->stored[index];
     stored->next = NULL;
     stored->block = block;
+    if (index == 0) {
+        trace_from_frame(&block->trace, frame);
+    }
     stored->message = (ph_message){.from = frame->from,
                                    .to = frame->to,
                                    .conversation = frame->conversation,

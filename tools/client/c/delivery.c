@@ -67,9 +67,10 @@ size_t write_name(const ph_address* to, uint8_t* tlvs) {
     return 2 + length;
 }
 
-/* The TLVs of a fragment, or of a message that names its capability. */
+/* The TLVs of a fragment, or of a message with a name or a trace context. */
 static size_t write_tlvs(const struct delivery* delivery, unsigned index, uint8_t* tlvs) {
     uint8_t* at = tlvs + (delivery->named && !delivery->held ? write_name(&delivery->to, tlvs) : 0);
+    at += write_trace(&delivery->trace, at);
     if (delivery->count > 1) {
         *at++ = TLV_FRAGMENT;
         *at++ = 4;
@@ -88,7 +89,7 @@ static void send_one(ph_core* core, struct delivery* delivery, unsigned index) {
         .conversation = delivery->conversation,
         .number = delivery->number,
         .flags = (uint16_t)(delivery->flags | ACKNOWLEDGE | WANT_ERROR |
-                            (delivery->count > 1 ? FRAGMENT : 0)),
+                            trace_flag(&delivery->trace) | (delivery->count > 1 ? FRAGMENT : 0)),
         .type = TYPE_MESSAGE,
         .performative = delivery->performative,
         .addressing = delivery->held ? TO_AGENT : delivery->to.addressing,
@@ -113,14 +114,15 @@ static void send_until(ph_core* core, struct delivery* delivery, unsigned end) {
 /* Decides into how many fragments the message is divided. */
 static void divide(ph_core* core, struct delivery* delivery) {
     const size_t name = delivery->named ? 2 + strlen(delivery->to.capability) : 0;
+    const size_t tlv_bytes = name + trace_tlv_bytes(&delivery->trace);
     const size_t room = core->deliveries.datagram_bytes - HEADER;
     delivery->held = false;
     delivery->sent = delivery->progress = 0;
     delivery->datagram_bytes = core->deliveries.datagram_bytes;
     delivery->count = 1;
     delivery->fragment_bytes = 0;
-    if (delivery->bytes + padded(name) > room) {
-        delivery->fragment_bytes = (unsigned)(room - padded(name + 6));
+    if (delivery->bytes + padded(tlv_bytes) > room) {
+        delivery->fragment_bytes = (unsigned)(room - padded(tlv_bytes + 6));
         delivery->count =
             (unsigned)((delivery->bytes + delivery->fragment_bytes - 1) / delivery->fragment_bytes);
     }

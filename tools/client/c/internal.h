@@ -23,13 +23,13 @@ enum { TYPE_ACK = 21, TYPE_ERROR };
 
 enum { TO_AGENT, TO_ANY, TO_ALL, TO_NOWHERE };
 
-enum { WANT_ERROR = 1, FRAGMENT = 16, PACKED = 32, ACKNOWLEDGE = 64, REPORT = 128 };
+enum { WANT_ERROR = 1, TRACE = 2, FRAGMENT = 16, PACKED = 32, ACKNOWLEDGE = 64, REPORT = 128 };
 
 enum { FAILURE = 0x07, INFORM = 0x08, REQUEST = 0x13 }; /* FIPA00069 */
 
-enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_ERROR = 5, TLV_ADDS = 42 };
+enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_TRACE = 3, TLV_ERROR = 5, TLV_ADDS = 42 };
 
-enum { TLVS_MAX = 112 }; /* bytes: the longest name, and a fragment */
+enum { TLVS_MAX = 144 }; /* bytes: the longest name, a trace context, and a fragment */
 
 static inline bool is_answer(uint8_t performative) {
     return performative == INFORM || performative == FAILURE;
@@ -101,6 +101,35 @@ static inline uint64_t hash_id(const ph_id* id, uint64_t seed) {
            UINT64_C(0xd6e8feb86659fd93);
 }
 
+/* --- trace.c --- */
+struct trace {
+    bool present;
+    uint8_t value[29]; /* of the TLV */
+};
+
+/* False: the text is malformed. NULL and "" are no trace context, and no error. */
+bool trace_from_text(struct trace* trace, const char* text);
+void trace_from_frame(struct trace* trace, const struct frame* frame);
+
+static inline size_t trace_tlv_bytes(const struct trace* trace) {
+    return trace->present ? 2 + sizeof trace->value : 0;
+}
+
+/* Writes the TLV; returns its length. */
+static inline size_t write_trace(const struct trace* trace, uint8_t* tlvs) {
+    if (trace->present) {
+        tlvs[0] = TLV_TRACE;
+        tlvs[1] = sizeof trace->value;
+        memcpy(tlvs + 2, trace->value, sizeof trace->value);
+    }
+    return trace_tlv_bytes(trace);
+}
+
+/* A frame has the trace flag if its context is sampled. */
+static inline uint16_t trace_flag(const struct trace* trace) {
+    return trace->present && (trace->value[sizeof trace->value - 1] & 1) != 0 ? TRACE : 0;
+}
+
 /* --- address.c --- */
 /* Writes a capability as its TLV. Returns the length; 0: it is malformed. */
 size_t write_offer(const char* text, uint8_t* to);
@@ -162,6 +191,7 @@ struct delivery {
     struct delivery* same;            /* with the same hash */
     struct peer* peer;
     ph_address to;
+    struct trace trace;
     uint64_t conversation, number;
     uint8_t performative;
     uint16_t flags;
@@ -216,6 +246,7 @@ struct stored {
 /* The messages of a frame, and behind them their data. */
 struct block {
     atomic_uint messages; /* that were not freed yet */
+    struct trace trace;
     struct stored stored[];
 };
 

@@ -14,6 +14,7 @@ client_sources = files(
   'registration.c',
   'request.c',
   'send.c',
+  'trace.c',
 )
 client_lib = library(
   'posthaste',

@@ -82,6 +82,12 @@ typedef struct ph_message {
 void ph_free(ph_message* message);
 bool ph_wants_reply(const ph_message* message);
 
+enum { PH_TRACEPARENT_BYTES = 56 };
+
+/* Writes the W3C trace context of a message that the library has returned. False: it has none, and
+ * the text is empty. */
+bool ph_traceparent(const ph_message* message, char text[PH_TRACEPARENT_BYTES]);
+
 typedef enum ph_flags {
     PH_ONCE = 0,
     /* Sends the message again until the receiver has it. */
@@ -112,6 +118,21 @@ ph_error ph_request(ph_agent* agent,
                     ph_message** answer);
 /* Sends a message of up to 10 MiB without an answer. Waits while very much is on its way. */
 ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes, ph_flags flags);
+/* The same two with a W3C trace context, "00-TRACE-PARENT-FLAGS"; NULL or empty: none. If it is
+ * sampled, `posthastectl trace` follows the message over all routers. PH_INVALID: malformed. */
+ph_error ph_request_traced(ph_agent* agent,
+                           ph_address to,
+                           const void* data,
+                           size_t bytes,
+                           const char* traceparent,
+                           int timeout_ms,
+                           ph_message** answer);
+ph_error ph_send_traced(ph_agent* agent,
+                        ph_address to,
+                        const void* data,
+                        size_t bytes,
+                        const char* traceparent,
+                        ph_flags flags);
 /* Waits until all acknowledged messages have arrived. Returns the first error since the last call.
  */
 ph_error ph_flush(ph_agent* agent, int timeout_ms);
@@ -178,6 +199,21 @@ ph_error ph_core_send(ph_core* core,
                       size_t bytes,
                       ph_flags flags,
                       uint64_t now);
+/* With a trace context: see ph_request_traced(). */
+uint64_t ph_core_request_traced(ph_core* core,
+                                const ph_address* to,
+                                const void* data,
+                                size_t bytes,
+                                const char* traceparent,
+                                uint64_t timeout,
+                                uint64_t now);
+ph_error ph_core_send_traced(ph_core* core,
+                             const ph_address* to,
+                             const void* data,
+                             size_t bytes,
+                             const char* traceparent,
+                             ph_flags flags,
+                             uint64_t now);
 /* Bytes of acknowledged messages, requests and answers that have not arrived yet. */
 size_t ph_core_unreported(const ph_core* core);
 /* The first error of an acknowledged message since the last call. */

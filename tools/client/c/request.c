@@ -62,6 +62,20 @@ uint64_t ph_core_request(ph_core* core,
                          size_t bytes,
                          uint64_t timeout,
                          uint64_t now) {
+    return ph_core_request_traced(core, to, data, bytes, NULL, timeout, now);
+}
+
+uint64_t ph_core_request_traced(ph_core* core,
+                                const ph_address* to,
+                                const void* data,
+                                size_t bytes,
+                                const char* traceparent,
+                                uint64_t timeout,
+                                uint64_t now) {
+    struct trace trace;
+    if (!trace_from_text(&trace, traceparent)) {
+        return 0;
+    }
     if (message_error(to, bytes) != PH_OK || to->addressing == TO_ALL) {
         return 0;
     }
@@ -77,6 +91,7 @@ uint64_t ph_core_request(ph_core* core,
     delivery->number = ticket;
     delivery->performative = REQUEST;
     delivery->timeout = timeout;
+    delivery->trace = trace;
     struct request** const bucket = &core->requests[ticket % REQUEST_BUCKETS];
     *request = (struct request){.next = *bucket,
                                 .conversation = delivery->conversation,

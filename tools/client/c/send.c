@@ -70,16 +70,27 @@ static ph_error pack_message(ph_core* core,
     return PH_OK;
 }
 
-ph_error ph_core_send(ph_core* core,
-                      const ph_address* to,
-                      const void* data,
-                      size_t bytes,
-                      ph_flags flags,
-                      uint64_t now) {
+/* Sends the messages that wait for others, so that one in a frame of its own does not overtake. */
+static void send_packs(ph_core* core, struct peer* peer, uint64_t now) {
+    for (int acknowledge = 0; acknowledge < 2; ++acknowledge) {
+        if (peer->pack[acknowledge].records != 0) {
+            send_pack(core, peer, acknowledge != 0, now);
+        }
+    }
+}
+
+static ph_error send_message(ph_core* core,
+                             const ph_address* to,
+                             const void* data,
+                             size_t bytes,
+                             const struct trace* trace,
+                             ph_flags flags,
+                             uint64_t now) {
     const bool acknowledge = (flags & PH_ACKNOWLEDGE) != 0;
     /* It is sent once, so it says the name at once, for routers and agents that need it. */
     uint8_t tlvs[TLVS_MAX];
-    const size_t tlv_bytes = write_name(to, tlvs);
+    size_t tlv_bytes = write_name(to, tlvs);
+    tlv_bytes += write_trace(trace, tlvs + tlv_bytes);
     const size_t room = core->deliveries.datagram_bytes - HEADER - padded(tlv_bytes);
     if (core->registration.state >= PH_REFUSED) {
         return PH_CLOSED;
@@ -94,7 +105,9 @@ ph_error ph_core_send(ph_core* core,
     struct peer* peer = NULL;
     if (to->addressing == TO_AGENT) {
         peer = peer_get(&core->peers, &to->id);
-        if (peer != NULL && peer->unpacks && bytes + RECORD_ROOM <= room) {
+        if (peer != NULL && trace->present) {
+            send_packs(core, peer, now);
+        } else if (peer != NULL && peer->unpacks && bytes + RECORD_ROOM <= room) {
             return pack_message(core, peer, data, bytes, acknowledge, now);
         }
     }
@@ -106,6 +119,7 @@ ph_error ph_core_send(ph_core* core,
         }
         delivery->conversation = conversation;
         delivery->number = core->number;
+        delivery->trace = *trace;
         delivery_start(core, delivery, now);
         return PH_OK;
     }
@@ -114,16 +128,17 @@ ph_error ph_core_send(ph_core* core,
     if (question) {
         peer->asked_at = now;
     }
-    const struct frame frame = {.to = to->id,
-                                .from = core->id,
-                                .conversation = conversation,
-                                .number = core->number,
-                                .flags = question ? ACKNOWLEDGE : 0,
-                                .type = TYPE_MESSAGE,
-                                .addressing = to->addressing,
-                                .tlvs = tlvs,
-                                .tlv_bytes = tlv_bytes,
-                                .bytes = bytes};
+    const struct frame frame = {
+        .to = to->id,
+        .from = core->id,
+        .conversation = conversation,
+        .number = core->number,
+        .flags = (uint16_t)((question ? ACKNOWLEDGE : 0) | trace_flag(trace)),
+        .type = TYPE_MESSAGE,
+        .addressing = to->addressing,
+        .tlvs = tlvs,
+        .tlv_bytes = tlv_bytes,
+        .bytes = bytes};
     uint8_t* const at = output_frame(&core->out, &frame);
     if (at == NULL) {
         return PH_NO_MEMORY;
@@ -132,6 +147,30 @@ ph_error ph_core_send(ph_core* core,
         memcpy(at, data, bytes);
     }
     return PH_OK;
+}
+
+ph_error ph_core_send(ph_core* core,
+                      const ph_address* to,
+                      const void* data,
+                      size_t bytes,
+                      ph_flags flags,
+                      uint64_t now) {
+    static const struct trace none;
+    return send_message(core, to, data, bytes, &none, flags, now);
+}
+
+ph_error ph_core_send_traced(ph_core* core,
+                             const ph_address* to,
+                             const void* data,
+                             size_t bytes,
+                             const char* traceparent,
+                             ph_flags flags,
+                             uint64_t now) {
+    struct trace trace;
+    if (!trace_from_text(&trace, traceparent)) {
+        return PH_INVALID;
+    }
+    return send_message(core, to, data, bytes, &trace, flags, now);
 }
 
 /* Sends the packs and reports that are due. */

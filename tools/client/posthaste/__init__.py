@@ -10,7 +10,8 @@ from .agent import Agent
 from .base import Message
 from .errors import (
     Closed, Failed, NoAnswer, NoProvider, PosthasteError, Refused, TooLarge, UnknownAgent)
+from .tracing import new_traceparent
 
 __all__ = ["Agent", "Closed", "Failed", "Message", "NoAnswer", "NoProvider", "PosthasteError",
-           "Refused", "TooLarge", "UnknownAgent", "blocking"]
+           "Refused", "TooLarge", "UnknownAgent", "blocking", "new_traceparent"]
 __version__ = "1.0.0"

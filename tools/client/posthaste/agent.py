@@ -167,13 +167,17 @@ class Agent(Base):
                 self._loop.remove_signal_handler(number)
 
     async def request(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float = 30.0,
-                      conversation: int | None = None, strategy: str = "sticky") -> Message:
+                      conversation: int | None = None, strategy: str = "sticky",
+                      traceparent: str | None = None) -> Message:
         """Asks an agent, or one that has a capability, and returns the answer.
 
         Each request is a conversation of its own, unless `conversation` is given: those of one
         conversation go to the same provider. strategy: "sticky", "priority", "weighted" or
         "least-loaded"; how routers choose the provider. Raises NoProvider, UnknownAgent, Refused;
-        Failed if the other side's handler failed; NoAnswer after `timeout` seconds; Closed."""
+        Failed if the other side's handler failed; NoAnswer after `timeout` seconds; Closed.
+
+        traceparent: a W3C trace context for the receiver. If it is sampled, `posthastectl trace`
+        follows the message over all routers."""
         future = self._loop.create_future()
 
         def answered(answer: Arrival | PosthasteError) -> None:
@@ -181,7 +185,7 @@ class Agent(Base):
                 future.set_result(answer)
 
         key = self._request(to, data, timeout, conversation, strategy,
-                            lambda answer: self._call(answered, answer))
+                            lambda answer: self._call(answered, answer), traceparent)
         timer = self._loop.call_later(timeout, answered, NoAnswer(f"no answer from {to} in "
                                                                   f"{timeout} s"))
         try:
@@ -194,7 +198,8 @@ class Agent(Base):
 
     async def send(self, to: uuid.UUID | str, data: bytes, *, acknowledge: bool = False,
                    timeout: float = 30.0, conversation: int | None = None,
-                   strategy: str = "sticky", to_all: bool = False) -> None:
+                   strategy: str = "sticky", to_all: bool = False,
+                   traceparent: str | None = None) -> None:
         """Sends a message without an answer.
 
         acknowledge: returns when the receiver has it, and sends it again until then. Otherwise a
@@ -202,7 +207,7 @@ class Agent(Base):
         message must fit one datagram and cannot be acknowledged. The others as for request()."""
         def start(done: Done | None) -> None:
             self._send(to, data, done=done, timeout=timeout, conversation=conversation,
-                       strategy=strategy, to_all=to_all)
+                       strategy=strategy, to_all=to_all, traceparent=traceparent)
 
         if acknowledge:
             await self._wait(start)

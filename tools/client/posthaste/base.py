@@ -57,6 +57,11 @@ class Message:
         return self.arrival.conversation
 
     @property
+    def traceparent(self) -> str | None:
+        """Its W3C trace context, if it has one. The answer gets the same."""
+        return self.arrival.traceparent
+
+    @property
     def wants_reply(self) -> bool:
         return self.arrival.performative == REQUEST
 
@@ -240,12 +245,13 @@ class Base:
     # Messages.
 
     def _request(self, to: uuid.UUID | str, data: bytes, timeout: float, conversation: int | None,
-                 strategy: str, answered: Answered) -> tuple[int, int]:
+                 strategy: str, answered: Answered, traceparent: str | None) -> tuple[int, int]:
         """Returns the key for _forget()."""
         data = as_bytes(data)
         with self.line as (core, now):
             return core.request(data=data, answered=answered, now=now, conversation=conversation,
-                                timeout=timeout, **destination(to, strategy, False))
+                                timeout=timeout, traceparent=traceparent,
+                                **destination(to, strategy, False))
 
     def _result(self, answer: Arrival | PosthasteError) -> Message:
         """The answer to a request; raises what went wrong."""
@@ -262,13 +268,13 @@ class Base:
 
     def _send(self, to: uuid.UUID | str, data: bytes, *, done: Done | None, timeout: float,
               conversation: int | None = None, strategy: str = "sticky",
-              to_all: bool = False) -> None:
+              to_all: bool = False, traceparent: str | None = None) -> None:
         if to_all and done is not None:
             raise ValueError("a message to all providers cannot be acknowledged")
         data = as_bytes(data)
         with self.line as (core, now):
             core.send(data=data, now=now, done=done, timeout=timeout, conversation=conversation,
-                      **destination(to, strategy, to_all))
+                      traceparent=traceparent, **destination(to, strategy, to_all))
 
     def answer(self, arrival: Arrival, data: bytes, performative: int) -> None:
         with self.line as (core, now):

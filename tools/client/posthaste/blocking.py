@@ -191,10 +191,12 @@ class Agent(Base):
             message.give_up(f"{type(error).__name__}: {error}")
 
     def request(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float = 30.0,
-                conversation: int | None = None, strategy: str = "sticky") -> Message:
+                conversation: int | None = None, strategy: str = "sticky",
+                traceparent: str | None = None) -> Message:
         """As Agent.request() for asyncio."""
         outcome = Outcome(self)
-        key = self._request(to, data, timeout, conversation, strategy, outcome.answered)
+        key = self._request(to, data, timeout, conversation, strategy, outcome.answered,
+                            traceparent)
         if not self.wait(lambda: outcome.done, timeout) or outcome.answer is None:
             self._forget(key)
             raise NoAnswer(f"no answer from {to} in {timeout} s")
@@ -202,11 +204,12 @@ class Agent(Base):
 
     def send(self, to: uuid.UUID | str, data: bytes, *, acknowledge: bool = False,
              timeout: float = 30.0, conversation: int | None = None, strategy: str = "sticky",
-             to_all: bool = False) -> None:
+             to_all: bool = False, traceparent: str | None = None) -> None:
         """As Agent.send() for asyncio."""
         outcome = Outcome(self) if acknowledge else None
         self._send(to, data, done=None if outcome is None else outcome.settle, timeout=timeout,
-                   conversation=conversation, strategy=strategy, to_all=to_all)
+                   conversation=conversation, strategy=strategy, to_all=to_all,
+                   traceparent=traceparent)
         if outcome is not None:
             outcome.result()
 

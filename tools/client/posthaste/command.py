@@ -16,6 +16,7 @@ from .agent import Agent
 from .base import Message
 from .errors import NoAnswer, PosthasteError
 from .sending import MESSAGE_BYTES_MAX
+from .tracing import new_traceparent
 
 EPILOG = """examples:
   posthaste-agent --router 192.0.2.1 serve text/upper -- tr a-z A-Z
@@ -45,12 +46,14 @@ def as_json(message: Message) -> str:
     return json.dumps({
         "from": str(message.source), "capability": message.capability or None,
         "conversation": message.conversation, "bytes": len(message.data),
-        "data": message.data.decode(errors="backslashreplace")})
+        "data": message.data.decode(errors="backslashreplace"),
+        **({"traceparent": message.traceparent} if message.traceparent else {})})
 
 
 async def request(agent: Agent, options: argparse.Namespace) -> None:
     """Asks, and writes the answer to standard output."""
-    answer = await agent.request(options.to, read_data(options), timeout=options.timeout)
+    answer = await agent.request(options.to, read_data(options), timeout=options.timeout,
+                                 traceparent=options.traceparent)
     sys.stdout.buffer.write(answer.data)
     sys.stdout.buffer.flush()
 
@@ -58,7 +61,7 @@ async def request(agent: Agent, options: argparse.Namespace) -> None:
 async def send(agent: Agent, options: argparse.Namespace) -> None:
     """Sends a message, and ends when it has arrived."""
     await agent.send(options.to, read_data(options), acknowledge=not options.all,
-                     to_all=options.all, timeout=options.timeout)
+                     to_all=options.all, timeout=options.timeout, traceparent=options.traceparent)
 
 
 async def listen(agent: Agent, options: argparse.Namespace) -> None:
@@ -139,6 +142,9 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
     for sub in (add(request), add(send)):
         sub.add_argument("to", help="UUID of an agent, or name of a capability")
         sub.add_argument("data", nargs="?", help="the message (standard input)")
+        sub.add_argument("--traceparent", help="W3C trace context of the message")
+        sub.add_argument("--trace", dest="traceparent", action="store_const",
+                         const=new_traceparent(), help="begin a trace, which routers can follow")
         if sub.get_default("run") is send:
             sub.add_argument("--all", action="store_true",
                              help="to all that have the capability; not acknowledged")

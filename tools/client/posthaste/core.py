@@ -16,6 +16,7 @@ from .frame import (
 from .receiving import Arrival, Arrivals
 from .registration import ENDED, Changed, Registration, reason_of
 from .sending import MESSAGE_BYTES_MAX, TOO_LARGE, Deliveries, Delivery, Done
+from .tracing import trace_flag, trace_tlv
 
 UNAUTHORISED = ERROR_NAMES.index("unauthorised")
 
@@ -99,7 +100,7 @@ class Core:
 
     def request(self, destination: bytes, data: bytes, answered: Answered, now: float, *,
                 conversation: int | None = None, addressing: int = AGENT, capability: str = "",
-                timeout: float = 30.0) -> tuple[int, int]:
+                timeout: float = 30.0, traceparent: str | None = None) -> tuple[int, int]:
         """Asks, and calls `answered` once. Returns the key for forget()."""
         self._check(data)
         key = random_id() if conversation is None else conversation, self.next_message()
@@ -109,7 +110,8 @@ class Core:
                 answered(error)
 
         delivery = Delivery(destination, data, *key, done, addressing=addressing,
-                            performative=REQUEST, capability=capability, timeout=timeout)
+                            performative=REQUEST, capability=capability, timeout=timeout,
+                            trace=trace_tlv(traceparent))
         self.requests[key] = Request(destination if addressing == AGENT else b"", answered,
                                      delivery)
         self.deliveries.start(delivery, now)
@@ -125,11 +127,12 @@ class Core:
         self._check(data)
         self.arrivals.replied(to.source, to.conversation, to.message)
         self.deliveries.start(Delivery(to.source, data, to.conversation, to.message, done,
-                                       performative=performative), now)
+                                       performative=performative,
+                                       trace=trace_tlv(to.traceparent)), now)
 
     def send(self, destination: bytes, data: bytes, now: float, *, done: Done | None = None,
              conversation: int | None = None, addressing: int = AGENT, capability: str = "",
-             timeout: float = 30.0) -> None:
+             timeout: float = 30.0, traceparent: str | None = None) -> None:
         """One message without a reply. With `done` it is acknowledged."""
         self._check(data)
         if conversation is None:
@@ -137,21 +140,25 @@ class Core:
         record = Record(data, 0, conversation, self.next_message())
         # It is sent once, so it says the name at once, for routers and agents that need it.
         name = name_tlv(capability) if capability else b""
-        room = self.deliveries.datagram_bytes - HEADER_ROOM - padded(name)
+        trace = trace_tlv(traceparent)
+        room = self.deliveries.datagram_bytes - HEADER_ROOM - padded(name + trace)
         if addressing & 15 == CAPABILITY_ALL and len(data) > room:
             raise TooLarge(TOO_LARGE, f"messages to all providers have at most {room} bytes")
-        if addressing == AGENT and len(data) + 20 <= room and destination in self.sent_at:
+        if trace:
+            self.send_packs(now)  # it has a frame of its own, and must not overtake them
+        if addressing == AGENT and len(data) + 20 <= room and destination in self.sent_at and \
+                not trace:
             self._pack(destination, record, done, now, room)
         elif done is not None or len(data) > room:
             self.deliveries.start(
                 Delivery(destination, data, conversation, record.message,
                          done or (lambda error: None), addressing=addressing,
-                         capability=capability, timeout=timeout), now)
+                         capability=capability, timeout=timeout, trace=trace), now)
         else:
             flags = self._question(destination, now) if addressing == AGENT else 0
             self.outbox.append(Frame(destination, self.agent, data, addressing=addressing,
-                                     flags=flags, conversation=conversation,
-                                     message=record.message, tlvs=name).encode())
+                                     flags=flags | trace_flag(trace), conversation=conversation,
+                                     message=record.message, tlvs=name + trace).encode())
 
     def _question(self, agent: bytes, now: float) -> int:
         """The flag that makes an agent tell that it reports messages, and so unpacks them."""

@@ -12,6 +12,7 @@ from .frame import (
     ACKNOWLEDGE, FAILURE, INFORM, PACKED, REPORT, REQUEST, TLV_NAME, Frame, Report, decode_records,
     encode_reports)
 from .sending import FIRST_FRAGMENTS, MESSAGE_BYTES_MAX
+from .tracing import traceparent_in
 
 Key = tuple[bytes, int, int]  # source, conversation id, message id
 
@@ -40,6 +41,7 @@ class Arrival:
     conversation: int
     message: int
     name: str = ""  # of the capability, if the frame has it
+    traceparent: str | None = None
 
 
 def name_of(frame: Frame) -> str:
@@ -137,7 +139,7 @@ class Arrivals:
         else:
             self.accept(Arrival(frame.source, frame.destination, bytes(frame.payload),
                                 frame.performative, frame.conversation, frame.message,
-                                name_of(frame)), now)
+                                name_of(frame), traceparent_in(frame.tlvs)), now)
 
     def _remember(self, key: Key) -> None:
         self.seen[key] = None

@@ -15,6 +15,7 @@ from posthaste_client import AGENT, ERROR_NAMES, FRAGMENT, HEADER_BYTES, WANT_ER
 
 from .errors import NoAnswer, PosthasteError, refusal
 from .frame import ACKNOWLEDGE, Frame, Report, fragment_tlv, name_tlv, padded
+from .tracing import trace_flag
 
 MESSAGE_BYTES_MAX = 10 * 2**20
 FIRST_FRAGMENTS = 32  # sent before the receiver has said anything
@@ -45,6 +46,7 @@ class Delivery:
     flags: int = 0
     capability: str = ""  # its name, for routers and agents that know it only by a pattern
     timeout: float = 30.0  # seconds without any progress
+    trace: bytes = b""  # the TLV with its trace context
     named: bool = False
     holder: bytes = b""  # the agent that has some of the fragments; it gets the others
     count: int = 1       # fragments
@@ -127,7 +129,8 @@ class Deliveries:
     # Fragments.
 
     def _tlvs(self, delivery: Delivery) -> bytes:
-        return name_tlv(delivery.capability) if delivery.named and not delivery.holder else b""
+        name = name_tlv(delivery.capability) if delivery.named and not delivery.holder else b""
+        return name + delivery.trace
 
     def _divide(self, delivery: Delivery) -> None:
         """Decides into how many fragments the message is divided."""
@@ -144,7 +147,7 @@ class Deliveries:
 
     def _send(self, delivery: Delivery, index: int) -> None:
         data: bytes | memoryview = delivery.data
-        flags = delivery.flags | ACKNOWLEDGE | WANT_ERROR
+        flags = delivery.flags | ACKNOWLEDGE | WANT_ERROR | trace_flag(delivery.trace)
         tlvs = self._tlvs(delivery)
         if delivery.count > 1:
             first = index * delivery.fragment_bytes
