@@ -13,6 +13,7 @@
 #include "controlplane/config/endpoint_text.h"
 #include "controlplane/operations.h"
 #include "controlplane/process/log.h"
+#include "controlplane/trace/trace_commands.h"
 
 namespace posthaste::controlplane {
 
@@ -121,6 +122,12 @@ constexpr std::array kCommands{
             [](Operations& o, const Arguments& a) {
                 return o.set_state(a.agent("agent"), routing::AgentState::running);
             }},
+    Command{"capture",
+            {},
+            kCaptureOptions,
+            "Capture frames as pcapng, dropped ones with their reason.",
+            nullptr,
+            [](Operations& o, const Arguments& a) { return begin_capture(o.tracing(), a); }},
     Command{"check",
             {},
             {},
@@ -431,6 +438,12 @@ constexpr std::array kCommands{
             kTopOptions,
             "Show the agents that send and receive most frames now (sampled, without multicast).",
             [](Operations& o, const Arguments& a) { return o.top(a.number("limit", 20)); }},
+    Command{"trace",
+            {},
+            kTraceOptions,
+            "Show the next frames with the verdict of each stage.",
+            nullptr,
+            [](Operations& o, const Arguments& a) { return begin_trace(o.tracing(), a); }},
     Command{"tree",
             {},
             {},

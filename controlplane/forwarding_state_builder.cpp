@@ -77,6 +77,7 @@ std::unique_ptr<const dataplane::ForwardingState> build_forwarding_state(const R
         }
     }
     forwarding->policies = router.policies.current();
+    forwarding->recordings = router.tracing.recordings();
     forwarding->prepare();
     return forwarding;
 }

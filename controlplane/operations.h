@@ -360,6 +360,9 @@ class Operations {
     // The log that `events` reads.
     [[nodiscard]] EventLog& events() { return router_.events; }
 
+    // For `trace` and `capture`.
+    [[nodiscard]] Tracing& tracing() { return router_.tracing; }
+
     // Records new events of the cluster in the event log. Call it every turn.
     void follow_cluster();
 

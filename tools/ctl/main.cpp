@@ -10,6 +10,7 @@
 
 #include "controlplane/command/protocol.h"
 #include "tools/ctl/batch.h"
+#include "tools/ctl/check.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/interactive.h"
 #include "tools/doctor/doctor.h"
@@ -33,6 +34,7 @@ constexpr const char* kFooter =
     "  posthastectl events --topic members\n"
     "\n"
     "Exit status: 0 success, 1 refused by the router, 2 wrong usage, 3 router not reachable.\n"
+    "check: 0 ok, 1 warning, 2 critical or router not reachable, 3 unknown.\n"
     "cluster check: 0 all routers agree, 1 they differ or some are missing, 2 not all answered.";
 
 struct Line {
@@ -81,6 +83,9 @@ int run(int argc, char** argv) {
         const std::vector<std::string> all(argv + 1, argv + argc);
         line.settings.json = line.settings.json || std::ranges::count(all, "--json") > 0 ||
                              std::ranges::count(all, "-j") > 0;
+        if (const auto words = app.remaining(); !words.empty() && words.front() == "check") {
+            return print(check_unknown(error.what(), line.settings));
+        }
         return print(failure(line.settings,
                              kExitUsage,
                              controlplane::code::usage,

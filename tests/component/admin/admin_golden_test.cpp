@@ -41,6 +41,8 @@ const bool kArguments =
 constexpr const char* kInCluster[] = {
     "help",
     "tree",
+    "capture",
+    "trace",
     "lookup " AGENT_1,
     "lookup " ROUTED,
     "lookup " UNKNOWN,

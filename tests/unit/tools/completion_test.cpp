@@ -30,6 +30,7 @@ Texts texts(std::string_view line) {
 TEST(completion, the_first_word_is_one_of_the_commands) {
     EXPECT_EQ(texts(""),
               (Texts{"agent",
+                     "capture",
                      "cluster",
                      "events",
                      "handover",
@@ -41,6 +42,7 @@ TEST(completion, the_first_word_is_one_of_the_commands) {
                      "route",
                      "router",
                      "show",
+                     "trace",
                      "tree"}));
     EXPECT_EQ(texts("sh"), (Texts{"show"}));
     EXPECT_EQ(texts("  r"), (Texts{"rekey", "reload", "route", "router"}));

@@ -3,6 +3,7 @@ test(
   executable(
     'unit-tools',
     [
+      'check_test.cpp',
       'completion_test.cpp',
       'payload_test.cpp',
       'render_test.cpp',

@@ -37,14 +37,15 @@ TEST(command_tree, every_command_has_a_sentence_of_help_that_fits_a_line) {
 }
 
 TEST(command_tree, a_wrong_word_is_named_with_what_was_meant_and_what_is_allowed) {
-    EXPECT_EQ(refusal({"shwo", "ports"}),
-              "usage: no command 'shwo'; did you mean 'show'?; allowed: agent, cluster, events, "
-              "handover, help, lookup, policy, rekey, reload, route, router, show, tree");
+    EXPECT_EQ(
+        refusal({"shwo", "ports"}),
+        "usage: no command 'shwo'; did you mean 'show'?; allowed: agent, capture, cluster, events, "
+        "handover, help, lookup, policy, rekey, reload, route, router, show, trace, tree");
     EXPECT_EQ(refusal({"agent", "reomve", kUuid}),
               "usage: no command 'reomve' after 'agent'; did you mean 'remove'?; allowed: add, "
               "drain, remove, undrain");
     EXPECT_EQ(refusal({"route"}), "usage: 'route' needs one of: add, remove");
-    EXPECT_TRUE(refusal({}).starts_with("usage: an empty command needs one of: agent, cluster"));
+    EXPECT_TRUE(refusal({}).starts_with("usage: an empty command needs one of: agent, capture"));
 }
 
 TEST(command_tree, a_wrong_value_is_named_with_what_is_allowed) {
