@@ -17,6 +17,7 @@ pipeline_lib = static_library(
     'stages/flow_lookup.cpp',
     'stages/heartbeat.cpp',
     'stages/lookup.cpp',
+    'stages/lookup_timing.cpp',
     'stages/misrouted.cpp',
     'stages/name_check.cpp',
     'stages/parse.cpp',

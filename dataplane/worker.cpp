@@ -13,6 +13,7 @@
 #include "dataplane/stages/capability.h"
 #include "dataplane/stages/fast_path.h"
 #include "dataplane/stages/heartbeat.h"
+#include "dataplane/stages/lookup_timing.h"
 #include "dataplane/stages/parse.h"
 #include "dataplane/stages/path_tests.h"
 #include "dataplane/stages/policy.h"
@@ -167,6 +168,9 @@ unsigned Worker::serve_rx(const ForwardingState& forwarding) noexcept {
         overload_[i].observe(count == options_.burst);
         if (count > 0) {
             timer.lap(Stage::receive, count);
+            if (std::exchange(lookup_timed_ms_, now_ms_) != now_ms_) [[unlikely]] {
+                time_lookup(burst_, port, *resolver_, options_.clock);
+            }
             pipeline(forwarding, options_.shed ? overload_[i].floor() : 0, false, timer);
             total += count;
         }

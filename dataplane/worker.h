@@ -208,6 +208,7 @@ class alignas(64) Worker {
     MisroutedReports reports_;
     std::uint64_t last_tsc_ = 0;
     std::uint32_t now_ms_ = 0;
+    std::uint32_t lookup_timed_ms_ = 0;
     std::uint32_t bursts_ = 0;  // for sampling
     bool busy_ = false;         // the last turn moved frames
 };
