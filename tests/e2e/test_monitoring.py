@@ -1,0 +1,182 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Metrics, the HTTP server, and the commands of the person on call."""
+import json
+import re
+import socket
+import uuid
+
+import pytest
+import yaml
+from lab.cluster import Cluster, exchange
+from lab.laboratory import ROOT, TwoRouters, program
+from lab.namespaces import run, wait_until
+from lab.router import HTTP, AdminError
+from prometheus_client.openmetrics.parser import text_string_to_metric_families
+
+QUIET_PORT = ("port edge", {"device": "net_null0,no-rx=1", "role": "edge",
+                            "addresses": "10.1.0.1/24"})
+
+
+def samples(router):
+    """As the strict parser of Prometheus' client reads them."""
+    status, text = router.http("/metrics")
+    assert status == 200, text
+    return [sample for family in text_string_to_metric_families(text) for sample in family.samples]
+
+
+def metric(router, name, **labels):
+    (value,) = (sample.value for sample in samples(router)
+                if sample.name == f"posthaste_{name}" and sample.labels == labels)
+    return value
+
+
+@pytest.fixture(name="table")
+def metric_table(build):
+    return json.loads(run(program(build, "posthaste"), "--print-metrics").stdout)
+
+
+def test_names_and_labels_of_metrics_stay(table):
+    assert [" ".join([row["name"], row["type"], *row["labels"]]) for row in table] == (
+        ROOT / "tests/golden/metrics.txt").read_text().splitlines()
+
+
+def test_a_router_with_everything_has_every_metric_and_agents_add_none(lab, table):
+    cluster = Cluster(lab, 2, extra=[("policy words", {"expression": "secret"})])
+    router = cluster.routers[1]
+    router.configure([*router.sections, ("store", {"path": router.folder / "store.db"})])
+    cluster.start()
+    wait_until(lambda: router.command("show", "routers"))
+    before = samples(router)
+    assert {re.sub("_(bucket|count|sum)$", "", sample.name) for sample in before} == {
+        row["name"] for row in table}
+    for number in range(20):
+        cluster.agent(1, name=f"agent {number}", capabilities=[f"work/{number}"])
+    assert len(samples(router)) == len(before)
+    assert metric(router, "port_agents", port="edge1") == 20
+    assert metric(router, "cluster_members", status="alive") == 2
+
+
+def test_alerts_and_dashboard_are_valid_queries_of_metrics_that_exist(table, tmp_path):
+    alerts = ROOT / "configs/monitoring/alerts.yml"
+    panels = json.loads((ROOT / "configs/monitoring/grafana.json").read_text())["panels"]
+    rules = [{"record": "panel", "labels": {"n": f"{panel['id']}{target['refId']}"},
+              "expr": target["expr"].replace("$__rate_interval", "1m")}
+             for panel in panels for target in panel["targets"]]
+    dashboard = tmp_path / "dashboard.yml"
+    dashboard.write_text(yaml.safe_dump({"groups": [{"name": "panels", "rules": rules}]}))
+    run("promtool", "check", "rules", alerts, dashboard)
+    used = re.findall(r"posthaste_\w+", alerts.read_text() + dashboard.read_text())
+    assert {name.removesuffix("_bucket") for name in used} <= {row["name"] for row in table}
+
+
+def test_lookups_are_timed_by_their_answer(network):
+    sender = network.registered("a1")
+    provider = network.registered("a2", capabilities=["timed"])
+    for answer, send in {"local": lambda: sender.send(provider.id),
+                         "remote": lambda: sender.send(network.agent_ids["b1"]),
+                         "unknown": lambda: sender.send(uuid.uuid4()),
+                         "capability": lambda: sender.call("timed")}.items():
+        def seconds():
+            return metric(network.west, "lookup_duration_seconds_sum", answer=answer)
+        before = seconds()
+        wait_until(lambda: send() and seconds() > before, 10.0, f"a time for {answer}")
+
+
+def test_clear_counters_clears_show_but_not_metrics(network):
+    west, sender, receiver = network.west, network.registered("a1"), network.registered("a2")
+
+    def drop(count):
+        for _ in range(count):
+            sender.send(receiver.id, hop_limit=0)
+        wait_until(lambda: west.drops("hop_limit") == count)
+    drop(5)
+    exchange(sender, receiver, 100)
+    assert not west.settle()
+    west.command("clear", "counters")
+    assert west.ports()["edge1"]["sent"] == west.drops("hop_limit") == 0
+    drop(2)
+    assert metric(west, "port_dropped_frames_total", port="edge1", reason="hop_limit") == 7
+    rates = west.command("show", "rates", seconds=60)
+    assert ("edge1", "hop_limit") in [(row["port"], row["reason"]) for row in rates["drops"]]
+    assert west.command("show", "log", limit=1)[0]["message"].endswith("clear counters")
+
+
+def test_top_names_a_slow_sender_and_its_receiver(lab):
+    network = TwoRouters(lab).start()
+    sender, receiver = network.registered("a1"), network.registered("b1")
+    wait_until(lambda: sender.send(receiver.id) and network.west.command("top")["senders"])
+    top = network.west.command("top")
+    assert [(row["name"], row["port"]) for row in top["senders"]] == [("a1", "edge1")]
+    assert [(row["agent"], row["port"]) for row in top["receivers"]] == [(str(receiver.id), None)]
+
+
+def test_http_has_the_answers_of_show(network):
+    west, agent = network.west, network.registered("a1", capabilities=["vision/ocr"])
+    assert json.loads(west.http("/show/config")[1]) == west.command("show", "config")
+    assert json.loads(west.http(f"/show/agent/{agent.id}")[1])["name"] == "a1"
+    assert json.loads(west.http("/show/agents?port=edge2")[1])["total"] == 0
+    wait_until(lambda: str(agent.id) in west.http("/show/capability/vision/ocr?all")[1])
+    assert west.http("/livez") == west.http("/readyz") == (200, "ok\n")
+    assert west.http("/", "HEAD") == (200, "")
+
+
+@pytest.mark.parametrize("path, status", [
+    ("/reload", 404), ("/show/../reload", 400), ("/show/", 400), ("/show/agents?limit=0", 400),
+    ("/show/agent/%ff%0a", 400), (f"/show/agent/{uuid.UUID(int=5)}", 404), ("/show/peers", 409),
+    ("/show/rates?seconds=61", 400)])
+def test_http_refuses_with_a_status(network, path, status):
+    assert network.west.http(path)[0] == status
+
+
+def test_http_changes_nothing_and_is_closed_to_web_sites(network):
+    assert network.west.http("/show/ports", "POST")[0] == 405
+    assert network.west.http("/show/ports", Host="rebound.example:9747")[0] == 403
+    assert network.west.http("/show/ports", Host="localhost:8000")[0] == 200
+
+
+def test_a_client_that_stops_in_its_request_delays_nobody(network):
+    with network.spaces["west"].socket() as stuck:
+        stuck.connect(HTTP)
+        stuck.sendall(b"GET /metr")
+        assert network.west.http("/livez")[0] == 200
+
+
+def test_a_router_starts_without_its_http_address_and_takes_it_later(lab):
+    space = lab.namespace("r")
+    router = lab.router("r", [QUIET_PORT, ("http", {"listen": HTTP[0]})], space)
+    with space.entered(), socket.create_server(HTTP):
+        assert "[http] listen = 127.0.0.1: another process" in router.run("--check").stderr
+        router.start().await_logged("warning no status page and no metrics")
+    router.await_logged("status page and metrics: http://127.0.0.1:9747/")
+    assert router.http("/readyz")[0] == 200
+
+
+def test_http_can_be_off(lab):
+    router = lab.router("r", [QUIET_PORT, ("http", {"listen": "off"})], lab.namespace("r")).start()
+    with pytest.raises(ConnectionRefusedError):
+        router.http("/")
+
+
+def test_the_monitor_socket_serves_check_and_refuses_changes_and_secrets(lab, build):
+    path = lab.folder / "monitor.sock"
+    network = TwoRouters(lab)
+    west = network.west
+    west.configure([*west.sections, ("admin", {"monitor_socket": path})])
+    network.start()
+
+    def ctl(line):
+        return run(program(build, "posthastectl"), "-s", path, *line.split(), check=False)
+    for line in ("reload", "clear counters", "cluster keys list", "handover", "trace --count 1"):
+        assert "needs the admin socket" in ctl(line).stderr
+    wait_until(lambda: ctl("check").returncode == 0)
+    west.ini.write_text("[nonsense")
+    with pytest.raises(AdminError):
+        west.command("reload")
+    assert ctl("check").returncode == 1
+    for name in west.ports():
+        network.spaces["west"].ip("link", "set", name, "down")
+    wait_until(lambda: west.http("/readyz") == (503, "no port is up\n"))
+    assert west.http("/livez")[0] == 200
+    assert ctl("check").stdout.startswith("POSTHASTE CRITICAL - port edge1 is down")
+    assert west.stop() == 0
+    assert ctl("check").returncode == 2

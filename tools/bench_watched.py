@@ -1,0 +1,64 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""A router forwards as fast as it can, in turn alone and while it is watched.
+
+Watched means in each second: ten scrapes, the requests of an open status page, and a trace of 100
+frames. The watchers share the core of the control thread. Needs root for a namespace.
+"""
+import argparse
+import os
+import statistics
+import sys
+import time
+
+from lab.laboratory import Laboratory, program
+from lab.namespaces import run, wait_until
+from lab.replay import replay_sections
+from lab.router import Router
+
+SCRAPES = 10
+PAGE = ("/check", *(f"/show/{what}" for what in (
+    "version", "ports", "rates", "routers", "drops", "top", "log", "agents", "capabilities")))
+
+
+def fetch(router: Router, path: str) -> None:
+    status, body = router.http(path)
+    if status != 200:
+        raise RuntimeError(f"{path}: {status} {body}")
+
+
+def rate_of_a_second(router: Router, build: str, watched: bool) -> float:
+    first, began = router.ports()["out"]["transmitted"], time.monotonic()
+    if watched:
+        run(program(build, "posthastectl"), "--socket", router.socket, "trace", "--count", 100)
+        for path in PAGE:
+            fetch(router, path)
+    for scrape in range(1, SCRAPES + 1):
+        if watched:
+            fetch(router, "/metrics")
+        wait_until(lambda due=began + scrape / SCRAPES: time.monotonic() >= due)
+    return (router.ports()["out"]["transmitted"] - first) / (time.monotonic() - began)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--build", default="build-release", help="build folder (%(default)s)")
+    parser.add_argument("--repeat", type=int, default=30, help="pairs of seconds (%(default)s)")
+    parser.add_argument("--cores", type=int, nargs=2, default=(0, 1),
+                        help="of the control thread and of the worker (0 1)")
+    options = parser.parse_args()
+    with Laboratory(options.build) as lab:
+        router = lab.router("r", [("eal", {"cores": options.cores}), ("dataplane", {"shed": False}),
+                                  *replay_sections(lab.folder)], lab.namespace("r")).start()
+        os.sched_setaffinity(0, options.cores[:1])
+        pairs = [[rate_of_a_second(router, options.build, watched) for watched in (False, True)]
+                 for _ in range(options.repeat)]
+    ratios = [watched / alone for alone, watched in pairs]
+    print(f"alone: {statistics.median(pair[0] for pair in pairs) / 1e6:.2f} M frames/s; watched: "
+          f"{statistics.median(ratios):.3f} of that, median of {len(ratios)} "
+          f"({min(ratios):.3f} to {max(ratios):.3f})")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
