@@ -66,6 +66,7 @@ steering = fuzzing ? ['-fsanitize=fuzzer-no-link'] : []
 # System headers: DPDK 22.11's own warn under C++20.
 dpdk = dependency('libdpdk', version: '>=22.11', include_type: 'system')
 threads = dependency('threads')
+crypto = dependency('libcrypto', version: '>=3.0', include_type: 'system')
 hyperscan = dependency('libhs', include_type: 'system')
 uuid = dependency('uuid', include_type: 'system')
 

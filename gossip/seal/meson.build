@@ -1,5 +1,3 @@
-crypto = dependency('libcrypto', version: '>=3.0', include_type: 'system')
-
 gossip_seal_lib = static_library(
   'gossip_seal',
   files('keyring.cpp', 'sealed_stream.cpp'),

@@ -45,6 +45,7 @@ enum class Drop : std::uint8_t {
     source_unknown,  // edge: the source agent is not registered on this router
     source_spoofed,  // edge: registered, but at another endpoint
     source_moved,    // edge: a heartbeat of an agent whose session is at another router now
+    bad_tag,         // edge: the tag is missing, wrong, or of an earlier session
     unknown_agent,
     unknown_capability,
     bad_name,     // no valid name, or not the name that belongs to the id
@@ -109,6 +110,7 @@ inline constexpr DropReason kDropReasons[] = {
     {Drop::source_unknown, "source_unknown", ErrorCode::unauthorised},
     {Drop::source_spoofed, "source_spoofed", ErrorCode::unauthorised},
     {Drop::source_moved, "source_moved", ErrorCode::superseded},
+    {Drop::bad_tag, "bad_tag", ErrorCode::unauthorised},
     {Drop::unknown_agent, "unknown_agent", ErrorCode::unknown_agent},
     {Drop::unknown_capability, "unknown_capability", ErrorCode::unknown_capability},
     {Drop::bad_name, "bad_name", ErrorCode::malformed},

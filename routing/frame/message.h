@@ -107,9 +107,10 @@ enum class ErrorCode : std::uint8_t {
     too_large = 11,
     bad_version = 12,
     superseded = 13,  // by a later request of the agent, or by its session at another router
+    conflict = 14,    // another agent wants this id; no request has failed
 };
 
-inline constexpr std::array<std::string_view, 14> kErrorNames = {
+inline constexpr std::array<std::string_view, 15> kErrorNames = {
     "none",
     "unknown-agent",
     "unknown-capability",
@@ -124,6 +125,7 @@ inline constexpr std::array<std::string_view, 14> kErrorNames = {
     "too-large",
     "bad-version",
     "superseded",
+    "conflict",
 };
 
 // TLVs after the fixed header, and in the payload of control frames. Type 0 is padding: it ends the
@@ -147,6 +149,12 @@ enum class Tlv : std::uint8_t {
     query_flags = 40,  // u8: QueryFlag
     session = 41,      // u32 epoch, u8 flags: 1 multi-homed
     adds = 42,  // empty: the capabilities of this registration are added to those registered before
+    // See identity-protocol.md.
+    public_key = 43,
+    cookie = 44,
+    key_share = 45,
+    token = 46,
+    signature = 47,
     removed = 255,  // skipped; replaces a TLV that is no longer valid
 };
 

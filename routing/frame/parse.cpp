@@ -39,6 +39,7 @@ struct IdWords {
         case Type::register_agent:
         case Type::deregister:
         case Type::query:
+        case Type::hello:
             kind = FrameKind::control;
             return edge ? Drop::none : Drop::bad_type;
         case Type::path_test:

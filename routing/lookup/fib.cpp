@@ -113,7 +113,8 @@ bool Fib::allocate() {
                            RTE_CACHE_LINE_SIZE,
                            options_.socket));
     if (entries_ == nullptr || last_heard_ == nullptr || slot_entry_ == nullptr ||
-        load_slots_ == nullptr || change_counts_ == nullptr) {
+        load_slots_ == nullptr || change_counts_ == nullptr ||
+        !session_keys_.allocate(entry_count_)) {
         rte_errno = ENOMEM;
         return false;
     }
@@ -180,6 +181,9 @@ const FibEntry* Fib::put(const FibEntry& entry, std::uint32_t last_heard_ms) {
 
     const bool stays = old != nullptr && old->kind == RouteKind::local && old->kind == slot.kind;
     seed_slot(agent_slot, last_heard_ms, stays);
+    if (old == nullptr) {
+        session_keys_.set(agent_slot, {});
+    }
     if (!owned_index_->put(slot, hash, old != nullptr)) {
         return nullptr;  // nothing was taken from the free lists; cannot happen for a replacement
     }

@@ -5,9 +5,9 @@
 // an entry. Entries are immutable once visible: a change writes a new entry, and the old one is
 // reused after a grace period. A reader that caches an entry for longer checks version_near().
 //
-// Each agent has an agent slot: the index of its lease time and of its load. These lie apart from
-// the entries, so that a heartbeat writes to no cache line that lookups read. An agent keeps its
-// slot when its entry is replaced, so no heartbeat is lost.
+// Each agent has an agent slot: the index of its lease time, load and session key. These lie apart
+// from the entries, so that a heartbeat writes to no cache line that lookups read. An agent keeps
+// its slot when its entry is replaced, so no heartbeat is lost.
 //
 // All memory is allocated in create(): about 288 bytes a route (index 209, of which the RouteTable
 // takes 128; entry 64; agent slots 12; the rest free lists). A change of the hash key needs a
@@ -31,6 +31,7 @@
 #include "routing/base/qsbr_domain.h"
 #include "routing/base/thread_sanitizer.h"
 #include "routing/frame/message.h"
+#include "routing/identity/session_keys.h"
 #include "routing/lookup/fib_index.h"
 #include "routing/lookup/key_hash.h"
 #include "routing/lookup/load_table.h"
@@ -295,6 +296,8 @@ class Fib {
         prefetch_line(slot_entry_ + agent_slot);
     }
 
+    [[nodiscard]] SessionKeys& session_keys() noexcept { return session_keys_; }
+
     [[nodiscard]] LoadTable& loads() noexcept { return loads_; }
 
     [[nodiscard]] const LoadTable& loads() const noexcept { return loads_; }
@@ -368,6 +371,7 @@ class Fib {
     alignas(64) RouterMask routers_;
     RouterMask routers_to_avoid_;
     LoadTable loads_;
+    SessionKeys session_keys_;
     std::unique_ptr<FibIndex> owned_index_;
     std::atomic<const FibIndex*> index_{nullptr};  // the same pointer, for readers
     alignas(64) std::unique_ptr<FibIndex> next_;   // index under the new key, while it is filled

@@ -111,6 +111,9 @@ bool FibWriter::put(const FibEntry* before,
             session->slot_ms = heard_ms;
         }
     }
+    if (next.kind == RouteKind::local) {
+        fib_.set_session_key(next.agent_slot, session->registration.credentials.session);
+    }
     Shown now{.router = next.router, .state = next.state};
     if (target.source == RouteSource::static_route) {
         now.offers = route->offers;

@@ -41,6 +41,9 @@ class FibTable {
     // Whether routes to the router are masked.
     [[nodiscard]] virtual bool is_out(std::uint16_t router) const = 0;
 
+    // Of a local agent.
+    virtual void set_session_key(std::uint32_t /*agent_slot*/, const SessionKey& /*key*/) {}
+
     // The writer looks at these agents next.
     virtual void prefetch(std::span<const AgentId* const> /*agents*/) const {}
 };

@@ -37,6 +37,10 @@ class RealFib : public FibTable {
         return fib_.routers().out(router);
     }
 
+    void set_session_key(std::uint32_t agent_slot, const SessionKey& key) override {
+        fib_.session_keys().set(agent_slot, key);
+    }
+
     void prefetch(std::span<const AgentId* const> agents) const override { fib_.prefetch(agents); }
 
   private:

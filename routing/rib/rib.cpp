@@ -90,6 +90,7 @@ Rib::Outcome Rib::add(Registration&& registration, std::uint64_t now_ms) {
     record.registered_at_ms = now_ms;
     record.slot_ms = static_cast<std::uint32_t>(now_ms);  // as the FibWriter will set it
     ports_.add(share_of(record.registration.endpoint.port));
+    count_for_tenant(record.registration, 1);
     endpoints_.add(record);
     start_lease(record, now_ms);
     static_cast<void>(judge(record, now_ms));
@@ -122,7 +123,9 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     }
     const bool reoffered = *offers != record.offers;
     const bool changed = restated || held.name != wanted.name || held.origin != wanted.origin ||
-                         held.epoch != wanted.epoch || held.multi != wanted.multi || reoffered;
+                         held.epoch != wanted.epoch || held.multi != wanted.multi || reoffered ||
+                         !held.credentials.has_owner_of(wanted.credentials);
+    const bool rekeyed = held.credentials.session != wanted.credentials.session;
     if (left.port != wanted.endpoint.port) {
         if (auto full = check_port(wanted)) {
             return tl::unexpected(std::move(*full));
@@ -132,22 +135,14 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     }
     const Origin old_origin = held.origin;
     const std::uint32_t old_lease_ms = held.lease_ms;
-    wanted.moves = held.moves;
-    wanted.since = held.since;
-    endpoints_.remove(record);
-    held = std::move(wanted);
-    endpoints_.add(record);
-    if (std::exchange(record.unreachable, false)) {
-        unreachable_.erase(held.agent);
-    }
-    held.offers = std::vector<Offer>();
+    replace_registration(record, std::move(wanted));
     put_offers(record.offers, old_user, std::move(*offers), user);
     start_lease(record, now_ms);
     if (moved) {
         note_move(record, left, now_ms);
     }
     const bool judged = judge(record, now_ms);
-    if (moved || restated || reoffered || judged) {
+    if (moved || restated || reoffered || rekeyed || judged) {
         look_again(held.agent);
     }
     if (moved || changed || held.lease_ms != old_lease_ms) {
@@ -162,6 +157,21 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
         return RegisterOutcome::moved;
     }
     return changed ? RegisterOutcome::changed : RegisterOutcome::refreshed;
+}
+
+void Rib::replace_registration(AgentRecord& record, Registration&& wanted) {
+    Registration& held = record.registration;
+    count_for_tenant(wanted, 1);
+    count_for_tenant(held, -1);
+    wanted.moves = held.moves;
+    wanted.since = held.since;
+    endpoints_.remove(record);
+    held = std::move(wanted);
+    endpoints_.add(record);
+    if (std::exchange(record.unreachable, false)) {
+        unreachable_.erase(held.agent);
+    }
+    held.offers = std::vector<Offer>();
 }
 
 void Rib::note_move(AgentRecord& record, const Endpoint& left, std::uint64_t now_ms) {
@@ -336,6 +346,7 @@ void Rib::withdraw(const AgentId& agent) {
     put_update(record, ClaimUpdate::none, false);
     leases_.remove(record);
     ports_.remove(share_of(record.registration.endpoint.port));
+    count_for_tenant(record.registration, -1);
     endpoints_.remove(record);
     unreachable_.erase(id);
     touch(id, record.registration.origin, record.registration.origin);
@@ -371,7 +382,7 @@ bool Rib::holds(const Registration& wanted) const {
     return held.endpoint == wanted.endpoint && held.origin == wanted.origin &&
            held.state == wanted.state && held.lease_ms == granted_lease_ms(wanted) &&
            held.epoch == wanted.epoch && held.multi == wanted.multi && held.name == wanted.name &&
-           offers_of(record->offers) == offers;
+           held.credentials.has_owner_of(wanted.credentials) && offers_of(record->offers) == offers;
 }
 
 void Rib::look_again(const AgentId& agent) {

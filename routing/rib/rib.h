@@ -81,6 +81,7 @@ struct Registration {
     std::uint32_t lease_ms = 0;
     std::string name;             // may be empty
     std::vector<Offer> offers{};  // no duplicates; empty in an AgentRecord, which has its own
+    Credentials credentials{};
 };
 
 // What the claim of a session still lacks. Other routers know the session by its claim.
@@ -311,6 +312,7 @@ class Rib {
     [[nodiscard]] const Routes& routes() const noexcept { return routes_; }
 
     [[nodiscard]] std::uint32_t agents_on_port(std::uint16_t port) const;
+    [[nodiscard]] std::uint32_t agents_of_tenant(std::uint64_t tenant) const;
     // Whether the port has not used its part of the reserve of the route table.
     [[nodiscard]] bool has_few_agents(std::uint16_t port) const;
 
@@ -370,6 +372,8 @@ class Rib {
     [[nodiscard]] bool judge(AgentRecord& record, std::uint64_t now_ms) const;
     void set_reachable(AgentRecord& record, bool reachable);
     void touch(const AgentId& agent, Origin before, Origin now);
+    void count_for_tenant(const Registration& registration, int change);
+    void replace_registration(AgentRecord& record, Registration&& wanted);
     void withdraw(const AgentId& agent);
     void note_update(AgentRecord& record, ClaimUpdate update);
     void put_update(AgentRecord& record, ClaimUpdate update, bool refused);
@@ -407,6 +411,7 @@ class Rib {
     Routes routes_;
     FairShares ports_;  // the places of agents; user 0 stands for the other routers
     std::unordered_map<std::uint16_t, RouterRoutes> routes_per_router_;
+    std::unordered_map<std::uint64_t, std::uint32_t> agents_per_tenant_;
     std::size_t both_ = 0;                                // local agents that have a route, too
     TimingWheel<AgentRecord, &AgentRecord::due> leases_;  // of registered agents
     std::uint64_t leases_from_ms_ = 0;                    // start of all leases that began earlier
