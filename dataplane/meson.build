@@ -34,6 +34,7 @@ pipeline_lib = static_library(
     'stages/source_check.cpp',
     'stages/spsc_ring.cpp',
     'stages/ask_routers.cpp',
+    'stages/tag_check.cpp',
     'stages/transmit.cpp',
     'trace/burst_tracer.cpp',
     'trace/frame_filter.cpp',

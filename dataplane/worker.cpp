@@ -21,6 +21,7 @@
 #include "dataplane/stages/resolve.h"
 #include "dataplane/stages/rewrite.h"
 #include "dataplane/stages/source_check.h"
+#include "dataplane/stages/tag_check.h"
 #include "dataplane/trace/burst_tracer.h"
 #include "routing/base/check.h"
 
@@ -247,6 +248,7 @@ void Worker::run_stages(const CapabilityTables& tables,
     lookup(burst_, lookups_, flows_, *resolver_, tables);
     timer.lap(Stage::lookup, frames);
     source_check(burst_, forwarding);
+    check_tags(burst_, forwarding, fib_.session_keys(), tag_hash_);
     timer.lap(Stage::source_check, frames);
     heartbeat(burst_, forwarding, fib_, tx_);
     timer.lap(Stage::heartbeat, frames);

@@ -35,6 +35,7 @@
 #include "routing/base/token_bucket.h"
 #include "routing/capability/flow_cache.h"
 #include "routing/capability/provider_sets.h"
+#include "routing/identity/tag_hash.h"
 #include "routing/lookup/fib.h"
 #include "routing/lookup/resolver.h"
 
@@ -189,6 +190,7 @@ class alignas(64) Worker {
     BurstFlows flows_;
     routing::FlowCache flow_cache_;
     NameCheck names_;
+    routing::TagHash tag_hash_;
     FanOut fan_out_;
     routing::NegativeCache negatives_;
     IdleWait idle_;

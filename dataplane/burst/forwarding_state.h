@@ -30,7 +30,12 @@ class Recording;
 
 enum class Role : std::uint8_t { edge, fabric };
 
-enum class SourceCheck : std::uint8_t { strict, port, off };  // MAC+IP and port; port only; none
+enum class SourceCheck : std::uint8_t {
+    strict,  // port, MAC and IP address
+    port,
+    off,
+    tag,  // as strict, and the tag of the sender's session key
+};
 
 struct PortView {
     routing::PortRules rules;
@@ -43,12 +48,17 @@ struct PortView {
     // This router serves the port's shared address since a short time. Agents that are registered
     // at another router have come with the address, and are told to register here.
     bool adopts_agents = false;
+    bool wants_keys = false;  // heartbeats of agents without a key do not count
 
     // Set by ForwardingState::prepare(). Without it, no frame is plain.
     routing::PlainRules plain_rules;
     routing::PlainIpv6Rules plain_ipv6_rules;
     routing::PlainHeaderWriter plain_writer;
     bool has_one_ipv4 = false;  // so it is the source address of all frames over IPv4
+
+    [[nodiscard]] bool wants_tags() const noexcept {
+        return role == Role::edge && source_check == SourceCheck::tag;
+    }
 };
 
 // A next hop on a link: another router, or a statically configured agent whose MAC address was
@@ -69,6 +79,7 @@ struct ForwardingState {
     static constexpr std::uint16_t kFanOutMax = 1'023;
 
     std::uint64_t version = 0;
+    std::uint32_t rules_version = routing::SessionKey::kFirstRules;  // of identity
     bool draining = false;      // shutting down: acks of heartbeats say so
     bool patterns = false;      // punt frames to unknown capabilities, to match their names
     bool asks_routers = false;  // hold messages to unknown agents while other routers are asked

@@ -71,6 +71,14 @@ ErrorText::ErrorText(const Burst& burst,
     std::string_view text;
     if (why == Drop::source_unknown || why == Drop::source_spoofed || why == Drop::source_moved) {
         text = about_sender(burst, lane, forwarding);
+    } else if (why == Drop::bad_tag) {
+        // Otherwise two processes with one key would take the id from each other in turn.
+        const bool is_replaced =
+            burst.of_other_session.has(lane) &&
+            routing::outer_source(bytes_of(burst.frame[lane]), view).udp_port !=
+                burst.src_route[lane]->endpoint.udp_port;
+        text = is_replaced ? "another host has registered this id, or another process"
+                           : "no valid tag of this session: register again";
     } else if (why == Drop::too_large) {
         text = limit_text(payload_limit(burst, lane, forwarding), buffer);
     }

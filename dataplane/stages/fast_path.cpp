@@ -291,7 +291,8 @@ LaneMask forward_plain(Burst& burst,
                        std::uint8_t floor,
                        std::span<TxBacklog> tx) noexcept {
     const routing::FibIndex* const index = resolver.uncached_index();
-    if (index == nullptr || tables.forwarding.policies != nullptr) {
+    if (index == nullptr || tables.forwarding.policies != nullptr ||
+        tables.forwarding.ports[burst.ingress].wants_tags()) {
         return {};
     }
     PlainBurst path(burst, tables, *index, tx);

@@ -49,9 +49,11 @@ void heartbeat(Burst& burst,
     for (const unsigned lane : burst.live& burst.heartbeats) {
         const routing::FrameView& view = burst.view[lane];
         DCHECK(burst.src_route[lane] != nullptr);
-        fib.touch(*burst.src_route[lane], burst.now_ms);
-        read_load(
-            first_segment(burst.frame[lane]), view, fib.loads(), burst.src_route[lane]->agent_slot);
+        const routing::FibEntry& sender = *burst.src_route[lane];
+        if (fib.session_keys().advance(sender.agent_slot, header_in(burst, lane).message)) {
+            fib.touch(sender, burst.now_ms);
+            read_load(first_segment(burst.frame[lane]), view, fib.loads(), sender.agent_slot);
+        }
         answer_request(burst, lane, routing::Type::ack, tx[burst.ingress], state);
     }
 }

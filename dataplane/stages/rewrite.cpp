@@ -20,12 +20,7 @@ namespace {
 
 constexpr std::uint32_t kUdpBytes = 8;
 
-// The next hop, without its source IP address. If there is an adjacency, it gives the MAC address,
-// and for routers the IP address and UDP port too.
-routing::Hop hop_of(const Burst& burst, unsigned lane, const ForwardingState& forwarding) noexcept {
-    const Endpoint& endpoint = burst.dst_route[lane]->endpoint;
-    const bool local = burst.dst_route[lane]->kind == routing::RouteKind::local;
-    const routing::PortRules& rules = forwarding.ports[burst.egress[lane]].rules;
+routing::Hop hop_to(const Endpoint& endpoint, const routing::PortRules& rules) noexcept {
     routing::Hop hop;
     hop.source_mac = rules.mac;
     hop.vlan = rules.vlan;
@@ -33,6 +28,16 @@ routing::Hop hop_of(const Burst& burst, unsigned lane, const ForwardingState& fo
     hop.destination_ip = endpoint.ip;
     hop.udp_port = endpoint.udp_port;
     hop.udp_source = rules.udp_source();
+    return hop;
+}
+
+// The next hop, without its source IP address. If there is an adjacency, it gives the MAC address,
+// and for routers the IP address and UDP port too.
+routing::Hop hop_of(const Burst& burst, unsigned lane, const ForwardingState& forwarding) noexcept {
+    const Endpoint& endpoint = burst.dst_route[lane]->endpoint;
+    const bool local = burst.dst_route[lane]->kind == routing::RouteKind::local;
+    const routing::PortRules& rules = forwarding.ports[burst.egress[lane]].rules;
+    routing::Hop hop = hop_to(endpoint, rules);
     if (burst.adjacency[lane] != routing::kNoAdjacency) {
         const Adjacency& adjacency = forwarding.adjacencies[burst.adjacency[lane]];
         hop.destination_mac = adjacency.mac;
@@ -220,6 +225,11 @@ void rewrite(Burst& burst, const ForwardingState& forwarding) noexcept {
     burst.messages |= messages & done;
     burst.finished |= done;
     burst.live = burst.live - done;
+}
+
+std::optional<routing::Hop> hop_to_agent(const PortView& port, const Endpoint& agent) noexcept {
+    routing::Hop hop = hop_to(agent, port.rules);
+    return set_source(hop, port.rules, agent.at_own_address) ? std::optional(hop) : std::nullopt;
 }
 
 }  // namespace posthaste::dataplane

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/stages/tag_check.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "dataplane/stages/segments.h"
+
+namespace posthaste::dataplane {
+
+namespace {
+
+using routing::SessionKey;
+
+bool has_valid_tag(const Burst& burst,
+                   unsigned lane,
+                   const SessionKey& key,
+                   routing::TagHash& hash) noexcept {
+    const routing::FrameView& view = burst.view[lane];
+    std::uint8_t* const tag = bytes_of(burst.frame[lane]) + view.message + routing::kAuthTagAt;
+    if (view.header_bytes == routing::kHeaderBytesMin ||
+        tag[-2] != static_cast<std::uint8_t>(routing::Tlv::auth_tag) ||
+        tag[-1] != routing::kAuthTagBytes) {
+        return false;
+    }
+    std::uint64_t given = 0;
+    std::memcpy(&given, tag, sizeof given);
+    std::memset(tag, 0, sizeof given);
+    hash.begin(key.bytes);
+    std::size_t skip = view.message;
+    std::size_t left = std::size_t{view.header_bytes} + view.payload_bytes;
+    for (rte_mbuf* segment = burst.frame[lane]; left > 0; segment = segment->next, skip = 0) {
+        const std::size_t bytes = std::min(left, segment->data_len - skip);
+        hash.add(first_segment(segment).subspan(skip, bytes));
+        left -= bytes;
+    }
+    const bool valid = hash.end() == given;
+    std::memcpy(tag, &given, sizeof given);
+    return valid;
+}
+
+}  // namespace
+
+void check_tags(Burst& burst,
+                const ForwardingState& forwarding,
+                const routing::SessionKeys& keys,
+                routing::TagHash& hash) noexcept {
+    const PortView& port = forwarding.ports[burst.ingress];
+    // A resubmitted frame was checked when it came, and has a shorter lifetime now.
+    const bool all = port.wants_tags() && burst.origin == Origin::received;
+    const LaneMask lanes = all ? burst.live : burst.live & burst.heartbeats;
+    for (const unsigned lane : lanes) {
+        keys.prefetch(burst.src_route[lane]->agent_slot);
+    }
+    for (const unsigned lane : lanes) {
+        const SessionKey key = keys.get(burst.src_route[lane]->agent_slot);
+        bool usable = key.is_secret;
+        if (burst.heartbeats.has(lane)) {
+            if (key.rules_version == SessionKey::kNone && !port.wants_keys) {
+                continue;
+            }
+            usable = key.rules_version >= forwarding.rules_version &&
+                     header_in(burst, lane).message >= key.last_message;
+        }
+        if (!usable || !has_valid_tag(burst, lane, key, hash)) [[unlikely]] {
+            burst.drop(lane, routing::Drop::bad_tag);
+            if (burst.heartbeats.has(lane) && key.rules_version >= forwarding.rules_version) {
+                burst.of_other_session.set(lane);
+            }
+        }
+    }
+}
+
+}  // namespace posthaste::dataplane
