@@ -99,6 +99,7 @@ void ClaimStore::fill(Slot& slot, Keyspace& keyspace, const Entry& entry) {
         const ClaimBody& body = entry.body;
         slot.since = body.since;
         slot.epoch = body.epoch;
+        slot.owner = body.owner;
         slot.mobility = body.mobility;
         slot.state = static_cast<std::uint8_t>(body.state) & 3U;
         slot.sticky = body.sticky ? 1 : 0;
@@ -293,7 +294,8 @@ ClaimBody ClaimStore::body_of(const Slot& slot) const {
             .epoch = slot.epoch,
             .mobility = slot.mobility,
             .since = slot.since,
-            .capabilities = sets_.hash(slot.set)};
+            .capabilities = sets_.hash(slot.set),
+            .owner = slot.owner};
 }
 
 Entry ClaimStore::entry_of(const Slot& slot) const {

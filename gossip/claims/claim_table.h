@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// ClaimTable: hash table with the records of all keyspaces, one cache line each. Control thread
-// only.
+// ClaimTable: hash table with the records of all keyspaces. Control thread only.
 //
 // A linear hash table (Litwin 1980): it grows by one bucket at a time, so that no insertion takes
 // long. All records of an agent are in one chain, whichever router wrote them. The hash is keyed,
@@ -42,9 +41,10 @@ struct Slot {
     std::uint8_t sticky : 1 = 0;
     std::uint8_t multi : 1 = 0;
     std::uint8_t gone : 1 = 0;
+    routing::Fingerprint owner{};
 };
 
-static_assert(sizeof(Slot) == 64);
+static_assert(sizeof(Slot) == 80);
 
 class ClaimTable {
   public:

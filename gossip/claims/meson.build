@@ -22,6 +22,7 @@ gossip_claims_lib = static_library(
     'session.cpp',
     'session_checks.cpp',
     'session_digest.cpp',
+    'session_owners.cpp',
     'session_questions.cpp',
     'session_ranges.cpp',
     'session_streams.cpp',

@@ -136,6 +136,33 @@ class Writer {
         write_entries(out_, 0, answer.entries);
     }
 
+    void operator()(const Owners& owners) {
+        out_.u32(static_cast<std::uint32_t>(owners.keys.size()));
+        for (const routing::Fingerprint& key : owners.keys) {
+            out_.raw(key.bytes);
+        }
+    }
+
+    void operator()(const HolderQuestion& question) {
+        out_.u64(question.number);
+        out_.id(question.agent);
+        out_.raw(question.key.bytes);
+        out_.u8(question.ip.family == routing::Family::ipv6 ? 1 : 0);
+        out_.raw(question.ip.bytes);
+        out_.raw(question.mac.bytes);
+        out_.u16(question.udp_port);
+        out_.u8(question.multi ? 1 : 0);
+        out_.u8(question.on_link ? 1 : 0);
+    }
+
+    void operator()(const HolderAnswer& answer) {
+        out_.u64(answer.number);
+        out_.id(answer.agent);
+        out_.u8(static_cast<std::uint8_t>(answer.verdict));
+        out_.u8(static_cast<std::uint8_t>(answer.endpoint.size()));
+        out_.text(answer.endpoint);
+    }
+
   private:
     template <typename Head>
     void head(const Head& head) {

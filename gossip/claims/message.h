@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "gossip/claims/claim_store.h"
+#include "gossip/claims/holder_question.h"
 
 namespace posthaste::gossip::claims {
 
@@ -50,15 +51,19 @@ enum class MessageKind : std::uint8_t {
     bucket_entries,
     rows_ask,
     providers,
+    owners,
+    holder_question,
+    holder_answer,
 };
 
-inline constexpr std::array<std::string_view, 22> kMessageNames = {
-    "none",        "hello",       "digest-root", "digest-rows",
-    "pull",        "range-begin", "range-chunk", "range-commit",
-    "range-abort", "push",        "load",        "version-mismatch",
-    "superseded",  "not-here",    "discover",    "discovered",
-    "buckets-ask", "buckets",     "bucket-ask",  "bucket-entries",
-    "rows-ask",    "providers"};
+inline constexpr std::array<std::string_view, 25> kMessageNames = {
+    "none",         "hello",       "digest-root", "digest-rows",
+    "pull",         "range-begin", "range-chunk", "range-commit",
+    "range-abort",  "push",        "load",        "version-mismatch",
+    "superseded",   "not-here",    "discover",    "discovered",
+    "buckets-ask",  "buckets",     "bucket-ask",  "bucket-entries",
+    "rows-ask",     "providers",   "owners",      "holder-question",
+    "holder-answer"};
 
 [[nodiscard]] constexpr std::string_view name_of(MessageKind kind) noexcept {
     return kMessageNames[static_cast<std::size_t>(kind)];
@@ -208,6 +213,12 @@ struct Providers {
 inline constexpr std::size_t kProvidersMax = 16;
 inline constexpr std::size_t kProviderSetsBytesMax = 64 * 1'024;
 
+// The owner of each entry of the push or chunk that follows. Earlier releases refuse an entry with
+// more fields, but skip a message that they do not know.
+struct Owners {
+    std::vector<routing::Fingerprint> keys;
+};
+
 // In the order of MessageKind.
 using Message = std::variant<std::monostate,
                              Hello,
@@ -230,7 +241,10 @@ using Message = std::variant<std::monostate,
                              BucketAsk,
                              BucketEntries,
                              RowsAsk,
-                             Providers>;
+                             Providers,
+                             Owners,
+                             HolderQuestion,
+                             HolderAnswer>;
 
 [[nodiscard]] inline MessageKind kind_of(const Message& message) noexcept {
     return static_cast<MessageKind>(message.index());

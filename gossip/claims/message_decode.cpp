@@ -191,6 +191,34 @@ Decoded read_providers(OctetReader& in) {
     return answer;
 }
 
+Decoded read_owners(OctetReader& in) {
+    Owners owners;
+    owners.keys.resize(read_count(in, sizeof(routing::Fingerprint)));
+    for (routing::Fingerprint& key : owners.keys) {
+        key.bytes = in.id().bytes;
+    }
+    return owners;
+}
+
+Decoded read_holder_question(OctetReader& in) {
+    HolderQuestion question{in.u64(), in.id(), {in.id().bytes}};
+    question.ip.family = read_flag(in) ? routing::Family::ipv6 : routing::Family::ipv4;
+    question.ip.bytes = in.id().bytes;
+    std::ranges::generate(question.mac.bytes, [&in] { return in.u8(); });
+    question.udp_port = in.u16();
+    question.multi = read_flag(in);
+    question.on_link = read_flag(in);
+    return question;
+}
+
+Decoded read_holder_answer(OctetReader& in) {
+    HolderAnswer answer{in.u64(), in.id(), static_cast<HolderVerdict>(in.u8()), in.text(in.u8())};
+    if (answer.verdict > HolderVerdict::lives) {
+        in.fail();
+    }
+    return answer;
+}
+
 Decoded read_body(MessageKind kind, OctetReader& in) {
     switch (kind) {
         case MessageKind::hello:
@@ -238,6 +266,12 @@ Decoded read_body(MessageKind kind, OctetReader& in) {
             return RowsAsk{};
         case MessageKind::providers:
             return read_providers(in);
+        case MessageKind::owners:
+            return read_owners(in);
+        case MessageKind::holder_question:
+            return read_holder_question(in);
+        case MessageKind::holder_answer:
+            return read_holder_answer(in);
     }
     return tl::unexpected(Refusal::unknown_message);
 }

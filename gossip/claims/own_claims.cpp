@@ -133,7 +133,8 @@ tl::expected<ClaimBody, Refusal> OwnClaims::make_body(const routing::AgentId& ag
     ClaimBody body{.state = attachment.state,
                    .sticky = attachment.sticky,
                    .multi = attachment.multi,
-                   .epoch = attachment.epoch};
+                   .epoch = attachment.epoch,
+                   .owner = attachment.owner};
     if (goes_on(agent, attachment, before, now_ms)) {
         body.mobility = before->body.mobility;
         body.since = before->body.since;

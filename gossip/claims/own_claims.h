@@ -52,6 +52,7 @@ struct Attachment {
     std::uint64_t since = 0;
     routing::Load load{};
     std::vector<routing::Offer> offers{};
+    routing::Fingerprint owner{};
 };
 
 enum class AttachOutcome : std::uint8_t { attached, refreshed, changed };

@@ -141,6 +141,14 @@ struct PlaneState {
         events.push_back(event);
     }
 
+    void note_holder_message(const HolderMessage& message) {
+        if (holder_messages.size() < options.events_max) {
+            holder_messages.push_back(message);
+        } else {
+            refuse(Refusal::rate_limited);
+        }
+    }
+
     [[nodiscard]] Session* session_of(RouterId router) const {
         const auto found = established.find(number(router));
         return found == established.end() ? nullptr : found->second;
@@ -210,6 +218,7 @@ struct PlaneState {
         Position from;
         Position to;
         std::vector<std::uint8_t> bytes;
+        std::vector<std::uint8_t> owners{};  // the frame before it; empty: none
     };
 
     PlaneOptions options;
@@ -227,6 +236,7 @@ struct PlaneState {
 
     routing::AgingIds<Question> asked;
     std::deque<ProviderQuestion> questions;
+    std::vector<HolderMessage> holder_messages;
     std::unordered_map<std::uint64_t, PendingCheck> checks;  // by number
     PushFrame push_frame;
     // By router, for those with a session.

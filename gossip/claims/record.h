@@ -15,6 +15,7 @@
 #include "gossip/claims/identity.h"
 #include "routing/base/agent_id.h"
 #include "routing/frame/message.h"
+#include "routing/identity/credentials.h"
 #include "routing/lookup/load_table.h"
 #include "routing/rib/holder.h"
 
@@ -31,6 +32,9 @@ struct ClaimBody {
     std::uint32_t mobility = 0;  // incremented with every move
     std::uint64_t since = 0;     // hybrid timestamp of the attachment: milliseconds << 16 | counter
     std::uint64_t capabilities = 0;  // hash of a capability set of the same keyspace; 0: none
+    // The agent's key. Earlier releases do not know it, so the keyspace's fingerprint leaves it
+    // out.
+    routing::Fingerprint owner{};
 
     friend bool operator==(const ClaimBody&, const ClaimBody&) = default;
 };

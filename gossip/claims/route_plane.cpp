@@ -200,6 +200,16 @@ void RoutePlane::set_member(RouterId router, Membership membership) {
     state_.store.set_eligible(router, membership == Membership::alive);
 }
 
+void RoutePlane::send_holder_message(const HolderMessage& message) {
+    if (Session* const session = state_.session_of(message.peer)) {
+        std::visit([session](const auto& body) { session->send(body); }, message.body);
+    }
+}
+
+std::vector<HolderMessage> RoutePlane::take_holder_messages() {
+    return std::exchange(state_.holder_messages, {});
+}
+
 void RoutePlane::compare_all() {
     for (Session* const peer : peers()) {
         peer->ask_rows();

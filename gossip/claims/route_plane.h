@@ -79,6 +79,9 @@ class RoutePlane {
     // Sends the claims of those `agents` that are attached here, at most kProvidersMax. None: there
     // is no provider here.
     void answer(const ProviderQuestion& question, std::span<const routing::AgentId> agents);
+    // It is lost if there is no session with the peer.
+    void send_holder_message(const HolderMessage& message);
+    [[nodiscard]] std::vector<HolderMessage> take_holder_messages();
     // Compares digests with every peer now.
     void compare_all();
     // Null: no session, or no comparison yet.

@@ -47,8 +47,9 @@ void Session::on_bytes(std::span<const std::uint8_t> bytes, std::uint64_t now_ms
             if (!*frame) {
                 break;
             }
-            const auto message = decode((*frame)->kind, (*frame)->body);
+            auto message = decode((*frame)->kind, (*frame)->body);
             if (message) {
+                add_owners(*message);
                 dispatch(*message, now_ms);
             } else if (message.error() == Refusal::unknown_message && established_) {
                 state_.refuse(message.error());  // from a newer router; ignored
@@ -114,6 +115,9 @@ void Session::on_timer(std::uint64_t now_ms) {
 void Session::send(const Message& message) {
     if (closed_) {
         return;
+    }
+    if (const auto* const chunk = std::get_if<RangeChunk>(&message)) {
+        send_owners(owners_frame(chunk->entries));
     }
     send_frame(kind_of(message), encode(message, state_.cluster));
 }

@@ -150,6 +150,15 @@ class Session {
     void take(const Discovered& answer, std::uint64_t now_ms);
     void take(const Providers& answer, std::uint64_t now_ms);
 
+    // session_owners.cpp
+    // Empty if no entry has an owner.
+    [[nodiscard]] std::vector<std::uint8_t> owners_frame(std::span<const Entry> entries) const;
+    void send_owners(std::span<const std::uint8_t> frame);
+    void add_owners(Message& message);
+    void take(const Owners& owners, std::uint64_t now_ms);
+    void take(const HolderQuestion& question, std::uint64_t now_ms);
+    void take(const HolderAnswer& answer, std::uint64_t now_ms);
+
     // session_checks.cpp
     void take(const LoadUpdate& update, std::uint64_t now_ms);
     void take(const BucketsAsk& request, std::uint64_t now_ms);
@@ -179,6 +188,7 @@ class Session {
     RouterId peer_{};
     std::uint64_t connected_ms_ = 0;
     FrameReader frames_;
+    std::vector<routing::Fingerprint> owners_;  // for the next message
     std::vector<std::uint8_t> out_;
     std::size_t out_start_ = 0;
     Position pushed_;  // position of our keyspace that the peer has or will pull

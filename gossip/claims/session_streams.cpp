@@ -154,6 +154,7 @@ void Session::push() {
     }
     pushed_ = row.at;
     if (!made.bytes.empty()) {
+        send_owners(made.owners);
         send_frame(MessageKind::push, made.bytes);
     } else {
         send(DigestRows{.all = false, .answer = true, .rows = {row}});  // the peer will pull
@@ -180,6 +181,7 @@ void Session::make_push(const DigestRow& row, PlaneState::PushFrame& made) {
     store.close_reader(reader);
     if (whole) {
         made.bytes = encode(update, state_.cluster);
+        made.owners = owners_frame(update.entries);
     }
 }
 

@@ -13,6 +13,7 @@ test(
       'route_plane_test.cpp',
       'session_checks_test.cpp',
       'session_digest_test.cpp',
+      'session_owners_test.cpp',
       'session_questions_test.cpp',
     ],
     include_directories: root,
