@@ -6,11 +6,8 @@
 
 #include "controlplane/admin/change_log.h"
 #include "controlplane/admin/command_access.h"
-#include "controlplane/admin/event_stream.h"
-#include "controlplane/cluster/cluster_commands.h"
-#include "controlplane/cluster/cluster_text.h"
+#include "controlplane/command_calls.h"
 #include "controlplane/command_parameters.h"
-#include "controlplane/config/endpoint_text.h"
 #include "controlplane/operations.h"
 #include "controlplane/process/log.h"
 #include "controlplane/trace/trace_commands.h"
@@ -18,78 +15,6 @@
 namespace posthaste::controlplane {
 
 namespace {
-
-Page page_of(const Arguments& arguments) {
-    return {.limit = arguments.number("limit", kPageDefault),
-            .after = arguments.text("after"),
-            .port = arguments.text("port"),
-            .router = arguments.text("router")};
-}
-
-Reply begin_agent_add(Operations& operations, const Arguments& arguments) {
-    const EndpointText endpoint =
-        host_endpoint_from_text(arguments.text("address")).value_or(EndpointText{});
-    return operations.add_agent({
-        .agent = arguments.agent("agent"),
-        .port = arguments.text("port"),
-        .address = endpoint.address,
-        .udp_port = endpoint.port,
-        .mac = routing::Mac::from_text(arguments.text("mac")),
-        .name = arguments.text("name"),
-        .capabilities = arguments.texts("capability"),
-    });
-}
-
-Reply begin_agent_remove(Operations& operations, const Arguments& arguments) {
-    if (arguments.has("agent") == arguments.has("port")) {
-        return {refuse(code::usage, "'agent remove' needs AGENT or --port PORT, and not both")};
-    }
-    return arguments.has("agent") ? operations.remove_agent(arguments.agent("agent"))
-                                  : operations.remove_agents(arguments.text("port"));
-}
-
-OperationError no_cluster() {
-    return {std::string(code::refused), "this router is not in a cluster ([cluster] address)", {}};
-}
-
-template <typename Use>
-Outcome of_cluster(Operations& operations, const Use& use) {
-    ClusterCommands* const cluster = operations.cluster();
-    return cluster == nullptr ? tl::unexpected(no_cluster()) : use(*cluster);
-}
-
-Reply change_keys(Operations& operations,
-                  gossip::membership::KeyAction action,
-                  const Arguments& arguments) {
-    ClusterCommands* const cluster = operations.cluster();
-    return cluster == nullptr ? Reply{tl::unexpected(no_cluster()), nullptr}
-                              : cluster->keys(action, arguments.text("key"));
-}
-
-Reply run_check(Operations& operations, const Arguments& arguments) {
-    ClusterCommands* const cluster = operations.cluster();
-    return cluster == nullptr ? Reply{tl::unexpected(no_cluster()), nullptr}
-                              : cluster->check(arguments.number("expect", 0));
-}
-
-Outcome run_join(Operations& operations, const Arguments& arguments) {
-    const EndpointText seed =
-        host_endpoint_from_text(arguments.text("seed")).value_or(EndpointText{});
-    return of_cluster(operations, [&seed](ClusterCommands& cluster) {
-        return cluster.join({socket_address(seed.address, seed.port.value_or(cluster.port()))});
-    });
-}
-
-Reply run_events(Operations& operations, const Arguments& arguments) {
-    return {Json(),
-            std::make_unique<EventStream>(operations.events(),
-                                          topic_from_text(arguments.text("topic")),
-                                          arguments.number("count", 0))};
-}
-
-Names names_of(const Operations& operations) {
-    return [&operations](ValueKind kind) { return operations.names(kind); };
-}
 
 using gossip::membership::KeyAction;
 
@@ -108,6 +33,16 @@ constexpr std::array kCommands{
             [](Operations& o, const Arguments& a) {
                 return o.set_state(a.agent("agent"), routing::AgentState::draining);
             }},
+    Command{"agent owner",
+            kAgentOnly,
+            {},
+            "Show who holds an id, with which key, and its last conflict.",
+            [](Operations& o, const Arguments& a) { return o.show_owner(a.agent("agent")); }},
+    Command{"agent release",
+            kAgentOnly,
+            {},
+            "Give an id to the next other agent that registers it within ten minutes.",
+            [](Operations& o, const Arguments& a) { return o.release_id(a.agent("agent")); }},
     Command{"agent remove",
             kAgentOrPort,
             kRemovalOptions,
@@ -433,6 +368,11 @@ constexpr std::array kCommands{
                     return cluster.show_versions(page_of(a));
                 });
             }},
+    Command{"tenant",
+            {},
+            {},
+            "Show the tenants, their agents, and which of their secrets are in use.",
+            [](Operations& o, const Arguments&) { return o.show_tenants(); }},
     Command{"top",
             {},
             kTopOptions,

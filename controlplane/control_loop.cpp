@@ -49,6 +49,7 @@ bool ControlLoop::do_work(std::uint64_t now_ms) {
     test_paths(now_ms);
     serve_shared_addresses(now_ms);
     publish(now_ms);
+    serve_contests(now_ms);
     serve_store(now_ms);
     router_.patterns->turn(now_ms);
     router_.fib_maintenance->turn(now_ms);
@@ -62,7 +63,7 @@ bool ControlLoop::is_work_pending() const {
     return router_.forwarding_stale || router_.fib_writer->is_behind() ||
            router_.tracing.is_active() || !waiting_frames_.empty() ||
            router_.pending_acks.size() > 0 || router_.route_waits.size() > 0 ||
-           router_.builder.pending() > 0 ||
+           router_.builder.pending() > 0 || router_.ownership->contests() > 0 ||
            router_.capabilities->index().next_due_ms().has_value() ||
            router_.patterns->directory().next_due_ms().has_value();
 }
@@ -151,16 +152,23 @@ void ControlLoop::serve_registration(unsigned worker, const Punted& punted, std:
     send_answer(worker, punted.frame, punted.ingress, held ? 0 : outcome.answer_bytes);
 }
 
-// Serves copies of requests whose frames were consumed on arrival. Their answers are new frames.
 void ControlLoop::serve_tried_registrations(std::uint64_t now_ms) {
     for (KeptRequest& kept : router_.patterns->take_tried()) {
         const dataplane::PortView& port = router_.forwarding->read().ports[kept.ingress];
-        const ControlOutcome outcome = router_.registrar->receive_kept(kept, port, now_ms);
-        note_registered(outcome, now_ms);
-        const auto answer = std::span<const std::uint8_t>(kept.frame).first(outcome.answer_bytes);
-        if (!answer.empty() && !hold_answer(0, kept.ingress, answer, outcome, now_ms)) {
-            originate(kept.ingress, answer);
-        }
+        answer_copy(
+            kept.ingress, kept.frame, router_.registrar->receive_kept(kept, port, now_ms), now_ms);
+    }
+}
+
+// For the copy of a request whose frame was consumed on arrival. Its answer is a new frame.
+void ControlLoop::answer_copy(std::uint16_t port,
+                              std::span<const std::uint8_t> frame,
+                              const ControlOutcome& outcome,
+                              std::uint64_t now_ms) {
+    note_registered(outcome, now_ms);
+    const auto answer = frame.first(outcome.answer_bytes);
+    if (!answer.empty() && !hold_answer(0, port, answer, outcome, now_ms)) {
+        originate(port, answer);
     }
 }
 
@@ -246,23 +254,11 @@ void ControlLoop::note_load(const ControlOutcome& outcome) {
     }
 }
 
-// An agent that is not in the Fib yet, or is there as a remote route, has no heartbeats in the
-// Fib.
-routing::Rib::LastHeard ControlLoop::last_heard() const {
-    return [this](const routing::AgentId& agent) -> std::optional<std::uint32_t> {
-        const routing::FibEntry* const entry = router_.fib->find(agent);
-        if (entry == nullptr || entry->kind != routing::RouteKind::local) {
-            return std::nullopt;
-        }
-        return router_.fib->last_heard_ms(*entry);
-    };
-}
-
 void ControlLoop::set_unreachable(const routing::Endpoint& endpoint, std::uint64_t now_ms) {
     if (router_.draining) {
         return;  // agents leave for other routers, and some close their sockets here
     }
-    const std::size_t agents = router_.rib.set_unreachable(endpoint, now_ms, last_heard());
+    const std::size_t agents = router_.rib.set_unreachable(endpoint, now_ms, router_.last_heard());
     if (agents > 0) {
         log_at(LogLevel::info,
                "unreachable",
@@ -273,14 +269,14 @@ void ControlLoop::set_unreachable(const routing::Endpoint& endpoint, std::uint64
 }
 
 void ControlLoop::expire_leases(std::uint64_t now_ms) {
-    if (router_.rib.revive(now_ms, last_heard(), kRevivalChecksPerCycle) > 0) {
+    if (router_.rib.revive(now_ms, router_.last_heard(), kRevivalChecksPerCycle) > 0) {
         log_at(LogLevel::info, "unreachable", "unreachable agents send again");
     }
     const auto deadline = router_.rib.next_deadline_ms();
     if (!deadline.has_value() || *deadline > now_ms) {
         return;
     }
-    const std::size_t gone = router_.rib.expire(now_ms, last_heard(), kLeaseChecksPerCycle);
+    const std::size_t gone = router_.rib.expire(now_ms, router_.last_heard(), kLeaseChecksPerCycle);
     if (gone > 0) {
         log_at(LogLevel::info, "lease", std::to_string(gone) + " agents removed: lease expired");
     }
@@ -308,6 +304,9 @@ void ControlLoop::serve_neighbour_output(std::uint64_t now_ms) {
     }
     for (const routing::Endpoint& endpoint : output.unreachable) {
         set_unreachable(endpoint, now_ms);
+    }
+    for (const auto& [port, ip] : output.answered) {
+        router_.ownership->note_host(port, ip);
     }
     router_.forwarding_stale |= output.adjacencies_changed;
     for (const HeldFrame& held : output.resubmit) {

@@ -52,6 +52,12 @@ class ControlLoop {
     void note_shared_address(std::uint16_t port);
     void serve_registration(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms);
     void serve_tried_registrations(std::uint64_t now_ms);
+    void serve_contests(std::uint64_t now_ms);
+    void send_probe(const OwnershipOutput::Probe& probe);
+    void answer_copy(std::uint16_t port,
+                     std::span<const std::uint8_t> frame,
+                     const ControlOutcome& outcome,
+                     std::uint64_t now_ms);
     // True: the answer must wait for the store. It is then held, or discarded if there is no
     // room.
     [[nodiscard]] bool hold_answer(unsigned worker,
@@ -80,7 +86,6 @@ class ControlLoop {
     void apply_changes(std::uint64_t now_ms);
     // True: there is more to do at once.
     [[nodiscard]] bool serve_cluster(std::uint64_t now_ms);
-    [[nodiscard]] routing::Rib::LastHeard last_heard() const;
     void set_unreachable(const routing::Endpoint& endpoint, std::uint64_t now_ms);
     void expire_leases(std::uint64_t now_ms);
     void drive_ports(std::uint64_t now_ms);

@@ -278,6 +278,7 @@ void EventLoop::begin_drain(const std::string& why) {
     service_.notify("STOPPING=1\nSTATUS=draining");
     router_.forwarding_stale = true;
     router_.registrar->set_draining(true);
+    router_.ownership->set_draining();
     router_.shared_addresses.leave();
     const std::uint64_t now_ms = router_.now_ms();
     drain_.emplace(router_.config.system.drain_ms, seen_now(now_ms));

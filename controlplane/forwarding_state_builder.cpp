@@ -13,6 +13,7 @@ dataplane::PortView view_of(const PortConfig& config,
     dataplane::PortView view;
     view.role = config.role;
     view.source_check = config.source_check;
+    view.wants_keys = config.wants_keys();
     view.ethdev = port.ethdev();
     view.error_rate = error_share(config, dataplane.workers);
     view.mtu = port.mtu();
@@ -47,6 +48,7 @@ dataplane::PortView view_of(const PortConfig& config,
 std::unique_ptr<const dataplane::ForwardingState> build_forwarding_state(const Router& router) {
     auto forwarding = std::make_unique<dataplane::ForwardingState>();
     forwarding->version = router.forwarding_version + 1;
+    forwarding->rules_version = router.authenticator->rules_version();
     forwarding->draining = router.draining;
     forwarding->patterns = router.patterns->any();
     forwarding->asks_routers = router.cluster_routes != nullptr;

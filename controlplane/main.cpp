@@ -10,6 +10,7 @@
 
 #include "controlplane/command_table.h"
 #include "controlplane/event_loop.h"
+#include "controlplane/identity/secret_files.h"
 #include "controlplane/monitoring/open_metrics.h"
 #include "controlplane/options.h"
 #include "controlplane/policy/policy_rules.h"
@@ -127,7 +128,7 @@ int main(int argc, char** argv) {
     // First: signals that come from now on wait for the event loop, and all threads inherit the
     // mask.
     const SignalSource signals;
-    const auto config = load_config(options->config_path);
+    const auto config = load_config(options->config_path).and_then(with_secrets);
     if (!config.has_value()) {
         std::fputs(config.error().text.c_str(), stderr);
         return config.error().exit_code;

@@ -322,6 +322,17 @@ class Operations {
     // {agent, outcome: the new state}. An agent that registered in band may change it again.
     [[nodiscard]] Reply set_state(const routing::AgentId& agent, routing::AgentState state);
 
+    // {tenants: [{tenant, agents, agents_max: number|null, refused: registrations with a valid
+    // token, ports, ids, capabilities}], secrets: [{tenant, secret: its place in the file, id: as
+    // tokens name it, tokens}]}. refused and tokens count since the rules of identity last changed.
+    [[nodiscard]] Outcome show_tenants();
+    // {agent, key_id: the id follows from a key, released, conflict: the last one, string|null,
+    // conflict_ago_ms: number|null, holders: [{router, router_down, key: fingerprint|null, tenant,
+    // port, endpoint: string|null (at another router)}]}
+    [[nodiscard]] Outcome show_owner(const routing::AgentId& agent);
+    // {agent, for_ms, outcome: "released"}
+    [[nodiscard]] Outcome release_id(const routing::AgentId& agent);
+
     // {agent, router, seconds: number|null (for ever), outcome: "added"|"changed"|"unchanged"}
     // `seconds` 0: for ever.
     [[nodiscard]] Outcome add_route(const routing::AgentId& agent,

@@ -316,6 +316,7 @@ Outcome Operations::replace_config(const Config& next, const BuiltPolicies& poli
     }
     std::ranges::move(changed_rule_files(router_.policies.running(), policies, next),
                       std::back_inserter(changes));
+    router_.authenticator->follow_config();
     router_.policies.replace(policies);
     publish();
     return Json{{"path", next.path}, {"changes", std::move(changes)}, {"result", "applied"}};

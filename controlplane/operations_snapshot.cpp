@@ -108,6 +108,11 @@ Outcome Operations::snapshot() {
                                        {"seconds", lookup_histogram(router_, i)}});
     }
     all["requests"] = request_values(router_.registrar->counters());
+    all["identity"] = {{"conflicts", router_.ownership->conflicts()},
+                       {"contests", router_.ownership->contests()},
+                       {"cookies", router_.authenticator->counters().cookies},
+                       {"signatures", router_.authenticator->counters().signatures}};
+    all["tenants"] = show_tenants()->at("tenants");
     all["memory"] = *show_memory();
     all["tables"] = limited_tables(all["memory"]);
     all["capabilities"] = show_capabilities({.limit = 0, .after = {}})->at("frames");

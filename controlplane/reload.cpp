@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "controlplane/identity/secret_files.h"
 #include "controlplane/process/log.h"
 
 namespace posthaste::controlplane {
@@ -48,7 +49,8 @@ Reload::Result Reload::begin(const std::string& path) {
 
 void Reload::read_file() {
     submit([this, path = path_, result = result_]() -> Builder::Completion {
-        auto next = std::make_shared<const tl::expected<Config, ConfigError>>(load_config(path));
+        auto next = std::make_shared<const tl::expected<Config, ConfigError>>(
+            load_config(path).and_then(with_secrets));
         return [this, next, result] {
             building_ = false;
             if (result != result_) {

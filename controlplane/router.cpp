@@ -279,6 +279,7 @@ tl::expected<void, std::string> Router::open_tables() {
     share_queues();
     registrar =
         std::make_unique<Registrar>(rib, *capabilities, *patterns, registrar_options(config));
+    open_identity();
     if (saved != nullptr) {
         registrar->ask_store(
             [this](const routing::AgentId& agent) { return saved->awaited(agent) != 0; });
@@ -406,6 +407,7 @@ void Router::join_cluster() {
                                                              config},
                                         ClusterRoutes::Options{});
     registrar->ask(*cluster_routes);
+    ownership->join(*cluster_routes);
 }
 
 void Router::keep_warm_list() const {

@@ -123,6 +123,9 @@ class Router {
     // Messages forwarded since the start.
     [[nodiscard]] std::uint64_t messages() const noexcept;
 
+    // Reads the heartbeats that workers have recorded.
+    [[nodiscard]] routing::Rib::LastHeard last_heard() const;
+
     [[nodiscard]] std::uint16_t port_index(const std::string& name) const noexcept;
 
     Config config;
@@ -142,6 +145,8 @@ class Router {
     RouteWaits route_waits{HoldLimits{}};
     std::unique_ptr<RouterTable> router_table;
     PathTests path_tests{routing::KeyHash::random_key().words[0]};
+    std::unique_ptr<Ownership> ownership;
+    std::unique_ptr<Authenticator> authenticator;
     std::unique_ptr<Registrar> registrar;
     std::unique_ptr<Capabilities> capabilities;
     std::unique_ptr<Patterns> patterns;
@@ -182,6 +187,7 @@ class Router {
     [[nodiscard]] tl::expected<void, std::string> create_workers();
     [[nodiscard]] tl::expected<void, std::string> open_cluster();
     [[nodiscard]] std::unique_ptr<TraceHost> make_trace_host();
+    void open_identity();
     void join_cluster();
     void start_fib_maintenance();
 

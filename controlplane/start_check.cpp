@@ -23,6 +23,7 @@
 #include "controlplane/config/memory_plan.h"
 #include "controlplane/config/queue_owners.h"
 #include "controlplane/http_service.h"
+#include "controlplane/identity/secret_files.h"
 #include "controlplane/memory/machine_memory.h"
 #include "controlplane/policy/policy_rules.h"
 #include "controlplane/process/eal.h"
@@ -286,6 +287,9 @@ Answer check_file(const Options& options) {
                                               : Machine::free;
     std::string warnings;
     std::string errors = joined(find_start_problems(*config, machine));
+    if (const auto whole = options.elsewhere ? config : with_secrets(*config); !whole) {
+        errors += whole.error().text;
+    }
     if (!errors.empty() && machine != Machine::other) {
         errors += config->path + ": use --elsewhere if the file is for another machine\n";
     }

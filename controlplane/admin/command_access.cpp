@@ -18,8 +18,17 @@ bool begins_with_any(const Command& command, std::initializer_list<std::string_v
 }  // namespace
 
 bool is_for_monitoring(const Command& command) {
-    return begins_with_any(
-        command, {"check", "cluster check", "events", "help", "lookup", "show", "top", "tree"});
+    return begins_with_any(command,
+                           {"agent owner",
+                            "check",
+                            "cluster check",
+                            "events",
+                            "help",
+                            "lookup",
+                            "show",
+                            "tenant",
+                            "top",
+                            "tree"});
 }
 
 bool changes_nothing(const Command& command) {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "routing/frame/own_frame.h"
 
 namespace posthaste::controlplane {
 
@@ -21,12 +22,6 @@ using routing::Tlv;
 using routing::Type;
 
 namespace {
-
-using Bytes = std::span<const std::uint8_t>;
-
-Bytes payload_of(std::span<const std::uint8_t> frame, const FrameView& view) {
-    return frame.subspan(std::size_t{view.message} + view.header_bytes, view.payload_bytes);
-}
 
 // The most bytes an answer can carry: it keeps only the fixed header of the request.
 std::size_t answer_room(const FrameView& view) noexcept {
@@ -83,8 +78,11 @@ std::optional<Endpoint> other_host(const routing::AgentRecord* held, const Endpo
                : std::optional(held->registration.endpoint);
 }
 
-std::size_t acknowledge_registration(std::span<std::uint8_t> frame,
-                                     const FrameView& view,
+std::size_t answer_with(const ControlRequest& request, Type type, routing::ByteView tlvs = {}) {
+    return routing::answer_in_place(request.frame, request.view, type, ErrorCode::none, tlvs);
+}
+
+std::size_t acknowledge_registration(const ControlRequest& request,
                                      std::uint32_t lease_ms,
                                      bool adds) {
     std::array<std::uint8_t, 2 * routing::kTlvHeadBytes + sizeof lease_ms> buffer{};
@@ -93,11 +91,7 @@ std::size_t acknowledge_registration(std::span<std::uint8_t> frame,
     if (adds) {
         tlvs.put(Tlv::adds, std::string_view());
     }
-    return routing::answer_in_place(frame,
-                                    view,
-                                    Type::ack,
-                                    ErrorCode::none,
-                                    std::span<const std::uint8_t>(buffer).first(tlvs.size()));
+    return answer_with(request, Type::ack, std::span(buffer).first(tlvs.size()));
 }
 
 }  // namespace
@@ -133,13 +127,42 @@ ControlOutcome Registrar::receive(std::uint16_t ingress,
         return {.drop = parsed.drop != Drop::none ? parsed.drop : Drop::control_refused};
     }
     // parse_frame() has checked that the destination is the router and the source an agent.
-    const routing::WireHeader& header = routing::header_of(frame.data(), view);
-    const auto serve =
-        static_cast<Type>(header.type) == Type::register_agent ? &Registrar::register_agent
-        : static_cast<Type>(header.type) == Type::query        ? &Registrar::answer_query
-                                                               : &Registrar::deregister_agent;
-    auto done = (this->*serve)(ingress, port, frame, view, now_ms);
+    const auto from = endpoint_of(ingress, port, frame, view);
+    if (!from) {
+        return refuse(ingress, frame, view, {ErrorCode::malformed, from.error()}, now_ms);
+    }
+    ControlRequest request{frame, view, routing::header_of(frame.data(), view), *from};
+    const Served done = serve(request, now_ms);
+    if (authenticator_ != nullptr && (!done || done->answer_bytes > 0)) {
+        authenticator_->note_answered(request, done && !done->agent.is_nil());
+    }
     return done ? *done : refuse(ingress, frame, view, done.error(), now_ms);
+}
+
+Registrar::Served Registrar::serve(ControlRequest& request, std::uint64_t now_ms) {
+    const auto type = static_cast<Type>(request.header.type);
+    if (type == Type::query) {
+        return answer_query(request, now_ms);
+    }
+    if (draining_ && type == Type::register_agent) {
+        return tl::unexpected(Refusal{ErrorCode::draining, "this router is shutting down"});
+    }
+    if (authenticator_ != nullptr) {
+        if (auto read = request.read_proofs(); !read) {
+            return tl::unexpected(Refusal{ErrorCode::malformed, std::move(read.error())});
+        }
+        if (const auto cookie = authenticator_->challenge(request, now_ms)) {
+            if (cookie->size() > answer_room(request.view)) {
+                return tl::unexpected(Refusal{ErrorCode::too_large, "pad the payload to 60 bytes"});
+            }
+            return ControlOutcome{.answer_bytes = answer_with(request, Type::cookie, *cookie)};
+        }
+    }
+    if (type == Type::hello) {
+        return tl::unexpected(Refusal{ErrorCode::malformed, "this router gives no cookies"});
+    }
+    return type == Type::register_agent ? register_agent(request, now_ms)
+                                        : deregister_agent(request, now_ms);
 }
 
 ControlOutcome Registrar::receive_kept(KeptRequest& kept,
@@ -194,22 +217,28 @@ void Registrar::note_share_used(std::uint16_t port, const ShareUsed& share) {
     }
 }
 
-tl::expected<bool, Registrar::Refusal> Registrar::judge(const Endpoint& from,
-                                                        const AgentId& agent,
-                                                        std::span<const std::uint8_t> frame,
-                                                        RegisterRequest& request) {
+tl::expected<bool, Registrar::Refusal> Registrar::judge(const ControlRequest& request,
+                                                        routing::Registration& wanted,
+                                                        std::uint64_t now_ms) {
+    if (authenticator_ != nullptr) {
+        if (auto admitted = authenticator_->admit(request, wanted, now_ms);
+            !admitted.value_or(false)) {
+            return admitted;
+        }
+    }
+    const Endpoint& from = request.from;
     const bool regexes = from.port < regexes_.size() && regexes_[from.port];
-    auto judgement = patterns_.judge(request.offers, regexes);
+    auto judgement = patterns_.judge(wanted.offers, regexes);
     if (!judgement) {
-        return tl::unexpected(Refusal{judgement.error().code, judgement.error().detail});
+        return tl::unexpected(judgement.error());
     }
     if (judgement->untried.empty()) {
         return true;
     }
     if (!patterns_.keep({.ingress = from.port,
-                         .agent = agent,
+                         .agent = wanted.agent,
                          .from = from,
-                         .frame = {frame.begin(), frame.end()},
+                         .frame = {request.frame.begin(), request.frame.end()},
                          .untried = std::move(judgement->untried),
                          .number = kept_ == nullptr ? 0 : kept_->number})) {
         note_share_used(from.port, {.what = Shared::trials});
@@ -220,22 +249,11 @@ tl::expected<bool, Registrar::Refusal> Registrar::judge(const Endpoint& from,
     return false;
 }
 
-tl::expected<ControlOutcome, Registrar::Refusal> Registrar::register_agent(
-    std::uint16_t ingress,
-    const dataplane::PortView& port,
-    std::span<std::uint8_t> frame,
-    const FrameView& view,
-    std::uint64_t now_ms) {
-    if (draining_) {
-        return tl::unexpected(Refusal{ErrorCode::draining, "this router is shutting down"});
-    }
-    auto endpoint = endpoint_of(ingress, port, frame, view);
-    if (!endpoint) {
-        return tl::unexpected(Refusal{ErrorCode::malformed, endpoint.error()});
-    }
-    auto request = parse_register(payload_of(frame, view));
-    if (!request) {
-        return tl::unexpected(Refusal{ErrorCode::malformed, request.error()});
+Registrar::Served Registrar::register_agent(const ControlRequest& request, std::uint64_t now_ms) {
+    const std::uint16_t ingress = request.from.port;
+    auto asked = parse_register(request.payload());
+    if (!asked) {
+        return tl::unexpected(Refusal{ErrorCode::malformed, asked.error()});
     }
     if (!within_rate(ingress, now_ms)) {
         return tl::unexpected(Refusal{ErrorCode::rate_limited, "too many registrations"});
@@ -244,33 +262,29 @@ tl::expected<ControlOutcome, Registrar::Refusal> Registrar::register_agent(
         return tl::unexpected(
             Refusal{ErrorCode::superseded, "a later request of the agent was served first"});
     }
-    const AgentId agent = routing::header_of(frame.data(), view).source;
-    if (request->adds && !add_to_held(rib_, agent, *endpoint, *request)) {
+    const AgentId agent = request.header.source;
+    if (asked->adds && !add_to_held(rib_, agent, request.from, *asked)) {
         return tl::unexpected(Refusal{ErrorCode::unauthorised, "register here first, then add"});
     }
-    const auto decided = judge(*endpoint, agent, frame, *request);
-    if (!decided) {
-        return tl::unexpected(decided.error());
-    }
-    if (!*decided) {
-        return ControlOutcome{};
-    }
     routing::Registration wanted{.agent = agent,
-                                 .endpoint = *endpoint,
+                                 .endpoint = request.from,
                                  .origin = routing::Origin::registered,
-                                 .state = request->state,
-                                 .multi = request->multi,
-                                 .epoch = request->epoch,
-                                 .lease_ms = request->lease_ms,
-                                 .name = std::move(request->name),
-                                 .offers = std::move(request->offers)};
+                                 .state = asked->state,
+                                 .multi = asked->multi,
+                                 .epoch = asked->epoch,
+                                 .lease_ms = asked->lease_ms,
+                                 .name = std::move(asked->name),
+                                 .offers = std::move(asked->offers)};
+    if (const auto decided = judge(request, wanted, now_ms); !decided.value_or(false)) {
+        return decided.map([](bool) { return ControlOutcome{}; });
+    }
     if (auto why = refusal_of_change(ingress, wanted)) {
         return tl::unexpected(std::move(*why));
     }
     if (auto allowed = admission_->may_attach(wanted, now_ms); !allowed) {
-        return tl::unexpected(Refusal{allowed.error().code, std::move(allowed.error().detail)});
+        return tl::unexpected(std::move(allowed.error()));
     }
-    const std::optional<Endpoint> moved_from = other_host(rib_.find_agent(agent), *endpoint);
+    const std::optional<Endpoint> moved_from = other_host(rib_.find_agent(agent), request.from);
     const auto outcome = rib_.register_agent(std::move(wanted), now_ms);
     if (!outcome) {
         return tl::unexpected(refusal_of(ingress, outcome.error()));
@@ -278,71 +292,59 @@ tl::expected<ControlOutcome, Registrar::Refusal> Registrar::register_agent(
     patterns_.supersede(agent, nullptr, kept_ == nullptr ? PatternValidator::kAll : kept_->number);
     ++counters_.accepted[static_cast<std::size_t>(*outcome)];
     const std::uint32_t lease_ms = rib_.find_agent(agent)->registration.lease_ms;
-    return ControlOutcome{
-        .drop = Drop::none,
-        .answer_bytes = acknowledge_registration(frame, view, lease_ms, request->adds),
-        .registered = *endpoint,
-        .moved_from = moved_from,
-        .agent = agent,
-        .load = request->load};
+    return ControlOutcome{.drop = Drop::none,
+                          .answer_bytes = acknowledge_registration(request, lease_ms, asked->adds),
+                          .registered = request.from,
+                          .moved_from = moved_from,
+                          .agent = agent,
+                          .load = asked->load};
 }
 
-tl::expected<ControlOutcome, Registrar::Refusal> Registrar::deregister_agent(
-    std::uint16_t ingress,
-    const dataplane::PortView& port,
-    std::span<std::uint8_t> frame,
-    const FrameView& view,
-    std::uint64_t now_ms) {
-    const auto endpoint = endpoint_of(ingress, port, frame, view);
-    if (!endpoint) {
-        return tl::unexpected(Refusal{ErrorCode::malformed, endpoint.error()});
-    }
+Registrar::Served Registrar::deregister_agent(const ControlRequest& request, std::uint64_t now_ms) {
+    const std::uint16_t ingress = request.from.port;
     if (!within_rate(ingress, now_ms)) {
         return tl::unexpected(Refusal{ErrorCode::rate_limited, "too many registrations"});
     }
     if (!no_changes_.empty()) {
         return tl::unexpected(Refusal{ErrorCode::overloaded, std::string(no_changes_)});
     }
-    const AgentId agent = routing::header_of(frame.data(), view).source;
+    const AgentId agent = request.header.source;
     // A late request: the agent has moved to another process since, or a slower worker delivered
     // it.
-    if (rib_.has_left(agent, *endpoint)) {
-        return ControlOutcome{
-            .answer_bytes = routing::answer_in_place(frame, view, Type::ack, ErrorCode::none, {})};
+    if (rib_.has_left(agent, request.from)) {
+        return ControlOutcome{.answer_bytes = answer_with(request, Type::ack)};
     }
-    const auto gone = rib_.deregister_agent(agent, &*endpoint);
+    if (authenticator_ != nullptr) {
+        if (auto allowed = authenticator_->may_deregister(request, now_ms); !allowed) {
+            return tl::unexpected(std::move(allowed.error()));
+        }
+    }
+    const auto gone = rib_.deregister_agent(agent, &request.from);
     // The registration may still wait for its patterns. It is then cancelled.
     const bool yet_to_come = !gone && gone.error().code == ErrorCode::unknown_agent;
     const bool ended =
         (gone || yet_to_come) &&
-        patterns_.supersede(agent, gone ? nullptr : &*endpoint, PatternValidator::kAll);
+        patterns_.supersede(agent, gone ? nullptr : &request.from, PatternValidator::kAll);
     if (!gone && !ended) {
-        return tl::unexpected(Refusal{gone.error().code, gone.error().detail});
+        return tl::unexpected(gone.error());
     }
     ++counters_.deregistered;
     return ControlOutcome{
-        .drop = Drop::none,
-        .answer_bytes = routing::answer_in_place(frame, view, Type::ack, ErrorCode::none, {}),
-        .agent = agent};
+        .drop = Drop::none, .answer_bytes = answer_with(request, Type::ack), .agent = agent};
 }
 
 // Only registered agents may ask, and only from their own endpoint.
-tl::expected<ControlOutcome, Registrar::Refusal> Registrar::answer_query(
-    std::uint16_t ingress,
-    const dataplane::PortView& /*port*/,
-    std::span<std::uint8_t> frame,
-    const FrameView& view,
-    std::uint64_t now_ms) {
-    const routing::AgentRecord* const asker =
-        rib_.find_agent(routing::header_of(frame.data(), view).source);
+Registrar::Served Registrar::answer_query(const ControlRequest& request, std::uint64_t now_ms) {
+    const std::uint16_t ingress = request.from.port;
+    const routing::AgentRecord* const asker = rib_.find_agent(request.header.source);
     if (asker == nullptr || asker->registration.endpoint.port != ingress ||
-        asker->registration.endpoint.ip != routing::outer_source(frame.data(), view).ip) {
+        asker->registration.endpoint.ip != request.from.ip) {
         return tl::unexpected(Refusal{ErrorCode::unauthorised, "register here first"});
     }
     if (!within_rate(ingress, now_ms)) {
         return tl::unexpected(Refusal{ErrorCode::rate_limited, "too many requests"});
     }
-    const auto query = parse_query(payload_of(frame, view));
+    const auto query = parse_query(request.payload());
     if (!query) {
         return tl::unexpected(Refusal{ErrorCode::malformed, query.error()});
     }
@@ -352,18 +354,13 @@ tl::expected<ControlOutcome, Registrar::Refusal> Registrar::answer_query(
         return tl::unexpected(Refusal{ErrorCode::unknown_capability, "nobody has " + query->name});
     }
     ++counters_.queries;
-    std::vector<std::uint8_t> room(answer_room(view));
+    std::vector<std::uint8_t> room(answer_room(request.view));
     const std::optional<std::size_t> bytes = write_reply(*query, *set, directory_, room);
     if (!bytes) {
         return tl::unexpected(Refusal{ErrorCode::too_large, "pad a query to 64 bytes"});
     }
-    return ControlOutcome{.drop = Drop::none,
-                          .answer_bytes = routing::answer_in_place(
-                              frame,
-                              view,
-                              Type::query_reply,
-                              ErrorCode::none,
-                              std::span<const std::uint8_t>(room).first(*bytes))};
+    return ControlOutcome{
+        .answer_bytes = answer_with(request, Type::query_reply, std::span(room).first(*bytes))};
 }
 
 ControlOutcome Registrar::refuse(std::uint16_t ingress,
@@ -376,21 +373,12 @@ ControlOutcome Registrar::refuse(std::uint16_t ingress,
     if (!may_send_error(ingress, now_ms)) {
         return outcome;
     }
-    // TLV 5: the error code, then as much of the text as fits into the length of the request.
-    std::array<std::uint8_t, routing::kTlvHeadBytes + 255> buffer{};
-    std::array<std::uint8_t, 255> value{};
-    const std::size_t room = std::min(answer_room(view), buffer.size());
-    std::size_t used = 0;
-    if (room > routing::kTlvHeadBytes) {
-        const std::size_t text = std::min(refusal.detail.size(), room - routing::kTlvHeadBytes - 1);
-        value[0] = static_cast<std::uint8_t>(refusal.code);
-        std::copy_n(refusal.detail.begin(), text, value.begin() + 1);
-        routing::TlvWriter tlvs(std::span<std::uint8_t>(buffer).first(room));
-        tlvs.put(Tlv::error, std::span<const std::uint8_t>(value).first(1 + text));
-        used = tlvs.size();
-    }
     outcome.answer_bytes = routing::answer_in_place(
-        frame, view, Type::error, refusal.code, std::span<const std::uint8_t>(buffer).first(used));
+        frame,
+        view,
+        Type::error,
+        refusal.code,
+        routing::error_tlv(refusal.code, refusal.detail, answer_room(view)));
     return outcome;
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Registrar: serves register, deregister and query frames, and builds error replies.
+// Registrar: serves hello, register, deregister and query frames, and builds error replies.
 //
 // Control thread only. It is a state machine over the Rib, without sockets or clock. The answer
 // is built in place of the request and is never larger. A refused request changes nothing.
@@ -23,6 +23,7 @@
 #include "controlplane/agents/query.h"
 #include "controlplane/agents/register_request.h"
 #include "controlplane/agents/share_reports.h"
+#include "controlplane/identity/authenticator.h"
 #include "dataplane/burst/forwarding_state.h"
 #include "routing/base/shared_rate.h"
 #include "routing/base/token_bucket.h"
@@ -126,6 +127,9 @@ class Registrar {
     // are admitted.
     void ask(ClusterAdmission& admission) noexcept { admission_ = &admission; }
 
+    // It must outlive the registrar. Default: proofs are ignored, and the last register wins.
+    void authenticate_by(Authenticator& authenticator) noexcept { authenticator_ = &authenticator; }
+
     [[nodiscard]] const RegistrarCounters& counters() const noexcept { return counters_; }
 
     // Since the last call, at most once for each port and kind of share.
@@ -134,23 +138,18 @@ class Registrar {
     }
 
   private:
-    struct Refusal {
-        routing::ErrorCode code = routing::ErrorCode::malformed;
-        std::string detail;
-    };
+    using Refusal = routing::RibError;
+    using Served = tl::expected<ControlOutcome, Refusal>;
 
-    [[nodiscard]] tl::expected<ControlOutcome, Refusal> register_agent(
-        std::uint16_t ingress,
-        const dataplane::PortView& port,
-        std::span<std::uint8_t> frame,
-        const routing::FrameView& view,
-        std::uint64_t now_ms);
-    // True: the request can be decided now. False: it is kept until its patterns have been
-    // tried.
-    [[nodiscard]] tl::expected<bool, Refusal> judge(const routing::Endpoint& from,
-                                                    const routing::AgentId& agent,
-                                                    std::span<const std::uint8_t> frame,
-                                                    RegisterRequest& request);
+    [[nodiscard]] Served serve(ControlRequest& request, std::uint64_t now_ms);
+    [[nodiscard]] Served register_agent(const ControlRequest& request, std::uint64_t now_ms);
+    [[nodiscard]] Served deregister_agent(const ControlRequest& request, std::uint64_t now_ms);
+    [[nodiscard]] Served answer_query(const ControlRequest& request, std::uint64_t now_ms);
+    // True: the request can be decided now. False: it is kept until the holder of its id has been
+    // asked, or its patterns have been tried.
+    [[nodiscard]] tl::expected<bool, Refusal> judge(const ControlRequest& request,
+                                                    routing::Registration& wanted,
+                                                    std::uint64_t now_ms);
     [[nodiscard]] bool within_rate(std::uint16_t ingress, std::uint64_t now_ms);
     // The Rib's error as the agent gets it.
     [[nodiscard]] Refusal refusal_of(std::uint16_t ingress, routing::RibError error);
@@ -158,18 +157,6 @@ class Registrar {
                                                            const routing::Registration& wanted);
     [[nodiscard]] std::string port_text(std::uint16_t port) const;
     void note_share_used(std::uint16_t port, const routing::ShareUsed& share);
-    [[nodiscard]] tl::expected<ControlOutcome, Refusal> deregister_agent(
-        std::uint16_t ingress,
-        const dataplane::PortView& port,
-        std::span<std::uint8_t> frame,
-        const routing::FrameView& view,
-        std::uint64_t now_ms);
-    [[nodiscard]] tl::expected<ControlOutcome, Refusal> answer_query(
-        std::uint16_t ingress,
-        const dataplane::PortView& port,
-        std::span<std::uint8_t> frame,
-        const routing::FrameView& view,
-        std::uint64_t now_ms);
     [[nodiscard]] ControlOutcome refuse(std::uint16_t ingress,
                                         std::span<std::uint8_t> frame,
                                         const routing::FrameView& view,
@@ -182,6 +169,7 @@ class Registrar {
     PatternValidator& patterns_;
     NoCluster alone_;
     ClusterAdmission* admission_ = &alone_;
+    Authenticator* authenticator_ = nullptr;
     routing::SharedRate requests_;
     std::vector<routing::TokenBucket> errors_;
     std::vector<bool> regexes_;       // by port

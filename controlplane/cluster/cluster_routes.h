@@ -22,6 +22,7 @@
 #include "controlplane/cluster/agent_queue.h"
 #include "controlplane/cluster/router_member.h"
 #include "controlplane/config/config.h"
+#include "controlplane/identity/remote_holders.h"
 #include "controlplane/routes/router_table.h"
 #include "dataplane/stages/misrouted.h"
 #include "gossip/claims/route_plane.h"
@@ -70,7 +71,9 @@ struct ClusterRoutesCounts {
     std::uint64_t hints_strangers = 0;  // no router of the cluster has the address of the sender
 };
 
-class ClusterRoutes final : public ClusterAdmission, public routing::ClaimResolver {
+class ClusterRoutes final : public ClusterAdmission,
+                            public RemoteHolders,
+                            public routing::ClaimResolver {
   public:
     static constexpr std::size_t kLoadsMax = 65'536;
 
@@ -130,6 +133,12 @@ class ClusterRoutes final : public ClusterAdmission, public routing::ClaimResolv
     void must_wait(const routing::AgentId& agent) override;
     void prefetch(std::span<const routing::AgentId* const> agents) const override;
 
+    [[nodiscard]] std::vector<RemoteHolder> holders_of(
+        const routing::AgentId& agent) const override;
+    [[nodiscard]] bool has_moved_away(const routing::AgentId& agent) const override;
+    [[nodiscard]] std::string router_name(gossip::claims::RouterId router) const override;
+    void send(const gossip::claims::HolderMessage& message) override;
+
     [[nodiscard]] ClusterRoutesCounts counts() const;
 
     // The router in a slot; nullopt: it is not in the cluster.
@@ -139,6 +148,15 @@ class ClusterRoutes final : public ClusterAdmission, public routing::ClaimResolv
     struct Peer {
         std::uint16_t slot = 0;
         bool leaving = false;
+        bool answers_holder_questions = false;
+        std::optional<std::uint64_t> down_since_ms{};
+
+        void follow(const RouterMember& member, std::uint64_t now_ms) {
+            answers_holder_questions = member.answers_holder_questions;
+            down_since_ms = member.membership == gossip::claims::Membership::alive
+                                ? std::nullopt
+                                : std::optional(down_since_ms.value_or(now_ms));
+        }
     };
 
     struct NextHop {

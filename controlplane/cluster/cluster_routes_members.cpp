@@ -54,6 +54,7 @@ void ClusterRoutes::serve_router(const RouterMember& member) {
         // Mask the old address at once, also if the new one cannot be reached.
         parts_.router_table.set_out(known->second.slot, out || !slot);
         known->second.leaving = false;
+        known->second.follow(member, now_ms_);
     }
     if (!slot) {
         if (!waits) {
@@ -71,7 +72,7 @@ void ClusterRoutes::serve_router(const RouterMember& member) {
         routers_at_.resize(*slot + 1U);
     }
     routers_at_[*slot] = member.id;
-    peers_.emplace(id, Peer{.slot = *slot});
+    peers_.emplace(id, Peer{.slot = *slot}).first->second.follow(member, now_ms_);
     parts_.router_table.set_out(*slot, out);
     compare_again(member.id);  // its claims may have arrived before it had a slot
 }

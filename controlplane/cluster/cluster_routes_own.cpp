@@ -77,7 +77,8 @@ void ClusterRoutes::claim(const AgentRecord& session) {
         .epoch = registration.epoch,
         .moves = registration.moves,
         .since = registration.since,
-        .offers = parts_.rib.offers_of(session.offers)};
+        .offers = parts_.rib.offers_of(session.offers),
+        .owner = registration.credentials.owner};
     if (!parts_.plane.own().attach(agent, attachment, now_ms_ + claims_ahead_ms_)) {
         parts_.rib.set_refused(agent);
         return;

@@ -11,6 +11,7 @@
 #include <cstring>
 
 #include "controlplane/cluster/sockets.h"
+#include "controlplane/config/private_file.h"
 #include "controlplane/config/saved_text.h"
 #include "gossip/seal/keyring.h"
 
@@ -18,7 +19,6 @@ namespace posthaste::controlplane {
 
 namespace {
 
-constexpr std::size_t kFileBytesMax = 16 * 1'024;
 constexpr std::string_view kFirstLine =
     "# Keys of the cluster, the primary first. Rewritten when keys change.\n";
 
@@ -98,42 +98,11 @@ tl::expected<std::vector<std::string>, std::string> parse_keyring(std::string_vi
 }
 
 tl::expected<std::vector<std::string>, std::string> read_keyring(const std::string& path) {
-    // O_NONBLOCK: opening a pipe would otherwise wait for a writer.
-    const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
-    if (!file.is_open()) {
-        return tl::unexpected(failure(path, "cannot read the file"));
+    const auto text = read_private_file(path);
+    if (!text) {
+        return tl::unexpected("keyring " + path + ": " + text.error());
     }
-
-    struct stat about {};
-
-    if (::fstat(file.get(), &about) != 0 || !S_ISREG(about.st_mode)) {
-        return tl::unexpected("keyring " + path + ": not a regular file.");
-    }
-    if ((about.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
-        return tl::unexpected("keyring " + path +
-                              ": other users have access to the file; allowed: mode 0600 or 0400.");
-    }
-    std::string text(kFileBytesMax + 1, '\0');
-    std::size_t length = 0;
-    while (length < text.size()) {
-        const ssize_t got = ::read(file.get(), text.data() + length, text.size() - length);
-        if (got < 0 && errno == EINTR) {
-            continue;
-        }
-        if (got < 0) {
-            return tl::unexpected(failure(path, "cannot read the file"));
-        }
-        if (got == 0) {
-            break;
-        }
-        length += static_cast<std::size_t>(got);
-    }
-    if (length > kFileBytesMax) {
-        return tl::unexpected("keyring " + path + ": the file is too long; allowed: " +
-                              std::to_string(kFileBytesMax) + " bytes.");
-    }
-    text.resize(length);
-    return parse_keyring(text, path);
+    return parse_keyring(*text, path);
 }
 
 tl::expected<void, std::string> write_keyring(const std::string& path,

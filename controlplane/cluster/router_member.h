@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A router as its member tags describe it: role=posthaste, rid (16 hex digits), rp (port of the
 // route plane), dp (ADDRESS:PORT of the fabric), dp2 (a second address there, optional), pt=1 (it
-// answers path tests).
+// answers path tests), hq=1 (it answers questions about the holder of an id).
 #pragma once
 
 #include <cstdint>
@@ -23,6 +23,7 @@ struct RouterMember {
     std::uint16_t fabric_port = 0;
     std::optional<routing::IpAddress> second_fabric{};
     bool answers_path_tests = false;
+    bool answers_holder_questions = false;
     gossip::claims::Membership membership = gossip::claims::Membership::alive;
     bool leaving = false;    // it will leave, but still forwards
     bool connected = false;  // its route connection is up

@@ -64,7 +64,8 @@ Tags router_tags(RouterId id,
                  {"rid", hex_text(gossip::claims::number(id))},
                  {"rp", std::to_string(route_port)},
                  {"dp", text_of(fabric)},
-                 {"pt", "1"}};
+                 {"pt", "1"},
+                 {"hq", "1"}};
     if (second) {
         tags.emplace("dp2", text_of(socket_address(*second, fabric.port)));
     }
@@ -95,6 +96,7 @@ tl::expected<std::optional<RouterMember>, MemberRefusal> router_of(const MemberV
                         .fabric_port = fabric->port,
                         .second_fabric = second ? std::optional(ip_of(*second)) : std::nullopt,
                         .answers_path_tests = !tag(member.tags, "pt").empty(),
+                        .answers_holder_questions = !tag(member.tags, "hq").empty(),
                         .membership = membership_of(member.status),
                         .leaving = member.status == MemberStatus::leaving,
                         .failed = member.status == MemberStatus::failed};

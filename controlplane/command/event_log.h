@@ -32,6 +32,7 @@ enum class NotedKind : std::uint8_t {
     agent_changed,
     agent_moved,
     agent_gone,
+    id_conflict,
     // ports
     port_up,
     port_down,

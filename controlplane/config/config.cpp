@@ -79,6 +79,9 @@ class ConfigReader {
             case SectionKind::policy:
                 read_policy(section, argument);
                 break;
+            case SectionKind::tenant:
+                read_tenant(section, argument);
+                break;
             default:
                 read_keys(section,
                           row->kind,
@@ -210,6 +213,16 @@ class ConfigReader {
             if (scan_.entries[i].key == "expression") {
                 policy.expression_line.number = scan_.entries[i].line;
             }
+        }
+    }
+
+    void read_tenant(const IniSection& section, std::string_view name) {
+        if (has_room(section, config_.tenants, kTenantsMax)) {
+            TenantConfig& tenant = config_.tenants.emplace_back();
+            tenant.name = name;
+            tenant.line.number = section.line;
+            check_name(section, name);
+            read_keys(section, SectionKind::tenant, &tenant);
         }
     }
 

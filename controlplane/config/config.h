@@ -77,6 +77,7 @@ struct AgentsConfig {                       // [agents]
     std::uint32_t lease_min_ms = 1'000;
     std::uint32_t lease_max_ms = 3'600'000;
     std::uint32_t registrations_per_second = 100'000;
+    std::uint32_t owner_hold_ms = 300'000;  // for the ids of a router that is down
 
     friend bool operator==(const AgentsConfig&, const AgentsConfig&) = default;
 };
@@ -172,6 +173,8 @@ struct StoreConfig {              // [store]
     friend bool operator==(const StoreConfig&, const StoreConfig&) = default;
 };
 
+enum class IdentityMode : std::uint8_t { open, token, key };
+
 struct PortConfig {  // [port NAME]
     std::string name;
     std::string device;  // PCI address, or vdev string: driver name, arguments
@@ -187,6 +190,8 @@ struct PortConfig {  // [port NAME]
     bool promiscuous = false;
     bool verify_checksum = true;
     dataplane::SourceCheck source_check = dataplane::SourceCheck::strict;
+    IdentityMode identity = IdentityMode::open;
+    bool require_cookie = false;
     std::uint32_t error_rate = 1'000;    // error frames per second
     bool regex_patterns = false;         // agents may register regular expressions
     std::uint32_t link_wait_ms = 2'000;  // longest wait for a link at start
@@ -198,6 +203,13 @@ struct PortConfig {  // [port NAME]
     std::uint32_t shared_address_interval_ms = 250;
     bool shared_address_preempt = true;
     FileLine line;
+
+    [[nodiscard]] bool wants_tags() const { return source_check == dataplane::SourceCheck::tag; }
+
+    // Whether agents without a key are refused.
+    [[nodiscard]] bool wants_keys() const {
+        return identity != IdentityMode::open || require_cookie || wants_tags();
+    }
 
     friend bool operator==(const PortConfig&, const PortConfig&) = default;
 };
@@ -256,6 +268,19 @@ struct PolicyConfig {  // [policy NAME]
     friend bool operator==(const PolicyConfig&, const PolicyConfig&) = default;
 };
 
+struct TenantConfig {  // [tenant NAME]
+    std::string name;
+    std::string secret_file;
+    std::vector<std::string> ids;           // empty: all that no tenant lists
+    std::vector<std::string> capabilities;  // empty: all
+    std::vector<std::string> ports;         // empty: all
+    std::uint32_t agents_max = 0;           // 0: no limit
+    std::vector<std::string> secrets;       // of the file, by with_secrets(); never printed
+    FileLine line;
+
+    friend bool operator==(const TenantConfig&, const TenantConfig&) = default;
+};
+
 struct Config {
     std::string path;
     SystemConfig system;
@@ -275,6 +300,7 @@ struct Config {
     std::vector<RouteConfig> routes;
     std::vector<AgentConfig> static_agents;
     std::vector<PolicyConfig> content_policies;
+    std::vector<TenantConfig> tenants;
 
     friend bool operator==(const Config&, const Config&) = default;
 };
@@ -297,6 +323,7 @@ inline constexpr std::size_t kConfigKeysMax = 100;  // in one section
 inline constexpr std::size_t kConfigErrorsMax = 20;
 inline constexpr std::size_t kPortsMax = 32;
 inline constexpr std::size_t kRoutersMax = 1'000;
+inline constexpr std::size_t kTenantsMax = 256;
 inline constexpr std::size_t kStaticAgentsMax = 32'768;
 
 // Reads a regular file or a pipe. The error says why it cannot be read.

@@ -42,6 +42,10 @@ const std::string& name_of(const PolicyConfig& policy) {
     return policy.name;
 }
 
+const std::string& name_of(const TenantConfig& tenant) {
+    return tenant.name;
+}
+
 std::string name_of(const RouteConfig& route) {
     return route.agent.to_text();
 }
@@ -120,6 +124,13 @@ ConfigDifference compare_configs(const Config& running, const Config& next) {
     compare_named(SectionKind::route, running.routes, next.routes, difference);
     compare_named(SectionKind::agent, running.static_agents, next.static_agents, difference);
     compare_named(SectionKind::policy, running.content_policies, next.content_policies, difference);
+    compare_named(SectionKind::tenant, running.tenants, next.tenants, difference);
+    for (const TenantConfig& tenant : next.tenants) {
+        const auto old = std::ranges::find(running.tenants, tenant.name, &TenantConfig::name);
+        if (old != running.tenants.end() && old->secrets != tenant.secrets) {
+            difference.changes.push_back("[tenant " + tenant.name + "] secrets changed");
+        }
+    }
     return difference;
 }
 

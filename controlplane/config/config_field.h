@@ -51,6 +51,8 @@ template <>
 inline constexpr SectionKind kKindOf<AgentConfig> = SectionKind::agent;
 template <>
 inline constexpr SectionKind kKindOf<PolicyConfig> = SectionKind::policy;
+template <>
+inline constexpr SectionKind kKindOf<TenantConfig> = SectionKind::tenant;
 
 template <typename T>
 inline constexpr KeyType kTypeOf = KeyType::number;
@@ -66,6 +68,8 @@ template <>
 inline constexpr KeyType kTypeOf<dataplane::Role> = KeyType::word;
 template <>
 inline constexpr KeyType kTypeOf<ClusterProfile> = KeyType::word;
+template <>
+inline constexpr KeyType kTypeOf<IdentityMode> = KeyType::word;
 template <>
 inline constexpr KeyType kTypeOf<dataplane::SourceCheck> = KeyType::word;
 template <>

@@ -85,5 +85,7 @@ void check_references(const Config& config, Findings& findings);
 void check_cluster(const Config& config, Findings& findings);
 // Of these, the checks of policies. Expressions are not compiled here, because that takes long.
 void check_policies(const Config& config, Findings& findings);
+// Of these, the checks of tenants and of what ports demand.
+void check_identity(const Config& config, Findings& findings);
 
 }  // namespace posthaste::controlplane

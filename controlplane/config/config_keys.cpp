@@ -185,6 +185,14 @@ constexpr KeyRow kGeneralKeys[] = {
          .max = 10'000'000,
          .reloadable = true,
          .help = "Registrations accepted per second. Further ones are answered with an error."}),
+    field<&AgentsConfig::owner_hold_ms>(
+        {.name = "owner_hold_ms",
+         .min = 0,
+         .max = kDayMs,
+         .unit = "ms",
+         .reloadable = true,
+         .help = "Time after the end of another router in which the ids of its agents stay bound "
+                 "to their keys."}),
 
     field<&LookupConfig::table>(
         {.name = "table",

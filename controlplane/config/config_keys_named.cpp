@@ -72,10 +72,24 @@ constexpr KeyRow kNamedSectionKeys[] = {
                                          .help = "Drop frames with a wrong UDP checksum."}),
     field<&PortConfig::source_check>(
         {.name = "source_check",
-         .words = "strict, port, off",
+         .words = "strict, port, off, tag",
          .reloadable = true,
          .help = "Check of senders against their registration. strict: port, MAC and IP address "
-                 "must match. port: only the port must match. off: no check."}),
+                 "must match. port: only the port must match. off: no check. tag: as strict, and "
+                 "each message needs the tag of its sender's session key; for agents that share a "
+                 "host or an address."}),
+    field<&PortConfig::identity>(
+        {.name = "identity",
+         .words = "open, token, key",
+         .reloadable = true,
+         .help = "What a registration must show. open: nothing; an id stays with its first holder "
+                 "while that lives. token: the secret of a tenant. key: a signature of the key "
+                 "from which its id follows."}),
+    field<&PortConfig::require_cookie>(
+        {.name = "require_cookie",
+         .reloadable = true,
+         .help =
+             "Refuse clients that return no cookie and have no key, also with identity = open."}),
     field<&PortConfig::error_rate>({.name = "error_rate",
                                     .min = 0,
                                     .max = 10'000'000,
@@ -300,6 +314,43 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .reloadable = true,
          .help = "If several policies match, the one with the highest priority decides. Among "
                  "equals it is the first in the file."}),
+
+    field<&TenantConfig::secret_file>({.name = "secret_file",
+                                       .min = 2,
+                                       .max = 900,
+                                       .rule = TextRule::path,
+                                       .required = true,
+                                       .reloadable = true,
+                                       .example = "/etc/posthaste/billing.secret",
+                                       .help = "File with up to four secrets, one a line, with "
+                                               "mode 0600 or 0400. A reload reads it again."}),
+    field<&TenantConfig::ids>(
+        {.name = "ids",
+         .max = 64,
+         .item_max = 36,
+         .reloadable = true,
+         .example = "b111*",
+         .help = "UUIDs, or their beginnings with a star. The tenant may use only these, and "
+                 "nobody else may, on any port. Not set: all ids that no tenant lists."}),
+    field<&TenantConfig::capabilities>(
+        {.name = "capabilities",
+         .max = 64,
+         .item_max = routing::kCapabilityNameMax,
+         .reloadable = true,
+         .example = "billing/*",
+         .help = "Capabilities that its agents may offer, or their beginnings with a star. Not "
+                 "set: all, and regular expressions too."}),
+    field<&TenantConfig::ports>({.name = "ports",
+                                 .max = kPortsMax,
+                                 .item_max = 32,
+                                 .reloadable = true,
+                                 .example = "edge0",
+                                 .help = "Edge ports on which the secret is good. Not set: all."}),
+    field<&TenantConfig::agents_max>({.name = "agents_max",
+                                      .min = 0,
+                                      .max = 16'000'000,
+                                      .reloadable = true,
+                                      .help = "Agents of the tenant at this router. 0: no limit."}),
 };
 
 static_assert(std::ranges::is_sorted(kNamedSectionKeys, std::less{}, &KeyRow::section));

@@ -124,6 +124,8 @@ std::string print_defaults() {
     const PolicyConfig policy;
     text += named_example(SectionKind::agent, &agent, ";");
     text += named_example(SectionKind::policy, &policy, ";");
+    const auto tenant = with_examples<TenantConfig>(SectionKind::tenant);
+    text += named_example(SectionKind::tenant, &tenant, ";");
     text.pop_back();
     return text;
 }
@@ -153,6 +155,11 @@ std::string print_config(const Config& config) {
     for (const PolicyConfig& policy : config.content_policies) {
         text += section_text(
             SectionKind::policy, policy.name, &policy, std::exchange(first, false), "");
+    }
+    first = true;
+    for (const TenantConfig& tenant : config.tenants) {
+        text += section_text(
+            SectionKind::tenant, tenant.name, &tenant, std::exchange(first, false), "");
     }
     text.pop_back();
     return text;

@@ -281,6 +281,7 @@ class References {
 void check_references(const Config& config, Findings& findings) {
     References(config, findings).run();
     check_policies(config, findings);
+    check_identity(config, findings);
 }
 
 std::optional<std::size_t> second_port_of(const Config& config,

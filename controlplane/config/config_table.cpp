@@ -69,6 +69,11 @@ constexpr std::array<SectionRow, kSectionKinds> kSections = {{
      "secrets",
      "Action for messages whose payload matches a regular expression. Among matching policies with "
      "an action other than count, the one with the highest priority decides."},
+    {SectionKind::tenant,
+     "tenant",
+     "NAME",
+     "billing",
+     "A group of agents that share a secret, and what that secret is good for."},
 }};
 
 }  // namespace

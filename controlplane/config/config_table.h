@@ -35,9 +35,10 @@ enum class SectionKind : std::uint8_t {
     route,
     agent,
     policy,
+    tenant,
 };
 
-inline constexpr std::size_t kSectionKinds = 17;
+inline constexpr std::size_t kSectionKinds = 18;
 inline constexpr std::size_t kSingleSections = 12;  // the first ones occur at most once
 
 struct SectionRow {
@@ -95,7 +96,8 @@ using Target = std::variant<SystemConfig*,
                             RouterConfig*,
                             RouteConfig*,
                             AgentConfig*,
-                            PolicyConfig*>;
+                            PolicyConfig*,
+                            TenantConfig*>;
 using Source = std::variant<const SystemConfig*,
                             const EalConfig*,
                             const DataplaneConfig*,
@@ -112,7 +114,8 @@ using Source = std::variant<const SystemConfig*,
                             const RouterConfig*,
                             const RouteConfig*,
                             const AgentConfig*,
-                            const PolicyConfig*>;
+                            const PolicyConfig*,
+                            const TenantConfig*>;
 
 struct KeyRow {
     SectionKind section = SectionKind::system;

@@ -30,7 +30,8 @@ constexpr std::array<std::string_view, 5> kLogLevels = {
 constexpr std::string_view kAutomatic = "auto";
 constexpr std::array<std::string_view, 2> kRoles = {"edge", "fabric"};
 constexpr std::array<std::string_view, 4> kProfiles = {"lan", "wan", "local", "fast"};
-constexpr std::array<std::string_view, 3> kSourceChecks = {"strict", "port", "off"};
+constexpr std::array<std::string_view, 4> kSourceChecks = {"strict", "port", "off", "tag"};
+constexpr std::array<std::string_view, 3> kIdentityModes = {"open", "token", "key"};
 constexpr std::array<std::string_view, 4> kPolicyActions = {"count", "drop", "mirror", "redirect"};
 constexpr std::array<std::string_view, 2> kPolicyDirections = {"in", "out"};
 constexpr std::array<std::pair<std::string_view, bool ExpressionFlags::*>, 4> kExpressionFlags = {{
@@ -239,6 +240,10 @@ Why read_value(const KeyRow& /*key*/, std::string_view text, SourceCheck& out) {
     return read_word(text, kSourceChecks, out);
 }
 
+Why read_value(const KeyRow& /*key*/, std::string_view text, IdentityMode& out) {
+    return read_word(text, kIdentityModes, out);
+}
+
 Why read_value(const KeyRow& /*key*/, std::string_view text, PolicyAction& out) {
     return read_word(text, kPolicyActions, out);
 }
@@ -417,6 +422,10 @@ std::string write_value(ClusterProfile value) {
 
 std::string write_value(SourceCheck value) {
     return word_of(value, kSourceChecks);
+}
+
+std::string write_value(IdentityMode value) {
+    return word_of(value, kIdentityModes);
 }
 
 std::string write_value(PolicyAction value) {

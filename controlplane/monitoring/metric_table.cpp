@@ -15,6 +15,8 @@ constexpr MetricSource kOfCluster{"/cluster"};
 constexpr MetricSource kOfStore{"/store"};
 constexpr MetricSource kOfProcess{"/memory/process"};
 constexpr MetricSource kOfCapabilities{"/capabilities"};
+constexpr MetricSource kOfIdentity{"/identity"};
+constexpr MetricSource kByTenant{"/tenants", "tenant", "tenant"};
 constexpr MetricSource kByPort{"/ports", "port", "name"};
 constexpr MetricSource kByWorker{"/workers", "worker", "worker"};
 constexpr MetricSource kByAnswer{"/lookup_times", "answer", "answer"};
@@ -78,6 +80,13 @@ constexpr Metric kMetrics[] = {
     {"deregistrations", kCounter, kOfRequests, "deregistered", "Deregistrations accepted."},
     {"refused_requests", kCounter, kOfRequests, "refused",
      "Registrations, deregistrations and queries refused.", "error"},
+    {"id_conflicts", kCounter, kOfIdentity, "conflicts",
+     "Registrations refused because another agent holds the id."},
+    {"id_contests", kGauge, kOfIdentity, "contests",
+     "Agents that want an id whose holder is being asked."},
+    {"cookies", kCounter, kOfIdentity, "cookies", "Cookies given out."},
+    {"signatures", kCounter, kOfIdentity, "signatures", "Signatures verified, right or wrong."},
+    {"tenant_agents", kGauge, kByTenant, "agents", "Agents of a tenant at this router."},
 
     {"table_entries", kGauge, kByTable, "used", "Entries of a table."},
     {"table_capacity", kGauge, kByTable, "capacity", "Entries at which a table refuses new ones."},

@@ -107,7 +107,9 @@ struct NeighbourOutput {
     std::vector<HeldFrame> resubmit;  // reduce their lifetime by now - held_at_ms
     std::vector<DroppedFrame> dropped;
     std::vector<routing::Endpoint> unreachable;  // sockets without an agent, as their hosts report
-    bool adjacencies_changed = false;            // publish adjacencies() again
+    std::vector<std::pair<std::uint16_t, routing::IpAddress>>
+        answered;                      // by ARP or ND, with their port
+    bool adjacencies_changed = false;  // publish adjacencies() again
 };
 
 class Neighbours {
@@ -163,6 +165,8 @@ class Neighbours {
                const routing::IpAddress& ip,
                const routing::Mac& mac,
                std::uint64_t now_ms);
+    // Asks a host on the link whether it is there. Adds no entry.
+    void ask_host(std::uint16_t port, const routing::IpAddress& ip, const routing::Mac& mac);
     void set_port_up(std::uint16_t port, bool up, std::uint64_t now_ms);
     // Applies new addresses, gateway or MAC of a port after a reload or reconnect. All next hops
     // are resolved again.

@@ -108,6 +108,14 @@ void Neighbours::request(Place at, bool unicast) {
     ++counters_.requests;
 }
 
+void Neighbours::ask_host(std::uint16_t port, const routing::IpAddress& ip, const Mac& mac) {
+    if (const auto source = source_for(port, ip);
+        source && ports_[port].up && is_on_link(port, ip)) {
+        send(port, make_request(link_of(port, *source), *source, ip, &mac));
+        ++counters_.requests;
+    }
+}
+
 void Neighbours::fail(Place at, std::uint64_t now_ms) {
     Entry& entry = at->second;
     ++counters_.failures;

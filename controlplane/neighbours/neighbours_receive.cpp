@@ -67,6 +67,9 @@ void Neighbours::receive_arp(std::uint16_t port,
     if (message.source.is_unicast_host() && (!asks_us || table_.contains({port, message.source}))) {
         const bool solicited = message.kind == NeighbourMessageKind::arp_reply &&
                                !message.frame_destination.is_group();
+        if (solicited) {
+            output_.answered.emplace_back(port, message.source);
+        }
         hear({port, message.source}, *message.link_address, solicited, now_ms);
     }
     if (asks_us) {
@@ -99,6 +102,9 @@ void Neighbours::receive_advertisement(std::uint16_t port,
                                        std::uint64_t now_ms) {
     if (refuse_conflict(port, message.target, message.frame_source, now_ms)) {
         return;
+    }
+    if (message.solicited) {
+        output_.answered.emplace_back(port, message.target);
     }
     const Key key{port, message.target};
     const auto at = table_.find(key);

@@ -48,6 +48,12 @@ constexpr std::string_view kSessionsInMemory =
     "CREATE TEMP TABLE session(id BLOB, moves INTEGER, since INTEGER, udp_port INTEGER)";
 constexpr std::string_view kEndMoves = "DROP TABLE IF EXISTS moved; COMMIT";
 
+// The keys and tenants of agents; like `session`, earlier releases ignore it.
+constexpr const char* kOwnerTable =
+    " TABLE owner(id BLOB NOT NULL PRIMARY KEY, fingerprint BLOB NOT NULL,"
+    " tenant INTEGER NOT NULL, udp_port INTEGER NOT NULL) STRICT, WITHOUT ROWID";
+constexpr std::string_view kCountOwners = "SELECT count(*) FROM sqlite_master WHERE name = 'owner'";
+
 // Version 1 had no sessions: agents had no epoch and were attached to one router. Its table
 // about other routers was never read.
 constexpr std::string_view kFromVersion1 =
@@ -259,15 +265,18 @@ tl::expected<Database, OpenError> open_database(const std::string& path,
                                             std::to_string(kSchema) + ": " + reason(opened),
                                         failure(path, opened).disk});
     }
-    if (ask(opened, kCountSessions) == "0") {
+    const bool lacks_sessions = ask(opened, kCountSessions) == "0";
+    const bool lacks_owners = ask(opened, kCountOwners) == "0";
+    if (lacks_sessions || lacks_owners) {
         if (auto sound = check_soundness(path, opened); !sound) {
             return tl::unexpected(OpenError{sound.error()});
         }
-        const bool has_moves = ask(opened, kHasMoves).has_value();
-        if (!run(opened, kAddSessions) || (has_moves && !run(opened, kTakeMoves)) ||
-            !run(opened, kEndMoves)) {
-            return tl::unexpected(failure(path, opened));
-        }
+    }
+    const bool has_moves = ask(opened, kHasMoves).has_value();
+    if ((lacks_sessions && (!run(opened, kAddSessions) || (has_moves && !run(opened, kTakeMoves)) ||
+                            !run(opened, kEndMoves))) ||
+        (lacks_owners && !run(opened, std::string("CREATE") + kOwnerTable))) {
+        return tl::unexpected(failure(path, opened));
     }
     return database;
 }
@@ -292,6 +301,8 @@ tl::expected<Database, OpenError> open_to_read(const std::string& path,
     const bool has_moves = ask(opened, kHasMoves).has_value();
     if (!run(opened, "PRAGMA temp_store = MEMORY") ||
         (*found == Found::version_1 && !run(opened, kViewVersion1)) ||
+        (ask(opened, kCountOwners) == "0" &&
+         !run(opened, std::string("CREATE TEMP") + kOwnerTable)) ||
         (ask(opened, kCountSessions) == "0" &&
          (!run(opened, kSessionsInMemory) || (has_moves && !run(opened, kTakeMoves))))) {
         return tl::unexpected(failure(path, opened));

@@ -26,7 +26,9 @@ StoredAgent stored_from(const routing::Rib& rib,
             .since = held.since,
             .lease_ms = held.lease_ms,
             .name = held.name,
-            .offers = rib.offers_of(session.offers)};
+            .offers = rib.offers_of(session.offers),
+            .owner = held.credentials.owner,
+            .tenant = held.credentials.tenant};
 }
 
 Restored restore(routing::Rib& rib,
@@ -46,6 +48,9 @@ Restored restore(routing::Rib& rib,
                                      .udp_port = stored.udp_port,
                                      .mac = stored.mac,
                                      .port = static_cast<std::uint16_t>(port - ports.begin())};
+    const routing::SessionKey key{.rules_version = stored.owner.is_none()
+                                                       ? routing::SessionKey::kNone
+                                                       : routing::SessionKey::kLost};
     const auto outcome = rib.register_agent({.agent = stored.agent,
                                              .endpoint = endpoint,
                                              .origin = Origin::registered,
@@ -56,7 +61,8 @@ Restored restore(routing::Rib& rib,
                                              .since = stored.since,
                                              .lease_ms = stored.lease_ms,
                                              .name = std::move(stored.name),
-                                             .offers = std::move(stored.offers)},
+                                             .offers = std::move(stored.offers),
+                                             .credentials = {stored.owner, stored.tenant, key}},
                                             now_ms);
     if (outcome == routing::RegisterOutcome::added) {
         return Restored::added;

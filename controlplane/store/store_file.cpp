@@ -65,7 +65,22 @@ std::optional<StoredAgent> agent_of(const Statement& row) {
     agent.multi = multi == 1;
     agent.moves = static_cast<std::uint32_t>(moves);
     agent.since = static_cast<std::uint64_t>(since);
+    if (const Bytes owner = row.bytes(13); owner.size() == agent.owner.bytes.size()) {
+        std::ranges::copy(owner, agent.owner.bytes.begin());
+        agent.tenant = static_cast<std::uint64_t>(row.integer(14));
+    }
     return agent;
+}
+
+bool run_once(Statement& statement) {
+    const bool done = statement.step() == SQLITE_DONE;
+    statement.reset();
+    return done;
+}
+
+bool remove_row(Statement& statement, const AgentId& agent) {
+    statement.bind(1, Bytes(agent.bytes));
+    return run_once(statement);
 }
 
 }  // namespace
@@ -78,6 +93,8 @@ struct StoreFile::Handles {
     Statement put_agent;
     Statement put_session;
     Statement remove_session;
+    Statement put_owner;
+    Statement remove_owner;
     Statement remove_agent;
     Statement agents;
     Statement last_counter;
@@ -140,8 +157,9 @@ tl::expected<void, std::string> StoreFile::prepare_reading() {
     return prepare(std::array{
         Row{&h.agents,
             "SELECT agent.id, port, ip, mac, agent.udp_port, state, lease_ms, name, offers, epoch,"
-            " multi, coalesce(moves, 0), coalesce(since, 0) FROM agent LEFT JOIN session"
-            " ON session.id = agent.id AND session.udp_port = agent.udp_port"},
+            " multi, coalesce(moves, 0), coalesce(since, 0), fingerprint, tenant FROM agent"
+            " LEFT JOIN session ON session.id = agent.id AND session.udp_port = agent.udp_port"
+            " LEFT JOIN owner ON owner.id = agent.id AND owner.udp_port = agent.udp_port"},
         Row{&h.last_counter, "SELECT max(counter) FROM life WHERE cluster = ? AND node = ?"},
     });
 }
@@ -149,6 +167,7 @@ tl::expected<void, std::string> StoreFile::prepare_reading() {
 tl::expected<void, std::string> StoreFile::prepare_writing() {
     Handles& h = *handles_;
     any_sessions_ = ask(h.database.get(), "SELECT EXISTS(SELECT * FROM session)") != "0";
+    any_owners_ = ask(h.database.get(), "SELECT EXISTS(SELECT * FROM owner)") != "0";
     return prepare(std::array{
         Row{&h.begin, "BEGIN IMMEDIATE"},
         Row{&h.commit, "COMMIT"},
@@ -156,6 +175,8 @@ tl::expected<void, std::string> StoreFile::prepare_writing() {
         Row{&h.put_agent, "INSERT OR REPLACE INTO agent VALUES(?,?,?,?,?,?,?,?,?,?,?)"},
         Row{&h.put_session, "INSERT OR REPLACE INTO session VALUES(?,?,?,?)"},
         Row{&h.remove_session, "DELETE FROM session WHERE id = ?"},
+        Row{&h.put_owner, "INSERT OR REPLACE INTO owner VALUES(?,?,?,?)"},
+        Row{&h.remove_owner, "DELETE FROM owner WHERE id = ?"},
         Row{&h.remove_agent, "DELETE FROM agent WHERE id = ?"},
         Row{&h.next_counter,
             "INSERT INTO life VALUES(?,?,1)"
@@ -249,8 +270,7 @@ bool StoreFile::put(const StoredAgent& agent) {
     row.bind(9, Bytes(offers));
     row.bind(10, std::int64_t{agent.epoch});
     row.bind(11, std::int64_t{agent.multi ? 1 : 0});
-    const bool done = row.step() == SQLITE_DONE;
-    row.reset();
+    const bool done = run_once(row) && put_owner(agent);
     if (!done || (agent.moves == 0 && agent.since == 0)) {
         return done && remove_session(agent.agent);
     }
@@ -259,29 +279,34 @@ bool StoreFile::put(const StoredAgent& agent) {
     session.bind(2, std::int64_t{agent.moves});
     session.bind(3, static_cast<std::int64_t>(agent.since));
     session.bind(4, std::int64_t{agent.udp_port});
-    const bool kept = session.step() == SQLITE_DONE;
-    session.reset();
     any_sessions_ = true;
-    return kept;
+    return run_once(session);
+}
+
+bool StoreFile::put_owner(const StoredAgent& agent) {
+    if (agent.owner.is_none()) {
+        return remove_owner(agent.agent);
+    }
+    Statement& row = handles_->put_owner;
+    row.bind(1, Bytes(agent.agent.bytes));
+    row.bind(2, Bytes(agent.owner.bytes));
+    row.bind(3, static_cast<std::int64_t>(agent.tenant));
+    row.bind(4, std::int64_t{agent.udp_port});
+    any_owners_ = true;
+    return run_once(row);
 }
 
 bool StoreFile::remove_session(const AgentId& agent) {
-    if (!any_sessions_) {
-        return true;
-    }
-    Statement& row = handles_->remove_session;
-    row.bind(1, Bytes(agent.bytes));
-    const bool done = row.step() == SQLITE_DONE;
-    row.reset();
-    return done;
+    return !any_sessions_ || remove_row(handles_->remove_session, agent);
+}
+
+bool StoreFile::remove_owner(const AgentId& agent) {
+    return !any_owners_ || remove_row(handles_->remove_owner, agent);
 }
 
 bool StoreFile::remove(const AgentId& agent) {
-    Statement& row = handles_->remove_agent;
-    row.bind(1, Bytes(agent.bytes));
-    const bool done = row.step() == SQLITE_DONE;
-    row.reset();
-    return done && remove_session(agent);
+    return remove_row(handles_->remove_agent, agent) && remove_session(agent) &&
+           remove_owner(agent);
 }
 
 bool StoreFile::apply(const StoreChange& change) {
@@ -293,21 +318,16 @@ bool StoreFile::apply(const StoreChange& change) {
 
 tl::expected<void, std::string> StoreFile::write(std::span<const StoreChange> changes) {
     Handles& h = *handles_;
-    const auto once = [](Statement& statement) {
-        const bool done = statement.step() == SQLITE_DONE;
-        statement.reset();
-        return done;
-    };
-    if (!once(h.begin)) {
+    if (!run_once(h.begin)) {
         return tl::unexpected(error("cannot write"));
     }
     const bool applied =
         std::ranges::all_of(changes, [this](const StoreChange& change) { return apply(change); });
-    if (!applied || !once(h.commit)) {
+    if (!applied || !run_once(h.commit)) {
         auto why = tl::unexpected(error("cannot write"));
         // After some errors SQLite has already rolled back.
         if (sqlite3_get_autocommit(h.database.get()) == 0) {
-            static_cast<void>(once(h.rollback));
+            static_cast<void>(run_once(h.rollback));
         }
         return why;
     }

@@ -74,12 +74,15 @@ class StoreFile {
     [[nodiscard]] bool apply(const StoreChange& change);
     [[nodiscard]] bool put(const StoredAgent& agent);
     [[nodiscard]] bool remove(const routing::AgentId& agent);
+    [[nodiscard]] bool put_owner(const StoredAgent& agent);
+    [[nodiscard]] bool remove_owner(const routing::AgentId& agent);
     [[nodiscard]] bool remove_session(const routing::AgentId& agent);
 
     std::string path_;
     std::unique_ptr<Handles> handles_;
     bool agents_read_ = false;  // read_agents() has returned the last one
     bool any_sessions_ = true;  // the table of sessions may have rows
+    bool any_owners_ = false;
     std::uint64_t unreadable_ = 0;
 };
 

@@ -14,6 +14,7 @@
 #include "routing/base/agent_id.h"
 #include "routing/capability/offer.h"
 #include "routing/frame/message.h"
+#include "routing/identity/credentials.h"
 
 namespace posthaste::controlplane {
 
@@ -33,6 +34,8 @@ struct StoredAgent {
     std::uint32_t lease_ms = 0;
     std::string name;
     std::vector<routing::Offer> offers{};
+    routing::Fingerprint owner{};
+    std::uint64_t tenant = 0;
 
     friend bool operator==(const StoredAgent&, const StoredAgent&) = default;
 };

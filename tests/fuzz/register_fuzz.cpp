@@ -73,6 +73,7 @@ class Scene {
     Scene() {
         edge_.rules = test::edge_rules();
         edge_.up = true;
+        registrar_.authenticate_by(authenticator_);
         for (std::uint32_t number = 0; number < 4; ++number) {
             before_.push_back(stored(number));
         }
@@ -130,6 +131,9 @@ class Scene {
     }
 
     support::WatchedRib rib_{limits(), {}};
+    const Config config_{.ports = {PortConfig{}}};
+    Ownership ownership_{rib_, config_, {}};
+    Authenticator authenticator_{rib_, config_, ownership_};
     support::FakeDirectory directory_;
     support::FakePatterns patterns_;
     Registrar registrar_{rib_,

@@ -7,9 +7,11 @@
 #include <fstream>
 #include <sstream>
 
+#include <filesystem>
 #include "controlplane/cluster/keyring_file.h"
 #include "controlplane/command_table.h"
 #include "controlplane/conservation.h"
+#include "controlplane/identity/secret_files.h"
 #include "controlplane/policy/policy_rules.h"
 #include "tests/support/eventually.h"
 #include "tests/support/frame_builder.h"
@@ -98,6 +100,12 @@ rules = DIR/copies.rules
 direction = out
 action = mirror
 mirror_port = edge1
+
+[tenant billing]
+secret_file = DIR/secret
+ids = b111*
+capabilities = billing/*
+ports = edge1
 
 [policy counted]
 expression = first
@@ -190,6 +198,8 @@ std::unique_ptr<Cluster> open_peer(const controlplane::ClusterConfig& config,
 LiveRouter::LiveRouter(Kind kind) {
     const bool in_cluster = kind == Kind::in_cluster;
     std::string ini = kIni;
+    std::ofstream(directory_ / "secret") << std::string(32, 's');
+    std::filesystem::permissions(directory_ / "secret", std::filesystem::perms::owner_read);
     std::vector<FrameBytes> frames;
     if (in_cluster) {
         frames.resize(1 + kMessages, message());
@@ -207,7 +217,7 @@ LiveRouter::LiveRouter(Kind kind) {
     }
     replace_all(ini, "DIR", directory_.path().string());
     std::ofstream(ini_) << ini;
-    auto config = controlplane::load_config(ini_);
+    auto config = controlplane::load_config(ini_).and_then(controlplane::with_secrets);
     if (!config) {
         ADD_FAILURE() << config.error().text;
         return;

@@ -83,6 +83,10 @@ constexpr const char* kInCluster[] = {
     "show top",
     "show version",
     "top",
+    "tenant",
+    "agent owner " AGENT_1,
+    "agent owner " MOVED,
+    "agent release " AGENT_1,
     "check",
     "show log",
     "show metrics",
@@ -168,6 +172,21 @@ void make_trouble(LiveRouter& router) {
     commands.note({.kind = gossip::claims::EventKind::inconsistent, .router = peer, .number = 3});
 }
 
+// Top talkers are forgotten within seconds, so they get new samples. The worker is idle.
+void add_top_talkers(Shapes& shapes, LiveRouter& router) {
+    for (const char* const text : {AGENT_2, ROUTED}) {
+        const routing::AgentId agent = *routing::AgentId::from_text(text);
+        const dataplane::RouteUse use{.agent_slot = router.router().fib->find(agent)->agent_slot,
+                                      .frames = 1,
+                                      .is_extra = true,
+                                      .sender = agent};
+        ASSERT_TRUE(router.router().workers[0]->sample_ring().push(use));
+    }
+    router.turn();
+    add_answer(shapes, router, "top");
+    add_answer(shapes, router, "show top");
+}
+
 TEST(admin_golden, every_command_answers_with_the_keys_and_types_of_its_file) {
     Shapes shapes;
     {
@@ -192,6 +211,7 @@ TEST(admin_golden, every_command_answers_with_the_keys_and_types_of_its_file) {
         return router.router().fib_maintenance->rekeying().state() == Rekeying::State::done;
     }));
     add_answer(shapes, router, "show rekey");
+    add_top_talkers(shapes, router);
     EXPECT_EQ(shapes.size(), commands().size()) << "add the new command to kInCluster or kAlone";
     const char* const folder = std::getenv("POSTHASTE_GOLDEN");
     for (const auto& [command, shape] : shapes) {

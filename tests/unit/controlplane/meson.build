@@ -35,6 +35,7 @@ test(
       'agents/registrar_patterns_test.cpp',
       'agents/registrar_query_test.cpp',
       'agents/registrar_test.cpp',
+      'identity/holder_probe_test.cpp',
       'neighbours/hold_queue_test.cpp',
       'neighbours/neighbour_frames_test.cpp',
       'neighbours/neighbours_hold_test.cpp',

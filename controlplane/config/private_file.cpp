@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/config/private_file.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+
+namespace posthaste::controlplane {
+
+namespace {
+
+constexpr std::size_t kPrivateBytesMax = 16 * 1'024;
+
+tl::unexpected<std::string> unreadable_file() {
+    return tl::unexpected(std::string("cannot read the file: ") + std::strerror(errno));
+}
+
+tl::expected<std::string, std::string> read_if_private(int fd) {
+    struct stat about {};
+
+    if (::fstat(fd, &about) != 0 || !S_ISREG(about.st_mode)) {
+        return tl::unexpected(std::string("not a regular file."));
+    }
+    if ((about.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+        return tl::unexpected(
+            std::string("other users have access to the file; allowed: mode 0600 or 0400."));
+    }
+    std::string text(kPrivateBytesMax + 1, '\0');
+    for (std::size_t length = 0; length < text.size();) {
+        const ssize_t got = ::read(fd, text.data() + length, text.size() - length);
+        if (got < 0 && errno != EINTR) {
+            return unreadable_file();
+        }
+        if (got == 0) {
+            return text.substr(0, length);
+        }
+        length += got < 0 ? 0 : static_cast<std::size_t>(got);
+    }
+    return tl::unexpected("the file is too long; allowed: " + std::to_string(kPrivateBytesMax) +
+                          " bytes.");
+}
+
+}  // namespace
+
+tl::expected<std::string, std::string> read_private_file(const std::string& path) {
+    // O_NONBLOCK: opening a pipe would otherwise wait for a writer.
+    const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0) {
+        return unreadable_file();
+    }
+    auto text = read_if_private(fd);
+    ::close(fd);
+    return text;
+}
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/identity/authenticator.h"
+
+#include <openssl/rand.h>
+
+#include <algorithm>
+
+#include "routing/base/check.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+routing::Bytes32 random_secret() {
+    routing::Bytes32 secret;
+    CHECK(RAND_priv_bytes(secret.data(), static_cast<int>(secret.size())) == 1);
+    return secret;
+}
+
+// Empty: the request has all that its port and its id demand.
+std::string unmet_demand(const ControlRequest& request,
+                         const PortConfig& port,
+                         const routing::Fingerprint& key) {
+    const routing::AgentId& agent = request.header.source;
+    if (port.identity == IdentityMode::token && request.token.empty()) {
+        return "port " + port.name + " needs a token: give the client a tenant's secret";
+    }
+    if (port.wants_keys() && key.is_none()) {
+        return "port " + port.name + " needs a client with a key";
+    }
+    if (port.identity == IdentityMode::key && !routing::is_key_id(agent)) {
+        return "port " + port.name +
+               " needs the id of the agent's key: " + routing::key_id(key).to_text();
+    }
+    if (routing::is_key_id(agent) && (key.is_none() || routing::key_id(key) != agent)) {
+        return "this id follows from a key that the agent does not have";
+    }
+    return {};
+}
+
+}  // namespace
+
+Authenticator::Authenticator(const routing::Rib& rib, const Config& config, Ownership& ownership)
+    : rib_(rib),
+      config_(config),
+      ownership_(ownership),
+      cookies_(random_secret()),
+      exchange_(random_secret()) {
+    follow_config();
+}
+
+void Authenticator::follow_config() {
+    Rules next{config_.tenants, {}};
+    for (const PortConfig& port : config_.ports) {
+        next.ports.emplace_back(port.identity, port.wants_tags());
+    }
+    if (next != rules_) {
+        rules_ = std::move(next);
+        tenants_ = Tenants(config_.tenants);
+        ++rules_version_;
+    }
+}
+
+std::optional<std::vector<std::uint8_t>> Authenticator::challenge(ControlRequest& request,
+                                                                  std::uint64_t now_ms) {
+    constexpr std::size_t kPayloadBytes = 60;
+    const auto type = static_cast<routing::Type>(request.header.type);
+    const bool wants_tags = config_.ports[request.from.port].wants_tags();
+    if (type != routing::Type::hello) {
+        // A reload may have changed the port since the cookie was given out.
+        const bool fits =
+            type != routing::Type::register_agent || wants_tags != request.key_share.empty();
+        request.cookie_serial = fits ? cookies_.check(request, now_ms) : 0;
+        if (request.public_key.empty() || request.cookie_serial != 0) {
+            return std::nullopt;
+        }
+    }
+    ++counters_.cookies;
+    std::vector<std::uint8_t> payload(kPayloadBytes);
+    routing::TlvWriter tlvs(payload);
+    tlvs.put(routing::Tlv::cookie, cookies_.issue(request, now_ms));
+    if (wants_tags) {
+        tlvs.put(routing::Tlv::key_share, exchange_.public_key());
+    }
+    payload.resize(tlvs.size());
+    return payload;
+}
+
+Authenticator::Checked Authenticator::take_key_operation(std::uint64_t now_ms) {
+    key_operations_ = std::exchange(cycle_ms_, now_ms) == now_ms ? key_operations_ + 1 : 1;
+    if (key_operations_ > kKeyOperationsMax) {
+        return tl::unexpected(
+            routing::RibError{routing::ErrorCode::rate_limited, "too many signatures to verify"});
+    }
+    return {};
+}
+
+Authenticator::Checked Authenticator::verify(const ControlRequest& request, std::uint64_t now_ms) {
+    if (request.signature.empty()) {
+        return unauthorised("the request needs a signature");
+    }
+    return take_key_operation(now_ms).and_then([&]() -> Checked {
+        ++counters_.signatures;
+        if (!routing::signature_holds(request.public_key, request.signature, request.covered())) {
+            return unauthorised("the signature is wrong");
+        }
+        return {};
+    });
+}
+
+// None: the key was only stated, since nothing depends on it.
+tl::expected<routing::Fingerprint, routing::RibError> Authenticator::proven_key(
+    const ControlRequest& request,
+    const routing::Registration& wanted,
+    const IdHolders& holders,
+    std::uint64_t now_ms) {
+    const routing::Fingerprint& key = wanted.credentials.owner;
+    const routing::Credentials* const held =
+        holders.here == nullptr ? nullptr : &holders.here->registration.credentials;
+    const bool is_held_key = held != nullptr && held->owner == key;
+    const auto may_have_key = [&key](const RemoteHolder& holder) {
+        return holder.owner == key || holder.owner.is_none();
+    };
+    if (key.is_none() || !(is_held_key || routing::is_key_id(wanted.agent) ||
+                           std::ranges::any_of(holders.elsewhere, may_have_key))) {
+        return routing::Fingerprint{};
+    }
+    // After a restart or new rules all agents register again within a lease, too many to verify.
+    // A request that changes nothing gets no more than a heartbeat would, and its cookie shows as
+    // much as the tag of a heartbeat.
+    if (is_held_key && held->session.rules_version != rules_version_ && request.key_share.empty() &&
+        rib_.holds(wanted)) {
+        return key;
+    }
+    return verify(request, now_ms).map([&key] { return key; });
+}
+
+Authenticator::Checked Authenticator::make_session_key(const ControlRequest& request,
+                                                       routing::SessionKey& key,
+                                                       std::uint64_t now_ms) {
+    key = {.last_message = request.header.message,
+           .rules_version = rules_version_,
+           .is_secret = !request.key_share.empty()};
+    if (!key.is_secret) {
+        std::ranges::copy(request.cookie.last(key.bytes.size()), key.bytes.begin());
+        return {};
+    }
+    return take_key_operation(now_ms).and_then([&]() -> Checked {
+        const auto secret = exchange_.session_secret(request.key_share, request.header.source);
+        if (!secret) {
+            return unauthorised("the X25519 key is not valid");
+        }
+        std::copy_n(secret->begin(), key.bytes.size(), key.bytes.begin());
+        return {};
+    });
+}
+
+tl::expected<bool, routing::RibError> Authenticator::admit(const ControlRequest& request,
+                                                           routing::Registration& wanted,
+                                                           std::uint64_t now_ms) {
+    const PortConfig& port = config_.ports[request.from.port];
+    routing::Credentials& credentials = wanted.credentials;
+    if (!request.public_key.empty()) {
+        credentials.owner = routing::fingerprint_of(request.public_key);
+    }
+    if (std::string unmet = unmet_demand(request, port, credentials.owner); !unmet.empty()) {
+        return unauthorised(std::move(unmet));
+    }
+    const auto tenant = tenants_.admit(request, wanted, port.name, rib_);
+    if (!tenant) {
+        return tl::unexpected(tenant.error());
+    }
+    credentials.tenant = *tenant;
+    const IdHolders holders = ownership_.holders_of(wanted.agent);
+    auto admitted =
+        proven_key(request, wanted, holders, now_ms).and_then([&](const routing::Fingerprint& key) {
+            return ownership_.admit(request, holders, key, wanted.multi, now_ms);
+        });
+    if (!admitted.value_or(false) || credentials.owner.is_none()) {
+        return admitted;
+    }
+    return make_session_key(request, credentials.session, now_ms).map([] { return true; });
+}
+
+tl::expected<void, routing::RibError> Authenticator::may_deregister(const ControlRequest& request,
+                                                                    std::uint64_t now_ms) {
+    const routing::AgentRecord* const held = rib_.find_agent(request.header.source);
+    if (held == nullptr || held->registration.credentials.owner.is_none()) {
+        return {};
+    }
+    if (request.public_key.empty() ||
+        routing::fingerprint_of(request.public_key) != held->registration.credentials.owner) {
+        return unauthorised("the agent is registered with another key");
+    }
+    return verify(request, now_ms);
+}
+
+void Authenticator::note_answered(const ControlRequest& request, bool accepted) {
+    cookies_.spend(request, accepted);
+    if (accepted) {
+        ownership_.note_accepted(request.header.source);
+    }
+}
+
+}  // namespace posthaste::controlplane

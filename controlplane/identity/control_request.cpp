@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/identity/control_request.h"
+
+#include <algorithm>
+#include <array>
+
+namespace posthaste::controlplane {
+
+namespace {
+
+struct ProofField {
+    routing::Tlv type;
+    std::size_t bytes;
+    routing::ByteView ControlRequest::*view;
+};
+
+constexpr std::array<ProofField, 5> kProofFields = {{
+    {routing::Tlv::public_key, 32, &ControlRequest::public_key},
+    {routing::Tlv::cookie, kCookieBytes, &ControlRequest::cookie},
+    {routing::Tlv::key_share, 32, &ControlRequest::key_share},
+    {routing::Tlv::token, 24, &ControlRequest::token},
+    {routing::Tlv::signature, 64, &ControlRequest::signature},
+}};
+
+}  // namespace
+
+tl::expected<void, std::string> ControlRequest::read_proofs() {
+    for (routing::TlvReader tlvs(payload()); tlvs.next();) {
+        const auto type = static_cast<routing::Tlv>(tlvs.type());
+        if (!signature.empty() || (!token.empty() && type != routing::Tlv::signature)) {
+            return tl::unexpected(std::string("token and signature must be the last TLVs"));
+        }
+        const auto field = std::ranges::find(kProofFields, type, &ProofField::type);
+        if (field != kProofFields.end()) {
+            if (tlvs.value().size() != field->bytes || !(this->*field->view).empty()) {
+                return tl::unexpected("TLV " + std::to_string(tlvs.type()) + " occurs once, with " +
+                                      std::to_string(field->bytes) + " bytes");
+            }
+            this->*field->view = tlvs.value();
+        }
+        if (token.empty() && signature.empty()) {
+            covered_bytes += routing::kTlvHeadBytes + tlvs.value().size();
+        }
+    }
+    if (public_key.empty() &&
+        !(cookie.empty() && key_share.empty() && token.empty() && signature.empty())) {
+        return tl::unexpected(std::string("a proof needs the public key, TLV 43"));
+    }
+    return {};
+}
+
+std::vector<std::uint8_t> ControlRequest::covered() const {
+    std::vector<std::uint8_t> bytes;
+    bytes.reserve(sizeof header + covered_bytes);
+    for (const routing::ByteView part :
+         std::initializer_list<routing::ByteView>{routing::view_of_text("posthaste request"),
+                                                  {&header.type, 1},
+                                                  header.source.bytes,
+                                                  header.conversation.bytes,
+                                                  header.message.bytes,
+                                                  payload().first(covered_bytes)}) {
+        bytes.insert(bytes.end(), part.begin(), part.end());
+    }
+    return bytes;
+}
+
+}  // namespace posthaste::controlplane

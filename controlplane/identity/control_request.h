@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// ControlRequest: a request of an agent to its router, with the proofs in its payload. The views
+// are valid until the answer overwrites the frame.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include <utility>
+#include "routing/frame/frame.h"
+#include "routing/identity/crypto.h"
+#include "routing/lookup/fib.h"
+#include "routing/rib/rib.h"
+
+namespace posthaste::controlplane {
+
+inline constexpr std::size_t kCookieBytes = 24;
+
+struct ControlRequest {
+    std::span<std::uint8_t> frame;
+    routing::FrameView view;
+    routing::WireHeader header;
+    routing::Endpoint from;
+    // Each has its exact length, or is empty.
+    routing::ByteView public_key{};
+    routing::ByteView cookie{};
+    routing::ByteView key_share{};
+    routing::ByteView token{};
+    routing::ByteView signature{};
+    std::size_t covered_bytes = 0;    // of the payload, by token and signature
+    std::uint64_t cookie_serial = 0;  // 0: the cookie was not found valid
+
+    [[nodiscard]] routing::ByteView payload() const {
+        return frame.subspan(std::size_t{view.message} + view.header_bytes, view.payload_bytes);
+    }
+
+    // The bytes that token and signature cover.
+    [[nodiscard]] std::vector<std::uint8_t> covered() const;
+
+    // Sets the views from the payload. Without a public key, there are none.
+    [[nodiscard]] tl::expected<void, std::string> read_proofs();
+};
+
+[[nodiscard]] inline tl::unexpected<routing::RibError> unauthorised(std::string why) {
+    return tl::unexpected(routing::RibError{routing::ErrorCode::unauthorised, std::move(why)});
+}
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Ownership: the rules for who gets an id.
+#include "controlplane/identity/ownership.h"
+
+#include <algorithm>
+
+#include "controlplane/config/port_addresses.h"
+
+namespace posthaste::controlplane {
+
+std::string socket_text(const routing::Endpoint& endpoint) {
+    const std::string ip = endpoint.ip.to_text();
+    return (endpoint.ip.family == routing::Family::ipv6 ? '[' + ip + ']' : ip) + ':' +
+           std::to_string(endpoint.udp_port);
+}
+
+Ownership::Ownership(routing::Rib& rib, const Config& config, Observers observers)
+    : rib_(rib),
+      config_(config),
+      observers_(std::move(observers)),
+      released_(kIdsKept, routing::KeyHash::random_key()),
+      last_conflicts_(kIdsKept, routing::KeyHash::random_key()) {}
+
+IdHolders Ownership::holders_of(const routing::AgentId& agent) const {
+    const routing::AgentRecord* const here = rib_.find_agent(agent);
+    if (cluster_ == nullptr) {
+        return {here};
+    }
+    return {here == nullptr || cluster_->has_moved_away(agent) ? nullptr : here,
+            cluster_->holders_of(agent)};
+}
+
+// An agent without a key can show who it is only by its address.
+bool Ownership::yields_at_once(const routing::AgentRecord& holder,
+                               const Contender& contender) const {
+    const routing::Registration& held = holder.registration;
+    if (held.origin != routing::Origin::registered) {
+        return true;  // the Rib and the order of claims protect static agents
+    }
+    if (!held.credentials.owner.is_none()) {
+        return held.credentials.owner == contender.key;
+    }
+    const routing::Endpoint& at = held.endpoint;
+    const routing::Endpoint& from = contender.from;
+    // The socket has another address of its host now, or has turned to another router of its link.
+    const bool same_socket =
+        contender.on_link && at.mac == from.mac && at.udp_port == from.udp_port &&
+        (at.ip == from.ip || (at.port == from.port && is_on_link(config_.ports[at.port], from.ip)));
+    const bool hands_over = draining_ || holder.state() != routing::AgentState::running;
+    return routing::same_host(at, from) || same_socket || hands_over ||
+           (held.multi && contender.multi);
+}
+
+Ownership::Judgement Ownership::judge_here(const routing::AgentRecord& holder,
+                                           const Contest& contest) const {
+    if (yields_at_once(holder, contest.contender)) {
+        return {};
+    }
+    return {probes(contest, holder) ? verdict_of(contest.probe->findings) : std::nullopt,
+            socket_text(holder.registration.endpoint)};
+}
+
+Ownership::Judgement Ownership::judge_elsewhere(const RemoteHolder& holder,
+                                                const Contest& contest,
+                                                std::uint64_t now_ms) const {
+    const bool can_be_asked = holder.answers && holder.reachable && !holder.down_since_ms;
+    if (holder.is_static ||
+        (holder.owner.is_none() ? !can_be_asked : holder.owner == contest.contender.key)) {
+        return {};
+    }
+    const std::string router = " at router " + cluster_->router_name(holder.router);
+    if (holder.down_since_ms) {
+        const bool holds = now_ms < *holder.down_since_ms + config_.agents.owner_hold_ms;
+        return {holds ? HolderVerdict::lives : HolderVerdict::yields,
+                "another key" + router + ", which is down"};
+    }
+    const auto asked = contest.questions.find(holder.router);
+    if (asked != contest.questions.end() && asked->second.answer) {
+        return {asked->second.answer->verdict, asked->second.answer->endpoint + router};
+    }
+    const bool is_late = asked != contest.questions.end() && now_ms >= asked->second.ends_ms;
+    return {is_late ? std::optional(HolderVerdict::unsure) : std::nullopt, "an agent" + router};
+}
+
+// All holders must yield. The agent of a session here needs no leave of the others.
+Ownership::Judgement Ownership::judge(const IdHolders& holders,
+                                      const Contest& contest,
+                                      std::uint64_t now_ms) const {
+    Judgement all;
+    if (holders.here != nullptr) {
+        const routing::Registration& held = holders.here->registration;
+        if (held.endpoint == contest.contender.from &&
+            yields_at_once(*holders.here, contest.contender)) {
+            return all;
+        }
+        all = judge_here(*holders.here, contest);
+    }
+    for (const RemoteHolder& holder : holders.elsewhere) {
+        if (all.verdict == HolderVerdict::yields) {
+            all = judge_elsewhere(holder, contest, now_ms);
+        }
+    }
+    return all;
+}
+
+std::string Ownership::conflict_text(const std::string& holder, const Contender& contender) const {
+    const std::string where = contender.from.port == kAtOtherRouter
+                                  ? " at router " + cluster_->router_name(contender.router)
+                                  : " on port " + config_.ports[contender.from.port].name;
+    return "id in use by " + holder + "; wanted by " + socket_text(contender.from) + where;
+}
+
+void Ownership::note_conflict(const IdConflict& conflict) {
+    ++conflicts_;
+    const IdConflict* const last = last_conflicts_.find(conflict.agent);
+    if (last == nullptr || conflict.at_ms >= last->at_ms + kRepeatMs) {
+        last_conflicts_.put(conflict.agent, conflict, conflict.at_ms);
+        output_.conflicts.push_back(conflict);
+    }
+}
+
+tl::expected<bool, routing::RibError> Ownership::admit(const ControlRequest& request,
+                                                       const IdHolders& holders,
+                                                       const routing::Fingerprint& proven,
+                                                       bool multi,
+                                                       std::uint64_t now_ms) {
+    using routing::ErrorCode;
+    const routing::AgentId& agent = request.header.source;
+    if (holders.here == nullptr && holders.elsewhere.empty()) {
+        released_.erase(agent);
+        return true;
+    }
+    const PortConfig& port = config_.ports[request.from.port];
+    const Contender contender{request.from,
+                              proven,
+                              multi,
+                              is_on_link(port, request.from.ip) || port.shared_address.has_value()};
+    Contest* contest = find_contest(agent, contender);
+    const Judgement found =
+        contest != nullptr ? judge(holders, *contest, now_ms) : judge(holders, {contender}, now_ms);
+    if (bool* const is_needed = released_.find(agent)) {
+        *is_needed = found.verdict != HolderVerdict::yields;
+        return true;
+    }
+    if (!found.verdict) {
+        contest = contest != nullptr ? contest : open_contest(agent, contender, now_ms);
+        if (contest == nullptr) {
+            return tl::unexpected(routing::RibError{
+                ErrorCode::rate_limited,
+                conflict_text(found.holder, contender) + "; too many wait for holders to answer"});
+        }
+        contest->frame.assign(request.frame.begin(), request.frame.end());
+        return false;
+    }
+    if (contest != nullptr) {  // its findings count once
+        *contest = {contender, std::min(contest->begins_ms, now_ms) + kRepeatMs, ++questions_};
+    }
+    if (found.verdict == HolderVerdict::yields) {
+        return true;
+    }
+    const std::string text = conflict_text(found.holder, contender);
+    note_conflict({agent, text, now_ms});
+    if (found.verdict == HolderVerdict::lives) {
+        return unauthorised(text);
+    }
+    return tl::unexpected(
+        routing::RibError{ErrorCode::rate_limited, text + "; the holder is silent: try again"});
+}
+
+void Ownership::note_accepted(const routing::AgentId& agent) {
+    if (const bool* const was_needed = released_.find(agent);
+        was_needed != nullptr && *was_needed) {
+        released_.erase(agent);
+    }
+}
+
+}  // namespace posthaste::controlplane
