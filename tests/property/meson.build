@@ -25,3 +25,13 @@ test(
   suite: 'property',
   protocol: 'gtest',
 )
+test(
+  'property-identity',
+  executable(
+    'property-identity',
+    ['identity_property_test.cpp'],
+    dependencies: [controlplane, crypto, gtest_main, test_frames],
+  ),
+  suite: 'property',
+  protocol: 'gtest',
+)
