@@ -39,6 +39,7 @@ RigOptions rig_options(const ForwardOptions& options) {
     made.ipv6 = options.ip == 6;
     made.remote = options.egress == "fabric";
     made.many_senders = options.senders == "many";
+    made.identity = options.identity;
     made.capabilities = options.capabilities;
     if (options.address == "any") {
         made.addressing = routing::Addressing::capability_any;
@@ -115,6 +116,10 @@ void Forward::add_own() {
             "All frames come from one agent, which a router looks up once for those in a row.");
     } else {
         notes_.emplace_back("The goals are for frames that all come from one agent.");
+    }
+    if (options_.identity) {
+        add_router("keyed", "whole router, identity = key", Traffic::keyed);
+        add_router("tagged", "whole router, source_check = tag", Traffic::tagged);
     }
     if (options_.address == "all") {
         add_router("capability", "whole router, to all, per copy", Traffic::offered);
@@ -210,6 +215,18 @@ void Forward::add_ratios(Report& report) const {
                                  "frames sent to all who have a capability, to 29 Mframes/s",
                                  report.row("capability")->millions_per_s() / kFanOutRate,
                                  1,
+                                 false});
+    }
+    if (options_.identity) {
+        report.ratios.push_back({"keyed_rate",
+                                 "rate with identity = key to that without",
+                                 median_ratio(whole, *report.row("keyed")),
+                                 1,
+                                 false});
+        report.ratios.push_back({"tagged_rate",
+                                 "rate with tags to that without",
+                                 median_ratio(whole, *report.row("tagged")),
+                                 0.6,
                                  false});
     }
     if (const Row* csum = report.row("testpmd_csum"); csum != nullptr) {
@@ -337,6 +354,9 @@ void add_forward(CLI::App& app, ForwardOptions& options) {
     command->add_flag("--hugepages",
                       options.hugepages,
                       "tables and frames in hugepages, the heap in transparent ones");
+    command->add_flag("--identity",
+                      options.identity,
+                      "also measure an edge port that demands keys, and one that demands tags");
     command->add_flag("--json", options.json, "one JSON object instead of a table");
 }
 

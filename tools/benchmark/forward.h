@@ -28,6 +28,7 @@ struct ForwardOptions {
     std::string strategy = "sticky";
     std::uint32_t capabilities = 1'000;
     std::uint32_t providers = 0;  // of each; 0: 1 000 for any, 16 for all
+    bool identity = false;
     bool hugepages = false;
     bool json = false;
 };

@@ -8,11 +8,13 @@
 #include <span>
 #include <string>
 
+#include <bit>
 #include "routing/base/mix.h"
 #include "routing/base/prefetch.h"
 #include "routing/capability/capability_name.h"
 #include "routing/frame/frame.h"
 #include "routing/frame/message.h"
+#include "routing/identity/tag_hash.h"
 
 namespace posthaste::tools {
 
@@ -74,16 +76,37 @@ std::uint32_t targets_for(std::uint32_t agents) noexcept {
 
 Generator::Generator(const GeneratorOptions& options)
     : shift_(options.source.family == routing::Family::ipv6 ? kLonger : 0),
-      head_bytes_(
-          static_cast<unsigned>(kHeadBytes + shift_ + (says_names(options) ? kNameTlvBytes : 0))),
+      head_bytes_(static_cast<unsigned>(kHeadBytes + shift_ +
+                                        (says_names(options) ? kNameTlvBytes : 0) +
+                                        (options.tag_key != nullptr ? 16 : 0))),
       frame_bytes_(head_bytes_ + options.payload),
       many_senders_(options.many_senders),
       to_capabilities_(options.addressing != routing::Addressing::agent) {
     if (says_names(options)) {
         write_names(options);
     }
+    if (options.tag_key != nullptr) {
+        frame_[kHeadBytes + shift_] = static_cast<std::uint8_t>(routing::Tlv::auth_tag);
+        frame_[kHeadBytes + shift_ + 1] = routing::kAuthTagBytes;
+    }
     write_template(options);
     draw_targets(options);
+    if (options.tag_key != nullptr) {
+        add_tags(*options.tag_key);
+    }
+}
+
+void Generator::add_tags(const routing::SessionKey& key) {
+    routing::TagHash hash;
+    std::vector<std::uint8_t> frame(frame_bytes_);
+    std::vector<std::uint64_t> tags;
+    for (Target& target : targets_) {
+        write(frame.data());
+        hash.begin(key.bytes);
+        hash.add(std::span(frame).subspan(kMessage + shift_));
+        target.checksum = checksum_of(target, tags.emplace_back(hash.end()));
+    }
+    tags_ = std::move(tags);
 }
 
 void Generator::write_names(const GeneratorOptions& options) {
@@ -177,11 +200,12 @@ void Generator::draw_targets(const GeneratorOptions& options) {
     }
 }
 
-std::uint16_t Generator::checksum_of(const Target& target) const noexcept {
+std::uint16_t Generator::checksum_of(const Target& target, std::uint64_t tag) const noexcept {
     const routing::Be64 wire(target.conversation);
     std::uint64_t sum = routing::ones_sum(std::span<const std::uint8_t>(wire.bytes), partial_sum_);
     sum = routing::ones_sum(target.agent.bytes, sum);
     sum = routing::ones_sum(target.sender.bytes, sum);
+    sum = routing::ones_sum(std::bit_cast<std::array<std::uint8_t, sizeof tag>>(tag), sum);
     if (!names_.empty()) {
         sum = routing::ones_sum(names_[target.number], sum);
     }
@@ -196,6 +220,11 @@ void Generator::write(std::uint8_t* bytes) noexcept {
     std::memcpy(bytes, frame_.data(), kHeadBytes);
     if (frame_bytes_ > kHeadBytes) {
         std::memcpy(bytes + kHeadBytes, frame_.data() + kHeadBytes, frame_bytes_ - kHeadBytes);
+        if (!tags_.empty()) {
+            std::memcpy(bytes + shift_ + kMessage + routing::kAuthTagAt,
+                        &tags_[&target - targets_.data()],
+                        routing::kAuthTagBytes);
+        }
     }
     bytes += shift_;
     std::memcpy(bytes + kDestination, target.agent.bytes.data(), sizeof target.agent);

@@ -17,6 +17,7 @@
 #include "routing/capability/offer.h"
 #include "routing/capability/provider.h"
 #include "routing/frame/message.h"
+#include "routing/identity/credentials.h"
 
 struct rte_mbuf;
 
@@ -44,6 +45,7 @@ struct GeneratorOptions {
     // How providers offer the capabilities. If by a pattern, each frame carries the capability's
     // name.
     routing::OfferKind offered = routing::OfferKind::name;
+    const routing::SessionKey* tag_key = nullptr;  // of frames to agents; null: no tags
 };
 
 // Name and id of capability `number`. Capabilities offered by name differ from those offered by a
@@ -88,11 +90,14 @@ class Generator {
     void write_template(const GeneratorOptions& options);
     void write_names(const GeneratorOptions& options);
     void draw_targets(const GeneratorOptions& options);
-    [[nodiscard]] std::uint16_t checksum_of(const Target& target) const noexcept;
+    void add_tags(const routing::SessionKey& key);
+    [[nodiscard]] std::uint16_t checksum_of(const Target& target,
+                                            std::uint64_t tag = 0) const noexcept;
 
     std::array<std::uint8_t, 2'048> frame_{};  // to the nil agent, without UDP checksum
     std::uint64_t partial_sum_ = 0;            // over pseudo header and datagram of that
     std::vector<Target> targets_;
+    std::vector<std::uint64_t> tags_;  // by target, if frames carry tags
     // By number, if frames carry names.
     using Name = std::array<std::uint8_t, kNameTlvBytes - 2>;
     std::vector<Name> names_;

@@ -26,6 +26,10 @@ constexpr std::uint64_t kOtherMemory = 96U << 20;  // mbufs, rings, rte_malloc's
 constexpr std::uint32_t kConversations = 30'000;   // open at a time
 constexpr std::uint32_t kFlowCacheEntries = 131'072;
 
+// All agents have the same key, each in its own slot.
+constexpr routing::SessionKey kRigSession{
+    .bytes = {1, 2, 3}, .rules_version = routing::SessionKey::kFirstRules, .is_secret = true};
+
 routing::Mac mac(std::uint8_t last) {
     return {{2, 0, 0, 0, 0, last}};
 }
@@ -48,11 +52,13 @@ GeneratorOptions generator_options(const RigOptions& rig, Traffic traffic) {
     made.source = rig.ipv6 ? ipv6(0, 9) : ipv4(0, 9);
     made.destination = rig.ipv6 ? ipv6(0, 1) : ipv4(0, 1);
     made.sender = agent_id(rig.agents);
-    made.many_senders = rig.many_senders && traffic == Traffic::agents;
+    const bool to_agents = traffic == Traffic::agents || traffic >= Traffic::keyed;
+    made.many_senders = rig.many_senders && to_agents;
+    made.tag_key = traffic == Traffic::tagged ? &kRigSession : nullptr;
     made.agents = rig.agents;
     made.payload = rig.payload;
     made.relayed = !rig.edge;
-    if (traffic != Traffic::agents) {
+    if (!to_agents) {
         made.agents = rig.capabilities;
         made.targets = targets_for(rig.agents);
         made.addressing = rig.addressing;
@@ -100,10 +106,13 @@ std::uint64_t Rig::eal_bytes(const RigOptions& options) {
 }
 
 Rig::Rig(const RigOptions& options) : options_(options), qsbr_(1) {
-    const std::size_t kinds = options.matched_names()                            ? subjects_.size()
+    const std::size_t kinds = options.matched_names()                            ? 4
                               : options.addressing == routing::Addressing::agent ? 1
                                                                                  : 2;
-    for (std::size_t i = 0; i < kinds; ++i) {
+    for (std::size_t i = 0; i < subjects_.size(); ++i) {
+        if (i >= kinds && !(options.identity && static_cast<Traffic>(i) >= Traffic::keyed)) {
+            continue;
+        }
         subjects_[i].generator =
             std::make_unique<Generator>(generator_options(options, static_cast<Traffic>(i)));
     }
@@ -186,6 +195,9 @@ tl::expected<void, std::string> Rig::fill_table() {
         if (!fib_->set(route(i), 0)) {
             return tl::unexpected("the table refused agent " + std::to_string(i));
         }
+        if (options_.identity) {
+            fib_->session_keys().set(fib_->find(agent_id(i))->agent_slot, kRigSession);
+        }
     }
     return {};
 }
@@ -224,12 +236,15 @@ tl::expected<void, std::string> Rig::fill_capabilities() {
                              *fib_);
 }
 
-tl::expected<void, std::string> Rig::start() {
+std::unique_ptr<const ForwardingState> Rig::state_for(Traffic traffic) const {
     auto forwarding = std::make_unique<ForwardingState>();
     for (std::uint8_t i = 0; i < kPorts; ++i) {
         dataplane::PortView view;
         view.ethdev = ports_[i]->ethdev();
         view.up = true;
+        view.wants_keys = traffic >= Traffic::keyed;
+        view.source_check = traffic == Traffic::tagged ? dataplane::SourceCheck::tag
+                                                       : dataplane::SourceCheck::strict;
         view.rules.mac = mac(1);
         view.rules.edge = i == kEgress ? !options_.remote : options_.edge;
         view.role = view.rules.edge ? dataplane::Role::edge : dataplane::Role::fabric;
@@ -248,8 +263,10 @@ tl::expected<void, std::string> Rig::start() {
     forwarding->adjacencies.push_back(router);
     forwarding->fan_out_max = dataplane::ForwardingState::kFanOutMax;
     forwarding->prepare();
-    forwarding_ = std::make_unique<routing::Published<ForwardingState>>(
-        qsbr_, std::unique_ptr<const ForwardingState>(std::move(forwarding)));
+    return forwarding;
+}
+
+tl::expected<void, std::string> Rig::start() {
     dataplane::WorkerOptions worker;
     worker.clock = {rte_rdtsc(), rte_get_tsc_hz() / 1'000};
     worker.rx = {{kIngress, 0}};
@@ -258,10 +275,13 @@ tl::expected<void, std::string> Rig::start() {
     worker.burst = static_cast<std::uint16_t>(options_.burst);
     worker.pool = pool_.get();
     worker.conversations = kFlowCacheEntries;
-    for (Subject& subject : subjects_) {
+    for (std::size_t i = 0; i < subjects_.size(); ++i) {
+        Subject& subject = subjects_[i];
         if (subject.generator == nullptr) {
-            break;
+            continue;
         }
+        forwarding_[i] = std::make_unique<routing::Published<ForwardingState>>(
+            qsbr_, state_for(static_cast<Traffic>(i)));
         routing::ResolverOptions options;
         options.cycles = cycles_now;
         auto resolver = routing::Resolver::create(*fib_, options);
@@ -269,7 +289,7 @@ tl::expected<void, std::string> Rig::start() {
             return tl::unexpected(std::string("no memory for a resolver"));
         }
         subject.worker = std::make_unique<Worker>(
-            worker, *forwarding_, *fib_, *sets_, qsbr_, std::move(resolver));
+            worker, *forwarding_[i], *fib_, *sets_, qsbr_, std::move(resolver));
     }
     qsbr_.online(0);
     return {};
@@ -336,7 +356,7 @@ Rig::Turned Rig::generate(std::uint64_t cycles) noexcept {
 tl::expected<void, std::string> Rig::close() {
     for (const Subject& subject : subjects_) {
         if (subject.worker == nullptr) {
-            break;
+            continue;
         }
         subject.worker->drain(rte_rdtsc());
         const dataplane::PortCounters& in = subject.worker->counters().port[kIngress];

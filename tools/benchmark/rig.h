@@ -29,6 +29,7 @@ struct RigOptions {
     bool remote = false;  // the receivers are at another router, and egress is a fabric port
     bool ipv6 = false;
     bool many_senders = false;  // see GeneratorOptions
+    bool identity = false;      // also Traffic::keyed and Traffic::tagged
     // If not `agent`, there are also frames to capabilities, each with this many providers.
     routing::Addressing addressing = routing::Addressing::agent;
     routing::Strategy strategy = routing::Strategy::sticky;
@@ -48,9 +49,11 @@ struct RigOptions {
 };
 
 // Kinds of frames: to agents; to capabilities offered by name, with an open or a new conversation;
-// to capabilities matched by a pattern. The last ones carry the name.
-enum class Traffic : std::uint8_t { agents, offered, offered_anew, matched };
-inline constexpr std::array kTrafficNames = {"agents", "offered", "offered_anew", "matched"};
+// to capabilities matched by a pattern. The last ones carry the name. Then frames to
+// agents from a port that demands keys, and from one that demands tags.
+enum class Traffic : std::uint8_t { agents, offered, offered_anew, matched, keyed, tagged };
+inline constexpr std::array kTrafficNames = {
+    "agents", "offered", "offered_anew", "matched", "keyed", "tagged"};
 
 class Rig {
   public:
@@ -104,6 +107,8 @@ class Rig {
     tl::expected<void, std::string> fill_table();
     tl::expected<void, std::string> fill_capabilities();
     tl::expected<void, std::string> start();
+    [[nodiscard]] std::unique_ptr<const dataplane::ForwardingState> state_for(
+        Traffic traffic) const;
     [[nodiscard]] routing::FibEntry route(std::uint32_t number) const noexcept;
 
     RigOptions options_;
@@ -114,7 +119,10 @@ class Rig {
     std::vector<std::unique_ptr<dataplane::Port>> ports_;
     std::unique_ptr<routing::Fib> fib_;
     std::unique_ptr<routing::ProviderSets> sets_;
-    std::unique_ptr<routing::Published<dataplane::ForwardingState>> forwarding_;
+    // By Traffic.
+    std::array<std::unique_ptr<routing::Published<dataplane::ForwardingState>>,
+               kTrafficNames.size()>
+        forwarding_;
 };
 
 }  // namespace posthaste::tools

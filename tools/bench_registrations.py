@@ -1,0 +1,102 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""Registrations of new agents that one control thread serves in a second, by `[port] identity`.
+
+A router gets real frames over a veth pair. Python is slower than the router, so it sends batches
+while the control thread waits for their common core. The rate is that of the thread's processor
+time, for cookie and register together. Needs root.
+"""
+import argparse
+import os
+import pathlib
+import socket
+import statistics
+import sys
+import uuid
+
+from lab.keyed import HELLO, Prover, write_secrets
+from lab.laboratory import Laboratory, client, port
+from lab.namespaces import link
+
+MODES = ("open", "token", "key")
+BATCH = 200  # fits the rings of the port, and the socket
+BATCHES = 10  # of one repetition
+SECRET = os.urandom(32).hex()
+
+
+class Bench:
+    """A router with a port for each mode, and a socket behind each port."""
+
+    def __init__(self, lab: Laboratory, cores: list[int]) -> None:
+        space, host = lab.namespace("r"), lab.namespace("host")
+        space.disable_ipv6()
+        self.sockets: dict[str, socket.socket] = {}
+        for net, mode in enumerate(MODES):
+            link(host, f"eth{net}", space, mode)
+            host.address(f"eth{net}", f"10.1.{net}.2/24")
+            made = self.sockets[mode] = host.udp(f"10.1.{net}.2")
+            lab.closing.append(made)
+            made.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 2**20)
+            made.connect((f"10.1.{net}.1", client.PORT))
+            made.settimeout(10.0)
+        self.router = lab.router("r", [
+            ("eal", {"cores": cores}), ("dataplane", {"punt_ring": 2048}),
+            ("agents", {"agents_max": 1_000_000, "lease_default_ms": 3_600_000}),
+            *(port(mode, "edge", [f"10.1.{net}.1/24"], identity=mode)
+              for net, mode in enumerate(MODES)),
+            ("tenant t", {"secret_file": write_secrets(lab.folder / "secret", SECRET)}),
+        ], space).start()
+        self.busy_ns = 0
+
+    def control_ns(self) -> int:
+        times = pathlib.Path(f"/proc/{self.router.launched().pid}/schedstat")
+        return int(times.read_text().split()[0])
+
+    def exchange(self, mode: str, datagrams: list[bytes]) -> list[client.Message]:
+        before = self.control_ns()
+        os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
+        for datagram in datagrams:
+            self.sockets[mode].send(datagram)
+        os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
+        answers = [self.sockets[mode].recv(2048) for _ in datagrams]
+        self.busy_ns += self.control_ns() - before
+        return [client.Message.decode(answer) for answer in answers]
+
+    def register(self, mode: str) -> int:
+        """One batch. Returns how many agents were accepted."""
+        provers = [Prover(SECRET if mode == "token" else "") for _ in range(BATCH)]
+        ids = [prover.key_id if mode == "key" else uuid.uuid4() for prover in provers]
+        requests = [client.Message(client.ROUTER_ID, each, type=client.REGISTER) for each in ids]
+        if mode == "open":
+            datagrams = [request.encode() for request in requests]
+        else:
+            cookies = self.exchange(mode, [
+                client.Message(client.ROUTER_ID, each, bytes(60), HELLO).encode() for each in ids])
+            datagrams = [prover.prove(request, client.decode_tlvs(cookie.payload)[0][1])
+                         for prover, request, cookie in zip(provers, requests, cookies)]
+        return sum(answer.type == client.ACK for answer in self.exchange(mode, datagrams))
+
+    def rate(self, mode: str) -> float:
+        self.busy_ns = 0
+        return sum(self.register(mode) for _ in range(BATCHES)) / self.busy_ns * 1e9
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--build", default="build-release", help="build folder (%(default)s)")
+    parser.add_argument("--repeat", type=int, default=9, help="of each mode (%(default)s)")
+    parser.add_argument("--cores", type=int, nargs=2, default=[0, 1],
+                        help="of the control thread and of the worker (0 1)")
+    options = parser.parse_args()
+    with Laboratory(options.build) as lab:
+        bench = Bench(lab, options.cores)
+        os.sched_setaffinity(0, options.cores[:1])
+        runs = [[bench.rate(mode) for mode in MODES] for _ in range(options.repeat)]
+    medians = [statistics.median(rates) for rates in zip(*runs)]
+    for mode, rate in zip(MODES, medians):
+        print(f"{mode:6}{rate:9.0f} a second, {rate / medians[0]:.3f} of the rate without a key")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
