@@ -10,6 +10,7 @@ import time
 import pytest
 
 from lab.cluster import Cluster
+from lab.keyed import keyed_at
 from lab.laboratory import client
 from lab.namespaces import wait_until
 
@@ -32,8 +33,8 @@ class Busy:
         self.longest = 0.0
         self.moves = self.restarts = 0
 
-    def attach(self, number, agent=None):
-        made = self.cluster.agent(number, agent, lease_ms=LEASE_MS)
+    def attach(self, number, before=None):
+        made = keyed_at(self.cluster, number, before, lease_ms=LEASE_MS)
         made.at = number
         return made
 
@@ -41,7 +42,7 @@ class Busy:
         """The agent registers at another router. What becomes of its old process differs."""
         old = self.agents[index]
         try:
-            new = self.attach(self.dice.choice(sorted(self.up - {old.at})), old.id)
+            new = self.attach(self.dice.choice(sorted(self.up - {old.at})), old)
         except client.Refused as refused:
             assert "too often" in refused.detail, refused
             return

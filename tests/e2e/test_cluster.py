@@ -8,6 +8,7 @@ import itertools
 import pytest
 
 from lab.cluster import Cluster, Outcome, exchange
+from lab.keyed import keyed_at
 from lab.namespaces import wait_until
 from lab.router import AdminError
 
@@ -88,15 +89,14 @@ def test_both_sides_of_a_partition_go_on_and_agree_when_it_heals(five):
 
 def test_every_message_is_accounted_for_while_an_agent_moves(five):
     sender = five.agent(1)
-    places = {number: five.agent(number) for number in (2,)}
-    roamer = places[2]
+    roamer = keyed_at(five, 2)
     five.await_route(roamer.id, 2, by=[1])
     outcome = Outcome(sender)
     receivers = [roamer]
     for number in (3, 4, 5, 2):
         for _ in range(50):
             outcome.send(roamer.id)
-        receivers.append(five.agent(number, roamer.id))
+        receivers.append(keyed_at(five, number, roamer))
         for _ in range(50):
             outcome.send(roamer.id)
         five.await_route(roamer.id, number, by=[1])

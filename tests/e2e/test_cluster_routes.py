@@ -3,6 +3,7 @@
 import uuid
 
 from lab.cluster import Cluster, exchange
+from lab.keyed import keyed_at
 from lab.laboratory import client
 from lab.namespaces import wait_until
 from lab.router import AdminError
@@ -29,6 +30,7 @@ def test_agents_are_followed_to_where_they_are(lab):
     exchange(two, one, 5)
 
     # It moves: at once there for all, and soon no longer registered where it was.
+    two.close()
     moved = cluster.agent(3, agent=two.id)
     cluster.await_route(two.id, 3, by=[1, 2])
     exchange(one, moved, 5)
@@ -154,10 +156,10 @@ def test_nobody_is_sent_to_a_router_that_is_dead(lab):
 def test_a_router_with_an_old_view_is_told_by_the_one_it_sends_to(lab):
     # Digests would tell r1 in the end, too.
     cluster = Cluster(lab, 3, {"digest_ms": 60_000}).start()
-    sender, agent = cluster.agent(1), cluster.agent(2)
+    sender, agent = cluster.agent(1), keyed_at(cluster, 2)
     cluster.await_route(agent.id, 2)
     cluster.separate(1, 3)
-    moved = cluster.agent(3, agent=agent.id)
+    moved = keyed_at(cluster, 3, agent)
     cluster.await_route(agent.id, 3, by=[2])
     assert cluster.route_of(1, agent.id) == "r2", "nobody has told it"
 

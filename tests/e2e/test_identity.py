@@ -5,11 +5,11 @@ import uuid
 
 import pytest
 from lab.cluster import exchange
-from lab.keyed import COOKIE, HELLO, Prover, write_secrets
+from lab.keyed import COOKIE, HELLO, Prover, keyed, write_secrets
 from lab.laboratory import TwoRouters, client
 from lab.namespaces import wait_until
 from lab.router import AdminError
-from test_ownership import keyed, refusal
+from test_ownership import refusal
 
 SECRET, NEXT_SECRET = "first-secret-" * 3, "second-secret-" * 3
 

@@ -8,6 +8,7 @@ import uuid
 import pytest
 import yaml
 from lab.cluster import Cluster, exchange
+from lab.keyed import write_secrets
 from lab.laboratory import ROOT, TwoRouters, program
 from lab.namespaces import run, wait_until
 from lab.router import HTTP, AdminError
@@ -41,7 +42,9 @@ def test_names_and_labels_of_metrics_stay(table):
 
 
 def test_a_router_with_everything_has_every_metric_and_agents_add_none(lab, table):
-    cluster = Cluster(lab, 2, extra=[("policy words", {"expression": "secret"})])
+    secrets = write_secrets(lab.folder / "secrets", "s" * 32)
+    cluster = Cluster(lab, 2, extra=[("policy words", {"expression": "secret"}),
+                                     ("tenant billing", {"secret_file": secrets})])
     router = cluster.routers[1]
     router.configure([*router.sections, ("store", {"path": router.folder / "store.db"})])
     cluster.start()

@@ -3,6 +3,7 @@
 import pytest
 
 from lab.cluster import Cluster, exchange
+from lab.keyed import keyed_at
 from lab.namespaces import wait_until
 
 AGENTS = 5
@@ -39,9 +40,9 @@ def test_who_moved_is_not_taken_back_by_a_router_that_returns(three):
 
 
 def test_who_moved_and_deregistered_is_gone(three):
-    old = three.agent(1)
+    old = keyed_at(three, 1)
     three.await_route(old.id, 1)
-    moved = three.agent(2, old.id)
+    moved = keyed_at(three, 2, old)
     three.await_route(old.id, 2)
     moved.deregister()
     three.await_route(old.id, None)

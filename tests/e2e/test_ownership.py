@@ -5,17 +5,12 @@ import uuid
 
 import pytest
 from lab.cluster import Cluster, exchange
-from lab.keyed import KeyedAgent, Prover
+from lab.keyed import Prover, keyed, keyed_at
 from lab.laboratory import TwoRouters, client
 from lab.namespaces import wait_until
 from lab.router import AdminError
 
 CONFLICT = 14
-
-
-def keyed(plain, prover, key_id=False):
-    """An agent with a key on the socket of one without."""
-    return KeyedAgent(plain.router[0], plain.socket, prover, None if key_id else plain.id)
 
 
 def refusal(agent, **options):
@@ -27,10 +22,6 @@ def refusal(agent, **options):
 def endpoint(agent):
     address, port = agent.socket.getsockname()[:2]
     return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
-
-
-def at(cluster, number, agent):
-    return cluster.lab.agent(cluster.hosts[number], f"10.{number}.1.2", f"10.{number}.1.1", agent)
 
 
 def test_a_clone_is_refused_and_everybody_is_told_both_endpoints(lab, v6):
@@ -139,7 +130,7 @@ def test_another_router_asks_the_holder(lab):
     cluster = Cluster(lab, 2).start()
     holder = cluster.agent(1)
     cluster.await_route(holder.id, 1)
-    clone = at(cluster, 2, holder.id)
+    clone = cluster.unregistered(2, holder.id)
     assert refusal(clone).startswith(f"id in use by {endpoint(holder)} at router r1;")
     assert holder.receive(1.0).error[1].endswith(f"{endpoint(clone)} at router r2")
     with pytest.raises(AdminError, match="release the id at router r1"):
@@ -148,27 +139,27 @@ def test_another_router_asks_the_holder(lab):
     clone.register()
     cluster.await_route(holder.id, 2)
     cluster.routers[2].command("agent", "release", holder.id)
-    at(cluster, 1, holder.id).register()
+    cluster.unregistered(1, holder.id).register()
     cluster.await_route(holder.id, 1)
 
 
 def test_ids_stay_bound_to_their_keys_after_their_router_has_died(lab):
     cluster = Cluster(lab, 2).start()
-    agents = [keyed(at(cluster, 1, uuid.uuid4()), Prover()) for _ in range(3)]
+    agents = [keyed_at(cluster, 1) for _ in range(3)]
     for agent in agents:
-        agent.register()
         cluster.await_route(agent.id, 1)
     cluster.routers[1].kill()
     moves, released, expires = agents
-    assert refusal(at(cluster, 2, moves.id)).startswith("id in use")
+    assert refusal(cluster.unregistered(2, moves.id)).startswith("id in use")
     cluster.await_status(1, "failed", [2])
     for agent in agents:
-        wait_until(lambda: "is down" in refusal(keyed(at(cluster, 2, agent.id), Prover())))
-    keyed(at(cluster, 2, moves.id), moves.prover).register()
+        impostor = keyed(cluster.unregistered(2, agent.id), Prover())
+        wait_until(lambda: "is down" in refusal(impostor))
+    keyed_at(cluster, 2, moves)
     second = cluster.routers[2]
     second.command("agent", "release", released.id)
-    at(cluster, 2, released.id).register()
+    cluster.unregistered(2, released.id).register()
     second.configure([*second.sections, ("agents", {"owner_hold_ms": 0})])
     second.command("reload")
-    at(cluster, 2, expires.id).register()
+    cluster.unregistered(2, expires.id).register()
     assert len(second.agents()) == 3

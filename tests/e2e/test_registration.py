@@ -54,10 +54,11 @@ def test_heartbeats_keep_an_agent(network):
     assert str(beating.id) in network.west.agents()
 
 
-def test_an_agent_moves_by_registering_elsewhere(network, v6):
+def test_a_draining_agent_moves_by_registering_elsewhere(network, v6):
     sender, here = network.registered("b1", v6), network.registered("a1", v6)
     sender.send(here.id, b"first")
     assert here.receive(2.0).payload == b"first"
+    here.register(state="draining")
     there = network.agent("a2", v6, agent=here.id)
     there.register(name="a1, moved")
     sender.send(here.id, b"second")

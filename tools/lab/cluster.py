@@ -139,10 +139,13 @@ class Cluster:
 
     # Agents.
 
+    def unregistered(self, number: int, agent: uuid.UUID | None = None) -> client.Agent:
+        """An agent on the host of a router."""
+        return self.lab.agent(self.hosts[number], f"10.{number}.1.2", f"10.{number}.1.1", agent)
+
     def agent(self, number, agent=None, **options):
-        """A registered agent on the host of a router."""
-        made = self.lab.agent(self.hosts[number], f"10.{number}.1.2", f"10.{number}.1.1",
-                              agent or uuid.uuid4())
+        """The same, registered."""
+        made = self.unregistered(number, agent)
         made.register(**options)
         return made
 

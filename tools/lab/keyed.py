@@ -8,11 +8,13 @@ import pathlib
 import socket
 import time
 import uuid
+from typing import Any
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
+from lab.cluster import Cluster
 from lab.laboratory import PatientAgent, client
 from lab.namespaces import run
 
@@ -109,3 +111,17 @@ class KeyedAgent(PatientAgent):
         data = self.tagged(client.Message.decode(data)) if self.tags_messages else data
         self.recorded[data[3]] = data
         super().send_datagram(data)
+
+
+def keyed(plain: client.Agent, prover: Prover, key_id: bool = False) -> KeyedAgent:
+    """An agent with a key on the socket of one without."""
+    return KeyedAgent(plain.router[0], plain.socket, prover, None if key_id else plain.id)
+
+
+def keyed_at(cluster: Cluster, number: int, before: KeyedAgent | None = None,
+             **options: Any) -> KeyedAgent:
+    """A registered agent at a router: a new one, or one with the id and key of `before`."""
+    made = keyed(cluster.unregistered(number, before.id if before else None),
+                 before.prover if before else Prover())
+    made.register(**options)
+    return made

@@ -31,6 +31,8 @@ TEST(completion, the_first_word_is_one_of_the_commands) {
     EXPECT_EQ(texts(""),
               (Texts{"agent",
                      "capture",
+                     "check",
+                     "clear",
                      "cluster",
                      "events",
                      "handover",
@@ -42,6 +44,8 @@ TEST(completion, the_first_word_is_one_of_the_commands) {
                      "route",
                      "router",
                      "show",
+                     "tenant",
+                     "top",
                      "trace",
                      "tree"}));
     EXPECT_EQ(texts("sh"), (Texts{"show"}));
@@ -52,7 +56,7 @@ TEST(completion, the_first_word_is_one_of_the_commands) {
 
 TEST(completion, later_words_follow_the_earlier_ones) {
     EXPECT_EQ(texts("show ag"), (Texts{"agent", "agents"}));
-    EXPECT_EQ(texts("agent "), (Texts{"add", "drain", "remove", "undrain"}));
+    EXPECT_EQ(texts("agent "), (Texts{"add", "drain", "owner", "release", "remove", "undrain"}));
     EXPECT_EQ(texts("shwo "), Texts{});
     EXPECT_EQ(completed("show ve").candidates[0].help,
               "Show the version, state and uptime of this router.");

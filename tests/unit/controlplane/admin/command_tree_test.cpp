@@ -37,13 +37,14 @@ TEST(command_tree, every_command_has_a_sentence_of_help_that_fits_a_line) {
 }
 
 TEST(command_tree, a_wrong_word_is_named_with_what_was_meant_and_what_is_allowed) {
-    EXPECT_EQ(
-        refusal({"shwo", "ports"}),
-        "usage: no command 'shwo'; did you mean 'show'?; allowed: agent, capture, cluster, events, "
-        "handover, help, lookup, policy, rekey, reload, route, router, show, trace, tree");
+    EXPECT_EQ(refusal({"shwo", "ports"}),
+              "usage: no command 'shwo'; did you mean 'show'?; allowed: agent, capture, check, "
+              "clear, cluster, events, "
+              "handover, help, lookup, policy, rekey, reload, route, router, show, tenant, top, "
+              "trace, tree");
     EXPECT_EQ(refusal({"agent", "reomve", kUuid}),
               "usage: no command 'reomve' after 'agent'; did you mean 'remove'?; allowed: add, "
-              "drain, remove, undrain");
+              "drain, owner, release, remove, undrain");
     EXPECT_EQ(refusal({"route"}), "usage: 'route' needs one of: add, remove");
     EXPECT_TRUE(refusal({}).starts_with("usage: an empty command needs one of: agent, capture"));
 }
