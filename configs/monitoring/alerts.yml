@@ -88,3 +88,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has refused its configuration file"
           description: posthastectl reload names the reasons.
+      - alert: PosthasteIdConflict
+        expr: increase(posthaste_id_conflicts_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has refused an agent whose id another one holds"
+          description: posthastectl show log has the id and both endpoints.
