@@ -107,7 +107,7 @@ for call in (agent.request("end"), agent.send("end", b""), agent.receive()):
 
 LISTENER = """
 import posthaste, sys
-with posthaste.blocking.Agent(sys.argv[1], id=sys.argv[2]) as agent:
+with posthaste.blocking.Agent(sys.argv[1], id=sys.argv[2], key_file=sys.argv[3]) as agent:
     print("ready", flush=True)
     try:
         print(sum(len(agent.receive(20).data) for _ in range(1000)), flush=True)
@@ -118,8 +118,8 @@ with posthaste.blocking.Agent(sys.argv[1], id=sys.argv[2]) as agent:
 AGENT = "10000000-0000-4000-8000-0000000000ff"
 
 
-def test_messages_sent_just_before_the_end_arrive_and_an_id_can_be_taken(hosts):
-    listener = hosts.script("b", LISTENER, AGENT)
+def test_messages_sent_just_before_the_end_arrive_and_an_id_can_be_taken(hosts, tmp_path):
+    listener = hosts.script("b", LISTENER, AGENT, tmp_path / "key.pem")
     hosts.run("a", sys.executable, "-c", """
 import posthaste, sys
 with posthaste.blocking.Agent(sys.argv[1]) as agent:
@@ -128,7 +128,7 @@ with posthaste.blocking.Agent(sys.argv[1]) as agent:
         agent.send(sys.argv[2], b"x")
 """, "ROUTER", AGENT)
     assert listener.stdout.readline() == "1000\n"
-    hosts.script("a", LISTENER, AGENT)
+    hosts.script("a", LISTENER, AGENT, tmp_path / "key.pem")
     assert listener.stdout.readline() == "taken\n"
 
 

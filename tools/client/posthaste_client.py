@@ -34,16 +34,19 @@ NAMESPACE = uuid.uuid5(uuid.NAMESPACE_URL, "urn:posthaste")
 ROUTER_ID = uuid.uuid5(NAMESPACE, "router")
 
 MESSAGE, REGISTER, HEARTBEAT, DEREGISTER, QUERY, QUERY_REPLY, ACK, ERROR = 1, *range(16, 23)
+HELLO, COOKIE = 23, 24
 TYPE_NAMES = {1: "message", 16: "register", 17: "heartbeat", 18: "deregister", 19: "query",
               20: "query-reply", 21: "ack", 22: "error", 23: "hello", 24: "cookie"}
 ERROR_NAMES = ("none", "unknown-agent", "unknown-capability", "no-available-provider", "hop-limit",
                "lifetime", "malformed", "unauthorised", "rate-limited", "draining", "overloaded",
-               "too-large", "bad-version", "superseded")
+               "too-large", "bad-version", "superseded", "conflict")
 TOO_LARGE = ERROR_NAMES.index("too-large")
 WANT_ERROR, TRACE, RELAYED, REDIRECTED, FRAGMENT = 1, 2, 4, 8, 16
 TLV_PAD, TLV_CAPABILITY, TLV_ERROR, TLV_NAME, TLV_LEASE, TLV_STATE = 0, 1, 5, 32, 33, 34
 (TLV_LOAD, TLV_OFFER, TLV_PATTERN, TLV_PROVIDER, TLV_CURSOR, TLV_QUERY_FLAGS,
  TLV_SESSION, TLV_ADDS) = range(35, 43)
+TLV_TAG = 4
+TLV_KEY, TLV_COOKIE, TLV_EXCHANGE_KEY, TLV_TOKEN, TLV_SIGNATURE = range(43, 48)
 STATES = {"running": 1, "draining": 2, "stopped": 3}
 STATE_NAMES = {number: name for name, number in STATES.items()}
 AGENT, CAPABILITY_ANY, CAPABILITY_ALL = 0, 1, 2

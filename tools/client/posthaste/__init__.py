@@ -9,9 +9,12 @@ from . import blocking
 from .agent import Agent
 from .base import Message
 from .errors import (
-    Closed, Failed, NoAnswer, NoProvider, PosthasteError, Refused, TooLarge, UnknownAgent)
+    Closed, Failed, IdentityError, IdInUse, NoAnswer, NoProvider, PosthasteError, Refused, TooLarge,
+    UnknownAgent)
+from .identity import key_id
 from .tracing import new_traceparent
 
-__all__ = ["Agent", "Closed", "Failed", "Message", "NoAnswer", "NoProvider", "PosthasteError",
-           "Refused", "TooLarge", "UnknownAgent", "blocking", "new_traceparent"]
+__all__ = ["Agent", "Closed", "Failed", "IdInUse", "IdentityError", "Message", "NoAnswer",
+           "NoProvider", "PosthasteError", "Refused", "TooLarge", "UnknownAgent", "blocking",
+           "key_id", "new_traceparent"]
 __version__ = "1.0.0"

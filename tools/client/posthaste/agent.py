@@ -30,11 +30,16 @@ class Agent(Base):
             answer = await agent.request("vision/ocr", image, timeout=2)
 
     routers: their addresses; the first that answers is taken, and another one if it is lost.
-    id: a UUID; by default a new one. name: for operators. lease: seconds; by default the router's.
+    key_file: has the agent's key, and is created if it is missing; by default the key is a new one
+    in memory. id: a UUID; by default the id of the key. secret_file: has the tenant's secret, and
+    is read for each registration. IdentityError is raised if one of the three cannot be used.
+    name: for operators. lease: seconds; by default the router's.
     port: UDP port of the routers; by default 4747. mtu: bytes of the longest frame that the network
     carries, with its IP header.
     on_state: called with "registered"; "lost" while no router answers; "refused", or "taken" if
-    another host has registered the id, with the reason; and "closed". It must return soon."""
+    another host has registered the id, with the reason; and "closed". It must return soon.
+    on_conflict: called with the router's text, at most once a second, if another process claims the
+    id without the key; by default a warning is logged. The agent stays registered."""
 
     _loop: asyncio.AbstractEventLoop
 
@@ -46,8 +51,8 @@ class Agent(Base):
         await self.close()
 
     async def open(self, timeout: float = OPEN_SECONDS) -> None:
-        """Registers. Raises Refused, NoAnswer if no router answers, or OSError if none has an
-        address."""
+        """Registers. Raises IdInUse or another Refused, NoAnswer if no router answers, or OSError
+        if none has an address."""
         line = self._open()
         self._loop = asyncio.get_running_loop()
         self._thread = threading.get_ident()

@@ -14,8 +14,10 @@ from posthaste_client import (
 
 from .capability import Offer, check_name
 from .core import Answered
+from .credentials import FilePath
 from .errors import Closed, Failed, PosthasteError
 from .frame import FAILURE, INFORM, REQUEST
+from .identity import identify
 from .line import Line
 from .receiving import OVERLOADED, Arrival
 from .registration import ENDED
@@ -101,16 +103,20 @@ class Base:
 
     def __init__(self, *routers: str, id: uuid.UUID | str | None = None, name: str = "",
                  lease: float | None = None, port: int = 0, mtu: int = 1500,
-                 on_state: StateCallback | None = None) -> None:
+                 key_file: FilePath | None = None, secret_file: FilePath | None = None,
+                 on_state: StateCallback | None = None,
+                 on_conflict: Callable[[str], None] | None = None) -> None:
         if not routers:
             raise ValueError("name at least one router")
         if not MTU_MIN <= mtu <= MTU_MAX:
             raise ValueError(f"mtu is {MTU_MIN} to {MTU_MAX}")
-        self.id = uuid.UUID(id) if isinstance(id, str) else id or uuid.uuid4()
+        self.id, self._identity = identify(uuid.UUID(id) if isinstance(id, str) else id, key_file,
+                                           secret_file)
         self.name = name
         self.lease = lease
         self.state = "new"
         self.on_state = on_state
+        self.on_conflict = on_conflict
         self._routers, self._port, self._mtu = routers, port, mtu
         self._offers: dict[str, tuple[Offer, Handler]] = {}  # by name, or pattern
         self._names: dict[bytes, str] = {}  # of the capabilities that messages came to, by id
@@ -178,6 +184,8 @@ class Base:
             raise Closed(f"the agent is {self.state}")
         with self.line as (core, now):
             registration = core.registration
+            registration.identity = self._identity
+            registration.on_conflict = functools.partial(self._call, self._conflict)
             registration.name = self.name
             registration.lease_ms = None if self.lease is None else round(self.lease * 1000)
             registration.capabilities = [each.text for each in offers if each.pattern is None]
@@ -220,6 +228,15 @@ class Base:
             self.on_state(state, error)
         except Exception:
             log.exception("on_state failed")
+
+    def _conflict(self, text: str) -> None:
+        if self.on_conflict is None:
+            log.warning("conflict for the id %s: %s", self.id, text)
+            return
+        try:
+            self.on_conflict(text)
+        except Exception:
+            log.exception("on_conflict failed")
 
     def _when(self, states: tuple[str, ...], done: Done) -> None:
         """Calls done() when the agent is in one of the states, or cannot be."""

@@ -65,8 +65,8 @@ class Agent(Base):
         self.close()
 
     def open(self, timeout: float = OPEN_SECONDS) -> None:
-        """Registers. Raises Refused, NoAnswer if no router answers, or OSError if none has an
-        address."""
+        """Registers. Raises IdInUse or another Refused, NoAnswer if no router answers, or OSError
+        if none has an address."""
         line = self._open()
         self._inbox: collections.deque[Arrival] = collections.deque()
         self._leader = threading.Lock()  # of the thread that serves the line for all

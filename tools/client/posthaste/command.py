@@ -9,12 +9,14 @@ import os
 import statistics
 import sys
 import time
+import uuid
 from collections.abc import Awaitable, Callable
 from typing import Any
 
 from .agent import Agent
 from .base import Message
 from .errors import NoAnswer, PosthasteError
+from .identity import key_id
 from .sending import MESSAGE_BYTES_MAX
 from .tracing import new_traceparent
 
@@ -22,6 +24,8 @@ EPILOG = """examples:
   posthaste-agent --router 192.0.2.1 serve text/upper -- tr a-z A-Z
   echo hello | posthaste-agent --router 192.0.2.1 request text/upper
   posthaste-agent --router 192.0.2.1 bench text/upper
+  posthaste-agent --router 192.0.2.1 --key-file agent.pem listen
+  posthaste-agent --key-file agent.pem id
 
 status: 0 done, 1 refused, failed or interrupted, 2 usage, 3 no answer"""
 
@@ -124,11 +128,17 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="posthaste-agent", description="An agent for shells.", epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--router", required=True, action="append", metavar="ADDRESS",
+    parser.add_argument("--router", action="append", metavar="ADDRESS",
                         help="of a router's edge port; repeat it for others to try")
     parser.add_argument("--port", type=number(int, 1, 65_535), default=0,
                         help="UDP port of the routers (4747)")
     parser.add_argument("--name", default="", help="of this agent, for operators")
+    parser.add_argument("--key-file", metavar="FILE",
+                        help="this agent's key; created if missing (a new key in memory)")
+    parser.add_argument("--id", type=uuid.UUID, metavar="UUID",
+                        help="of this agent (the id of its key)")
+    parser.add_argument("--secret-file", metavar="FILE",
+                        help="the tenant's secret, for ports that ask for a token")
     parser.add_argument("--timeout", type=number(float, 0, 1e6), default=5.0,
                         help="seconds (%(default)s)")
     commands = parser.add_subparsers(dest="command", required=True)
@@ -164,11 +174,20 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
                      help="for each part (%(default)s)")
     sub.add_argument("--parallel", type=number(int, 1, 10_000), default=100,
                      help="requests (%(default)s)")
-    return parser.parse_args(arguments)
+    about = "Prints the id of the key in --key-file, which is created if it is missing."
+    sub = commands.add_parser("id", help=about, description=about)
+    sub.add_argument("--key-file", metavar="FILE", default=argparse.SUPPRESS, help="the key")
+    options = parser.parse_args(arguments)
+    if options.command == "id" and options.key_file is None:
+        parser.error("id needs --key-file")
+    if options.command != "id" and options.router is None:
+        parser.error(f"{options.command} needs --router")
+    return options
 
 
 async def run(options: argparse.Namespace) -> None:
-    async with Agent(*options.router, port=options.port, name=options.name) as agent:
+    async with Agent(*options.router, port=options.port, name=options.name, id=options.id,
+                     key_file=options.key_file, secret_file=options.secret_file) as agent:
         ended = asyncio.ensure_future(agent.told_to_end())
         working = asyncio.ensure_future(options.run(agent, options))
         await asyncio.wait((ended, working), return_when=asyncio.FIRST_COMPLETED)
@@ -186,7 +205,10 @@ async def run(options: argparse.Namespace) -> None:
 def main(arguments: list[str] | None = None) -> int:
     options = parse_arguments(arguments)
     try:
-        asyncio.run(run(options))
+        if options.command == "id":
+            print(key_id(options.key_file))
+        else:
+            asyncio.run(run(options))
     except ValueError as error:
         print(f"posthaste-agent: {error}", file=sys.stderr)
         return 2

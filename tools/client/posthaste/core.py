@@ -7,11 +7,12 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from posthaste_client import (
-    ACK, AGENT, CAPABILITY_ALL, ERROR, ERROR_NAMES, MESSAGE, QUERY_REPLY, ROUTER_ID, Malformed)
+    ACK, AGENT, CAPABILITY_ALL, COOKIE, ERROR, ERROR_NAMES, MESSAGE, QUERY_REPLY, ROUTER_ID,
+    Malformed)
 
 from .errors import Closed, PosthasteError, TooLarge
 from .frame import (
-    ACKNOWLEDGE, FAILURE, INFORM, PACKED, REPORT, REQUEST, Frame, Record, decode_reports,
+    ACKNOWLEDGE, FAILURE, INFORM, PACKED, REPORT, REQUEST, TAG_ROOM, Frame, Record, decode_reports,
     encode_record, name_tlv, padded)
 from .receiving import Arrival, Arrivals
 from .registration import ENDED, Changed, Registration, reason_of
@@ -49,7 +50,8 @@ class Pack:
 
 
 class Core:
-    """One agent. Datagrams to be sent are in `outbox`; whoever calls a method sends them then.
+    """One agent. Datagrams to be sent are in `outbox`; whoever calls a method sends them then,
+    and passes each message through registration.tag().
 
     `accept` takes messages, unless `refusal` has an error code for their destination and name."""
 
@@ -60,7 +62,8 @@ class Core:
         self.outbox: list[bytes] = []
         self.registration = Registration(agent, self.outbox.append, routers, self._changed, moved)
         self.changed = changed
-        self.deliveries = Deliveries(agent, self.outbox.append, datagram_bytes)
+        self.deliveries = Deliveries(agent, self.outbox.append, datagram_bytes,
+                                     self.registration.tag_room)
         self.arrivals = Arrivals(agent, self.outbox.append, self._accept, refusal)
         self.accept = accept
         self.requests: dict[tuple[int, int], Request] = {}
@@ -142,13 +145,15 @@ class Core:
         name = name_tlv(capability) if capability else b""
         trace = trace_tlv(traceparent)
         room = self.deliveries.datagram_bytes - HEADER_ROOM - padded(name + trace)
+        pack_room = room - TAG_ROOM  # the router may ask for tags before a pack has arrived
+        room -= self.registration.tag_room()
         if addressing & 15 == CAPABILITY_ALL and len(data) > room:
             raise TooLarge(TOO_LARGE, f"messages to all providers have at most {room} bytes")
         if trace:
             self.send_packs(now)  # it has a frame of its own, and must not overtake them
-        if addressing == AGENT and len(data) + 20 <= room and destination in self.sent_at and \
+        if addressing == AGENT and len(data) + 20 <= pack_room and destination in self.sent_at and \
                 not trace:
-            self._pack(destination, record, done, now, room)
+            self._pack(destination, record, done, now, pack_room)
         elif done is not None or len(data) > room:
             self.deliveries.start(
                 Delivery(destination, data, conversation, record.message,
@@ -226,7 +231,7 @@ class Core:
                     self.deliveries.reported(frame.source, report, now)
             else:
                 self.arrivals.frame(frame, now)
-        elif frame.source != ROUTER_ID.bytes or frame.type not in (ACK, ERROR, QUERY_REPLY):
+        elif frame.source != ROUTER_ID.bytes or frame.type not in (ACK, ERROR, COOKIE, QUERY_REPLY):
             raise Malformed(f"type {frame.type} from an agent")
         elif not self.registration.answer(frame, now) and frame.type == ERROR:
             self.deliveries.refused(frame.conversation, frame.message, frame.performative,

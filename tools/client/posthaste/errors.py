@@ -21,6 +21,10 @@ class Closed(PosthasteError):
     """The agent was closed, or another process has registered its id."""
 
 
+class IdentityError(PosthasteError):
+    """A key file, a secret file or the id cannot be used. The text has the cause."""
+
+
 class Refused(PosthasteError):
     """A router or the other agent answered with an error code."""
 
@@ -29,6 +33,10 @@ class Refused(PosthasteError):
         self.code = code
         self.name = error_name(code)
         self.detail = detail
+
+
+class IdInUse(Refused):
+    """A living agent with another key holds this id."""
 
 
 class UnknownAgent(Refused):
@@ -51,4 +59,6 @@ CLASSES: dict[str, type[Refused]] = {
 def refusal(code: int, detail: str = "") -> Refused:
     """The exception for an error code of the wire format."""
     name = ERROR_NAMES[code] if code < len(ERROR_NAMES) else ""
+    if name == "unauthorised" and detail.startswith("id in use"):
+        return IdInUse(code, detail)
     return CLASSES.get(name, Refused)(code, detail)

@@ -16,6 +16,7 @@ FAILURE, INFORM, REQUEST = 0x07, 0x08, 0x13  # performatives (FIPA00069)
 TLV_NAME, TLV_FRAGMENT = 1, 2
 PRIORITY_NORMAL = 5 << 4
 HOP_LIMIT = 8
+TAG_ROOM = 16  # bytes that a tag adds to a header
 
 RECORD = struct.Struct("!H")
 RECORD_IDS = struct.Struct("!HBQQ")

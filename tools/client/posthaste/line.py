@@ -86,9 +86,12 @@ class Line:
 
     def _settle(self, now: float) -> None:
         due = self._core.due(now)
-        asked = self.addresses[self._core.registration.router]
+        registration = self._core.registration
         for datagram in self._core.outbox:
-            self._send(datagram, self.router if datagram[TYPE_AT] == MESSAGE else asked)
+            if datagram[TYPE_AT] == MESSAGE:
+                self._send(registration.tag(datagram), self.router)
+            else:
+                self._send(datagram, self.addresses[registration.router])
         self._core.outbox.clear()
         if due != self.due:
             self.due = due

@@ -7,20 +7,27 @@ import struct
 from collections.abc import Callable, Sequence
 
 from posthaste_client import (
-    ACK, DEREGISTER, ERROR_NAMES, HEARTBEAT, LOAD, REASON_ROOM, REGISTER, REGISTER_BYTES_MAX,
-    ROUTER_ID, STATES, TLV_ADDS, TLV_ERROR, TLV_LEASE, TLV_LOAD, TLV_NAME, TLV_SESSION, TLV_STATE,
-    Malformed, decode_tlvs, encode_offer, encode_pattern, encode_tlvs, split_tlvs)
+    ACK, COOKIE, DEREGISTER, ERROR, ERROR_NAMES, HEARTBEAT, LOAD, REASON_ROOM, REGISTER,
+    REGISTER_BYTES_MAX, ROUTER_ID, STATES, TLV_ADDS, TLV_ERROR, TLV_LEASE, TLV_LOAD, TLV_NAME,
+    TLV_SESSION, TLV_STATE, Malformed, decode_tlvs, encode_offer, encode_pattern, encode_tlvs,
+    split_tlvs)
 
 from .errors import Closed, NoAnswer, PosthasteError, refusal
-from .frame import Frame
+from .frame import TAG_ROOM, Frame
+from .identity import PROOF_ROOM, Identity, Session
 
 HEARTBEAT_SECONDS = 1.0  # so that a restarted router is noticed soon; a third of a short lease
 TRIES = 4  # datagrams without an answer until another router is tried
 TRY_SECONDS = 0.25
+HELD_TRIES = 10  # of a register that the router may hold for 1.5 s, while it asks the id's holder
+COOKIES_MAX = 12  # for one request; each repetition may get one
+CONFLICT_HEARTBEAT_SECONDS = 0.1  # at least, between two heartbeats that answer conflicts
+CONFLICT_NOTICE_SECONDS = 1.0  # at least, between two conflicts that the program is told of
 # A router that has said that it shuts down may be back soon, so it is asked more often for a while.
 RESTART_SECONDS = 10.0
 RESTART_TRY_SECONDS = 0.1
 REFUSED_SECONDS = 0.5  # until a request is repeated that was refused for a while
+CONFLICT = ERROR_NAMES.index("conflict")
 DRAINING = ERROR_NAMES.index("draining")
 SUPERSEDED = ERROR_NAMES.index("superseded")
 # Refusals that end by themselves.
@@ -54,6 +61,12 @@ class Registration:
         self.patterns: Sequence[str] = ()
         self.lease_ms: int | None = None
         self.draining = False
+        self.identity: Identity | None = None  # None: the agent has no key
+        self.on_conflict: Callable[[str], None] = lambda text: None
+        self.session: Session | None = None  # at the router that messages go to
+        self.offered: Session | None = None  # by the cookie in the request
+        self.cookies = 0  # that came for the request
+        self.conflict_heartbeat_at = self.conflict_notice_at = 0.0  # not before
         self.epoch = 0
         self.load: Callable[[], tuple[int, int]] | None = None  # per mille, and queue depth
         # Called once when all that was registered is acknowledged, or refused.
@@ -62,12 +75,24 @@ class Registration:
         self.message = 0
         self.request = b""     # the datagram that waits for an answer
         self.kind = 0          # its type
+        self.tlvs = b""        # its payload without key, cookie and proofs
         self.parts: list[bytes] = []  # of the registration, still to be sent
         self.tries = 0
         self.refusals = 0      # for a while
         self.next_at: float | None = None
         self.interval = HEARTBEAT_SECONDS
         self.restarts_until = 0.0  # a router shuts down, and may be back before this time
+
+    # Messages.
+
+    def tag_room(self) -> int:
+        """The bytes that tag() adds now."""
+        return TAG_ROOM if self.session is not None and self.session.tags_messages else 0
+
+    def tag(self, message: bytes) -> bytes:
+        """The datagram of a message, with a tag if its router asks for one."""
+        session = self.session
+        return session.tag(message) if session is not None and session.tags_messages else message
 
     # Requests.
 
@@ -82,21 +107,36 @@ class Registration:
             tlvs.append((TLV_SESSION, struct.pack("!I?", self.epoch, False)))
         tlvs += [encode_offer(text) for text in self.capabilities]
         tlvs += [encode_pattern("glob", text) for text in self.patterns]
-        first, *others = split_tlvs(tlvs, REGISTER_BYTES_MAX)
+        first, *others = split_tlvs(tlvs, REGISTER_BYTES_MAX - PROOF_ROOM)
         self.parts = [encode_tlvs([(TLV_ADDS, b"")]) + part for part in others]
         self._ask(REGISTER, first, now)
 
     def _ask(self, kind: int, tlvs: bytes, now: float) -> None:
-        self.message += 1
-        self.kind = kind
-        self.request = Frame(ROUTER_ID.bytes, self.agent, tlvs + bytes(REASON_ROOM), type=kind,
-                             conversation=self.conversation, message=self.message).encode()
-        self.tries = 0
+        self.kind, self.tlvs = kind, tlvs
+        self.offered = None
+        self.tries = self.cookies = 0
+        self._encode()
         self._try(now)
+
+    def _encode(self) -> None:
+        """Makes the datagram of the request, with a new message id."""
+        self.message += 1
+        payload = self.tlvs
+        frame = Frame(ROUTER_ID.bytes, self.agent, payload, type=self.kind,
+                      conversation=self.conversation, message=self.message)
+        if self.identity is not None and self.kind != HEARTBEAT:
+            payload = self.identity.key_tlv + payload if self.offered is None else \
+                self.identity.prove(frame, self.offered)
+        self.request = frame._replace(payload=payload + bytes(REASON_ROOM)).encode()
+        if self.session is not None and self.kind == HEARTBEAT:
+            self.request = self.session.tag(self.request)
+
+    def _may_be_held(self) -> bool:
+        return self.kind == REGISTER and (self.offered is not None or self.identity is None)
 
     def _try(self, now: float) -> None:
         self.tries += 1
-        self.next_at = now + self._pause(TRY_SECONDS, now)
+        self.next_at = now + (TRY_SECONDS if self._may_be_held() else self._pause(TRY_SECONDS, now))
         self.emit(self.request)
 
     def _pause(self, seconds: float, now: float) -> float:
@@ -128,7 +168,7 @@ class Registration:
                 self._heartbeat(now)
             else:
                 self.start(now)
-        elif self.tries < TRIES:
+        elif self.tries < (HELD_TRIES if self._may_be_held() else TRIES):
             self._try(now)
         elif self.state == "closing":
             self._close("closed", None)
@@ -161,10 +201,17 @@ class Registration:
 
     def answer(self, frame: Frame, now: float) -> bool:
         """Takes an answer of the router. False: it does not belong to the last request."""
+        if frame.type == ERROR and frame.performative == CONFLICT and \
+                frame.destination == self.agent:
+            self._conflict(reason_of(frame), now)
+            return True
         if frame.conversation != self.conversation:
             return False
         if frame.message != self.message or not self.request:
             return True  # to a request that was repeated
+        if frame.type == COOKIE:
+            self._cookie(frame, now)
+            return True
         request, self.request = self.request, b""
         if frame.type == ACK:
             self._acknowledged(frame, now)
@@ -174,11 +221,37 @@ class Registration:
                 self._ask_next(now)  # until all have refused: then a pause
             else:
                 self.request = request
-                self.tries = 0
+                self.tries = self.cookies = 0
                 self.next_at = now + self._pause(REFUSED_SECONDS, now)
         else:
             self._refused(frame.performative, reason_of(frame), now)
         return True
+
+    def _cookie(self, frame: Frame, now: float) -> None:
+        """Repeats the request with the cookie. Only the first one restarts the wait, so a router
+        that sends nothing but cookies is left like a silent one."""
+        if self.identity is None or self.kind == HEARTBEAT or self.cookies == COOKIES_MAX:
+            return
+        self.offered = self.identity.session(self.agent, frame)
+        self.cookies += 1
+        self._encode()
+        if self.cookies == 1:
+            self.tries = 0
+            self._try(now)
+        else:
+            self.emit(self.request)
+
+    def _conflict(self, text: str, now: float) -> None:
+        """Another endpoint claims the id. A new heartbeat shows that this agent lives."""
+        if self.state != "registered":
+            return
+        if now >= self.conflict_heartbeat_at and (not self.request or self.kind == HEARTBEAT):
+            self.conflict_heartbeat_at = now + CONFLICT_HEARTBEAT_SECONDS
+            self._heartbeat(now)
+        if now >= self.conflict_notice_at:
+            self.conflict_notice_at = now + CONFLICT_NOTICE_SECONDS
+            # Text from the network must not forge lines of a log.
+            self.on_conflict("".join(each if each.isprintable() else "?" for each in text))
 
     def _acknowledged(self, frame: Frame, now: float) -> None:
         if self.kind == DEREGISTER:
@@ -192,6 +265,8 @@ class Registration:
             lease = told.get(TLV_LEASE)
             if lease is not None:
                 self.interval = min(HEARTBEAT_SECONDS, int.from_bytes(lease, "big") / 3000)
+            if self.joined == self.router or not self.parts:
+                self.session = self.offered
             if self.parts:
                 self._ask(REGISTER, self.parts.pop(0), now)
                 return

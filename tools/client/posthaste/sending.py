@@ -14,7 +14,7 @@ from collections.abc import Callable
 from posthaste_client import AGENT, ERROR_NAMES, FRAGMENT, HEADER_BYTES, WANT_ERROR
 
 from .errors import NoAnswer, PosthasteError, refusal
-from .frame import ACKNOWLEDGE, Frame, Report, fragment_tlv, name_tlv, padded
+from .frame import ACKNOWLEDGE, TAG_ROOM, Frame, Report, fragment_tlv, name_tlv, padded
 from .tracing import trace_flag
 
 MESSAGE_BYTES_MAX = 10 * 2**20
@@ -85,11 +85,14 @@ class Path:
 
 
 class Deliveries:
-    """All messages that wait for a report. `emit` takes datagrams."""
+    """All messages that wait for a report. `emit` takes datagrams, which then grow by
+    tag_room() bytes."""
 
-    def __init__(self, agent: bytes, emit: Callable[[bytes], None], datagram_bytes: int) -> None:
+    def __init__(self, agent: bytes, emit: Callable[[bytes], None], datagram_bytes: int,
+                 tag_room: Callable[[], int]) -> None:
         self.agent = agent
         self.emit = emit
+        self.tag_room = tag_room
         self.datagram_bytes = datagram_bytes
         self.paths: dict[bytes, Path] = {}
         # By conversation and message id. Answers have the ids of the request, which another agent
@@ -132,16 +135,21 @@ class Deliveries:
         name = name_tlv(delivery.capability) if delivery.named and not delivery.holder else b""
         return name + delivery.trace
 
+    def _fits(self, delivery: Delivery) -> bool:
+        """Whether the message needs only one frame."""
+        header = HEADER_BYTES + self.tag_room() + padded(self._tlvs(delivery))
+        return header + len(delivery.data) <= delivery.datagram_bytes
+
     def _divide(self, delivery: Delivery) -> None:
         """Decides into how many fragments the message is divided."""
         delivery.holder = b""
         delivery.sent = delivery.progress = 0
         delivery.datagram_bytes = self.datagram_bytes
-        tlvs = self._tlvs(delivery)
-        if len(delivery.data) + HEADER_BYTES + padded(tlvs) <= self.datagram_bytes:
+        if self._fits(delivery):
             delivery.count = 1
         else:
-            header = HEADER_BYTES + padded(tlvs + fragment_tlv(0, 0))
+            # Fragments keep their length, also if the next router asks for tags.
+            header = HEADER_BYTES + TAG_ROOM + padded(self._tlvs(delivery) + fragment_tlv(0, 0))
             delivery.fragment_bytes = self.datagram_bytes - header
             delivery.count = -(-len(delivery.data) // delivery.fragment_bytes)
 
@@ -273,10 +281,17 @@ class Deliveries:
                 path = delivery.path
                 path.window = max(WINDOW_MIN, path.window / 2)
                 delivery.wait = min(WAIT_MAX, delivery.wait * 2)
-                # The last one shows the receiver what is missing before it.
-                self._send(delivery, delivery.sent - 1)
+                self._repeat(delivery)
                 self._schedule(delivery, min(now + delivery.wait, delivery.deadline))
         return self.timers[0][0] if self.timers else None
+
+    def _repeat(self, delivery: Delivery) -> None:
+        if delivery.count == 1 and not self._fits(delivery):  # it needs a tag now
+            self._divide(delivery)
+            self._send_until(delivery, FIRST_FRAGMENTS)
+        else:
+            # The last one shows the receiver what is missing before it.
+            self._send(delivery, delivery.sent - 1)
 
     def abandon(self, delivery: Delivery, now: float) -> None:
         """The caller waits no longer."""
