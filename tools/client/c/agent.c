@@ -70,6 +70,7 @@ struct ph_agent {
     struct waiter* waiters;
     uint64_t next; /* when the thread wakes up */
     ph_state state;
+    ph_error cause; /* of the state */
     bool closing;
 };
 
@@ -170,6 +171,7 @@ static void take_events(ph_agent* agent) {
     while (ph_core_event(agent->core, &event)) {
         if (event.kind == PH_STATE) {
             agent->state = event.state;
+            agent->cause = event.error;
             atomic_store(&agent->ended, event.state >= PH_REFUSED);
             pthread_cond_broadcast(&agent->arrived);
             pthread_cond_broadcast(&agent->room);
@@ -368,6 +370,10 @@ static void stop(ph_agent* agent) {
 }
 
 ph_agent* ph_open(const char* routers, const ph_options* options) {
+    return ph_open_as(routers, options, NULL);
+}
+
+ph_agent* ph_open_as(const char* routers, const ph_options* options, const ph_identity* identity) {
     ph_agent* const agent = calloc(1, sizeof *agent);
     if (agent == NULL) {
         return NULL;
@@ -386,7 +392,7 @@ ph_agent* ph_open(const char* routers, const ph_options* options) {
     agent->wake = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     agent->ready = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     agent->socket = family == 0 ? -1 : socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    agent->core = family == 0 ? NULL : ph_core_new(options, agent->routers, now_us());
+    agent->core = family == 0 ? NULL : ph_core_new_as(options, identity, agent->routers, now_us());
     int error = agent->core == NULL ? EINVAL : errno;
     if (agent->core != NULL && agent->socket >= 0 && agent->wake >= 0 && agent->ready >= 0) {
         const int bytes = SOCKET_BYTES;
@@ -406,10 +412,11 @@ ph_agent* ph_open(const char* routers, const ph_options* options) {
            await(agent, &agent->changed, deadline)) {
     }
     const ph_state state = agent->state;
+    const int refusal = agent->cause == PH_ID_IN_USE ? EADDRINUSE : EACCES;
     pthread_mutex_unlock(&agent->lock);
     if (state != PH_REGISTERED) {
         stop(agent);
-        errno = state >= PH_REFUSED ? EACCES : ETIMEDOUT;
+        errno = state >= PH_REFUSED ? refusal : ETIMEDOUT;
         return NULL;
     }
     return agent;

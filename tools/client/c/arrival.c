@@ -12,7 +12,7 @@ enum {
     GAPS_MAX = 32,             /* in one report */
     REPORTS_MAX = 48,          /* that wait */
     REPORT_BYTES = 22,
-    REPORT_ROOM = 1200,
+    REPORT_ROOM = DATAGRAM_SMALL - HEADER - TAG_ROOM,
     TRANSFERS_MAX = 1024, /* messages that are not complete */
     SEEN_FIRST = 1 << 12,
     SEEN_MAX = 1 << 20,
@@ -101,7 +101,7 @@ void arrivals_report(ph_core* core, struct peer* peer) {
                                 .flags = REPORT,
                                 .type = TYPE_MESSAGE,
                                 .bytes = peer->report_bytes};
-    uint8_t* const data = output_frame(&core->out, &frame);
+    uint8_t* const data = output_frame(core, &frame);
     if (data != NULL) {
         memcpy(data, peer->reports, peer->report_bytes);
     }

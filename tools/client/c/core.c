@@ -2,7 +2,6 @@
 /* The protocol of an agent without sockets. */
 #include <stdlib.h>
 #include <unistd.h>
-#include <uuid/uuid.h>
 
 #include "internal.h"
 
@@ -43,7 +42,15 @@ static bool set_options(ph_core* core, const ph_options* options) {
 }
 
 ph_core* ph_core_new(const ph_options* options, unsigned routers, uint64_t now) {
+    return ph_core_new_as(options, NULL, routers, now);
+}
+
+ph_core* ph_core_new_as(const ph_options* options,
+                        const ph_identity* identity,
+                        unsigned routers,
+                        uint64_t now) {
     static const ph_options kDefaults;
+    static const ph_identity kNewKey;
     ph_core* const core = calloc(1, sizeof *core);
     if (core == NULL) {
         return NULL;
@@ -51,9 +58,6 @@ ph_core* ph_core_new(const ph_options* options, unsigned routers, uint64_t now) 
     options = options != NULL ? options : &kDefaults;
     const unsigned mtu = options->mtu != 0 ? options->mtu : 1500;
     core->id = options->id;
-    if (uuid_is_null(core->id.bytes)) {
-        uuid_generate_random(core->id.bytes);
-    }
     core->own = random_id(core);
     core->number = random_id(core);
     core->peers.seed = random_id(core);
@@ -61,7 +65,8 @@ ph_core* ph_core_new(const ph_options* options, unsigned routers, uint64_t now) 
     core->deliveries.datagram_bytes = mtu - IP_UDP;
     core->registration.routers = routers != 0 ? routers : 1;
     core->registration.conversation = random_id(core);
-    if (mtu < MTU_MIN || mtu > MTU_MAX || !set_options(core, options)) {
+    if (mtu < MTU_MIN || mtu > MTU_MAX || !set_options(core, options) ||
+        !identity_open(&core->identity, identity != NULL ? identity : &kNewKey, &core->id)) {
         ph_core_delete(core);
         return NULL;
     }
@@ -81,6 +86,7 @@ void ph_core_delete(ph_core* core) {
     free(core->registration.name);
     free(core->registration.offers);
     free(core->out.bytes);
+    identity_close(&core->identity);
     free(core);
 }
 
@@ -218,14 +224,17 @@ bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t n
         return false;
     }
     if (frame.type != TYPE_MESSAGE) {
-        if (frame.type != TYPE_ACK && frame.type != TYPE_ERROR) {
+        if (frame.type != TYPE_ACK && frame.type != TYPE_ERROR && frame.type != TYPE_COOKIE) {
             return false;
         }
-        if (frame.conversation == core->registration.conversation) {
+        if (frame.type == TYPE_ERROR && frame.performative == PH_CONFLICT &&
+            same_id(&frame.to, &core->id)) {
+            registration_conflict(core, &frame, now);
+        } else if (frame.conversation == core->registration.conversation) {
             registration_answer(core, &frame, now);
         } else if (frame.type == TYPE_ERROR) {
             deliveries_refused(core, &frame, now);
-            if (frame.performative == 7) { /* unauthorised: perhaps the router has started anew */
+            if (frame.performative == PH_UNAUTHORISED) { /* perhaps the router has started anew */
                 registration_check(core, now);
             }
         }
@@ -273,13 +282,16 @@ const char* ph_error_text(ph_error error) {
                                          "overloaded",
                                          "too large",
                                          "bad version",
-                                         "superseded"};
+                                         "superseded",
+                                         "conflict"};
     static const char* const kOwn[] = {"no answer",
                                        "the other agent failed",
                                        "closed",
                                        "system error",
                                        "no memory",
-                                       "invalid address, or one that cannot be acknowledged"};
+                                       "invalid address, or one that cannot be acknowledged",
+                                       "id in use",
+                                       "the key file, the secret file or the id cannot be used"};
     if ((unsigned)error < sizeof kCodes / sizeof *kCodes) {
         return kCodes[error];
     }

@@ -98,7 +98,7 @@ static void send_one(ph_core* core, struct delivery* delivery, unsigned index) {
         .bytes = delivery->count > 1 && left > delivery->fragment_bytes ? delivery->fragment_bytes
                                                                         : left,
     };
-    uint8_t* const data = output_frame(&core->out, &frame);
+    uint8_t* const data = output_frame(core, &frame);
     ++delivery->frames;
     if (data != NULL && frame.bytes != 0) {
         memcpy(data, delivery->data + first, frame.bytes);
@@ -111,18 +111,28 @@ static void send_until(ph_core* core, struct delivery* delivery, unsigned end) {
     }
 }
 
+static size_t name_and_trace_bytes(const struct delivery* delivery) {
+    const size_t name = delivery->named ? 2 + strlen(delivery->to.capability) : 0;
+    return name + trace_tlv_bytes(&delivery->trace);
+}
+
+static bool fits_one_frame(const ph_core* core, const struct delivery* delivery) {
+    const size_t header =
+        HEADER + tag_room(&core->identity, TYPE_MESSAGE) + padded(name_and_trace_bytes(delivery));
+    return header + delivery->bytes <= delivery->datagram_bytes;
+}
+
 /* Decides into how many fragments the message is divided. */
 static void divide(ph_core* core, struct delivery* delivery) {
-    const size_t name = delivery->named ? 2 + strlen(delivery->to.capability) : 0;
-    const size_t tlv_bytes = name + trace_tlv_bytes(&delivery->trace);
-    const size_t room = core->deliveries.datagram_bytes - HEADER;
+    /* Fragments keep their length, also if the next router asks for tags. */
+    const size_t room = core->deliveries.datagram_bytes - HEADER - TAG_ROOM;
     delivery->held = false;
     delivery->sent = delivery->progress = 0;
     delivery->datagram_bytes = core->deliveries.datagram_bytes;
     delivery->count = 1;
     delivery->fragment_bytes = 0;
-    if (delivery->bytes + padded(tlv_bytes) > room) {
-        delivery->fragment_bytes = (unsigned)(room - padded(tlv_bytes + 6));
+    if (!fits_one_frame(core, delivery)) {
+        delivery->fragment_bytes = (unsigned)(room - padded(name_and_trace_bytes(delivery) + 6));
         delivery->count =
             (unsigned)((delivery->bytes + delivery->fragment_bytes - 1) / delivery->fragment_bytes);
     }
@@ -315,6 +325,16 @@ void deliveries_refused(ph_core* core, const struct frame* frame, uint64_t now) 
     }
 }
 
+static void repeat(ph_core* core, struct delivery* delivery) {
+    if (delivery->count == 1 && !fits_one_frame(core, delivery)) { /* it needs a tag now */
+        divide(core, delivery);
+        send_until(core, delivery, FIRST_FRAGMENTS);
+    } else {
+        /* The last one shows the receiver what is missing before it. */
+        send_one(core, delivery, delivery->sent - 1);
+    }
+}
+
 uint64_t deliveries_due(ph_core* core, uint64_t now) {
     struct deliveries* const all = &core->deliveries;
     if (now < all->check_at) {
@@ -331,8 +351,7 @@ uint64_t deliveries_due(ph_core* core, uint64_t now) {
             at->peer->window =
                 at->peer->window / 2 > kWindowMin ? at->peer->window / 2 : kWindowMin;
             at->wait = at->wait * 2 < kWaitMax ? at->wait * 2 : kWaitMax;
-            /* The last one shows the receiver what is missing before it. */
-            send_one(core, at, at->sent - 1);
+            repeat(core, at);
             at->again_at = now + at->wait;
         }
         again_at(core, at, at->again_at < at->deadline ? at->again_at : at->deadline);

@@ -40,8 +40,10 @@ const uint8_t* tlv_find(const uint8_t* tlvs, size_t bytes, uint8_t type, size_t*
     return NULL;
 }
 
-uint8_t* output_frame(struct output* output, const struct frame* frame) {
-    const size_t header = HEADER + (frame->tlv_bytes + 15) / 16 * 16;
+uint8_t* output_frame(ph_core* core, const struct frame* frame) {
+    struct output* const output = &core->out;
+    const size_t tag = tag_room(&core->identity, frame->type);
+    const size_t header = HEADER + tag + padded(frame->tlv_bytes);
     const size_t bytes = sizeof(uint32_t) + header + frame->bytes;
     if (output->used + bytes > output->size) {
         const size_t size = output->size * 2 + bytes + 4096;
@@ -71,8 +73,14 @@ uint8_t* output_frame(struct output* output, const struct frame* frame) {
     memcpy(at + 32, &frame->from, sizeof frame->from);
     write64(at + 48, frame->conversation);
     write64(at + 56, frame->number);
+    uint8_t* tlvs = at + HEADER;
+    if (tag != 0) { /* ph_core_output() fills it in, when the payload is there */
+        tlvs[0] = TLV_TAG;
+        tlvs[1] = TAG_BYTES;
+        tlvs += 2 + TAG_BYTES;
+    }
     if (frame->tlv_bytes != 0) {
-        memcpy(at + HEADER, frame->tlvs, frame->tlv_bytes);
+        memcpy(tlvs, frame->tlvs, frame->tlv_bytes);
     }
     return at + header;
 }
@@ -85,7 +93,11 @@ size_t ph_core_output(ph_core* core, const uint8_t** datagram) {
     }
     uint32_t length;
     memcpy(&length, out->bytes + out->taken, sizeof length);
-    *datagram = out->bytes + out->taken + sizeof length;
+    uint8_t* const next = out->bytes + out->taken + sizeof length;
+    if ((next[2] & 15) * 16 > HEADER && next[HEADER] == TLV_TAG) {
+        identity_tag(&core->identity, next, length);
+    }
+    *datagram = next;
     out->taken += sizeof length + length;
     return length;
 }

@@ -2,6 +2,7 @@
 /* What the files of the protocol share. routing/agent-protocol.md describes it. */
 #pragma once
 
+#include <openssl/types.h>
 #include <stdatomic.h>
 #include <string.h>
 
@@ -19,7 +20,7 @@ enum {
 
 enum { TYPE_MESSAGE = 1, TYPE_REGISTER = 16, TYPE_HEARTBEAT, TYPE_DEREGISTER };
 
-enum { TYPE_ACK = 21, TYPE_ERROR };
+enum { TYPE_ACK = 21, TYPE_ERROR, TYPE_COOKIE = 24 };
 
 enum { TO_AGENT, TO_ANY, TO_ALL, TO_NOWHERE };
 
@@ -27,7 +28,7 @@ enum { WANT_ERROR = 1, TRACE = 2, FRAGMENT = 16, PACKED = 32, ACKNOWLEDGE = 64, 
 
 enum { FAILURE = 0x07, INFORM = 0x08, REQUEST = 0x13 }; /* FIPA00069 */
 
-enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_TRACE = 3, TLV_ERROR = 5, TLV_ADDS = 42 };
+enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_TRACE = 3, TLV_TAG = 4, TLV_ERROR = 5, TLV_ADDS = 42 };
 
 enum { TLVS_MAX = 144 }; /* bytes: the longest name, a trace context, and a fragment */
 
@@ -134,6 +135,72 @@ static inline uint16_t trace_flag(const struct trace* trace) {
 /* Writes a capability as its TLV. Returns the length; 0: it is malformed. */
 size_t write_offer(const char* text, uint8_t* to);
 
+/* --- identity.c --- */
+enum {
+    KEY_BYTES = 32,
+    COOKIE_BYTES = 24,
+    SESSION_KEY_BYTES = 16,
+    SECRET_MAX = 256,
+    TAG_BYTES = 8,
+    TAG_ROOM = 16,     /* bytes that a tag adds to a header */
+    PROOF_ROOM = 186,  /* in a register: the TLVs of both keys, cookie, token and signature */
+    REASON_ROOM = 160, /* an answer is never longer than its request: for the reason of a refusal */
+    REQUEST_TLVS_MAX = DATAGRAM_SMALL - HEADER - PROOF_ROOM - REASON_ROOM,
+};
+
+struct session {
+    enum { TAG_NOTHING, TAG_HEARTBEATS, TAG_ALL } tags;
+
+    uint8_t key[SESSION_KEY_BYTES];
+};
+
+struct identity {
+    EVP_PKEY* key;
+    EVP_PKEY* exchange_key; /* made when a router first asks for it */
+    uint8_t public_key[KEY_BYTES], public_exchange_key[KEY_BYTES];
+    EVP_MAC_CTX* siphash;
+    char* secret_file;
+    char secret[SECRET_MAX];
+    size_t secret_bytes;
+    uint8_t cookie[COOKIE_BYTES];
+    struct session offered; /* by the cookie; valid once a register with it is acknowledged */
+    struct session session;
+    void (*notify)(void* context, ph_error what, const char* text);
+    void* context;
+};
+
+/* Whether the present request has got a cookie. */
+static inline bool has_cookie(const struct identity* identity) {
+    return identity->offered.tags != TAG_NOTHING;
+}
+
+/* The bytes that a tag adds to a frame of this type now. */
+static inline size_t tag_room(const struct identity* identity, uint8_t type) {
+    const bool tagged = (type == TYPE_MESSAGE && identity->session.tags == TAG_ALL) ||
+                        (type == TYPE_HEARTBEAT && identity->session.tags != TAG_NOTHING);
+    return tagged ? TAG_ROOM : 0;
+}
+
+/* Replaces a nil id with the key id. False: failed, and the program is told. */
+bool identity_open(struct identity* identity, const ph_identity* options, ph_id* id);
+void identity_close(struct identity* identity);
+void identity_notify(const struct identity* identity, ph_error what, const char* format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* False: the frame is malformed, and nothing has changed. */
+bool identity_take_cookie(struct identity* identity, const ph_id* agent, const struct frame* frame);
+/* Writes the payload of a register or deregister with the key added, and with the proofs if it has
+ * a cookie. Returns the length. */
+size_t identity_prove(struct identity* identity, const struct frame* request, uint8_t* payload);
+/* Fills in the tag of a datagram. */
+void identity_tag(struct identity* identity, uint8_t* datagram, size_t bytes);
+
+/* --- credentials.c --- */
+EVP_PKEY* credentials_new_key(int type);
+/* Creates the file if it is missing. NULL: failed, and the program is told. */
+EVP_PKEY* credentials_load_key(const struct identity* identity, const char* path);
+/* False: failed, the program is told, and the previous secret stays. */
+bool credentials_read_secret(struct identity* identity);
+
 /* Datagrams that wait to be sent, one behind the other. */
 struct output {
     uint8_t* bytes;
@@ -141,7 +208,7 @@ struct output {
 };
 
 /* Adds a frame; returns where its payload goes, or NULL without memory. */
-uint8_t* output_frame(struct output* output, const struct frame* frame);
+uint8_t* output_frame(ph_core* core, const struct frame* frame);
 
 /* --- peer.c: an agent or a capability that messages go to --- */
 struct delivery;
@@ -308,12 +375,17 @@ struct registration {
     unsigned refusals; /* for a while */
     uint64_t next_at, interval;
     uint64_t restarts_until; /* a router shuts down, and may be back before this time */
-    uint8_t request[1200];   /* its payload */
+    uint64_t conflict_heartbeat_at, conflict_notice_at; /* not before */
+    unsigned cookies;                                   /* that came for the request */
+    uint8_t tlvs[REQUEST_TLVS_MAX]; /* its payload without key, cookie and proofs */
+    size_t tlv_bytes;
+    uint8_t request[DATAGRAM_SMALL - HEADER]; /* its whole payload */
     size_t request_bytes;
 };
 
 struct ph_core {
     ph_id id;
+    struct identity identity;
     struct output out;
     struct peers peers;
     struct deliveries deliveries;
@@ -389,5 +461,6 @@ void arrivals_delete(ph_core* core);
 
 void registration_start(ph_core* core, uint64_t now);
 void registration_answer(ph_core* core, const struct frame* frame, uint64_t now);
+void registration_conflict(ph_core* core, const struct frame* frame, uint64_t now);
 void registration_check(ph_core* core, uint64_t now);
 uint64_t registration_due(ph_core* core, uint64_t now);

@@ -1,6 +1,7 @@
 # The client library for C, and for what can call C. Other projects may use it as a subproject.
 add_languages('c', native: false)
 client_uuid = dependency('uuid')
+client_crypto = dependency('libcrypto', version: '>=3.0', include_type: 'system')
 client_threads = dependency('threads')
 client_folder = include_directories('.')
 client_sources = files(
@@ -8,8 +9,10 @@ client_sources = files(
   'agent.c',
   'arrival.c',
   'core.c',
+  'credentials.c',
   'delivery.c',
   'frame.c',
+  'identity.c',
   'peer.c',
   'registration.c',
   'request.c',
@@ -20,7 +23,7 @@ client_lib = library(
   'posthaste',
   client_sources,
   c_args: ['-D_GNU_SOURCE'],
-  dependencies: [client_uuid, client_threads],
+  dependencies: [client_crypto, client_uuid, client_threads],
   override_options: ['c_std=c11', 'optimization=3', 'unity=off'],
   version: '1.0.0',
   install: true,

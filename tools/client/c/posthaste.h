@@ -21,19 +21,23 @@
 extern "C" {
 #endif
 
-/* 1 to 13 are the error codes of the wire format. */
+/* 1 to 14 are the error codes of the wire format. */
 typedef enum ph_error {
     PH_OK = 0,
     PH_UNKNOWN_AGENT = 1,
     PH_UNKNOWN_CAPABILITY = 2,
     PH_NO_PROVIDER = 3,
+    PH_UNAUTHORISED = 7,
     PH_TOO_LARGE = 11,
+    PH_CONFLICT = 14,   /* another process claims this id; the agent stays registered */
     PH_NO_ANSWER = 100, /* nobody answered in time; the message may have arrived */
     PH_FAILED = 101,    /* the other agent answered with an error; the answer has its text */
     PH_CLOSED = 102,    /* closed, or another process has registered this id */
     PH_SYSTEM = 103,    /* a system call failed: see errno */
     PH_NO_MEMORY = 104,
-    PH_INVALID = 105 /* no address, or one for which this is not possible */
+    PH_INVALID = 105,   /* no address, or one for which this is not possible */
+    PH_ID_IN_USE = 106, /* a living agent with another key holds this id */
+    PH_IDENTITY = 107   /* the key file, the secret file or the id cannot be used */
 } ph_error;
 
 /* The name of an error, in English. */
@@ -59,7 +63,7 @@ ph_address ph_to_agent(ph_id agent);
 ph_address ph_to_all(const char* capability);
 
 typedef struct ph_options {
-    ph_id id;         /* all zero: a new one */
+    ph_id id;         /* all zero: the id of the agent's key */
     const char* name; /* for operators */
     /* Ends with NULL; each NAME, NAME@PRIORITY, NAME*WEIGHT or both, with numbers up to 65535.
      * Patterns are not supported. */
@@ -68,6 +72,21 @@ typedef struct ph_options {
     uint16_t port;     /* of the routers; 0: 4747 */
     uint16_t mtu;      /* of the network, 1280 to 9216; 0: 1500 */
 } ph_options;
+
+/* How an agent proves who it is. Each member may be NULL. Other users must have no access to the
+ * files. */
+typedef struct ph_identity {
+    /* An Ed25519 key in PEM format; created if it is missing. NULL: a new key in memory. */
+    const char* key_file;
+    /* The tenant's secret. It is read for each registration; if that fails after the start, the
+     * previous secret is used. */
+    const char* secret_file;
+    /* Gets the cause of PH_IDENTITY, the router's reason when it refuses or ends the registration,
+     * and PH_CONFLICT at most once a second. Any thread may call it. It must return soon, and must
+     * not use the agent. */
+    void (*notify)(void* context, ph_error what, const char* text);
+    void* context;
+} ph_identity;
 
 typedef struct ph_message {
     ph_id from;
@@ -99,8 +118,10 @@ typedef struct ph_agent ph_agent;
 
 /* Registers. `routers`: addresses, separated by commas; the first that answers is taken. `options`
  * may be NULL. NULL: failed; errno is ETIMEDOUT if no router answered, EACCES if one refused,
- * EINVAL if no router has an address or an option is wrong. */
+ * EADDRINUSE if the id is in use, EINVAL if no router has an address or an option is wrong. */
 ph_agent* ph_open(const char* routers, const ph_options* options);
+/* The same with an identity, which may be NULL. errno is EINVAL if a file cannot be used. */
+ph_agent* ph_open_as(const char* routers, const ph_options* options, const ph_identity* identity);
 /* Deregisters, after messages on their way have arrived. Calls in other threads return:
  * ph_receive() NULL, the others PH_CLOSED. */
 void ph_end(ph_agent* agent);
@@ -165,6 +186,11 @@ typedef struct ph_event {
 /* Times are in microseconds of any clock that does not jump. `routers`: how many there are. NULL:
  * no memory, or an option is wrong. */
 ph_core* ph_core_new(const ph_options* options, unsigned routers, uint64_t now);
+/* The same with an identity, which may be NULL. ph_core_input() reads the secret file again. */
+ph_core* ph_core_new_as(const ph_options* options,
+                        const ph_identity* identity,
+                        unsigned routers,
+                        uint64_t now);
 void ph_core_delete(ph_core* core);
 ph_id ph_core_id(const ph_core* core);
 /* Takes a datagram that came. False: it is no frame for an agent. */

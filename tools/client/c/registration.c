@@ -5,9 +5,9 @@
 #include "internal.h"
 
 enum {
-    TRIES = 4,         /* datagrams without an answer until another router is tried */
-    REASON_ROOM = 160, /* an answer is never longer than its request: for the reason of a refusal */
-    OFFER_ROOM = 900,  /* capabilities in one datagram */
+    TRIES = 4,        /* datagrams without an answer until another router is tried */
+    HELD_TRIES = 10,  /* of a register that may wait 1.5 s, while the id's holder is asked */
+    COOKIES_MAX = 12, /* for one request; each repetition may get one */
     TLV_STATE = 34,
     STATE_DRAINING = 2,
 };
@@ -16,6 +16,12 @@ static const uint64_t kHeartbeat = 1000 * MS; /* so that a restarted router is n
 static const uint64_t kTry = 250 * MS, kRefused = 500 * MS;
 /* After a router has said that it shuts down, for so long it is asked more often. */
 static const uint64_t kRestart = 10000 * MS, kRestartTry = 100 * MS;
+/* At least, between two conflicts that get a heartbeat, and two that the program is told of. */
+static const uint64_t kConflictHeartbeat = 100 * MS, kConflictNotice = 1000 * MS;
+
+static bool may_be_held(const ph_core* core) {
+    return core->registration.asked == TYPE_REGISTER && has_cookie(&core->identity);
+}
 
 static uint64_t pause_of(const ph_core* core, uint64_t pause, uint64_t now) {
     return now < core->registration.restarts_until ? kRestartTry : pause;
@@ -38,7 +44,7 @@ static void changed(ph_core* core, ph_state state, ph_error error) {
     core_event(core, &(ph_event){.kind = PH_STATE, .state = state, .error = error});
 }
 
-static void try_again(ph_core* core, uint64_t now) {
+static void send_request(ph_core* core) {
     static const ph_id kRouter = {{0x0d,
                                    0xef,
                                    0xc9,
@@ -62,21 +68,41 @@ static void try_again(ph_core* core, uint64_t now) {
                                 .number = r->number,
                                 .type = r->asked,
                                 .bytes = r->request_bytes};
-    uint8_t* const data = output_frame(&core->out, &frame);
+    uint8_t* const data = output_frame(core, &frame);
     if (data != NULL) {
         memcpy(data, r->request, r->request_bytes);
     }
+}
+
+static void try_again(ph_core* core, uint64_t now) {
+    struct registration* const r = &core->registration;
+    send_request(core);
     ++r->tries;
-    r->next_at = now + pause_of(core, kTry, now);
+    r->next_at = now + (may_be_held(core) ? kTry : pause_of(core, kTry, now));
+}
+
+/* Makes the payload of the request, for a new message id. */
+static void encode_request(ph_core* core) {
+    struct registration* const r = &core->registration;
+    ++r->number;
+    const struct frame frame = {.from = core->id,
+                                .conversation = r->conversation,
+                                .number = r->number,
+                                .type = r->asked,
+                                .data = r->tlvs,
+                                .bytes = r->tlv_bytes};
+    const size_t bytes =
+        r->asked == TYPE_HEARTBEAT ? 0 : identity_prove(&core->identity, &frame, r->request);
+    memset(r->request + bytes, 0, REASON_ROOM);
+    r->request_bytes = bytes + REASON_ROOM;
 }
 
 static void ask(ph_core* core, uint8_t type, uint64_t now) {
     struct registration* const r = &core->registration;
-    memset(r->request + r->request_bytes, 0, REASON_ROOM);
-    r->request_bytes += REASON_ROOM;
     r->asked = type;
-    r->tries = 0;
-    ++r->number;
+    r->tries = r->cookies = 0;
+    core->identity.offered.tags = TAG_NOTHING;
+    encode_request(core);
     try_again(core, now);
 }
 
@@ -84,9 +110,10 @@ static void ask(ph_core* core, uint8_t type, uint64_t now) {
 static void ask_offers(ph_core* core, uint8_t* at, uint64_t now) {
     struct registration* const r = &core->registration;
     const size_t first = r->offered;
+    const size_t used = (size_t)(at - r->tlvs);
     while (r->offered < r->offer_bytes) {
         const size_t bytes = 2 + (size_t)r->offers[r->offered + 1];
-        if (r->offered + bytes - first > OFFER_ROOM - 300) {
+        if (used + r->offered + bytes - first > sizeof r->tlvs) {
             break;
         }
         r->offered += bytes;
@@ -94,13 +121,13 @@ static void ask_offers(ph_core* core, uint8_t* at, uint64_t now) {
     if (r->offered != first) {
         memcpy(at, r->offers + first, r->offered - first);
     }
-    r->request_bytes = (size_t)(at - r->request) + r->offered - first;
+    r->tlv_bytes = used + r->offered - first;
     ask(core, TYPE_REGISTER, now);
 }
 
 void registration_start(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
-    uint8_t* at = r->request;
+    uint8_t* at = r->tlvs;
     if (r->name != NULL && r->name[0] != 0) {
         const size_t length = strnlen(r->name, 255);
         *at++ = 32;
@@ -124,7 +151,6 @@ void registration_start(ph_core* core, uint64_t now) {
 }
 
 static void heartbeat(ph_core* core, uint64_t now) {
-    core->registration.request_bytes = 0;
     ask(core, TYPE_HEARTBEAT, now);
 }
 
@@ -138,7 +164,7 @@ void ph_core_end(ph_core* core, uint64_t now) {
     if (core->registration.state >= PH_REFUSED) {
         changed(core, PH_ENDED, PH_OK);
     } else {
-        core->registration.request_bytes = 0;
+        core->registration.tlv_bytes = 0;
         ask(core, TYPE_DEREGISTER, now);
     }
 }
@@ -182,7 +208,7 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
         } else {
             registration_start(core, now);
         }
-    } else if (r->tries < TRIES) {
+    } else if (r->tries < (may_be_held(core) ? HELD_TRIES : TRIES)) {
         try_again(core, now);
     } else if (r->asked == TYPE_DEREGISTER) {
         changed(core, PH_ENDED, PH_OK);
@@ -196,6 +222,50 @@ static bool begins(const uint8_t* text, size_t bytes, const char* with) {
     return text != NULL && bytes > strlen(with) && memcmp(text + 1, with, strlen(with)) == 0;
 }
 
+/* Gives the text of a router's error to the program. */
+static void tell_reason(const ph_core* core, ph_error what, const struct frame* frame) {
+    size_t bytes = 0;
+    const uint8_t* const text = tlv_find(frame->data, frame->bytes, TLV_ERROR, &bytes);
+    if (bytes > 1) {
+        identity_notify(&core->identity, what, "%.*s", (int)bytes - 1, (const char*)text + 1);
+    } else {
+        identity_notify(&core->identity, what, "%s", ph_error_text(what));
+    }
+}
+
+/* Another endpoint claims the id. A new heartbeat shows that this agent lives. */
+void registration_conflict(ph_core* core, const struct frame* frame, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (r->state != PH_REGISTERED) {
+        return;
+    }
+    if (now >= r->conflict_heartbeat_at && (r->asked == 0 || r->asked == TYPE_HEARTBEAT)) {
+        r->conflict_heartbeat_at = now + kConflictHeartbeat;
+        heartbeat(core, now);
+    }
+    if (now >= r->conflict_notice_at) {
+        r->conflict_notice_at = now + kConflictNotice;
+        tell_reason(core, PH_CONFLICT, frame);
+    }
+}
+
+/* Repeats the request with the cookie. Only the first one restarts the wait, so a router that sends
+ * nothing but cookies is left like a silent one. */
+static void return_cookie(ph_core* core, const struct frame* frame, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (r->asked == TYPE_HEARTBEAT || r->cookies == COOKIES_MAX ||
+        !identity_take_cookie(&core->identity, &core->id, frame)) {
+        return;
+    }
+    encode_request(core);
+    if (++r->cookies == 1) {
+        r->tries = 0;
+        try_again(core, now);
+    } else {
+        send_request(core);
+    }
+}
+
 static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
     size_t bytes = 0;
@@ -206,6 +276,7 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
     } else if (code == 13 || /* superseded */
                begins(text, bytes, "another host has registered") ||
                begins(text, bytes, "registered at another router")) {
+        tell_reason(core, PH_CLOSED, frame);
         changed(core, PH_TAKEN, PH_CLOSED);
     } else if (code >= 8 && code <= 10) { /* rate-limited, draining, overloaded: for a while */
         ++r->refusals;
@@ -214,12 +285,15 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
             return;
         }
         r->asked = asked; /* the same again */
-        r->tries = 0;
+        r->tries = r->cookies = 0;
         r->next_at = now + pause_of(core, kRefused, now);
     } else if (asked == TYPE_HEARTBEAT) {
         registration_start(core, now); /* the router has forgotten the agent */
     } else {
-        changed(core, PH_REFUSED, (ph_error)code);
+        const bool in_use = code == PH_UNAUTHORISED && begins(text, bytes, "id in use");
+        const ph_error error = in_use ? PH_ID_IN_USE : (ph_error)code;
+        tell_reason(core, error, frame);
+        changed(core, PH_REFUSED, error);
     }
 }
 
@@ -227,6 +301,10 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
     struct registration* const r = &core->registration;
     if (frame->number != r->number || r->asked == 0) {
         return; /* to a request that was repeated */
+    }
+    if (frame->type == TYPE_COOKIE) {
+        return_cookie(core, frame, now);
+        return;
     }
     const uint8_t asked = r->asked;
     r->asked = 0;
@@ -245,15 +323,16 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
         return;
     }
     if (asked == TYPE_REGISTER) {
+        core->identity.session = core->identity.offered;
         const uint8_t* const lease = tlv_find(frame->data, frame->bytes, 33, &bytes);
-        if (bytes == 4) {
+        if (lease != NULL && bytes == 4) {
             const uint64_t third = ((uint64_t)read16(lease) << 16 | read16(lease + 2)) * MS / 3;
             r->interval = third != 0 && third < kHeartbeat ? third : kHeartbeat;
         }
         if (r->offered < r->offer_bytes) {
-            r->request[0] = TLV_ADDS;
-            r->request[1] = 0;
-            ask_offers(core, r->request + 2, now);
+            r->tlvs[0] = TLV_ADDS;
+            r->tlvs[1] = 0;
+            ask_offers(core, r->tlvs + 2, now);
             return;
         }
     }

@@ -9,6 +9,11 @@ enum { RECORD_ROOM = 20 };
 static const uint64_t kPackWait = 200;      /* a message that follows this soon waits for others */
 static const uint64_t kAskPeer = 1000 * MS; /* between two questions whether an agent reports */
 
+/* The router may ask for tags before a pack has arrived. */
+static size_t pack_room(const ph_core* core) {
+    return core->deliveries.datagram_bytes - HEADER - TAG_ROOM;
+}
+
 static void send_pack(ph_core* core, struct peer* peer, bool acknowledge, uint64_t now) {
     struct pack* const pack = &peer->pack[acknowledge];
     const ph_address to = ph_to_agent(peer->id);
@@ -29,7 +34,7 @@ static void send_pack(ph_core* core, struct peer* peer, bool acknowledge, uint64
                                     .flags = PACKED,
                                     .type = TYPE_MESSAGE,
                                     .bytes = pack->used};
-        uint8_t* const data = output_frame(&core->out, &frame);
+        uint8_t* const data = output_frame(core, &frame);
         if (data != NULL) {
             memcpy(data, pack->bytes, pack->used);
         }
@@ -44,7 +49,7 @@ static ph_error pack_message(ph_core* core,
                              bool acknowledge,
                              uint64_t now) {
     struct pack* const pack = &peer->pack[acknowledge];
-    const size_t room = core->deliveries.datagram_bytes - HEADER;
+    const size_t room = pack_room(core);
     if (pack->bytes == NULL && (pack->bytes = malloc(room)) == NULL) {
         return PH_NO_MEMORY;
     }
@@ -91,7 +96,8 @@ static ph_error send_message(ph_core* core,
     uint8_t tlvs[TLVS_MAX];
     size_t tlv_bytes = write_name(to, tlvs);
     tlv_bytes += write_trace(trace, tlvs + tlv_bytes);
-    const size_t room = core->deliveries.datagram_bytes - HEADER - padded(tlv_bytes);
+    const size_t room = core->deliveries.datagram_bytes - HEADER - padded(tlv_bytes) -
+                        tag_room(&core->identity, TYPE_MESSAGE);
     if (core->registration.state >= PH_REFUSED) {
         return PH_CLOSED;
     }
@@ -107,7 +113,7 @@ static ph_error send_message(ph_core* core,
         peer = peer_get(&core->peers, &to->id);
         if (peer != NULL && trace->present) {
             send_packs(core, peer, now);
-        } else if (peer != NULL && peer->unpacks && bytes + RECORD_ROOM <= room) {
+        } else if (peer != NULL && peer->unpacks && bytes + RECORD_ROOM <= pack_room(core)) {
             return pack_message(core, peer, data, bytes, acknowledge, now);
         }
     }
@@ -139,7 +145,7 @@ static ph_error send_message(ph_core* core,
         .tlvs = tlvs,
         .tlv_bytes = tlv_bytes,
         .bytes = bytes};
-    uint8_t* const at = output_frame(&core->out, &frame);
+    uint8_t* const at = output_frame(core, &frame);
     if (at == NULL) {
         return PH_NO_MEMORY;
     }
