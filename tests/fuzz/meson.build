@@ -11,11 +11,11 @@ client_in_test = declare_dependency(
     client_sources,
     c_args: ['-D_GNU_SOURCE'] + steering,
     include_directories: client_folder,
-    dependencies: [uuid, threads],
+    dependencies: [client_crypto, uuid, threads],
     override_options: ['c_std=c11', 'unity=off'],
   ),
   include_directories: client_folder,
-  dependencies: [uuid, threads],
+  dependencies: [client_crypto, uuid, threads],
 )
 
 # name: what it links
