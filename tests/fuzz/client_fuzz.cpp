@@ -3,6 +3,7 @@
 //
 // Input: records of one byte (bits 0-1: a frame, a message, a request, a pause; bits 2-3: the other
 // agent), a length in two bytes, that many bytes. A frame gets a right magic, length and receiver.
+// With bit 5 it gets the ids of the last request to the router, and so answers it.
 // Holds: what leaves are whole frames that fit a datagram, and a pause ends every wait.
 #include <posthaste.h>
 
@@ -19,11 +20,18 @@
 namespace {
 
 constexpr std::size_t kHeader = 64;
+constexpr std::size_t kIdsAt = 48;  // conversation and message id
 constexpr std::size_t kDatagramMax = 1'452;
+
+void check_notice(void* /*context*/, ph_error /*what*/, const char* text) {
+    CHECK(std::strchr(text, '\n') == nullptr);
+}
+
+constexpr ph_identity kIdentity{.notify = check_notice};
 
 class Scene {
   public:
-    Scene() : core_(ph_core_new(nullptr, 2, now_)) { CHECK(core_ != nullptr); }
+    Scene() : core_(ph_core_new_as(nullptr, &kIdentity, 2, now_)) { CHECK(core_ != nullptr); }
 
     ~Scene() { ph_core_delete(core_); }
 
@@ -35,7 +43,7 @@ class Scene {
         const ph_address to = ph_to_agent({{peer}});
         switch (what & 3U) {
             case 0:
-                receive(bytes, peer);
+                receive(bytes, peer, (what & 0x20) != 0);
                 break;
             case 1:
                 static_cast<void>(ph_core_send(core_,
@@ -57,7 +65,7 @@ class Scene {
     }
 
   private:
-    void receive(std::span<const std::uint8_t> bytes, std::uint8_t peer) {
+    void receive(std::span<const std::uint8_t> bytes, std::uint8_t peer, bool answers) {
         std::vector<std::uint8_t> frame(std::max(kHeader, bytes.size()));
         std::copy(bytes.begin(), bytes.end(), frame.begin());
         const std::size_t header = std::clamp<std::size_t>(frame[2] & 15, 4, frame.size() / 16);
@@ -73,6 +81,9 @@ class Scene {
             const ph_id from{{peer}};
             std::memcpy(frame.data() + 32, &from, sizeof from);
         }
+        if (answers) {
+            std::memcpy(frame.data() + kIdsAt, request_ids_.data(), request_ids_.size());
+        }
         static_cast<void>(ph_core_input(core_, frame.data(), frame.size(), now_));
     }
 
@@ -84,6 +95,9 @@ class Scene {
             CHECK(datagram[0] == 0x50 && datagram[1] == 0x48);
             const std::size_t header = (datagram[2] & 15U) * 16U;
             CHECK(header + (datagram[10] << 8 | datagram[11]) == bytes);
+            if (datagram[3] != 1) {
+                std::memcpy(request_ids_.data(), datagram + kIdsAt, request_ids_.size());
+            }
         }
         ph_event event;
         while (ph_core_event(core_, &event)) {
@@ -97,6 +111,7 @@ class Scene {
 
     std::uint64_t now_ = 1'000'000;
     ph_core* core_;
+    std::array<std::uint8_t, 16> request_ids_{};
 };
 
 }  // namespace

@@ -47,7 +47,8 @@ int main(int count, char** words) {
     }
     const ph_options options = {
         .capabilities = kCapabilities, .lease_ms = 3000, .port = (uint16_t)atoi(words[2])};
-    ph_agent* const agent = ph_open(words[1], &options);
+    const ph_identity identity = {.secret_file = getenv("SECRET_FILE")};
+    ph_agent* const agent = ph_open_as(words[1], &options, &identity);
     bool goes_on = agent != NULL;
     while (goes_on) {
         ph_message* const message = ph_receive(agent, -1);

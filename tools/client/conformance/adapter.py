@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The adapter of the Python client; suite.py says what it does."""
+import os
 import pathlib
 import sys
 
@@ -27,7 +28,8 @@ def obey(agent: posthaste.blocking.Agent, order: posthaste.Message) -> bool:
 
 def main() -> None:
     routers, port = sys.argv[1:]
-    agent = posthaste.blocking.Agent(*routers.split(","), port=int(port), lease=3)
+    agent = posthaste.blocking.Agent(*routers.split(","), port=int(port), lease=3,
+                                     secret_file=os.environ.get("SECRET_FILE"))
     agent.serve("conformance/echo", lambda message: message.data)
     with agent:
         for message in agent:

@@ -22,6 +22,7 @@ class Frame(NamedTuple):
     message: int = 0
     tlvs: tuple[tuple[int, bytes], ...] = ()
     data: bytes = b""
+    datagram: bytes = b""  # from which it was decoded
 
     def encode(self) -> bytes:
         tlvs = b"".join(bytes((kind, len(value))) + value for kind, value in self.tlvs)
@@ -40,7 +41,8 @@ class Frame(NamedTuple):
         assert header + payload == len(datagram), "the lengths do not fill the datagram"
         assert len(datagram) <= 1_472, "the datagram does not fit an Ethernet frame"
         return cls(kind, performative, addressing, flags, destination, source, conversation,
-                   message, tuple(read_tlvs(datagram[HEADER.size:header])), datagram[header:])
+                   message, tuple(read_tlvs(datagram[HEADER.size:header])), datagram[header:],
+                   datagram)
 
     @property
     def ids(self) -> tuple[int, int]:

@@ -14,144 +14,28 @@ answers. It answers each request to this capability with the same data. All othe
                          back the message "answer BYTES" or "error CODE"
     send COUNT BYTES     sends back so many acknowledged messages; then the message "sent"
     end                  deregisters and ends with status 0
+
+The scenarios named "identity ..." check routing/identity-protocol.md, and need the command openssl.
+For them the adapter has a key, the id of that key, and the secret in the file that the environment
+variable SECRET_FILE names. Check a client that has no key with --skip identity.
 """
 from __future__ import annotations
 
 import argparse
 import inspect
-import select
-import socket
 import struct
-import subprocess
 import sys
 import time
 import uuid
 from collections.abc import Callable
-from typing import Any
 
-from frames import PACKED, REPORT_HEAD, Frame, read_records, read_reports, read_tlvs
+from frames import PACKED, Frame, read_records, read_reports, read_tlvs
+from harness import (
+    ACK, ACKNOWLEDGE, DEREGISTER, ECHO, FRAGMENT, HEARTBEAT, INFORM, MESSAGE, NAMESPACE, PATIENCE,
+    PEER, REGISTER, REPORT, REQUEST, ROUTER, WANT_ERROR, Bench)
+from proofs import ROUTER_PUBLIC, check_proofs, check_tag, key_id, session_key
 
-NAMESPACE = uuid.UUID("971377db-e540-595a-9565-2be427ee1e9c")
-ROUTER = uuid.UUID("0defc982-00ec-5fb1-a4de-2d3136f46670").bytes
-MESSAGE, REGISTER, HEARTBEAT, DEREGISTER, ACK, ERROR = 1, 16, 17, 18, 21, 22
-WANT_ERROR, FRAGMENT, ACKNOWLEDGE, REPORT = 1, 16, 64, 128
-INFORM, REQUEST = 0x08, 0x13
-ECHO = uuid.uuid5(NAMESPACE, "conformance/echo").bytes
-PEER = uuid.UUID("10000000-0000-4000-8000-000000000001").bytes
-PATIENCE = 5.0  # seconds for what must happen
 SCENARIOS: list[Callable[[Bench], None]] = []
-
-
-class Bench:
-    """A client under test, its two routers and the agent that talks to it."""
-
-    def __init__(self, command: list[str]) -> None:
-        self.sockets = [socket.socket(socket.AF_INET, socket.SOCK_DGRAM) for _ in range(2)]
-        self.sockets[0].bind(("127.0.0.1", 0))
-        port = self.sockets[0].getsockname()[1]
-        self.sockets[1].bind(("127.0.0.2", port))
-        self.router = self.sockets[0]
-        self.client = ("127.0.0.1", 0)
-        self.agent = b""
-        self.quiet = False  # does not answer heartbeats
-        self.reports = False  # all messages at once
-        self.message = 1_000
-        self.process = subprocess.Popen([*command, "127.0.0.1,127.0.0.2", str(port)])
-
-    def close(self) -> None:
-        self.process.kill()
-        self.process.wait()
-        for each in self.sockets:
-            each.close()
-
-    # What the client sends.
-
-    def receive(self, timeout: float = PATIENCE) -> Frame | None:
-        """The next frame, but for heartbeats, which are answered."""
-        until = time.monotonic() + timeout
-        while True:
-            ready = select.select(self.sockets, [], [], max(0.0, until - time.monotonic()))[0]
-            if not ready:
-                return None
-            datagram, self.client = ready[0].recvfrom(65_535)
-            self.router = ready[0]
-            frame = Frame.decode(datagram)
-            self.agent = frame.source
-            if frame.type == MESSAGE and self.reports and not frame.flags & REPORT:
-                self.report(frame)
-            if frame.type != HEARTBEAT or self.quiet:
-                return frame
-            self.acknowledge(frame)
-
-    def expect(self, what: str, wanted: Callable[[Frame], bool],
-               timeout: float = PATIENCE) -> Frame:
-        """The next frame for which wanted() is true; others are left out."""
-        until = time.monotonic() + timeout
-        while (frame := self.receive(max(0.0, until - time.monotonic()))) is not None:
-            if wanted(frame):
-                return frame
-        raise AssertionError(f"{what}: not within {timeout} s")
-
-    def message_with(self, data: bytes) -> Frame:
-        """A message with this data. It is reported, and so are those before it."""
-        while True:
-            frame = self.expect(f"the message {data!r}", lambda frame: frame.type == MESSAGE and
-                                not frame.flags & REPORT)
-            self.report(frame)
-            if data in read_records(frame):
-                return frame
-
-    # What the client receives.
-
-    def send(self, frame: Frame) -> None:
-        self.router.sendto(frame.encode(), self.client)
-
-    def acknowledge(self, request: Frame, lease_ms: int = 3_000) -> None:
-        """As a router answers a request."""
-        lease = struct.pack("!BBI", 33, 4, lease_ms) if request.type == REGISTER else b""
-        self.send(Frame(ACK, request.type, destination=request.source, source=ROUTER,
-                        conversation=request.conversation, message=request.message, data=lease))
-
-    def refuse(self, frame: Frame, code: int, reason: str = "") -> None:
-        text = bytes((code,)) + reason.encode()
-        self.send(Frame(ERROR, code, destination=frame.source, source=ROUTER,
-                        conversation=frame.conversation, message=frame.message,
-                        data=bytes((5, len(text))) + text if reason else b""))
-
-    def register(self) -> Bench:
-        self.acknowledge(self.expect("a registration", lambda frame: frame.type == REGISTER))
-        return self
-
-    def tell(self, data: bytes, flags: int = 0, **fields: Any) -> Frame:
-        """A message of the other agent."""
-        self.message += 1
-        frame = Frame(MESSAGE, flags=flags, data=data, source=PEER, destination=self.agent,
-                      conversation=77, message=self.message)._replace(**fields)
-        self.send(frame)
-        return frame
-
-    def report(self, frame: Frame, received: int = 1, granted: int = 1, missing: int = -1,
-               code: int = 0) -> None:
-        """Tells how far a message has arrived, or why it is not accepted."""
-        if frame.flags & (ACKNOWLEDGE | FRAGMENT):
-            gaps = struct.pack("!HH", missing, 1) if missing >= 0 else b""
-            self.tell(REPORT_HEAD.pack(*frame.ids, received, granted, code, len(gaps) // 4) + gaps,
-                      REPORT)
-
-    def collect(self, first: Frame) -> bytes:
-        """The whole of a message whose first frame has come; grants and reports it."""
-        if not first.flags & FRAGMENT:
-            self.report(first)
-            return first.data
-        parts, frame = {}, first
-        while True:
-            index, count = struct.unpack("!HH", dict(frame.tlvs)[2])
-            parts[index] = frame.data
-            received = next((i for i in range(count) if i not in parts), count)
-            self.report(frame, received, min(count, received + 32))
-            if received == count:
-                return b"".join(parts[i] for i in range(count))
-            frame = self.expect("the next fragment", lambda other: other.ids == first.ids)
 
 
 def scenario(check: Callable[[Bench], None]) -> Callable[[Bench], None]:
@@ -414,11 +298,108 @@ def end_deregisters(bench: Bench) -> None:
     assert bench.process.wait(PATIENCE) == 0
 
 
-def run(command: list[str], only: str = "") -> dict[str, str]:
+@scenario
+def identity_is_proved_in_register_heartbeat_and_deregister(bench: Bench) -> None:
+    register = bench.admit()
+    assert register.source == key_id(dict(read_tlvs(register.data))[43])
+    heartbeat = bench.heartbeat(register)
+    bench.acknowledge(heartbeat)
+    bench.tell(b"send 0 0")
+    assert not bench.message_with(b"sent").tlvs, "the router has not asked for tags on messages"
+    bench.tell(b"end")
+    check_proofs(bench.challenge(DEREGISTER))
+    check_proofs(register, bench.secret)
+    check_tag(heartbeat, register)
+
+
+@scenario
+def identity_has_a_new_secret_and_the_same_session_key(bench: Bench) -> None:
+    first = bench.admit(ROUTER_PUBLIC)
+    bench.change_secret()
+    bench.refuse(bench.heartbeat(first), 7)
+    second = bench.admit(ROUTER_PUBLIC)
+    check_tag(bench.heartbeat(second), second)
+    check_proofs(second, bench.secret)
+    assert session_key(second) == session_key(first)
+
+
+@scenario
+def identity_tags_are_added_to_messages_on_their_way(bench: Bench) -> None:
+    register = bench.admit()
+    tagged = []
+    for size in (1_388, 1_408, 5_000):  # a full frame over IPv6, one over IPv4, and fragments
+        bench.tell(b"request conformance/other %d" % size)
+        plain = bench.expect("a request", is_request)
+        bench.refuse(plain, 7)
+        bench.refuse(bench.heartbeat(register), 7)
+        register = bench.admit(ROUTER_PUBLIC)
+        again = bench.expect("a tag", lambda frame: is_request(frame) and 4 in dict(frame.tlvs))
+        assert again.ids == plain.ids
+        tagged.append((again, register))
+        bench.tell(b"", performative=INFORM, conversation=plain.conversation, message=plain.message)
+        bench.refuse(bench.message_with(b"answer 0"), 7)
+        bench.refuse(bench.heartbeat(register), 7)
+        register = bench.admit()
+    for frame, register in tagged:
+        check_tag(frame, register)
+
+
+@scenario
+def identity_tags_end_at_a_router_without_cookies(bench: Bench) -> None:
+    register = bench.admit(ROUTER_PUBLIC)
+    bench.refuse(bench.heartbeat(register), 7)
+    assert not bench.register().heartbeat(register).tlvs
+
+
+@scenario
+def identity_conflicts_get_a_heartbeat_at_once_but_not_each(bench: Bench) -> None:
+    register = bench.admit()
+    last = bench.heartbeat(register)  # without an answer, the client would only repeat it
+    for _ in range(50):
+        bench.refuse(last._replace(conversation=0, message=0), 14, "claimed by 192.0.2.7")
+    bench.tell(b"send 0 0")
+    heartbeats = [bench.heartbeat(last)]
+    bench.quiet = True
+    while (frame := bench.expect("more frames", bool)).type == HEARTBEAT:
+        heartbeats.append(frame)
+    assert frame.type == MESSAGE and len(heartbeats) < 25, f"{len(heartbeats)} heartbeats"
+    check_tag(heartbeats[0], register)
+
+
+@scenario
+def identity_register_waits_while_the_holder_is_asked(bench: Bench) -> None:
+    register = bench.challenge()
+    until = time.monotonic() + 1.5
+    while (frame := bench.receive(until - time.monotonic())) is not None:
+        assert frame == register and bench.router is bench.sockets[0], "it has given up"
+    bench.acknowledge(register)
+    check_tag(bench.heartbeat(register), register)
+
+
+@scenario
+def identity_router_that_sends_only_cookies_is_left(bench: Bench) -> None:
+    for _ in range(100):
+        register = bench.expect("a registration", lambda frame: frame.type == REGISTER)
+        if bench.router is bench.sockets[1]:
+            return
+        bench.send_cookie(register)
+    raise AssertionError("100 cookies were returned")
+
+
+@scenario
+def identity_cookie_with_a_bad_key_is_ignored(bench: Bench) -> None:
+    first = bench.expect("a registration", lambda frame: frame.type == REGISTER)
+    for key in (bytes(32), ROUTER_PUBLIC[:31]):
+        bench.send_cookie(first, key)
+    cookie = bench.send_cookie(first, ROUTER_PUBLIC)
+    assert cookie in bench.expect("a new request", lambda frame: frame != first).data
+
+
+def run(command: list[str], only: str = "", skip: str = "") -> dict[str, str]:
     """Runs the scenarios; the reason of each failure, empty where it passed, by name."""
     results = {}
     for check in SCENARIOS:
-        if only in check.__name__:
+        if only in check.__name__ and not (skip and skip in check.__name__):
             bench = Bench(command)
             try:
                 check(bench)
@@ -436,9 +417,11 @@ def main() -> int:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", default="", metavar="WORD",
                         help="scenarios with this in their name")
+    parser.add_argument("--skip", default="", metavar="WORD",
+                        help="leave out scenarios with this in their name")
     parser.add_argument("program", nargs="+", help="the adapter and its arguments")
     options = parser.parse_args()
-    results = run(options.program, options.only)
+    results = run(options.program, options.only, options.skip)
     for name, reason in results.items():
         print(f"{'failed' if reason else 'passed'}  {name.replace('_', ' ')}"
               f"{': ' if reason else ''}{reason}")
