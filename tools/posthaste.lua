@@ -22,12 +22,13 @@ local errors = {
     [1] = "unknown-agent", [2] = "unknown-capability", [3] = "no-available-provider",
     [4] = "hop-limit", [5] = "lifetime", [6] = "malformed", [7] = "unauthorised",
     [8] = "rate-limited", [9] = "draining", [10] = "overloaded", [11] = "too-large",
-    [12] = "bad-version", [13] = "superseded",
+    [12] = "bad-version", [13] = "superseded", [14] = "conflict",
 }
 local tlv_types = {
     [0] = "padding", [1] = "capability-name", [2] = "fragment", [3] = "trace-context",
     [4] = "auth-tag", [5] = "error", [6] = "redirect-endpoint", [32] = "agent-name",
-    [33] = "lease-ms", [34] = "agent-state", [41] = "session",
+    [33] = "lease-ms", [34] = "agent-state", [41] = "session", [42] = "adds", [43] = "public-key",
+    [44] = "cookie", [45] = "exchange-key", [46] = "token", [47] = "signature",
 }
 local states = { [1] = "running", [2] = "draining", [3] = "stopped" }
 
@@ -69,6 +70,13 @@ local f = {
     state = ProtoField.uint8("posthaste.tlv.state", "State", base.DEC, states),
     epoch = ProtoField.uint32("posthaste.tlv.epoch", "Epoch"),
     multi = ProtoField.bool("posthaste.tlv.multi_homed", "Multi-homed", 8, nil, 1),
+    tag = ProtoField.bytes("posthaste.tlv.tag", "Tag"),
+    public_key = ProtoField.bytes("posthaste.tlv.public_key", "Ed25519 public key"),
+    cookie = ProtoField.bytes("posthaste.tlv.cookie", "Cookie"),
+    exchange_key = ProtoField.bytes("posthaste.tlv.exchange_key", "X25519 public key"),
+    secret_id = ProtoField.bytes("posthaste.tlv.secret_id", "Secret id"),
+    token_tag = ProtoField.bytes("posthaste.tlv.token_tag", "Token tag"),
+    signature = ProtoField.bytes("posthaste.tlv.signature", "Signature"),
     payload = ProtoField.bytes("posthaste.payload", "Payload"),
 }
 local field_list = {}
@@ -80,6 +88,11 @@ posthaste.fields = field_list
 local unsound = ProtoExpert.new("posthaste.unsound", "Unsound header", expert.group.MALFORMED,
                                 expert.severity.ERROR)
 posthaste.experts = { unsound }
+
+-- TLVs whose value is one field.
+local whole_values = {
+    [4] = f.tag, [43] = f.public_key, [44] = f.cookie, [45] = f.exchange_key, [47] = f.signature,
+}
 
 local function add_tlvs(bytes, tree)
     local at = 0
@@ -108,6 +121,13 @@ local function add_tlvs(bytes, tree)
             elseif kind == 41 and length == 5 then
                 branch:add(f.epoch, value(0, 4))
                 branch:add(f.multi, value(4, 1))
+            elseif kind == 5 and length > 1 then
+                branch:add(f.tlv_text, value(1), value(1):string(ENC_UTF_8))
+            elseif kind == 46 and length == 24 then
+                branch:add(f.secret_id, value(0, 8))
+                branch:add(f.token_tag, value(8, 16))
+            elseif whole_values[kind] then
+                branch:add(whole_values[kind], value)
             end
         end
         at = at + 2 + length
