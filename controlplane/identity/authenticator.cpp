@@ -29,8 +29,8 @@ std::string unmet_demand(const ControlRequest& request,
         return "port " + port.name + " needs a client with a key";
     }
     if (port.identity == IdentityMode::key && !routing::is_key_id(agent)) {
-        return "port " + port.name +
-               " needs the id of the agent's key: " + routing::key_id(key).to_text();
+        return "port " + port.name + " needs a key file in the client, and the id of its key: " +
+               routing::key_id(key).to_text();
     }
     if (routing::is_key_id(agent) && (key.is_none() || routing::key_id(key) != agent)) {
         return "this id follows from a key that the agent does not have";

@@ -106,6 +106,7 @@ def test_both_clients_exchange_messages_of_all_sizes_and_deregister(
     names = {language: [f"{language}/{number:080}" for number in range(30)]
              for language in ("python", "c")}
     agents = {language: Agent(hosts, host, language, capabilities=names[language],
+                              key_file=tmp_path / f"{language}.pem",
                               **secret).registered() for host, language in zip("ab", names)}
     for language, agent in agents.items():
         for size in (0, 1_372, 1_373, 1_388, 1_392, 1_393, 1_408, 2**20):
@@ -132,6 +133,12 @@ def test_the_key_moves_an_id_while_the_old_process_lives(
     old.expect("taken")
     old.close()
     assert Agent(hosts, "a", language).registered().reaches(new.id)
+
+
+def test_a_default_id_can_be_kept_for_a_later_run(hosts: TwoHosts, language: str) -> None:
+    first = Agent(hosts, "a", language).registered()
+    first.close()
+    assert Agent(hosts, "b", language, id=first.id).registered().id == first.id
 
 
 @pytest.mark.parametrize("host", ["a", "b"], ids=["same host", "other host"])

@@ -98,7 +98,9 @@ bool identity_open(struct identity* identity, const ph_identity* options, ph_id*
         return false;
     }
     const ph_id own = as_key_id(fingerprint), marked = as_key_id(id->bytes);
-    if (uuid_is_null(id->bytes)) {
+    if (uuid_is_null(id->bytes) && options->key_file == NULL) {
+        uuid_generate_random(id->bytes); /* programs may keep it for a later run */
+    } else if (uuid_is_null(id->bytes)) {
         *id = own;
     } else if (same_id(id, &marked) && !same_id(id, &own)) {
         identity_notify(

@@ -63,7 +63,7 @@ ph_address ph_to_agent(ph_id agent);
 ph_address ph_to_all(const char* capability);
 
 typedef struct ph_options {
-    ph_id id;         /* all zero: the id of the agent's key */
+    ph_id id;         /* all zero: the id of the key file, or else a new one */
     const char* name; /* for operators */
     /* Ends with NULL; each NAME, NAME@PRIORITY, NAME*WEIGHT or both, with numbers up to 65535.
      * Patterns are not supported. */

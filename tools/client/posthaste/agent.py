@@ -31,8 +31,9 @@ class Agent(Base):
 
     routers: their addresses; the first that answers is taken, and another one if it is lost.
     key_file: has the agent's key, and is created if it is missing; by default the key is a new one
-    in memory. id: a UUID; by default the id of the key. secret_file: has the tenant's secret, and
-    is read for each registration. IdentityError is raised if one of the three cannot be used.
+    in memory. id: a UUID; by default that of the key file, or a new one.
+    secret_file: has the tenant's secret, and is read for each registration. IdentityError is raised
+    if one of the three cannot be used.
     name: for operators. lease: seconds; by default the router's.
     port: UDP port of the routers; by default 4747. mtu: bytes of the longest frame that the network
     carries, with its IP header.

@@ -136,7 +136,7 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
     parser.add_argument("--key-file", metavar="FILE",
                         help="this agent's key; created if missing (a new key in memory)")
     parser.add_argument("--id", type=uuid.UUID, metavar="UUID",
-                        help="of this agent (the id of its key)")
+                        help="of this agent (that of --key-file, or a new one)")
     parser.add_argument("--secret-file", metavar="FILE",
                         help="the tenant's secret, for ports that ask for a token")
     parser.add_argument("--timeout", type=number(float, 0, 1e6), default=5.0,

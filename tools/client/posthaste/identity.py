@@ -120,4 +120,5 @@ def identify(agent: uuid.UUID | None, key_file: FilePath | None,
         return agent or uuid.uuid4(), None
     if agent is not None and agent != identity.key_id and agent == as_key_id(agent.bytes):
         raise IdentityError(f"{agent}: this id belongs to another key, and needs its key file")
-    return agent or identity.key_id, identity
+    # A program may keep its id for a later run, when a key in memory is gone.
+    return agent or (uuid.uuid4() if key_file is None else identity.key_id), identity
