@@ -73,7 +73,7 @@ Outcome Operations::show_owner(const routing::AgentId& agent) {
     const IdConflict* const conflict = router_.ownership->last_conflict(agent);
     return Json{{"agent", agent.to_text()},
                 {"key_id", routing::is_key_id(agent)},
-                {"released", router_.ownership->is_released(agent)},
+                {"released", router_.ownership->is_released(holders, agent)},
                 {"conflict", conflict == nullptr ? Json() : Json(conflict->text)},
                 {"conflict_ago_ms",
                  conflict == nullptr ? Json() : Json(router_.now_ms() - conflict->at_ms)},

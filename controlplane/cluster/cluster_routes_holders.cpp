@@ -23,6 +23,7 @@ std::vector<RemoteHolder> ClusterRoutes::holders_of(const routing::AgentId& agen
                            .is_static = claim.body.sticky,
                            .answers = peer.answers_holder_questions,
                            .reachable = reach_of(claim.router) == routing::Reach::good,
+                           .connected = parts_.plane.session_of(claim.router) != nullptr,
                            .down_since_ms = claim.eligible
                                                 ? std::nullopt
                                                 : std::optional(peer.down_since_ms.value_or(

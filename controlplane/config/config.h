@@ -351,6 +351,10 @@ inline constexpr std::size_t kStaticAgentsMax = 32'768;
 // An address of another fabric port, to which other routers send if the first does not answer.
 [[nodiscard]] std::optional<routing::IpAddress> second_fabric_address(const Config& config);
 
+// An item of a tenant's `ids` without its star, in lower case. parse_config() refuses items that
+// begin with another one.
+[[nodiscard]] std::string id_beginning(const std::string& item);
+
 [[nodiscard]] std::string_view to_text(LogLevel level);
 [[nodiscard]] std::optional<LogLevel> log_level_from_text(std::string_view text);
 

@@ -2,7 +2,9 @@
 // Checks of tenants, and of what ports demand of agents.
 #include <algorithm>
 
+#include <map>
 #include "controlplane/config/config_findings.h"
+#include "controlplane/config/saved_text.h"
 #include "routing/capability/capability_name.h"
 
 namespace posthaste::controlplane {
@@ -48,6 +50,25 @@ void check_tenant(const Config& config, const TenantConfig& tenant, Findings& fi
     check("ports", tenant.ports, is_edge_port, "names of edge ports");
 }
 
+void check_id_overlaps(const Config& config, Findings& findings) {
+    std::multimap<std::string, const TenantConfig*> all;
+    for (const TenantConfig& tenant : config.tenants) {
+        for (const std::string& item : tenant.ids) {
+            all.emplace(id_beginning(item), &tenant);
+        }
+    }
+    const auto wider = std::ranges::adjacent_find(all, [](const auto& first, const auto& next) {
+        return next.first.starts_with(first.first);
+    });
+    if (wider != all.end()) {
+        findings.add(
+            std::next(wider)->second->line.number,
+            *find_key(SectionKind::tenant, "ids"),
+            "tenant " + wider->second->name + " has all ids that begin with " + wider->first,
+            "each id once");
+    }
+}
+
 void check_port_demands(const Config& config, const PortConfig& port, Findings& findings) {
     const auto fail = [&](const char* key, const char* why, const char* allowed) {
         findings.add(port.line.number, *find_key(SectionKind::port, key), why, allowed);
@@ -66,7 +87,12 @@ void check_port_demands(const Config& config, const PortConfig& port, Findings& 
 
 }  // namespace
 
+std::string id_beginning(const std::string& item) {
+    return lower_case(item.substr(0, item.find('*')));
+}
+
 void check_identity(const Config& config, Findings& findings) {
+    check_id_overlaps(config, findings);
     for (const TenantConfig& tenant : config.tenants) {
         check_tenant(config, tenant, findings);
     }

@@ -126,9 +126,10 @@ tl::expected<routing::Fingerprint, routing::RibError> Authenticator::proven_key(
         return routing::Fingerprint{};
     }
     // After a restart or new rules all agents register again within a lease, too many to verify.
-    // A request that changes nothing gets no more than a heartbeat would, and its cookie shows as
-    // much as the tag of a heartbeat.
-    if (is_held_key && held->session.rules_version != rules_version_ && request.key_share.empty() &&
+    // A request that changes nothing comes from the holder's own socket. Whoever has that could
+    // also let a probe fail, and so get any id but a key id.
+    if (is_held_key && !routing::is_key_id(wanted.agent) &&
+        held->session.rules_version != rules_version_ && request.key_share.empty() &&
         rib_.holds(wanted)) {
         return key;
     }
@@ -171,7 +172,11 @@ tl::expected<bool, routing::RibError> Authenticator::admit(const ControlRequest&
         return tl::unexpected(tenant.error());
     }
     credentials.tenant = *tenant;
-    const IdHolders holders = ownership_.holders_of(wanted.agent);
+    IdHolders holders = ownership_.holders_of(wanted.agent);
+    if (holders.here != nullptr && holders.here->registration.credentials.tenant == 0 &&
+        tenants_.is_reserved(wanted.agent)) {
+        holders.here = nullptr;  // it came before the id was given to the tenant
+    }
     auto admitted =
         proven_key(request, wanted, holders, now_ms).and_then([&](const routing::Fingerprint& key) {
             return ownership_.admit(request, holders, key, wanted.multi, now_ms);

@@ -63,7 +63,8 @@ Ownership::Judgement Ownership::judge_here(const routing::AgentRecord& holder,
 Ownership::Judgement Ownership::judge_elsewhere(const RemoteHolder& holder,
                                                 const Contest& contest,
                                                 std::uint64_t now_ms) const {
-    const bool can_be_asked = holder.answers && holder.reachable && !holder.down_since_ms;
+    const bool can_be_asked =
+        holder.answers && (holder.reachable || holder.connected) && !holder.down_since_ms;
     if (holder.is_static ||
         (holder.owner.is_none() ? !can_be_asked : holder.owner == contest.contender.key)) {
         return {};
@@ -78,8 +79,14 @@ Ownership::Judgement Ownership::judge_elsewhere(const RemoteHolder& holder,
     if (asked != contest.questions.end() && asked->second.answer) {
         return {asked->second.answer->verdict, asked->second.answer->endpoint + router};
     }
-    const bool is_late = asked != contest.questions.end() && now_ms >= asked->second.ends_ms;
-    return {is_late ? std::optional(HolderVerdict::unsure) : std::nullopt, "an agent" + router};
+    const std::uint64_t waited_ms =
+        asked == contest.questions.end() ? 0 : now_ms - asked->second.asked_ms;
+    // The router is silent on both networks. Its agents without a key must be able to leave it.
+    if (holder.owner.is_none() && !holder.reachable && waited_ms >= kAnswerWithoutPathMs) {
+        return {};
+    }
+    return {waited_ms >= kAnswerMs ? std::optional(HolderVerdict::unsure) : std::nullopt,
+            "an agent" + router};
 }
 
 // All holders must yield. The agent of a session here needs no leave of the others.
@@ -126,8 +133,7 @@ tl::expected<bool, routing::RibError> Ownership::admit(const ControlRequest& req
                                                        std::uint64_t now_ms) {
     using routing::ErrorCode;
     const routing::AgentId& agent = request.header.source;
-    if (holders.here == nullptr && holders.elsewhere.empty()) {
-        released_.erase(agent);
+    if ((holders.here == nullptr && holders.elsewhere.empty()) || is_released(holders, agent)) {
         return true;
     }
     const PortConfig& port = config_.ports[request.from.port];
@@ -138,10 +144,6 @@ tl::expected<bool, routing::RibError> Ownership::admit(const ControlRequest& req
     Contest* contest = find_contest(agent, contender);
     const Judgement found =
         contest != nullptr ? judge(holders, *contest, now_ms) : judge(holders, {contender}, now_ms);
-    if (bool* const is_needed = released_.find(agent)) {
-        *is_needed = found.verdict != HolderVerdict::yields;
-        return true;
-    }
     if (!found.verdict) {
         contest = contest != nullptr ? contest : open_contest(agent, contender, now_ms);
         if (contest == nullptr) {
@@ -167,9 +169,31 @@ tl::expected<bool, routing::RibError> Ownership::admit(const ControlRequest& req
         routing::RibError{ErrorCode::rate_limited, text + "; the holder is silent: try again"});
 }
 
+std::optional<Ownership::Released> Ownership::releasable(const IdHolders& holders) {
+    if (holders.here != nullptr) {
+        const routing::Registration& held = holders.here->registration;
+        const routing::Fingerprint& key = held.credentials.owner;
+        return Released(key, key.is_none() ? held.endpoint : routing::Endpoint{});
+    }
+    if (holders.elsewhere.empty() || !holders.elsewhere.front().down_since_ms) {
+        return std::nullopt;
+    }
+    return Released(holders.elsewhere.front().owner, {});
+}
+
+void Ownership::release(const routing::AgentId& agent, std::uint64_t now_ms) {
+    if (const auto holder = releasable(holders_of(agent))) {
+        released_.put(agent, *holder, now_ms);
+    }
+}
+
+bool Ownership::is_released(const IdHolders& holders, const routing::AgentId& agent) {
+    const Released* const released = released_.find(agent);
+    return released != nullptr && releasable(holders) == *released;
+}
+
 void Ownership::note_accepted(const routing::AgentId& agent) {
-    if (const bool* const was_needed = released_.find(agent);
-        was_needed != nullptr && *was_needed) {
+    if (released_.contains(agent) && !is_released({rib_.find_agent(agent)}, agent)) {
         released_.erase(agent);
     }
 }

@@ -16,7 +16,6 @@
 #include <utility>
 #include <vector>
 
-#include <array>
 #include <set>
 #include "controlplane/config/config.h"
 #include "controlplane/identity/control_request.h"
@@ -62,9 +61,10 @@ struct OwnershipOutput {
 class Ownership {
   public:
     static constexpr std::size_t kContestsPerId = 4;
-    static constexpr std::size_t kContestsPerPort = 256;  // and as many for all other routers
+    static constexpr std::size_t kContestsPerPort = 256;  // and as many for each other router
     static constexpr std::uint64_t kRepeatMs = 500;       // between probes for one contender
     static constexpr std::uint64_t kAnswerMs = 1'000;     // for another router
+    static constexpr std::uint64_t kAnswerWithoutPathMs = 400;
     static constexpr std::uint64_t kReleaseMs = 600'000;
     static constexpr std::size_t kIdsKept = 4'096;  // released ones, and those with a conflict
 
@@ -94,19 +94,16 @@ class Ownership {
     // Call it when a request was accepted.
     void note_accepted(const routing::AgentId& agent);
 
-    // The next agent that wants the id gets it.
-    void release(const routing::AgentId& agent, std::uint64_t now_ms) {
-        released_.put(agent, false, now_ms);
-    }
+    // The present holder yields to the next agent that wants the id. It must be here, or at a
+    // router that is down.
+    void release(const routing::AgentId& agent, std::uint64_t now_ms);
 
     // A host has answered ARP or ND.
     void note_host(std::uint16_t port, const routing::IpAddress& ip);
     void take(const gossip::claims::HolderMessage& message, std::uint64_t now_ms);
     [[nodiscard]] OwnershipOutput turn(std::uint64_t now_ms);
 
-    [[nodiscard]] bool is_released(const routing::AgentId& agent) const {
-        return released_.contains(agent);
-    }
+    [[nodiscard]] bool is_released(const IdHolders& holders, const routing::AgentId& agent);
 
     [[nodiscard]] const IdConflict* last_conflict(const routing::AgentId& agent) {
         return last_conflicts_.find(agent);
@@ -140,7 +137,7 @@ class Ownership {
     };
 
     struct Question {
-        std::uint64_t ends_ms = 0;
+        std::uint64_t asked_ms = 0;
         std::optional<gossip::claims::HolderAnswer> answer{};
     };
 
@@ -152,6 +149,9 @@ class Ownership {
         std::optional<Probe> probe{};
         std::map<gossip::claims::RouterId, Question> questions{};
     };
+
+    // The holder that an operator has released: its key, or without one its endpoint.
+    using Released = std::pair<routing::Fingerprint, routing::Endpoint>;
 
     struct Judgement {
         std::optional<HolderVerdict> verdict = HolderVerdict::yields;  // nullopt: not known yet
@@ -170,6 +170,7 @@ class Ownership {
                                             std::uint64_t now_ms) const;
     [[nodiscard]] std::string conflict_text(const std::string& holder,
                                             const Contender& contender) const;
+    [[nodiscard]] static std::optional<Released> releasable(const IdHolders& holders);
     void note_conflict(const IdConflict& conflict);
 
     // ownership_contests.cpp
@@ -193,9 +194,9 @@ class Ownership {
     RemoteHolders* cluster_ = nullptr;
     bool draining_ = false;
     std::multimap<routing::AgentId, Contest> contests_;
-    std::array<std::size_t, kAtOtherRouter + 1> contests_by_port_{};
+    std::map<std::pair<std::uint16_t, gossip::claims::RouterId>, std::size_t> contests_by_port_;
     std::set<std::pair<std::uint16_t, routing::IpAddress>> hosts_;  // answered since the last turn
-    routing::AgingIds<bool> released_;  // true: the request that is being served needs the release
+    routing::AgingIds<Released> released_;
     routing::AgingIds<IdConflict> last_conflicts_;
     OwnershipOutput output_;
     std::uint64_t next_turn_ms_ = 0;

@@ -23,7 +23,7 @@ Ownership::Contest* Ownership::find_contest(const routing::AgentId& agent,
 Ownership::Contest* Ownership::open_contest(const routing::AgentId& agent,
                                             const Contender& contender,
                                             std::uint64_t now_ms) {
-    std::size_t& of_port = contests_by_port_[contender.from.port];
+    std::size_t& of_port = contests_by_port_[{contender.from.port, contender.router}];
     if (of_port >= kContestsPerPort || contests_.count(agent) >= kContestsPerId) {
         return nullptr;
     }
@@ -125,7 +125,7 @@ bool Ownership::advance(const routing::AgentId& agent, Contest& contest, std::ui
     for (const RemoteHolder& holder : holders.elsewhere) {
         if (!contest.questions.contains(holder.router) &&
             !judge_elsewhere(holder, contest, now_ms).verdict) {
-            contest.questions[holder.router].ends_ms = now_ms + kAnswerMs;
+            contest.questions[holder.router].asked_ms = now_ms;
             cluster_->send({holder.router,
                             HolderQuestion{contest.number,
                                            agent,
@@ -149,7 +149,8 @@ bool Ownership::advance_for_router(const routing::AgentId& agent,
     const routing::AgentRecord* const holder = rib_.find_agent(agent);
     Judgement found;
     if (holder != nullptr && !yields_at_once(*holder, contest.contender)) {
-        if (released_.erase(agent)) {
+        if (is_released({holder}, agent)) {
+            released_.erase(agent);
             static_cast<void>(
                 rib_.deregister_agent(agent, nullptr));  // its epoch could outrank the other
         } else {
@@ -180,7 +181,7 @@ OwnershipOutput Ownership::turn(std::uint64_t now_ms) {
         const bool goes_on = port == kAtOtherRouter
                                  ? advance_for_router(at->first, at->second, now_ms)
                                  : advance(at->first, at->second, now_ms);
-        contests_by_port_[port] -= goes_on ? 0 : 1;
+        contests_by_port_[{port, at->second.contender.router}] -= goes_on ? 0 : 1;
         at = goes_on ? std::next(at) : contests_.erase(at);
     }
     hosts_.clear();

@@ -19,6 +19,7 @@ struct RemoteHolder {
     bool is_static = false;  // set by an operator
     bool answers = false;    // the router's release answers questions
     bool reachable = false;  // messages can be sent there
+    bool connected = false;  // questions can be sent there
     std::optional<std::uint64_t> down_since_ms{};
 };
 

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "controlplane/config/saved_text.h"
 #include "routing/base/big_endian.h"
 
 namespace posthaste::controlplane {
@@ -27,14 +26,13 @@ bool rule_allows(std::string_view rule, const routing::Offer& offer) {
 }  // namespace
 
 Tenants::Tenants(const std::vector<TenantConfig>& tenants) {
-    std::set<std::string> beginnings;
     for (const TenantConfig& config : tenants) {
         Tenant tenant{
             config,
             leading_number(routing::fingerprint_of(routing::view_of_text(config.name)).bytes) | 1};
         for (std::string& id : tenant.config.ids) {
-            id = lower_case(id.substr(0, id.find('*')));
-            beginnings.insert(id);
+            id = id_beginning(id);
+            reserved_.insert(id);
         }
         for (const std::string& text : config.secrets) {
             routing::Hmac mac(routing::view_of_text(text));
@@ -44,11 +42,6 @@ Tenants::Tenants(const std::vector<TenantConfig>& tenants) {
             by_secret_.emplace(id, tenants_.size());
         }
         tenants_.push_back(std::move(tenant));
-    }
-    for (const std::string& beginning : beginnings) {
-        if (reserved_.empty() || !beginning.starts_with(*reserved_.rbegin())) {
-            reserved_.insert(beginning);
-        }
     }
 }
 

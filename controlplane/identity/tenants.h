@@ -39,10 +39,12 @@ class Tenants {
         const std::string& port,
         const routing::Rib& rib);
 
+    // Whether a tenant lists the id.
+    [[nodiscard]] bool is_reserved(const routing::AgentId& agent) const;
+
     [[nodiscard]] const std::vector<Tenant>& all() const noexcept { return tenants_; }
 
   private:
-    [[nodiscard]] bool is_reserved(const routing::AgentId& agent) const;
     [[nodiscard]] std::string outside_rules(const TenantConfig& tenant,
                                             const routing::Registration& wanted,
                                             const std::string& port) const;

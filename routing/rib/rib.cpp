@@ -105,6 +105,10 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     if (authority(wanted.origin) < authority(held.origin)) {
         if (wanted.origin == Origin::registered && same_place(held.endpoint, wanted.endpoint)) {
             record.heard_ms = now_ms;
+            const SessionKey& key = wanted.credentials.session;
+            if (std::exchange(held.credentials.session, key) != key) {
+                look_again(held.agent);
+            }
             return RegisterOutcome::refreshed;
         }
         return tl::unexpected(rib_error(ErrorCode::unauthorised,

@@ -9,7 +9,7 @@ from lab.keyed import COOKIE, HELLO, Prover, keyed, write_secrets
 from lab.laboratory import TwoRouters, client
 from lab.namespaces import wait_until
 from lab.router import AdminError
-from test_ownership import refusal
+from test_ownership import endpoint, refusal
 
 SECRET, NEXT_SECRET = "first-secret-" * 3, "second-secret-" * 3
 
@@ -151,3 +151,24 @@ def test_check_reload_and_start_refuse_a_bad_secret_file_alike(lab, mode, text, 
     west.stop()
     for told in (refused.value.details[0], west.run("--check").stderr, west.run().stderr):
         assert cause in told and "hunter2" not in told
+
+
+def test_after_new_rules_a_tenant_gets_its_ids_and_key_ids_still_need_their_key(lab):
+    network = site(lab)
+    west, squatter = network.west, network.registered("a2")
+    owner = keyed(network.agent("a1"), Prover(), key_id=True)
+    owner.register()
+    west.configure([*west.sections, ("tenant billing", {"ids": squatter.id})])
+    west.command("reload")
+    keyed(network.agent("a1", agent=squatter.id), Prover(SECRET)).register()
+    owner.prover.key = Prover().key
+    assert refusal(owner) == "the signature is wrong"
+
+
+def test_a_static_agent_gets_a_session_key_by_registering(lab):
+    network = site(lab, source_check="tag")
+    agent = keyed(network.agent("a1"), Prover())
+    network.west.command("agent", "add", agent.id, port="edge1", address=endpoint(agent))
+    agent.register()
+    assert agent.heartbeat() == "running"
+    exchange(agent, network.registered("a2"))

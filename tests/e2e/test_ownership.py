@@ -163,3 +163,21 @@ def test_ids_stay_bound_to_their_keys_after_their_router_has_died(lab):
     second.command("reload")
     cluster.unregistered(2, expires.id).register()
     assert len(second.agents()) == 3
+
+
+def test_a_release_does_not_count_for_the_next_holder(network):
+    old = network.agent("a1", agent=uuid.uuid4())
+    old.register()
+    network.west.command("agent", "release", old.id)
+    keyed(network.agent("a1", agent=old.id), Prover()).register()
+    assert refusal(network.agent("a2", agent=old.id)).startswith("id in use")
+
+
+def test_a_fault_of_the_fabric_frees_no_id(lab):
+    cluster = Cluster(lab, 2).start()
+    holder = cluster.agent(1)
+    cluster.await_route(holder.id, 1)
+    cluster.await_path(2, 1, ("up", None, False))
+    cluster.cut_fabric(1)
+    cluster.await_path(2, 1, ("down", None, False))
+    assert refusal(cluster.unregistered(2, holder.id)).startswith("id in use")
