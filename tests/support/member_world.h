@@ -42,6 +42,13 @@ class PlainLayer final : public gossip::membership::UserLayer {
                                                               std::uint64_t now_ms) override;
     [[nodiscard]] tl::expected<std::uint32_t, std::string> ask_keys(
         gossip::membership::KeyAction action, std::string_view key, std::uint64_t now_ms) override;
+
+    void send_direct(std::string_view, std::string_view) override {}
+
+    [[nodiscard]] std::vector<std::pair<std::string, std::string>> take_direct() override {
+        return {};
+    }
+
     void on_timer(std::uint64_t now_ms) override;
     [[nodiscard]] std::uint64_t next_due_ms() const override;
     [[nodiscard]] std::string ack_payload() const override;
