@@ -191,6 +191,8 @@ class Tree:
             return "meson"
         with open(self.root / path, "rb") as stream:
             first = stream.readline(80)
+        if first.startswith(b"#!/usr/bin/make"):
+            return "make"
         if first.startswith(b"#!"):
             return "python" if b"python" in first else "shell"
         return None  # a capture, a corpus entry
