@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Finds faults in changed C++ files and in all Python files without running them.
+"""Finds faults in changed C++ files and in all scripts without running them.
 
 clang-tidy parses each changed C++ file on its own, so it also finds a missing #include, which a
 unity build hides. flake8 checks all Python files. mypy checks the types of Python that is no test.
+shellcheck checks all bash scripts.
 """
 import argparse
 import concurrent.futures
@@ -38,7 +39,7 @@ Which C++ files are checked:
                       uncommitted and untracked files; where nothing differs, as in a fresh
                       clone, the {LATEST_FILES} that were committed last
   --since REV         committed since REV, uncommitted and untracked files
-  FILE...             these files and the files of these folders, C++ and Python
+  FILE...             these files and the files of these folders, C++, Python and bash
 
 A C++ file without findings is checked again when it, a header it includes, its compile flags,
 .clang-tidy or an installed package changes. Settings: .clang-tidy, .flake8, .mypy.ini.
@@ -293,7 +294,7 @@ def check_file(path: str, headers: Sequence[str], database: str) -> set[Finding]
     return found
 
 
-# Python.
+# Scripts.
 
 def flake8(files: Sequence[str]) -> set[Finding]:
     output = run(["flake8", *files], good=(0, 1)) if files else ""
@@ -306,6 +307,11 @@ def mypy(files: Sequence[str]) -> set[Finding]:
     return parse_findings(run(["mypy", *files], good=(0, 1))) if files else set()
 
 
+def shellcheck(files: Sequence[str]) -> set[Finding]:
+    command = ["shellcheck", "--shell=bash", "--severity=warning", "--format=gcc", *files]
+    return parse_findings(run(command, good=(0, 1))) if files else set()
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(prog="tools/lint.py", description=__doc__, epilog=EPILOG,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -313,32 +319,33 @@ def main() -> int:
     parser.add_argument("files", nargs="*", metavar="FILE", help="check these files or folders")
     options = parser.parse_args()
     try:
-        python = [path for path in git("ls-files", "--cached", "--others", "--exclude-standard",
-                                       "-z") if is_python(path)]
+        scripts = git("ls-files", "--cached", "--others", "--exclude-standard", "-z")
         if options.files:
             compared, files = "named", named_files(options.files)
-            python = [path for path in python if path in files]
+            scripts = files
         else:
             compared, files = changed_files(options.since)
     except ToolFailure as failure:
         print(f"lint: {failure}", file=sys.stderr)
         return 2
+    python = [path for path in scripts if is_script(path, ".py", b"python")]
+    bash = [path for path in scripts if is_script(path, ".bash", b"bash")]
     cpp = [path for path in files if path.endswith((".cpp", ".c", ".h"))]
     print(f"lint: {len(cpp)} C++ files {compared}; {len(python)} Python files", flush=True)
     no_tests = [path for path in python if not path.startswith("tests/")]
     return max(report("clang-tidy", clang_tidy, cpp), report("flake8", flake8, python),
-               report("mypy", mypy, no_tests))
+               report("mypy", mypy, no_tests), report("shellcheck", shellcheck, bash))
 
 
-def is_python(path: str) -> bool:
-    """True for *.py and for scripts that name python in their first line."""
-    if path.endswith(".py"):
+def is_script(path: str, suffix: str, interpreter: bytes) -> bool:
+    """True for files with this suffix, and for those with this interpreter in their first line."""
+    if path.endswith(suffix):
         return (ROOT / path).is_file()
-    if "." in path or not (ROOT / path).is_file():
+    if not (ROOT / path).is_file():
         return False
     with open(ROOT / path, "rb") as stream:
         first = stream.readline(80)
-    return first.startswith(b"#!") and b"python" in first
+    return first.startswith(b"#!") and interpreter in first
 
 
 def report(name: str, tool: Callable[[Sequence[str]], set[Finding]], files: Sequence[str]) -> int:
