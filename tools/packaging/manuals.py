@@ -1,0 +1,217 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Writes manual pages and bash completion from what the programs print about themselves."""
+from __future__ import annotations
+
+import argparse
+import dataclasses
+import json
+import os
+import pathlib
+import re
+import shlex
+import sys
+import time
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+from build_steps import HERE, ROOT, exit_status, run
+
+Row = dict[str, Any]  # of a table that the router prints as JSON
+PAGES = {"posthaste.1": "message router for agents",
+         "posthastectl.1": "inspect and control a Posthaste router",
+         "posthaste-agent.1": "send and receive Posthaste messages in a shell",
+         "posthaste.ini.5": "configuration of the Posthaste router",
+         "posthaste-metrics.7": "metrics of the Posthaste router"}
+FILES = {"/etc/posthaste/posthaste.ini": "The configuration of posthaste.service.",
+         "/run/posthaste/posthaste.sock": "The admin socket, for the group posthaste.",
+         "/var/lib/posthaste/": "The store and the keyring.",
+         "/usr/share/doc/posthaste/": "Examples, and how to install and operate a router."}
+LOCAL_COMMANDS = ("doctor",)  # posthastectl runs them without a router
+
+
+@dataclasses.dataclass
+class Help:
+    """The parts of a --help text of CLI11 or argparse."""
+    usage: str = ""
+    description: str = ""
+    arguments: dict[str, str] = dataclasses.field(default_factory=dict)
+    notes: list[str] = dataclasses.field(default_factory=list)
+
+    def options(self) -> dict[str, str]:
+        """Each option, and the kind of its value."""
+        kinds = {}
+        for term in self.arguments:
+            names, _, value = term.replace(", ", ",").partition(" ")
+            kind = "file" if value.startswith(("FILE", "PATH")) else "text" if value else "flag"
+            kinds.update({name: kind for name in names.split(",") if name.startswith("-")})
+        return kinds
+
+
+def read_help(*command: object) -> Help:
+    text = run(*command, "--help",
+               env={**os.environ, "COLUMNS": "1000", "PYTHONPATH": str(ROOT / "tools/client")})
+    found = Help()
+    for block in re.split(r"\n\n+|\n(?=Usage: )", text.strip()):
+        first, _, rest = block.partition("\n")
+        if first.lower().startswith("usage: "):
+            found.usage = " ".join(block.split()[1:])
+        elif first.lower() in ("options:", "positionals:", "positional arguments:"):
+            for entry in re.split(r"\n(?= {2,4}\S)", rest):
+                term, *words = re.split(r"\s{2,}", entry.strip())
+                found.arguments[re.sub(r",(?=-)", ", ", term)] = " ".join(words)
+        elif not found.description:
+            found.description = block
+        else:
+            found.notes.append(block)
+    return found
+
+
+def roff(text: str) -> str:
+    """The text with nothing in it that roff would interpret or replace."""
+    escaped = text.translate({ord("\\"): r"\e", ord("-"): r"\-", ord("'"): r"\(aq",
+                              ord('"'): r"\(dq", ord("`"): r"\(ga", ord("^"): r"\(ha"})
+    return re.sub(r"^\.", r"\\&.", escaped, flags=re.M)
+
+
+def items(entries: Mapping[str, str]) -> Iterator[str]:
+    for term, text in entries.items():
+        yield f".TP\n\\fB{roff(term)}\\fR\n{roff(text)}"
+
+
+def notes(blocks: Iterable[str]) -> Iterator[str]:
+    for block in blocks:
+        yield ".PP"
+        for line in block.splitlines():
+            example = re.fullmatch(r" +(\S.*?)  +(.*)", line)
+            if example:
+                yield from items({example[1]: example[2]})
+            else:
+                yield roff(line) + ("\n.br" if line.endswith(".") else "")
+
+
+def program_sections(told: Help, commands: Iterable[str] = ()) -> Iterator[str]:
+    yield from (".SH SYNOPSIS", roff(told.usage), ".SH DESCRIPTION", roff(told.description),
+                ".SH OPTIONS", *items(told.arguments), ".SH USAGE", *notes(told.notes))
+    if lines := list(commands):
+        yield from (".SH COMMANDS", *lines)
+
+
+def command_entry(told: Help) -> list[str]:
+    return [*items({told.usage: told.description}), ".RS", *items(told.arguments),
+            *notes(told.notes), ".RE"]
+
+
+def command_help(command: Row) -> Help:
+    arguments = {**{each["name"].upper(): each for each in command["parameters"]},
+                 **{"--" + each["name"]: each for each in command["options"]}}
+    return Help(command["usage"], command["help"],
+                {term: each["help"] + ("" if each["kind"] == "flag" else
+                                       f" Allowed: {each['allowed']}.")
+                 for term, each in arguments.items()})
+
+
+def configuration_sections(defaults: str) -> Iterator[str]:
+    yield from (".SH DESCRIPTION", roff(
+        "The file has sections in brackets, and lines of the form KEY = VALUE. Lines that begin "
+        "with '#' or ';' are comments. Values with ';', '#' or a quote in them stand in quotes. "
+        "Only one [port NAME] is required. posthaste --check FILE checks a file. Each key is "
+        "shown with its default, or with an example if it has none."), ".SH SECTIONS")
+    comment: list[str] = []
+    for line in defaults.splitlines():
+        if line.startswith("#"):
+            comment.append(line[1:].strip())
+            continue
+        setting, text = line.removeprefix(";"), " ".join(comment)
+        comment = []
+        if setting.startswith("["):
+            yield f".SS {roff(setting)}\n{roff(text)}"
+        elif setting:
+            yield from items({setting: text})
+
+
+def metric_sections(metrics: Iterable[Row]) -> Iterator[str]:
+    yield from (".SH DESCRIPTION", "The router serves these metrics as OpenMetrics at /metrics, "
+                "on the address of the key listen in [http]. Labels are shown in braces.",
+                ".SH METRICS")
+    for metric in metrics:
+        labels = "{" + ", ".join(metric["labels"]) + "}" if metric["labels"] else ""
+        yield from items({f"{metric['name']}{labels} ({metric['type']})": metric["help"]})
+
+
+def page(file: str, version: str, body: Iterable[str]) -> str:
+    name, section = file.rsplit(".", 1)
+    day = time.strftime("%F", time.gmtime(float(os.environ.get("SOURCE_DATE_EPOCH", time.time()))))
+    others = ["\\fB{}\\fR({})".format(*roff(other).rsplit(".", 1))
+              for other in PAGES if other != file]
+    return "\n".join([f'.TH {name.upper()} {section} {day} "Posthaste {version}"', ".nh", ".ad l",
+                      ".SH NAME", roff(f"{name} - {PAGES[file]}"), *body,
+                      ".SH SEE ALSO", ", ".join(others), ""])
+
+
+def completion(program: str, options: Mapping[str, Mapping[str, str]],
+               parameters: Mapping[str, list[str]]) -> str:
+    """Both tables have the words of a command as their key; "" is the program itself."""
+    following: dict[str, dict[str, None]] = {}
+    kinds = {}
+    for command, own in options.items():
+        words = [program, *command.split()]
+        path = " ".join(words)
+        for count in range(1, len(words)):
+            following.setdefault(" ".join(words[:count]), {})[words[count]] = None
+        kinds.update({f"{path} {name}": kind for name, kind in own.items()})
+        kinds.update({f"{path} {at}": kind for at, kind in enumerate(parameters.get(command, []))})
+    tables = {"following": {path: " ".join(words) for path, words in following.items()},
+              "kinds": kinds}
+    text = (HERE / "completion.bash").read_text().replace("PROGRAM", program)
+    for name, table in tables.items():
+        rows = "".join(f"        [{shlex.quote(key)}]={shlex.quote(value)}\n"
+                       for key, value in table.items())
+        text = text.replace(f"{name}=()", f"{name}=(\n{rows}    )")
+    return text
+
+
+def write_manuals(build: pathlib.Path, output: pathlib.Path) -> None:
+    router, ctl = build / "controlplane/posthaste", build / "tools/posthastectl"
+    agent = (sys.executable, "-B", HERE / "posthaste-agent")
+    router_help, ctl_help, agent_help = read_help(router), read_help(ctl), read_help(*agent)
+    commands = {" ".join(each["words"]): each
+                for each in json.loads(run(router, "--print-commands"))["commands"]}
+    local = {name: read_help(ctl, name) for name in LOCAL_COMMANDS}
+    agent_commands = re.findall(r"\{(.*?)\}", agent_help.usage)[-1].split(",")
+    agent_help.arguments = {term: text for term, text in agent_help.arguments.items()
+                            if term.startswith("-")}
+    bodies = {
+        "posthaste.1": [*program_sections(router_help), ".SH FILES", *items(FILES)],
+        "posthastectl.1": program_sections(ctl_help, (
+            line for told in (*map(command_help, commands.values()), *local.values())
+            for line in command_entry(told))),
+        "posthaste-agent.1": program_sections(agent_help, (
+            line for name in agent_commands for line in command_entry(read_help(*agent, name)))),
+        "posthaste.ini.5": configuration_sections(run(router, "--print-defaults")),
+        "posthaste-metrics.7": metric_sections(json.loads(run(router, "--print-metrics")))}
+    (output / "completions").mkdir(parents=True, exist_ok=True)
+    version = run(router, "--version").split()[1]
+    for file, body in bodies.items():
+        (output / file).write_text(page(file, version, body), encoding="utf-8")
+
+    options = {name: told.options() for name, told in {"": ctl_help, **local}.items()}
+    parameters = {}
+    for name, command in commands.items():
+        options[name] = {"--" + each["name"]: each["kind"] for each in command["options"]}
+        parameters[name] = [each["kind"] for each in command["parameters"]]
+    (output / "completions/posthastectl").write_text(
+        completion("posthastectl", options, parameters))
+    (output / "completions/posthaste").write_text(
+        completion("posthaste", {"": router_help.options()}, {"": ["file"]}))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build", type=pathlib.Path, help="build folder with the programs")
+    parser.add_argument("output", type=pathlib.Path, help="folder for the files")
+    options = parser.parse_args()
+    write_manuals(options.build, options.output)
+
+
+if __name__ == "__main__":
+    sys.exit(exit_status("manuals", main))

@@ -1,0 +1,171 @@
+#!/usr/bin/python3 -IS
+# SPDX-License-Identifier: BSD-3-Clause
+"""usage: service_steps.py prepare|reload FILE
+
+The steps of posthaste.service that depend on the router's configuration file.
+
+  prepare  binds the cards of the file to a driver for DPDK, and reserves hugepages; needs root
+  reload   reloads the router through its admin socket; unlike SIGHUP, this tells the outcome"""
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import pwd
+import re
+import subprocess
+import sys
+
+USER = "posthaste"
+PCI = pathlib.Path("/sys/bus/pci")
+HUGEPAGES = pathlib.Path("/sys/kernel/mm/hugepages")
+PCI_ADDRESS = re.compile(r"([0-9a-f]{4}:)?([0-9a-f]{2}:[0-9a-f]{2}\.[0-9a-f])")
+NETWORK_CLASS = "0x02"
+UIO_DRIVERS = ("uio_pci_generic", "igb_uio")
+SHARED_DRIVERS = ("mlx4_core", "mlx5_core")  # DPDK uses these cards through the kernel's driver
+
+Settings = dict[tuple[str, str], str]  # by section and key
+
+
+class Refused(Exception):
+    """The machine cannot be prepared; the text has the cause and the cure."""
+
+
+def read_settings(path: pathlib.Path) -> Settings:
+    """The values of a configuration. `posthaste --check` reports its errors."""
+    settings = {}
+    section = ""
+    for line in path.read_text(encoding="utf-8-sig", errors="replace").splitlines():
+        if header := re.match(r"\s*\[([^]]*)\]", line):
+            section = header[1].strip()
+        elif entry := re.match(r"""\s*(\w+)\s*=\s*(?:"([^"]*)"|'([^']*)'|([^;#]*))""", line):
+            settings[section, entry[1]] = entry[2] or entry[3] or (entry[4] or "").strip()
+    return settings
+
+
+def pci_address(text: str) -> str | None:
+    """The address as the kernel writes it; None if the text is no PCI address."""
+    found = PCI_ADDRESS.fullmatch(text.strip().lower())
+    return (found[1] or "0000:") + found[2] if found else None
+
+
+def cards_of(settings: Settings) -> list[str]:
+    """The PCI addresses of the ports, and of the members of bonded ports."""
+    return [address for (_, key), value in settings.items() if key == "device"
+            for part in value.split(",") if (address := pci_address(part.rpartition("=")[2]))]
+
+
+def admin_socket(settings: Settings) -> str:
+    folder = settings.get(("system", "run_dir"), "/run/posthaste")
+    name = settings.get(("system", "name"), "posthaste")
+    return settings.get(("admin", "socket"), f"{folder}/{name}.sock")
+
+
+def driver_of(card: pathlib.Path) -> str:
+    return (card / "driver").resolve().name if (card / "driver").exists() else ""
+
+
+def check_unused(card: pathlib.Path) -> None:
+    """A wrong address in the file must not take a disk or the management interface away."""
+    if not (card / "class").read_text().startswith(NETWORK_CLASS):
+        raise Refused(f"{card.name} is not a network card; posthastectl doctor lists the cards")
+    for interface in (*card.glob("net/*"), *card.glob("virtio*/net/*")):
+        shown = subprocess.check_output(["ip", "-json", "address", "show", "dev", interface.name])
+        uses = [f"the address {each['local']}" for each in json.loads(shown)[0]["addr_info"]
+                if each["scope"] == "global"]
+        uses += [upper.name.removeprefix("upper_") for upper in interface.glob("upper_*")]
+        if uses:
+            raise Refused(f"the kernel uses {card.name} as {interface.name}, for {uses[0]}; name "
+                          "another card, or remove this one from the machine's network settings")
+
+
+def bind(card: pathlib.Path, driver: str) -> None:
+    subprocess.run(["modprobe", driver], check=True)
+    (card / "driver_override").write_text(driver)
+    if driver_of(card):
+        (card / "driver/unbind").write_text(card.name)
+    try:
+        (PCI / "drivers" / driver / "bind").write_text(card.name)
+    except OSError as error:
+        if driver_of(card) != driver:
+            (card / "driver_override").write_text("\n")
+            (PCI / "drivers_probe").write_text(card.name)
+            raise Refused(f"{driver} refuses {card.name}: {error.strerror}; see dmesg") from error
+    print(f"bound {card.name} to {driver}")
+
+
+def device_files(card: pathlib.Path) -> list[pathlib.Path]:
+    """The files that DPDK opens for a bound card."""
+    devices = pathlib.Path("/dev")
+    if driver_of(card) in UIO_DRIVERS:
+        return [card / "config", *card.glob("resource[0-9]*"),
+                *(devices / each.name for each in card.glob("uio/*"))]
+    group = (card / "iommu_group").resolve().name
+    return [*devices.glob(f"vfio/{group}"), *devices.glob(f"vfio/noiommu-{group}")]
+
+
+def prepare_card(card: pathlib.Path) -> None:
+    driver = driver_of(card)
+    if not card.exists() or driver in SHARED_DRIVERS:  # --check reports a missing card
+        return
+    is_bound = driver in ("vfio-pci", *UIO_DRIVERS)
+    if not is_bound:
+        check_unused(card)
+    has_iommu = (card / "iommu").exists() and driver not in UIO_DRIVERS
+    if not has_iommu and os.environ.get("POSTHASTE_WITHOUT_IOMMU") != "yes":
+        raise Refused(f"no IOMMU protects the memory from {card.name}; turn it on (posthastectl "
+                      "doctor says how), or see /usr/share/posthaste/without-iommu.conf")
+    if not is_bound:
+        bind(card, "vfio-pci" if has_iommu else UIO_DRIVERS[0])
+    for path in device_files(card):
+        os.chown(path, pwd.getpwnam(USER).pw_uid, -1)
+
+
+def reserve_hugepages(megabytes: int, pools: pathlib.Path = HUGEPAGES) -> None:
+    """Adds pages of 2 MiB until this much is free. --check reports if the kernel gave fewer."""
+    free_kb = sum(int(re.sub(r"\D", "", pool.name)) * int((pool / "free_hugepages").read_text())
+                  for pool in pools.glob("hugepages-*"))
+    missing = (megabytes * 1024 - free_kb + 2047) // 2048
+    if missing > 0:
+        count = pools / "hugepages-2048kB/nr_hugepages"
+        before = int(count.read_text())
+        count.write_text(str(before + missing))
+        given = int(count.read_text()) - before
+        if given < missing:
+            count.write_text(str(before))  # or the rest of the machine has no memory left
+        else:
+            print(f"reserved {given} hugepages of 2 MiB")
+
+
+def prepare(path: pathlib.Path) -> None:
+    settings = read_settings(path)
+    if settings.get(("eal", "hugepages")) == "no" and not cards_of(settings):
+        return
+    checked = subprocess.run(["posthaste", "--elsewhere", "--check", path], capture_output=True,
+                             user=USER, group=USER, check=False)
+    if checked.returncode != 0:  # the next step of the service reports the errors
+        return
+    for address in cards_of(settings):
+        prepare_card(PCI / "devices" / address)
+    if needed := re.search(rb"(\d+) MB in hugepages", checked.stdout):
+        reserve_hugepages(int(needed[1]))
+
+
+def main(arguments: list[str]) -> int:
+    if len(arguments) != 2 or arguments[0] not in ("prepare", "reload"):
+        print(__doc__, file=sys.stderr)
+        return 2
+    path = pathlib.Path(arguments[1])
+    try:
+        if arguments[0] == "reload":
+            return subprocess.call(
+                ["posthastectl", "--socket", admin_socket(read_settings(path)), "reload"])
+        prepare(path)
+    except (Refused, OSError, subprocess.CalledProcessError) as error:
+        print(f"{path}: {error}", file=sys.stderr)
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
