@@ -20,11 +20,12 @@ from typing import Any
 from testing.builds import ADDRESS, OPTIMIZED, THREAD
 from testing.one import run_one
 from testing.report import ROOT, Report
-from testing.suites import fuzz_targets, run_fuzzer, run_pytest, run_suites
+from testing.suites import fuzz_targets, run_appliance, run_fuzzer, run_pytest, run_suites
 
 FUZZ_SECONDS = 20
 END_TO_END = ("-n", "3", "--dist", "loadgroup", "tests/e2e", "tests/scapy")
 PARTS = ("sources", "build", "e2e", "vm", "asan", "fuzz", "tsan")
+APPLIANCE = ("package", "image")  # they download a Debian system, so they run only by name
 FAST = {"sources", "asan"}
 
 
@@ -44,7 +45,7 @@ class Plan:
         """Compiles folder after folder; returns when the last test has ended."""
         if "sources" in parts:
             self.start(check_sources)
-        if parts & {"build", "e2e", "vm"} and OPTIMIZED.compile(
+        if parts & {"build", "e2e", "vm", *APPLIANCE} and OPTIMIZED.compile(
                 self.report, files=OPTIMIZED.programs,
                 suites=OPTIMIZED.suites if "build" in parts else ()):
             if "e2e" in parts:
@@ -53,6 +54,8 @@ class Plan:
                 self.start(run_suites, OPTIMIZED, OPTIMIZED.suites)
             if "vm" in parts:
                 self.start(run_pytest, OPTIMIZED, ("tests/vm",), "vm")
+            for part in parts.intersection(APPLIANCE):
+                self.start(run_appliance, OPTIMIZED, part)
         if "asan" in parts and ADDRESS.compile(self.report):
             self.start(run_suites, ADDRESS, ADDRESS.suites)
         if "fuzz" in parts and ADDRESS.compile(self.report, suites=("fuzz",)):
@@ -93,12 +96,12 @@ def parse_arguments() -> argparse.Namespace:
                         help="run only the tests of this file, or those with this in their name")
     parser.add_argument("--fast", action="store_true",
                         help="only the checks of the sources, unit and component tests")
-    parser.add_argument("--only", choices=(*PARTS, "release"),
+    parser.add_argument("--only", choices=(*PARTS, "release", *APPLIANCE),
                         help="one part: checks of the sources; property tests, simulations and "
                         "benchmarks; end to end; a virtual machine with emulated network cards; "
                         "unit and component tests with AddressSanitizer; fuzzing; thread tests "
-                        "with ThreadSanitizer; or whether a release compiles, which no other part "
-                        "does")
+                        "with ThreadSanitizer. Only by name: whether a release compiles; the "
+                        "Debian packages in a container; the disk image in virtual machines")
     parser.add_argument("--fuzz-seconds", type=int, default=FUZZ_SECONDS,
                         help="per fuzz target (%(default)s)")
     return parser.parse_args()

@@ -31,9 +31,11 @@ class Chosen:
 
 
 def test_files() -> list[pathlib.Path]:
+    """All but those of packages and image, which only `--only` runs."""
     listed = subprocess.run(
-        ["git", "ls-files", "--cached", "--others", "--exclude-standard", "tests"], cwd=ROOT,
-        check=True, capture_output=True, text=True).stdout.split()
+        ["git", "ls-files", "--cached", "--others", "--exclude-standard", "tests",
+         ":!tests/appliance"],
+        cwd=ROOT, check=True, capture_output=True, text=True).stdout.split()
     return [ROOT / path for path in listed
             if re.search(r"_(test|fuzz)\.cpp$|/test_\w+\.py$", path) and (ROOT / path).exists()]
 

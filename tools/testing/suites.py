@@ -14,8 +14,10 @@ from testing.report import ROOT, Cases, Report, junit
 
 # Compilers and other tests take their share of the processors meanwhile.
 PATIENCE = 5
-# Parts that are folders of tests/, as the report names them.
-PYTEST_PARTS = {"e2e": "end to end", "vm": "emulated cards"}
+# Parts that pytest runs: their names in the report, and their files in tests/.
+PYTEST_PARTS = {"e2e": ("end to end", "e2e/test_*.py"), "vm": ("emulated cards", "vm/test_*.py"),
+                "package": ("Debian packages", "appliance/test_package.py"),
+                "image": ("disk image", "appliance/test_image.py")}
 
 
 def run_suites(report: Report, build: Build, names: Sequence[str]) -> None:
@@ -45,11 +47,11 @@ def as_root() -> list[str] | None:
 
 def run_pytest(report: Report, build: Build, arguments: Sequence[str], part: str = "e2e") -> None:
     """Runs Python tests with the programs of a build; `part` names their logs."""
-    what = PYTEST_PARTS[part]
+    what, files = PYTEST_PARTS[part]
     prefix = as_root()
     if prefix is None:
-        count = sum(len(re.findall(r"^def test_", path.read_text(), flags=re.M))
-                    for path in (ROOT / "tests" / part).glob("test_*.py"))
+        count = sum(len(re.findall(r"^ *def test_", path.read_text(), flags=re.M))
+                    for path in (ROOT / "tests").glob(files))
         report.count(f"{what}: not run, network namespaces need root (run: sudo tools/test "
                      f"--only {part})", Cases(skipped=count))
         return
@@ -60,6 +62,16 @@ def run_pytest(report: Report, build: Build, arguments: Sequence[str], part: str
                 "/usr/bin/python3", "-m", "pytest", "-q", "-rs", "-p", "no:cacheprovider",
                 f"--junitxml={results}", *arguments],
                build.folder / f"log/{part}.txt", cases=junit(results))
+
+
+def run_appliance(report: Report, build: Build, part: str) -> None:
+    """Tests the packages or the image, and prints the times that the tests have measured."""
+    log = build.folder / f"log/{part}.txt"
+    if report.run(f"{part}: install tools", [ROOT / "tools/bootstrap", "--appliance"], log,
+                  quiet=True):
+        run_pytest(report, build, [f"tests/{PYTEST_PARTS[part][1]}"], part)
+        for line in re.findall(r"^measured: .*", log.read_text(errors="replace"), flags=re.M):
+            report.say(line)
 
 
 def fuzz_targets(build: Build) -> list[pathlib.Path]:

@@ -1,0 +1,172 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The disk image, in two machines: with BIOS and no IOMMU, and with UEFI and an IOMMU."""
+from __future__ import annotations
+
+import contextlib
+import os
+import pathlib
+import secrets
+import time
+import urllib.parse
+from collections.abc import Callable, Iterator
+
+import pytest
+
+from booted_image import (ANSWER_SECONDS, BOOT_SECONDS, EDGE, IOMMU, MANAGEMENT_CARD, SSH_PORT,
+                          UEFI, BootedImage)
+from debian_system import machine_mirrors
+from disk import DISK_MIB, EFI_START, MIB
+from lab.laboratory import ROOT, Laboratory
+from lab.namespaces import run, wait_until
+
+CONFIGURATION = f"""\
+[eal]
+cores = 0, 1
+share_cores = yes
+[dataplane]
+idle_sleep_us = 2000
+[agents]
+agents_max = 10000
+[store]
+path = /var/lib/posthaste/store.db
+[port edge]
+device = {EDGE.device}
+addresses = {EDGE.address(1)}/24
+"""
+# Stops one thread as a debugger does (PTRACE_SEIZE, PTRACE_INTERRUPT), until it is killed.
+STOP_THREAD = ("import ctypes, os, sys; thread = int(sys.argv[1]); "
+               "assert not any(ctypes.CDLL(None).ptrace(n, thread, 0, 0) for n in (16902, 16903)); "
+               "os.waitpid(thread, 0); os.waitpid(thread, 0)")
+WORKER = "$(grep -l worker /proc/$pid/task/*/comm | cut -d/ -f5)"
+PASSWORD = secrets.token_urlsafe()
+Measured = Callable[[str, float], None]
+
+
+@pytest.fixture(name="image", scope="module")
+def image_file(lab: Laboratory, packages: pathlib.Path, measured: Measured) -> pathlib.Path:
+    (lab.folder / "router.ini").write_text(CONFIGURATION)
+    run("ssh-keygen", "-t", "ed25519", "-N", "", "-f", lab.folder / "key")
+    began = time.monotonic()
+    run(ROOT / "tools/image", "--packages", packages, "--config", lab.folder / "router.ini",
+        "--ssh-key", lab.folder / "key.pub", "--output", lab.folder / "posthaste.img")
+    measured("making the image", time.monotonic() - began)
+    return lab.folder / "posthaste.img"
+
+
+@pytest.fixture(name="disk", scope="class")
+def larger_disk(image: pathlib.Path) -> Iterator[pathlib.Path]:
+    disk = image.with_name("disk.img")
+    run("cp", "--sparse=always", image, disk)
+    os.truncate(disk, 2 * DISK_MIB * MIB)
+    yield disk
+    disk.unlink()
+
+
+@contextlib.contextmanager
+def forwarding(machine: BootedImage, name: str, measured: Measured) -> Iterator[BootedImage]:
+    try:
+        measured(f"power-on to first message, {name}",
+                 machine.await_forwarding(BOOT_SECONDS) - machine.powered_on)
+        yield machine
+    finally:
+        print(machine.console.text())
+        machine.close()
+
+
+def assert_ready(machine: BootedImage, driver: str) -> None:
+    machine.shell("systemctl is-system-running --wait || ! systemctl --failed")
+    assert machine.service("ActiveState") == "active"
+    assert machine.shell(f"ps -o user:20= {machine.service('MainPID')}") == "posthaste"
+    assert machine.shell(f"readlink /sys/bus/pci/devices/{EDGE.device}/driver").endswith(driver)
+
+
+class TestBios:
+    @pytest.fixture(name="machine", scope="class")
+    def as_it_was_made(self, lab: Laboratory, disk: pathlib.Path,
+                       measured: Measured) -> Iterator[BootedImage]:
+        with forwarding(BootedImage(lab.namespace("bios"), disk), "BIOS", measured) as machine:
+            machine.log_in(PASSWORD, "New password: ", "Retype new password: ")
+            yield machine
+
+    def test_the_service_is_ready_without_an_iommu(self, machine: BootedImage) -> None:
+        assert_ready(machine, "uio_pci_generic")
+
+    def test_ssh_answers_on_the_address_of_dhcp(self, lab: Laboratory,
+                                                machine: BootedImage) -> None:
+        assert "edge" in machine.hosts.run(
+            "ssh", "-F", "none", "-i", lab.folder / "key", "-p", SSH_PORT, "-o", "BatchMode=yes",
+            "-o", "IdentitiesOnly=yes", "-o", "StrictHostKeyChecking=accept-new",
+            "-o", f"UserKnownHostsFile={lab.folder}/hosts",
+            "root@127.0.0.1", "posthastectl show ports", timeout=ANSWER_SECONDS).stdout
+
+    def test_the_file_system_fills_the_disk(self, machine: BootedImage) -> None:
+        assert int(machine.shell("df -m --output=size /").split()[-1]) > 1.5 * DISK_MIB
+
+    def test_no_setting_or_log_names_the_mirror(self, machine: BootedImage) -> None:
+        for host in {urllib.parse.urlsplit(line.split()[1]).hostname for line in machine_mirrors()}:
+            assert not machine.shell(f"grep -rlF {host} /etc /var/log /var/lib/apt; [ $? = 1 ]")
+
+    @pytest.mark.parametrize("fault, result", [
+        pytest.param("kill -KILL $pid", "signal", id="crash"),
+        pytest.param("kill -STOP $pid", "watchdog", id="process hangs"),
+        pytest.param(f"python3 -c '{STOP_THREAD}' {WORKER}", "watchdog", id="worker hangs")])
+    def test_the_router_is_restarted(self, machine: BootedImage, fault: str, result: str) -> None:
+        new_lines = "journalctl --unit posthaste --output cat --cursor-file /run/cursor"
+        pid = machine.service("MainPID")
+        assert pid != "0"
+        machine.shell(f"{new_lines}; pid={pid}; {fault}")
+        wait_until(lambda: machine.service("MainPID") not in (pid, "0"), ANSWER_SECONDS,
+                   "a new process", pause=1)
+        machine.await_forwarding()
+        assert f"Failed with result '{result}'" in machine.shell(new_lines)
+
+    @pytest.mark.parametrize("device, reason", [(MANAGEMENT_CARD, "for the address 10.0.2.15"),
+                                                ("0000:00:02.0", "is not a network card"),
+                                                (EDGE.device, "without-iommu.conf")])
+    def test_a_card_is_refused(self, machine: BootedImage, device: str, reason: str) -> None:
+        assert reason in machine.shell(
+            f"sed s/{EDGE.device}/{device}/ /etc/posthaste/posthaste.ini >/run/wrong.ini; "
+            "! /usr/share/posthaste/service_steps.py prepare /run/wrong.ini")
+
+    def test_the_router_gets_an_isolated_core_after_a_reboot(self, machine: BootedImage) -> None:
+        machine.shell("echo GRUB_CMDLINE_LINUX=isolcpus=1 >/etc/default/grub.d/cores.cfg; "
+                      "update-grub")
+        machine.keyboard.sendall(b"reboot\n")
+        machine.console.find("GNU GRUB", ANSWER_SECONDS)
+        machine.await_forwarding(BOOT_SECONDS)
+        machine.log_in(PASSWORD, "Password: ")
+        assert machine.shell("cat /sys/devices/system/cpu/isolated") == "1"
+
+
+class TestUefi:
+    @pytest.fixture(name="machine", scope="class")
+    def with_edited_settings(self, lab: Laboratory, disk: pathlib.Path,
+                             measured: Measured) -> Iterator[BootedImage]:
+        hashed = run("openssl", "passwd", "-6", "-stdin", input=PASSWORD).stdout
+        settings = lab.folder / "machine.ini"
+        settings.write_text(f"[machine]\nhostname = west-1\npassword_hash = {hashed}"
+                            "[management]\naddress = 10.0.2.77/24\ngateway = 10.0.2.2\n",
+                            encoding="utf-8-sig", newline="\r\n")
+        run("mcopy", "-o", "-i", f"{disk}@@{EFI_START}M", settings, "::")
+        with forwarding(BootedImage(lab.namespace("uefi"), disk, *UEFI, *IOMMU), "UEFI",
+                        measured) as machine:
+            machine.log_in(PASSWORD, "Password: ")
+            yield machine
+
+    def test_the_service_is_ready_with_an_iommu(self, machine: BootedImage) -> None:
+        assert_ready(machine, "vfio-pci")
+        assert "cap_sys_admin" not in machine.service("CapabilityBoundingSet")
+        assert machine.shell("cat /sys/firmware/efi/fw_platform_size") == "64"
+
+    def test_the_settings_of_the_machine_are_applied(self, machine: BootedImage) -> None:
+        assert machine.shell("hostname") == "west-1"
+        assert "10.0.2.77/24" in machine.shell("ip -brief address")
+        assert "default via 10.0.2.2 " in machine.shell("ip route")
+
+    def test_a_second_start_reserves_no_more_hugepages(self, machine: BootedImage,
+                                                       measured: Measured) -> None:
+        pages = machine.shell("systemctl stop posthaste; cat /proc/sys/vm/nr_hugepages")
+        began = time.monotonic()
+        machine.shell("systemctl start posthaste")
+        measured("systemctl start to first message, emulated", machine.await_forwarding() - began)
+        assert machine.shell("cat /proc/sys/vm/nr_hugepages") == pages != "0"

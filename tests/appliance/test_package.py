@@ -1,0 +1,182 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The packages on an empty Debian 12 with systemd. The last test removes them."""
+from __future__ import annotations
+
+import concurrent.futures
+import os
+import pathlib
+import shutil
+import statistics
+import time
+from collections.abc import Callable, Iterator
+
+import pytest
+from scapy.layers.inet import IP, UDP
+from scapy.utils import wrpcap
+
+from container import Container
+from debian_system import install_debian, proxy_variables
+from lab.laboratory import ROOT, Laboratory, client
+from lab.namespaces import link, run, wait_until
+from messages import await_forwarding
+
+INSTALL = "apt-get install --yes"
+ROUTER = "/packages/posthaste_*.deb /packages/posthastectl_*.deb"
+Measured = Callable[[str, float], None]
+
+
+def download(root: pathlib.Path, script: str) -> None:
+    """Runs apt with the network of this machine; the container has none."""
+    run("chroot", root, "sh", "-ec", script, env={**proxy_variables(), **os.environ})
+
+
+@pytest.fixture(name="debian", scope="module")
+def debian_with_router(lab: Laboratory, packages: pathlib.Path, measured: Measured) -> Container:
+    root = lab.folder / "debian"
+    install_debian(root, ["systemd-sysv", "dbus"])
+    shutil.copytree(packages, root / "packages")
+    shutil.copy("/etc/hosts", root / "etc")
+    debian = Container(lab, root)
+    began = time.monotonic()
+    download(root, f"apt-get update; {INSTALL} --download-only {ROUTER}")
+    debian.shell(f"{INSTALL} {ROUTER}; posthastectl show ports || ! journalctl -u posthaste")
+    measured("empty Debian to running service", time.monotonic() - began)
+    link(lab.namespace("agents"), "edge", debian.space, "eth1")
+    lab.namespaces["agents"].address("edge", "192.0.2.2/24")
+    download(root, f"{INSTALL} --no-install-recommends --download-only /packages/*.deb")
+    debian.shell(f"{INSTALL} --no-install-recommends /packages/*.deb")
+    return debian
+
+
+@pytest.fixture(name="ini")
+def connected_configuration(debian: Container) -> Iterator[pathlib.Path]:
+    """The installed file, changed as its comment says. The router runs with it."""
+    ini = debian.root / "etc/posthaste/posthaste.ini"
+    installed = ini.read_text()
+    replace(ini, "net_null0,no-rx=1", "net_af_packet0,iface=eth1")
+    debian.shell("systemctl restart posthaste")
+    yield ini
+    print(debian.output("journalctl --lines 40 --unit posthaste"))
+    ini.write_text(installed)
+    debian.shell("systemctl restart posthaste")
+
+
+def replace(file: pathlib.Path, old: str, new: str) -> None:
+    assert old in file.read_text()
+    file.write_text(file.read_text().replace(old, new))
+
+
+def test_lintian_finds_no_error(packages: pathlib.Path) -> None:
+    checked = run("lintian", "--fail-on", "error", *packages.glob("*.deb"), check=False)
+    assert checked.returncode == 0, checked.stdout + checked.stderr
+
+
+def test_the_service_runs_without_root(debian: Container) -> None:
+    assert debian.service("ActiveState") == "active"
+    assert debian.service("UnitFileState") == "enabled"
+    assert debian.output(f"stat -c %U /proc/{debian.service('MainPID')}") == "posthaste"
+
+
+def test_groups_decide_who_may_use_the_sockets(debian: Container) -> None:
+    def status(group: str, command: str) -> int:
+        return debian.shell(f"runuser -u nobody -g {group} -- posthastectl {command}",
+                            check=False).returncode
+    monitor = "--socket /run/posthaste-monitor/posthaste.sock"
+    assert status("posthaste", "reload") == 0
+    assert status("posthaste-monitor", "show ports") == 3
+    assert status("posthaste-monitor", f"{monitor} show ports") == 0
+    assert status("posthaste-monitor", f"{monitor} reload") != 0
+    assert status("nogroup", f"{monitor} show ports") == 3
+
+
+@pytest.mark.usefixtures("ini")
+def test_a_started_service_forwards(lab: Laboratory, debian: Container, measured: Measured) -> None:
+    times = []
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        for _ in range(5):
+            debian.shell("systemctl stop posthaste")
+            assert debian.service("Result") == "success"
+            began = time.monotonic()
+            started = pool.submit(debian.shell, "systemctl start posthaste")
+            arrived = await_forwarding(lab.namespaces["agents"], "192.0.2.2", "192.0.2.1", 30)
+            times.append(arrived - began)
+            started.result()
+    measured("systemctl start to first message, median of 5", statistics.median(times))
+
+
+def test_a_reload_succeeds_only_if_it_is_applied(debian: Container, ini: pathlib.Path) -> None:
+    pid = debian.service("MainPID")
+    replace(ini, "192.0.2.1/24", "192.0.2.7/24")
+    debian.shell("systemctl reload posthaste")
+    assert "192.0.2.7" in debian.output("posthastectl --json show ports")
+    for old, new in (("agents_max = 10000", "agents_max = 9000"), ("role = edge", "role = egde")):
+        replace(ini, old, new)
+        assert debian.shell("systemctl reload posthaste", check=False).returncode != 0
+    assert debian.service("MainPID") == pid
+
+
+def test_a_wrong_file_fails_the_start_with_a_reason(debian: Container, ini: pathlib.Path) -> None:
+    replace(ini, "iface=eth1\nrole", "iface=eth9\nrole")
+    assert debian.shell("systemctl restart posthaste", check=False).returncode != 0
+    assert "eth9" in debian.output("journalctl --sync; journalctl --unit posthaste")
+
+
+def test_file_and_agents_survive_an_upgrade_and_going_back(
+        lab: Laboratory, debian: Container, ini: pathlib.Path) -> None:
+    run(ROOT / "tools/package", "--build", lab.build, "--version", "99", "--output",
+        debian.root / "later")
+    agent = lab.agent(lab.namespaces["agents"], "192.0.2.2", "192.0.2.1")
+    agent.register(lease_ms=600_000)
+    text = ini.read_text()
+    for folder in ("later", "packages"):
+        pid = debian.service("MainPID")
+        debian.shell(f"{INSTALL} --allow-downgrades {ROUTER.replace('packages', folder)}")
+        assert debian.service("MainPID") not in (pid, "0")
+        assert ini.read_text() == text
+        assert str(agent.id) in debian.output("posthastectl show agents")
+
+
+@pytest.mark.usefixtures("ini")
+def test_a_backup_brings_the_agents_back(lab: Laboratory, debian: Container) -> None:
+    agent = lab.agent(lab.namespaces["agents"], "192.0.2.2", "192.0.2.1")
+    agent.register(lease_ms=600_000)
+    while_stopped = "systemctl stop posthaste; {}; systemctl start posthaste".format
+    debian.shell(while_stopped("tar -C /var/lib -cf /backup.tar posthaste"))
+    debian.shell(f"posthastectl agent remove {agent.id}")
+    debian.shell(while_stopped("rm /var/lib/posthaste/store.db*; tar -C /var/lib -xf /backup.tar"))
+    assert str(agent.id) in debian.output("posthastectl show agents")
+
+
+@pytest.mark.usefixtures("ini")
+def test_the_installed_clients_talk_to_each_other(lab: Laboratory, debian: Container) -> None:
+    libraries = debian.root / "usr/lib/x86_64-linux-gnu"
+    flags = run("env", f"PKG_CONFIG_LIBDIR={libraries}/pkgconfig",
+                f"PKG_CONFIG_SYSROOT_DIR={debian.root}",
+                "pkg-config", "--cflags", "--libs", "posthaste").stdout.split()
+    run("gcc", debian.root / "usr/share/doc/libposthaste-dev/examples/greeter.c", *flags,
+        "-o", debian.root / "greeter")
+    agents = lab.namespaces["agents"]
+    lab.spawn(agents.command("chroot", debian.root, "/greeter", "192.0.2.1"), None)
+    wait_until(lambda: "greet/hello" in debian.output("posthastectl show capabilities"), 30)
+    answer = agents.run("chroot", debian.root, "/usr/bin/posthaste-agent", "--router", "192.0.2.1",
+                        "request", "greet/hello", "Debian")
+    assert answer.stdout.strip() == "hello"
+
+
+def test_the_dissector_is_where_wireshark_looks(lab: Laboratory, debian: Container) -> None:
+    folders = dict(line.split(":", 1) for line in run("tshark", "-G", "folders").stdout.split("\n")
+                   if ":" in line)
+    script = f"{debian.root}{folders['Global Lua Plugins'].strip()}/posthaste.lua"
+    frame = client.Message(client.NAMESPACE, client.NAMESPACE, b"seen").encode()
+    wrpcap(str(lab.folder / "frame.pcap"), IP() / UDP(sport=50000, dport=4747) / frame)
+    assert run("tshark", "-X", f"lua_script:{script}", "-r", lab.folder / "frame.pcap",
+               "-Y", "posthaste").stdout.count("\n") == 1
+
+
+def test_remove_keeps_the_data_and_purge_deletes_it(debian: Container) -> None:
+    data = [debian.root / "etc/posthaste/posthaste.ini", debian.root / "var/lib/posthaste/store.db"]
+    debian.shell("apt-get remove --yes posthaste")
+    assert debian.service("ActiveState") == "inactive"
+    assert all(path.exists() for path in data)
+    debian.shell("apt-get purge --yes posthaste")
+    assert not any(path.parent.exists() for path in data)
