@@ -6,6 +6,7 @@ import argparse
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import sys
 import tempfile
@@ -21,7 +22,11 @@ OWN_PACKAGES = ("posthaste", "posthastectl", "python3-posthaste")
 DEBIAN_PACKAGES = ("bash-completion", "dbus", "dpdk", "e2fsprogs", "ethtool", "iputils-ping",
                    "less", "libnss-myhostname", "linux-image-amd64", "man-db", "nano", "nftables",
                    "systemd-resolved", "systemd-sysv", "systemd-timesyncd", "udev", "zstd")
-UNUSED_MODULES = ("sound", "drivers/gpu", "drivers/media", "drivers/net/wireless")
+UNUSED_MODULES = ("sound", "drivers/gpu", "drivers/media", "drivers/net/wireless", "net/wireless",
+                  "net/mac80211", "arch/x86/kvm")
+UNUSED_UNITS = ("apt-daily.timer", "apt-daily-upgrade.timer", "man-db.timer", "dpdk",
+                "e2scrub_reap", "modprobe@drm", "modprobe@fuse", "modprobe@configfs",
+                "modprobe@dm_mod", "modprobe@loop", "systemd-binfmt")
 DPKG_OPTIONS = ("path-exclude=/usr/share/locale/*", "path-exclude=/usr/share/doc/*",
                 "path-include=/usr/share/doc/*/copyright",
                 "path-include=/usr/share/doc/*posthaste*",
@@ -62,11 +67,13 @@ def install_system(root: pathlib.Path, packages: list[pathlib.Path],
     with tempfile.TemporaryDirectory(prefix="posthaste-") as readable:
         os.chmod(readable, 0o755)
         files = [shutil.copyfile(package, f"{readable}/{package.name}") for package in packages]
+        initramfs = shlex.quote(str(HERE / "image/initramfs-tools"))
         ssh = ["openssh-server"] if options.ssh_key else []
         install_debian(root, [*DEBIAN_PACKAGES, *ssh, *options.include, *files], options.mirror,
                        ["--hook-dir=/usr/share/mmdebstrap/hooks/file-mirror-automount",
                         "--essential-hook=echo man-db man-db/auto-update boolean false | "
                         'chroot "$1" debconf-set-selections',
+                        f'--essential-hook=cp -r {initramfs} "$1/etc"',
                         *(f"--dpkgopt={option}" for option in DPKG_OPTIONS)])
 
 
@@ -95,8 +102,7 @@ def configure_system(root: pathlib.Path, options: argparse.Namespace) -> None:
         run("install", "-D", "-m", "600", options.ssh_key, root / "root/.ssh/authorized_keys")
     run("chroot", root, "passwd", "--delete", "--expire", "root")
     run("chroot", root, "systemctl", "enable", "systemd-networkd", "posthaste-machine")
-    run("chroot", root, "systemctl", "mask", "dpdk.service", "e2scrub_reap.service",
-        "apt-daily.timer", "apt-daily-upgrade.timer", "man-db.timer")
+    run("chroot", root, "systemctl", "mask", *UNUSED_UNITS)
 
 
 def parse_arguments() -> argparse.Namespace:
