@@ -36,8 +36,8 @@ class BootedImage:
             self.process = subprocess.Popen(hosts.command(
                 "setpriv", "--pdeathsig", "TERM", "timeout", LIFETIME_SECONDS,
                 "qemu-system-x86_64", "-nodefaults", "-no-user-config", "-display", "none",
-                "-machine", "q35", "-accel", "tcg,thread=multi", "-cpu", "max", "-smp", 2,
-                "-m", 1536, *options,
+                "-machine", "q35", "-accel", "tcg,thread=multi", "-cpu", "max,la57=off",
+                "-smp", 2, "-m", 1536, *options,
                 "-chardev", f"socket,id=console,fd={there.fileno()}", "-serial", "chardev:console",
                 "-drive", f"file={disk},format=raw,if=none,id=disk,cache=unsafe",
                 "-device", "virtio-blk-pci,drive=disk,addr=2,bootindex=0",

@@ -24,7 +24,7 @@ class Container:
                 "systemd-nspawn", "--boot", "--directory", root, "--machine", lab.prefix,
                 "--register=no", "--link-journal=no", "--console=read-only",
                 *([] if os.path.exists("/run/systemd/system") else ["--keep-unit"]),
-                "--capability=CAP_NET_ADMIN,CAP_IPC_LOCK,CAP_BPF",
+                "--capability=CAP_NET_ADMIN,CAP_IPC_LOCK",
                 f"--network-namespace-path=/run/netns/{self.space.name}"], output)
         lab.closing.append(self)
         self.init = wait_until(self._booted_init, 60, log.read_text)

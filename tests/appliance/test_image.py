@@ -24,7 +24,7 @@ CONFIGURATION = f"""\
 cores = 0, 1
 share_cores = yes
 [dataplane]
-idle_sleep_us = 2000
+idle_sleep_us = 10000
 [agents]
 agents_max = 10000
 [store]
@@ -170,3 +170,22 @@ class TestUefi:
         machine.shell("systemctl start posthaste")
         measured("systemctl start to first message, emulated", machine.await_forwarding() - began)
         assert machine.shell("cat /proc/sys/vm/nr_hugepages") == pages != "0"
+
+    @pytest.mark.parametrize("device, added", [
+        ("net_tap0,iface=tap0", ""), ("net_af_xdp0,iface=veth0", "CAP_SYS_ADMIN CAP_DAC_OVERRIDE")])
+    def test_the_capabilities_suffice_for_a_port(self, machine: BootedImage, device: str,
+                                                 added: str) -> None:
+        if added:
+            folder = "/run/systemd/system/posthaste.service.d"
+            text = rf"[Service]\nAmbientCapabilities={added}\nCapabilityBoundingSet={added}\n"
+            machine.shell(f"mkdir {folder}; printf '{text}' >{folder}/override.conf; "
+                          "systemctl daemon-reload")
+        machine.shell("ip link add veth0 up type veth peer name veth1 && ip link set veth1 up && "
+                      f"sed -i.old s/{EDGE.device}/{device}/ /etc/posthaste/posthaste.ini")
+        try:
+            machine.shell("systemctl restart posthaste || ! journalctl -o cat -n 30 -u posthaste")
+            assert device.split(",")[0] in machine.shell("posthastectl --json show ports")
+        finally:
+            machine.shell("mv /etc/posthaste/posthaste.ini.old /etc/posthaste/posthaste.ini; "
+                          "systemctl revert posthaste; systemctl restart posthaste; "
+                          "ip link delete veth0")

@@ -121,6 +121,21 @@ def test_a_wrong_file_fails_the_start_with_a_reason(debian: Container, ini: path
     assert "eth9" in debian.output("journalctl --sync; journalctl --unit posthaste")
 
 
+def test_the_production_example_can_change_its_keys(debian: Container, ini: pathlib.Path) -> None:
+    shutil.copy(debian.root / "usr/share/doc/posthaste/production.ini", ini)
+    for old, new in (("hugepages = yes", "hugepages = no"), ("= 1000000", "= 10000"),
+                     ("cores = 1, 2, 3", "share_cores = yes"),
+                     ("0000:03:00.0", "net_null0,no-rx=1"), ("0000:04:00.0", "net_null1,no-rx=1")):
+        replace(ini, old, new)
+    debian.space.address("lo", "192.168.10.1/32")
+    new_key = "head -c 32 /dev/urandom | base64"
+    debian.shell(f"{new_key} >keyring; install -o posthaste -m 600 keyring /var/lib/posthaste; "
+                 "systemctl restart posthaste; systemctl reload posthaste")
+    key = debian.output(new_key)
+    debian.shell(f"posthastectl cluster keys install {key}; systemctl stop posthaste")
+    assert key in (debian.root / "var/lib/posthaste/keyring").read_text()
+
+
 def test_file_and_agents_survive_an_upgrade_and_going_back(
         lab: Laboratory, debian: Container, ini: pathlib.Path) -> None:
     run(ROOT / "tools/package", "--build", lab.build, "--version", "99", "--output",
