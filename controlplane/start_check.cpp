@@ -131,7 +131,8 @@ class StartCheck {
         } else if (!config_.admin.monitor_socket.empty()) {
             check_socket("monitor_socket", config_.admin.monitor_socket);
         }
-        if (const auto cpus = place_threads(config_, available_cpus()); !cpus.has_value()) {
+        if (const auto cpus = place_threads(config_, available_cpus(config_.eal.cores));
+            !cpus.has_value()) {
             add("eal", "cores", tl::unexpected(cpus.error()));
         }
     }

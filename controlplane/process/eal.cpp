@@ -58,15 +58,25 @@ bool listens_by_memif(const Config& config) {
 
 }  // namespace
 
-std::vector<unsigned> available_cpus() {
-    cpu_set_t set;
-    CPU_ZERO(&set);
+std::vector<unsigned> available_cpus(const std::vector<unsigned>& named) {
+    cpu_set_t inherited;
+    if (sched_getaffinity(0, sizeof inherited, &inherited) != 0) {
+        return {};
+    }
+    cpu_set_t set = inherited;
+    for (const unsigned cpu : named) {
+        CPU_SET(cpu, &set);
+    }
+    // The kernel leaves out cpus that are offline or outside the cpuset (sched_setaffinity(2)).
+    if (!CPU_EQUAL(&set, &inherited)) {
+        sched_setaffinity(0, sizeof set, &set);
+        sched_getaffinity(0, sizeof set, &set);
+        sched_setaffinity(0, sizeof inherited, &inherited);
+    }
     std::vector<unsigned> cpus;
-    if (sched_getaffinity(0, sizeof(set), &set) == 0) {
-        for (unsigned cpu = 0; cpu < CPU_SETSIZE; ++cpu) {
-            if (CPU_ISSET(cpu, &set)) {
-                cpus.push_back(cpu);
-            }
+    for (unsigned cpu = 0; cpu < CPU_SETSIZE; ++cpu) {
+        if (CPU_ISSET(cpu, &set)) {
+            cpus.push_back(cpu);
         }
     }
     return cpus;
@@ -167,7 +177,7 @@ std::vector<std::string> eal_arguments(const Config& config,
 }
 
 tl::expected<std::unique_ptr<Eal>, std::string> Eal::start(const Config& config) {
-    auto cpus = place_threads(config, available_cpus());
+    auto cpus = place_threads(config, available_cpus(config.eal.cores));
     if (!cpus) {
         return tl::unexpected(std::move(cpus).error());
     }

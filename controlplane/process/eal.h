@@ -20,8 +20,9 @@ namespace posthaste::controlplane {
 [[nodiscard]] tl::expected<std::vector<unsigned>, std::string> place_threads(
     const Config& config, const std::vector<unsigned>& available);
 
-// The affinity mask of this process.
-[[nodiscard]] std::vector<unsigned> available_cpus();
+// The affinity mask of this process, and those of the `named` cpus that the kernel would add to it.
+// No process inherits the cpus that isolcpus keeps free for the workers.
+[[nodiscard]] std::vector<unsigned> available_cpus(const std::vector<unsigned>& named = {});
 
 // Lcore 0 is the control thread, lcore w + 1 is worker w. memory_plan.h computes `memory_mb`.
 [[nodiscard]] std::vector<std::string> eal_arguments(const Config& config,

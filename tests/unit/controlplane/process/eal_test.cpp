@@ -3,8 +3,10 @@
 #include "controlplane/process/eal.h"
 
 #include <gtest/gtest.h>
+#include <sched.h>
 
 #include <algorithm>
+#include <thread>
 
 namespace posthaste::controlplane {
 namespace {
@@ -164,6 +166,18 @@ TEST(available_cpus, this_process_runs_on_one_of_them) {
     const auto cpus = available_cpus();
     ASSERT_FALSE(cpus.empty());
     EXPECT_TRUE(std::is_sorted(cpus.begin(), cpus.end()));
+}
+
+TEST(available_cpus, a_named_cpu_need_not_be_inherited_but_must_exist) {
+    const Cpus all = available_cpus();
+    std::thread([&all] {
+        cpu_set_t first;
+        CPU_ZERO(&first);
+        CPU_SET(all.front(), &first);
+        ASSERT_EQ(sched_setaffinity(0, sizeof first, &first), 0);
+        EXPECT_EQ(available_cpus(all), all);
+        EXPECT_EQ(available_cpus({CPU_SETSIZE - 1}), Cpus{all.front()});
+    }).join();
 }
 
 }  // namespace
