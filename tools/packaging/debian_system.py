@@ -12,11 +12,11 @@ from build_steps import Failed, run
 SUITE = "bookworm"
 
 
-def machine_mirrors() -> list[str]:
+def machine_mirrors(components: str) -> list[str]:
     """Lines for sources.list: Debian and its updates, as apt has them here."""
     listed = run("apt-get", "indextargets", "--format", "$(CODENAME) $(REPO_URI)",
                  "Origin: Debian", "Component: main", "Identifier: Packages")
-    mirrors = {suite: f"deb {address} {suite} main"
+    mirrors = {suite: f"deb {address} {suite} {components}"
                for suite, _, address in (line.partition(" ") for line in listed.splitlines())
                if suite in (SUITE, f"{SUITE}-updates", f"{SUITE}-security")}
     if SUITE not in mirrors:
@@ -34,9 +34,11 @@ def proxy_variables() -> dict[str, str]:
 
 def install_debian(root: pathlib.Path, packages: Sequence[str], mirrors: Sequence[str] = (),
                    options: Sequence[str] = ()) -> None:
+    firmware = any(package.startswith("firmware-") for package in packages)
+    components = "main non-free-firmware" if firmware else "main"
     # Mounts and processes end with these namespaces, also if the installation is interrupted.
     run("unshare", "--mount", "--pid", "--kill-child", "--mount-proc",
         "mmdebstrap", "--mode=root", "--variant=apt", "--architectures=amd64",
         *(f"--include={package}" for package in packages), *options,
-        SUITE, root, *(mirrors or machine_mirrors()),
+        f"--components={components}", SUITE, root, *(mirrors or machine_mirrors(components)),
         env={**proxy_variables(), **os.environ, "DPKG_FORCE": "unsafe-io"})
