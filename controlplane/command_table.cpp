@@ -376,7 +376,7 @@ constexpr std::array kCommands{
     Command{"top",
             {},
             kTopOptions,
-            "Show the agents that send and receive most frames now (sampled, without multicast).",
+            "Show the agents that send and receive most frames now (sampled, no multicast).",
             [](Operations& o, const Arguments& a) { return o.top(a.number("limit", 20)); }},
     Command{"trace",
             {},

@@ -271,7 +271,7 @@ def malformed_message():
     add("magic", message(magic=0x4850), "bad_magic")
     add("version-0", message(version=0), "bad_version", True)
     add("version-2", message(version=2), "bad_version", True)
-    for kind in (0, 2, 15, 23, 24, 255):
+    for kind in (0, 2, 15, 24, 254, 255):
         add(f"type-{kind}", message(type=kind, flags=WANT_ERROR), "bad_type", True)
     for kind in (20, 21, 22):
         add(f"type-{kind}", message(type=kind, flags=WANT_ERROR), "bad_type")

@@ -313,7 +313,7 @@ TEST(parse, each_port_role_takes_its_own_types) {
         if (type == 1 || type == 22) {
             spec.destination = agent(2);
         }
-        const bool edge = type == 1 || (type >= 16 && type <= 19);
+        const bool edge = type == 1 || (type >= 16 && type <= 19) || type == 23;
         EXPECT_EQ(verdict(spec), edge ? Drop::none : Drop::bad_type) << type;
         spec.flags = flag::relayed;
         const bool fabric = type == 1 || type == 22 || type == 25 || type == 26;
@@ -414,7 +414,7 @@ TEST(parse, of_several_faults_the_first_in_the_list_of_drops_is_named) {
          }},
         {Drop::bad_addressing, [](FrameSpec& s) { s.addressing_strategy = 9; }},
         {Drop::bad_agent_id, [](FrameSpec& s) { s.source = {}; }},
-        {Drop::bad_type, [](FrameSpec& s) { s.type = Type::hello; }},
+        {Drop::bad_type, [](FrameSpec& s) { s.type = Type::cookie; }},
         {Drop::wrong_udp_port, [](FrameSpec& s) { s.destination_port = 53; }},
         {Drop::wrong_address, [](FrameSpec& s) { s.destination_ip = ipv4(3); }},
         {Drop::wrong_vlan, [](FrameSpec& s) { s.tag = 7; }},
