@@ -93,6 +93,9 @@ std::string value_of(Draw& draw, const KeyRow& key) {
         case KeyType::flags:
             return draw.chance(50) ? "dotall" : "utf8, caseless";
         case KeyType::text:
+            if (key.rule == TextRule::listen) {
+                return word_of(draw, "off, 0.0.0.0, 10.9.0.1:80, [::1]:9747");
+            }
             return key.rule == TextRule::capability ? "vision/" + std::to_string(draw.number(0, 9))
                    : key.rule == TextRule::name     ? draw.name()
                    : key.rule == TextRule::node     ? "West-" + std::to_string(draw.number(0, 9))
@@ -130,6 +133,11 @@ void draw_ports(Draw& draw, Config& config) {
         port.name = "p" + std::to_string(i);
         port.device = "net_null" + std::to_string(i) + "," + draw.text(1, 40);
         port.role = i == 0 ? dataplane::Role::edge : dataplane::Role::fabric;
+        if (port.role == dataplane::Role::fabric) {
+            port.identity = IdentityMode::open;
+            port.require_cookie = false;
+            port.source_check = PortConfig{}.source_check;
+        }
         const std::string net = "10." + std::to_string(i) + ".0.";
         port.addresses = {*routing::Prefix::from_text(net + "1/24")};
         if (draw.chance(50)) {
@@ -143,6 +151,19 @@ void draw_ports(Draw& draw, Config& config) {
             port.workers = {config.dataplane.workers - 1};
         }
         config.ports.push_back(port);
+    }
+}
+
+void draw_tenants(Draw& draw, Config& config) {
+    const bool needed = config.ports[0].identity == IdentityMode::token;
+    for (std::int64_t i = draw.number(needed ? 1 : 0, 3); i > 0; --i) {
+        TenantConfig& tenant = config.tenants.emplace_back();
+        fill(draw, SectionKind::tenant, &tenant);
+        tenant.name = "t" + std::to_string(i);
+        tenant.secret_file = "/etc/" + draw.name();
+        tenant.ids = {"7e5" + std::to_string(i) + "*"};
+        tenant.capabilities = {"vision/*", "mail/send"};
+        tenant.ports = {"p0"};
     }
 }
 
@@ -189,6 +210,7 @@ Config draw_config(Draw& draw) {
     config.dataplane.tx_backlog = std::min<std::uint32_t>(config.dataplane.tx_backlog, 4'096);
     config.eal.memory_mb = 1'048'576;
     draw_ports(draw, config);
+    draw_tenants(draw, config);
     draw_cluster(draw, config);
     for (std::int64_t i = draw.number(0, 5); i > 0; --i) {
         RouterConfig router;

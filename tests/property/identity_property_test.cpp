@@ -113,6 +113,7 @@ class identity_property : public testing::TestWithParam<IdentityMode> {
     // Each agent registers, deregisters, and registers again at host 9.
     void record_agents() {
         for (std::uint8_t number = 1; number <= 100; ++number) {
+            turn();
             const AgentKey& key = keys_.emplace_back(number);
             ids_.push_back(GetParam() == IdentityMode::key
                                ? routing::key_id(routing::fingerprint_of(key.stated))
