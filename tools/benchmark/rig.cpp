@@ -326,9 +326,13 @@ double Rig::own_instructions(Traffic traffic) {
     const unsigned turns = std::max(1U, kFrames / options_.burst);
     const Subject& subject = subjects_[static_cast<std::size_t>(traffic)];
     filling_ = subject.generator.get();
-    const std::uint64_t whole = count_instructions([&subject, turns] {
+    // The clock stands still. Stepping is so slow that each burst would else do the work that a
+    // worker does once in a millisecond.
+    const std::uint64_t now = rte_rdtsc();
+    subject.worker->run_once(now);
+    const std::uint64_t whole = count_instructions([&subject, turns, now] {
         for (unsigned i = 0; i < turns; ++i) {
-            subject.worker->run_once(rte_rdtsc());
+            subject.worker->run_once(now);
         }
     });
     const std::uint64_t others = count_instructions([this, turns] {
