@@ -12,7 +12,7 @@ from build_steps import Failed, run
 SUITE = "bookworm"
 
 
-def machine_mirrors(components: str) -> list[str]:
+def machine_mirrors(components: str = "main") -> list[str]:
     """Lines for sources.list: Debian and its updates, as apt has them here."""
     listed = run("apt-get", "indextargets", "--format", "$(CODENAME) $(REPO_URI)",
                  "Origin: Debian", "Component: main", "Identifier: Packages")
