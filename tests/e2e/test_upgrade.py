@@ -7,6 +7,7 @@ import os
 import pathlib
 
 from lab.cluster import Cluster, exchange
+from lab.keyed import keyed_at
 from lab.laboratory import program
 from lab.namespaces import wait_until
 
@@ -88,5 +89,8 @@ def test_a_cluster_delivers_while_it_is_upgraded_and_when_a_router_goes_back(lab
     upgrade.check()
     for number in upgrade.cluster.routers:
         upgrade.replace(number, program(lab.build, "posthaste"))
+        upgrade.providers[number].append(
+            keyed_at(upgrade.cluster, number, capabilities=[NAME], lease_ms=600_000))
+        upgrade.check()
     upgrade.replace(ROUTERS, program(upgrade.earlier, "posthaste"))
     upgrade.replace(ROUTERS, program(lab.build, "posthaste"))
