@@ -42,25 +42,27 @@ MHD_Result serve_http(void* respond,
                       const char* /*version*/,
                       const char* /*body*/,
                       std::size_t* body_bytes,
-                      void** state) try {
-    if (std::string_view(method) != "GET" && std::string_view(method) != "HEAD") {
-        return queue_response(connection, {405, "this server is read-only; use GET\n"});
+                      void** state) {
+    try {
+        if (std::string_view(method) != "GET" && std::string_view(method) != "HEAD") {
+            return queue_response(connection, {405, "this server is read-only; use GET\n"});
+        }
+        if (std::exchange(*state, respond) == nullptr) {
+            return MHD_YES;
+        }
+        if (*body_bytes != 0) {
+            return MHD_NO;
+        }
+        HttpRequest request{path};
+        MHD_get_connection_values(connection, MHD_GET_ARGUMENT_KIND, add_to_query, &request);
+        if (const char* const host =
+                MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Host")) {
+            request.host = host;
+        }
+        return queue_response(connection, (*static_cast<HttpServer::Respond*>(respond))(request));
+    } catch (const std::exception& error) {
+        return queue_response(connection, {500, error.what()});
     }
-    if (std::exchange(*state, respond) == nullptr) {
-        return MHD_YES;
-    }
-    if (*body_bytes != 0) {
-        return MHD_NO;
-    }
-    HttpRequest request{path};
-    MHD_get_connection_values(connection, MHD_GET_ARGUMENT_KIND, add_to_query, &request);
-    if (const char* const host = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Host")) {
-        request.host = host;
-    }
-    return queue_response(connection, (*static_cast<HttpServer::Respond*>(respond))(request));
-
-} catch (const std::exception& error) {
-    return queue_response(connection, {500, error.what()});
 }
 
 }  // namespace
