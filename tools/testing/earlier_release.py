@@ -1,0 +1,138 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""Builds the router and posthastectl of an earlier commit, and prints their build folder.
+
+The programs are kept in $XDG_CACHE_HOME/posthaste (default: ~/.cache/posthaste), for all clones.
+"""
+from __future__ import annotations
+
+import argparse
+import fcntl
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+# The release that upgrades begin with, and that benchmarks compare with.
+RELEASE = "d627855319b224d4ead1dff276375c1114cd9ad7"
+PROGRAMS = ("controlplane/posthaste", "tools/posthastectl")
+# The options that compile fastest. What lcores run is optimised all the same.
+QUICK = ("--buildtype=release", "-Doptimization=0", "--unity=on", "--unity-size=40")
+# These would make a kept build depend on who asked for it first.
+COMPILER_VARIABLES = ("CC", "CXX", "CC_LD", "CXX_LD", "CFLAGS", "CXXFLAGS", "CPPFLAGS", "LDFLAGS")
+
+
+class MissingCommit(Exception):
+    """The history does not have the commit, as in a shallow clone."""
+
+
+class BuildFailure(Exception):
+    """The commit could not be built; the text names the command that failed."""
+
+
+def build_of(commit: str = RELEASE, *, optimized: bool = True, jobs: int = 0) -> pathlib.Path:
+    """The folder with the PROGRAMS of a commit, compiled as its tools/build_release does.
+
+    The first call compiles for minutes, with `jobs` compilers (0: one for each processor) and its
+    output on stderr. Without `optimized`, a build that compiles faster is good enough."""
+    if folder := kept_build(commit, optimized=optimized):
+        return folder
+    folder = folder_of(full_name(commit), optimized)
+    folder.parent.mkdir(parents=True, exist_ok=True)
+    with open(folder.with_suffix(".lock"), "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not is_usable(folder):  # another process may have built it meanwhile
+            compile_into(folder, full_name(commit), optimized,
+                         jobs or len(os.sched_getaffinity(0)), lock.fileno())
+    return folder
+
+
+def kept_build(commit: str = RELEASE, *, optimized: bool = True) -> pathlib.Path | None:
+    """What build_of() returns without compiling. None where it has to compile; raises
+    MissingCommit where it cannot."""
+    for kind in (True,) if optimized else (True, False):
+        if is_usable(folder_of(commit, kind)):  # a full name needs no history
+            return folder_of(commit, kind)
+    name = full_name(commit)
+    return None if name == commit else kept_build(name, optimized=optimized)
+
+
+def folder_of(name: str, optimized: bool) -> pathlib.Path:
+    cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
+    return cache.resolve() / "posthaste" / f"{name}-{'release' if optimized else 'quick'}"
+
+
+def full_name(commit: str) -> str:
+    found = subprocess.run(["git", "rev-parse", "--quiet", "--verify", f"{commit}^{{commit}}"],
+                           cwd=ROOT, capture_output=True, text=True, check=False)
+    if found.returncode != 0:
+        why = found.stderr.partition("\n")[0] or "in a shallow clone, run: git fetch --unshallow"
+        raise MissingCommit(f"the history has no commit {commit[:12]} ({why})")
+    return found.stdout.strip()
+
+
+def is_usable(folder: pathlib.Path) -> bool:
+    """True where the programs start. They do not after an upgrade has removed their libraries."""
+    try:
+        return all(subprocess.run([folder / program, "--help"], capture_output=True,
+                                  check=False).returncode == 0 for program in PROGRAMS)
+    except OSError:
+        return False
+
+
+def compile_into(folder: pathlib.Path, name: str, optimized: bool, jobs: int, lock: int) -> None:
+    """Compiles beside the folder. The folder appears in one step, and only when it is complete."""
+    tree = folder.with_suffix(".partial")
+    shutil.rmtree(tree, ignore_errors=True)
+    tree.mkdir()
+    env = {key: value for key, value in os.environ.items() if key not in COMPILER_VARIABLES}
+    env.update(CCACHE_BASEDIR=str(tree), CCACHE_NOHASHDIR="1")
+
+    def run(*command: str | pathlib.Path, cwd: pathlib.Path = tree) -> None:
+        # The command inherits the lock: if it outlives this process, the next build waits for it.
+        if subprocess.run(command, cwd=cwd, env=env, stdin=subprocess.DEVNULL, stdout=2,
+                          pass_fds=[lock], check=False).returncode != 0:
+            raise BuildFailure(f"{name[:12]}: failed: {' '.join(map(str, command))}")
+
+    try:
+        run("git", "archive", "--output", tree / "sources.tar", name, cwd=ROOT)
+        run("tar", "--extract", "--file", "sources.tar")
+        if not optimized:
+            run("meson", "setup", "build-release", *QUICK)
+        run("bash", "tools/build_release", f"-j{jobs}", *PROGRAMS)
+        for program in PROGRAMS:
+            (tree / "finished" / program).parent.mkdir(parents=True, exist_ok=True)
+            (tree / "build-release" / program).rename(tree / "finished" / program)
+        if not is_usable(tree / "finished"):
+            raise BuildFailure(f"{name[:12]}: the compiled programs do not start")
+        shutil.rmtree(folder, ignore_errors=True)
+        (tree / "finished").rename(folder)
+    finally:
+        shutil.rmtree(tree, ignore_errors=True)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(
+        prog="tools/testing/earlier_release.py", description=__doc__,
+        epilog="status: 0 built or kept, 1 the build failed, 3 the history lacks the commit")
+    parser.add_argument("commit", nargs="?", default=RELEASE, help=f"default: {RELEASE[:7]}")
+    parser.add_argument("--quick", action="store_true",
+                        help="compile without optimisation, unless an optimised build is kept")
+    parser.add_argument("--jobs", type=int, default=0, help="default: one for each processor")
+    options = parser.parse_args()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        print(build_of(options.commit, optimized=not options.quick, jobs=options.jobs))
+    except (MissingCommit, BuildFailure, OSError) as error:
+        print(f"earlier_release: {error}", file=sys.stderr)
+        return 3 if isinstance(error, MissingCommit) else 1
+    except KeyboardInterrupt:
+        return 130
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
