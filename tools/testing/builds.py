@@ -103,7 +103,7 @@ BENCHMARKS = ("tools/benchmark/posthaste-bench", "tools/benchmark/request-timer"
 # As users run it, but with assertions: the programs, and tests whose worth grows with their number.
 OPTIMIZED = Build(
     ROOT / "build", "g++", (*UNITY, "-Ddebug=false"),
-    ("property", "sim", "benchmark", "memory"),
+    ("property", "sim", "benchmark", "memory", "optimized"),
     PROGRAMS + BENCHMARKS, sanitized=False, linker="bfd")
 # To compile with optimisation takes twice as long, which the tests do not win back. Line numbers
 # are all that the report of a sanitizer needs.

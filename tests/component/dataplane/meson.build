@@ -1,3 +1,8 @@
+# These run twice: with sanitizers, and in the optimised build.
+fast_path_tests = [
+  'fast_path_test.cpp',
+]
+
 test(
   'component-dataplane',
   executable(
@@ -7,17 +12,28 @@ test(
       'capability_test.cpp',
       'flow_entries_test.cpp',
       'fan_out_test.cpp',
-      'fast_path_test.cpp',
       'flow_lookup_test.cpp',
       'lookup_test.cpp',
       'policy_test.cpp',
       'route_use_test.cpp',
-      'silence_test.cpp',
       'worker_test.cpp',
+      fast_path_tests,
     ],
     dependencies: [eal_fixture, gtest_main, pipeline, ring_router],
   ),
   suite: 'component',
+  protocol: 'gtest',
+)
+
+# The worker as g++ optimises it. silence_test replaces malloc, which a sanitizer does not allow.
+test(
+  'optimized-dataplane',
+  executable(
+    'optimized-dataplane',
+    ['silence_test.cpp', fast_path_tests],
+    dependencies: [eal_fixture, gtest_main, pipeline, ring_router],
+  ),
+  suite: 'optimized',
   protocol: 'gtest',
 )
 
