@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* An agent with a socket. A thread serves it, so that the registration lasts while the program does
  * something else. */
+#include "agent.h"
+
 #include <errno.h>
 #include <netdb.h>
 #include <poll.h>
@@ -11,106 +13,6 @@
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
-
-#include "internal.h"
-
-enum {
-    ROUTERS_MAX = 16,
-    BATCH = 64, /* datagrams of one system call */
-    DATAGRAM_MAX = 9216,
-    ON_THE_WAY_MAX = 4 << 20, /* bytes; then ph_send() waits until half has arrived */
-    SOCKET_BYTES = 4 << 20,   /* asked for; the system may grant less */
-    STAGE_BYTES = 16 << 10,
-    STAGE_US = 200, /* a message that follows another one sooner waits for others */
-    OPEN_MS = 10000,
-    CLOSE_MS = 1000,
-};
-
-/* A thread that waits for an answer. */
-struct waiter {
-    struct waiter* next;
-    uint64_t ticket;
-    bool done;
-    ph_error error;
-    ph_message* answer;
-};
-
-/* Messages that the core has not got yet. With them, ph_send() seldom takes the lock that the
- * thread needs for each datagram. */
-struct stage {
-    ph_address to;
-    ph_flags flags;
-    uint64_t sent_at;
-    size_t used;
-    uint8_t bytes[STAGE_BYTES]; /* the length of each, and its data */
-};
-
-struct ph_agent {
-    ph_core* core;
-    int socket;
-    int wake;  /* for the thread */
-    int ready; /* readable while messages wait */
-    struct sockaddr_storage address[ROUTERS_MAX];
-    socklen_t address_bytes;
-    unsigned moves; /* as in the registration, when the socket was connected */
-    unsigned routers;
-    pthread_t thread;
-    pthread_mutex_t staging; /* taken before `lock` */
-    struct stage stage;
-    pthread_mutex_t lock;   /* of everything below, and of the core */
-    pthread_cond_t changed; /* an answer, the state, or nothing is on its way any more */
-    pthread_cond_t arrived;
-    pthread_cond_t room;
-    atomic_bool full; /* very much is on its way */
-    atomic_bool ended;
-    atomic_bool has_taken;    /* there are messages in `taken` */
-    struct stored_list inbox; /* messages for the program */
-    pthread_mutex_t taking;   /* of `taken`, so that receiving threads seldom take the other lock */
-    struct stored_list taken; /* from the inbox, all at once */
-    struct waiter* waiters;
-    uint64_t next; /* when the thread wakes up */
-    ph_state state;
-    ph_error cause; /* of the state */
-    bool closing;
-};
-
-static uint64_t now_us(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
-
-static struct timespec time_of(uint64_t us) {
-    return (struct timespec){.tv_sec = (time_t)(us / 1000000),
-                             .tv_nsec = (long)(us % 1000000) * 1000};
-}
-
-static uint64_t deadline_in(int timeout_ms) {
-    return timeout_ms < 0 ? NEVER : later(now_us(), (uint64_t)timeout_ms * MS);
-}
-
-/* Waits for a condition until the deadline. False: it has passed. */
-static bool await(ph_agent* agent, pthread_cond_t* condition, uint64_t deadline) {
-    if (deadline == NEVER) {
-        return pthread_cond_wait(condition, &agent->lock) == 0;
-    }
-    const struct timespec until = time_of(deadline);
-    return pthread_cond_timedwait(condition, &agent->lock, &until) == 0;
-}
-
-static void signal_fd(int fd) {
-    const uint64_t one = 1;
-    if (write(fd, &one, sizeof one) < 0) {
-        return; /* it is readable already */
-    }
-}
-
-static void clear_fd(int fd) {
-    uint64_t count;
-    if (read(fd, &count, sizeof count) < 0) {
-        return; /* it was not readable */
-    }
-}
 
 /* Connects the socket to the router. The kernel then finds the way, and the address of this host,
  * once and not for each datagram. */
@@ -210,8 +112,7 @@ static uint64_t work(ph_agent* agent, uint64_t now) {
     return due;
 }
 
-/* After every use of the core by a thread of the program. */
-static void settle(ph_agent* agent, uint64_t now) {
+void settle(ph_agent* agent, uint64_t now) {
     const uint64_t due = work(agent, now);
     if (due < agent->next) {
         agent->next = due;
@@ -219,19 +120,7 @@ static void settle(ph_agent* agent, uint64_t now) {
     }
 }
 
-/* Waits while very much is on its way. Without any lock, so that all else goes on. */
-static void await_room(ph_agent* agent) {
-    if (atomic_load(&agent->full)) {
-        pthread_mutex_lock(&agent->lock);
-        while (atomic_load(&agent->full) && !atomic_load(&agent->ended)) {
-            await(agent, &agent->room, NEVER);
-        }
-        pthread_mutex_unlock(&agent->lock);
-    }
-}
-
-/* Sends the messages of the stage. With the lock `staging`. */
-static ph_error unstage(ph_agent* agent) {
+ph_error unstage(ph_agent* agent) {
     struct stage* const stage = &agent->stage;
     ph_error error = PH_OK;
     if (stage->used == 0) {
@@ -303,8 +192,7 @@ static void* serve(void* argument) {
     return NULL;
 }
 
-/* Before other messages, so that all keep their order. */
-static void unstage_all(ph_agent* agent) {
+void unstage_all(ph_agent* agent) {
     pthread_mutex_lock(&agent->staging);
     unstage(agent);
     pthread_mutex_unlock(&agent->staging);
@@ -447,208 +335,4 @@ ph_id ph_agent_id(const ph_agent* agent) {
 
 int ph_fd(const ph_agent* agent) {
     return agent->ready;
-}
-
-/* --- messages --- */
-
-ph_error ph_request(ph_agent* agent,
-                    ph_address to,
-                    const void* data,
-                    size_t bytes,
-                    int timeout_ms,
-                    ph_message** answer) {
-    return ph_request_traced(agent, to, data, bytes, NULL, timeout_ms, answer);
-}
-
-ph_error ph_request_traced(ph_agent* agent,
-                           ph_address to,
-                           const void* data,
-                           size_t bytes,
-                           const char* traceparent,
-                           int timeout_ms,
-                           ph_message** answer) {
-    *answer = NULL;
-    struct trace trace;
-    if (!trace_from_text(&trace, traceparent)) {
-        return PH_INVALID;
-    }
-    if (message_error(&to, bytes) != PH_OK || to.addressing == TO_ALL) {
-        return to.addressing == TO_ALL ? PH_INVALID : message_error(&to, bytes);
-    }
-    unstage_all(agent);
-    const uint64_t timeout = timeout_ms < 0 ? NEVER : (uint64_t)timeout_ms * MS;
-    pthread_mutex_lock(&agent->lock);
-    const uint64_t now = now_us();
-    struct waiter waiter = {
-        .next = agent->waiters,
-        .ticket = ph_core_request_traced(agent->core, &to, data, bytes, traceparent, timeout, now),
-    };
-    if (waiter.ticket == 0) {
-        pthread_mutex_unlock(&agent->lock);
-        return PH_NO_MEMORY;
-    }
-    agent->waiters = &waiter;
-    settle(agent, now);
-    while (!waiter.done) { /* the core ends each request in time */
-        await(agent, &agent->changed, NEVER);
-    }
-    struct waiter** at = &agent->waiters;
-    while (*at != &waiter) {
-        at = &(*at)->next;
-    }
-    *at = waiter.next;
-    pthread_mutex_unlock(&agent->lock);
-    *answer = waiter.answer;
-    return waiter.error;
-}
-
-/* The thread sends what is left in the stage soon. */
-static void wake_soon(ph_agent* agent, uint64_t now) {
-    pthread_mutex_lock(&agent->lock);
-    if (agent->next > now + STAGE_US) {
-        agent->next = now + STAGE_US;
-        signal_fd(agent->wake);
-    }
-    pthread_mutex_unlock(&agent->lock);
-}
-
-/* Adds a message to the stage. False: there is no room, or the stage is for others. */
-static bool put_on_stage(
-    struct stage* stage, const ph_address* to, const void* data, size_t bytes, ph_flags flags) {
-    const uint32_t length = (uint32_t)bytes;
-    /* What may be refused goes to the core at once. */
-    if (to->addressing != TO_AGENT || bytes > STAGE_BYTES / 8 ||
-        stage->used + sizeof length + bytes > STAGE_BYTES || flags != stage->flags ||
-        !same_id(&to->id, &stage->to.id)) {
-        return false;
-    }
-    memcpy(stage->bytes + stage->used, &length, sizeof length);
-    if (bytes != 0) {
-        memcpy(stage->bytes + stage->used + sizeof length, data, bytes);
-    }
-    stage->used += sizeof length + bytes;
-    return true;
-}
-
-ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes, ph_flags flags) {
-    struct stage* const stage = &agent->stage;
-    if (atomic_load(&agent->ended)) {
-        return PH_CLOSED;
-    }
-    await_room(agent);
-    pthread_mutex_lock(&agent->staging);
-    if (stage->used != 0 && put_on_stage(stage, &to, data, bytes, flags)) {
-        pthread_mutex_unlock(&agent->staging);
-        return PH_OK;
-    }
-    const uint64_t now = now_us();
-    ph_error error = unstage(agent);
-    stage->to = to;
-    stage->flags = flags;
-    /* A single message does not wait. */
-    if (error == PH_OK && now - stage->sent_at < STAGE_US &&
-        put_on_stage(stage, &to, data, bytes, flags)) {
-        wake_soon(agent, now);
-    } else if (error == PH_OK) {
-        pthread_mutex_lock(&agent->lock);
-        error = ph_core_send(agent->core, &to, data, bytes, flags, now);
-        settle(agent, now);
-        pthread_mutex_unlock(&agent->lock);
-    }
-    stage->sent_at = now;
-    pthread_mutex_unlock(&agent->staging);
-    return error;
-}
-
-ph_error ph_send_traced(ph_agent* agent,
-                        ph_address to,
-                        const void* data,
-                        size_t bytes,
-                        const char* traceparent,
-                        ph_flags flags) {
-    if (atomic_load(&agent->ended)) {
-        return PH_CLOSED;
-    }
-    await_room(agent);
-    unstage_all(agent);
-    pthread_mutex_lock(&agent->lock);
-    const uint64_t now = now_us();
-    const ph_error error =
-        ph_core_send_traced(agent->core, &to, data, bytes, traceparent, flags, now);
-    settle(agent, now);
-    pthread_mutex_unlock(&agent->lock);
-    return error;
-}
-
-ph_error ph_flush(ph_agent* agent, int timeout_ms) {
-    unstage_all(agent);
-    const uint64_t deadline = deadline_in(timeout_ms);
-    pthread_mutex_lock(&agent->lock);
-    bool in_time = true;
-    while (in_time && ph_core_unreported(agent->core) != 0) {
-        in_time = await(agent, &agent->changed, deadline);
-    }
-    const ph_error error = ph_core_failure(agent->core);
-    pthread_mutex_unlock(&agent->lock);
-    return error != PH_OK || in_time ? error : PH_NO_ANSWER;
-}
-
-/* A message that has come. */
-static ph_message* take(ph_agent* agent) {
-    pthread_mutex_lock(&agent->taking);
-    if (agent->taken.first == NULL) {
-        pthread_mutex_lock(&agent->lock);
-        stored_append(&agent->taken, &agent->inbox);
-        agent->core->inbox_bytes = 0;
-        atomic_store(&agent->has_taken, agent->taken.first != NULL);
-        pthread_mutex_unlock(&agent->lock);
-    }
-    ph_message* const message = stored_take(&agent->taken);
-    if (message != NULL && agent->taken.first == NULL) {
-        atomic_store(&agent->has_taken, false);
-        pthread_mutex_lock(&agent->lock);
-        if (agent->inbox.first == NULL) {
-            clear_fd(agent->ready);
-        }
-        pthread_mutex_unlock(&agent->lock);
-    }
-    pthread_mutex_unlock(&agent->taking);
-    return message;
-}
-
-ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
-    ph_message* message = take(agent);
-    const uint64_t deadline = message == NULL ? deadline_in(timeout_ms) : 0;
-    bool goes_on = timeout_ms != 0;
-    while (message == NULL && goes_on) {
-        pthread_mutex_lock(&agent->lock);
-        while (agent->inbox.first == NULL && !atomic_load(&agent->has_taken) && goes_on) {
-            goes_on = agent->state < PH_REFUSED && await(agent, &agent->arrived, deadline);
-        }
-        pthread_mutex_unlock(&agent->lock);
-        message = take(agent);
-    }
-    if (message == NULL) {
-        errno = atomic_load(&agent->ended) ? ESHUTDOWN : ETIMEDOUT;
-    }
-    return message;
-}
-
-static ph_error answer(
-    ph_agent* agent, const ph_message* request, const void* data, size_t bytes, bool failed) {
-    unstage_all(agent);
-    pthread_mutex_lock(&agent->lock);
-    const uint64_t now = now_us();
-    const ph_error error = ph_core_reply(agent->core, request, data, bytes, failed, now);
-    settle(agent, now);
-    pthread_mutex_unlock(&agent->lock);
-    return error;
-}
-
-ph_error ph_reply(ph_agent* agent, const ph_message* request, const void* data, size_t bytes) {
-    return answer(agent, request, data, bytes, false);
-}
-
-ph_error ph_fail(ph_agent* agent, const ph_message* request, const char* reason) {
-    return answer(agent, request, reason, strlen(reason), true);
 }

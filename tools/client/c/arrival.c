@@ -328,6 +328,28 @@ static void complete(ph_core* core, struct transfer* transfer, uint64_t hash, ui
     ph_free(message);
 }
 
+/* Copies a fragment that the transfer does not have yet. */
+static void keep_fragment(struct transfer* transfer,
+                          const struct frame* frame,
+                          unsigned index,
+                          uint64_t now) {
+    transfer->has[index] = true;
+    ++transfer->held;
+    memcpy(transfer->data + index * transfer->fragment_bytes, frame->data, frame->bytes);
+    if (index + 1 == transfer->count) {
+        transfer->message->bytes = index * transfer->fragment_bytes + frame->bytes;
+    }
+    if (index > transfer->highest + 1 && transfer->highest + 1 < transfer->gap) {
+        transfer->gap = transfer->highest + 1;
+    }
+    transfer->highest = index > transfer->highest ? index : transfer->highest;
+    transfer->progress_at = now;
+    transfer->wait = kAskAgain;
+    while (transfer->received < transfer->count && transfer->has[transfer->received]) {
+        ++transfer->received;
+    }
+}
+
 static void fragment(ph_core* core, const struct frame* frame, uint64_t hash, uint64_t now) {
     size_t length = 0;
     const uint8_t* const tlv = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_FRAGMENT, &length);
@@ -366,21 +388,7 @@ static void fragment(ph_core* core, const struct frame* frame, uint64_t hash, ui
         return;
     }
     if (!transfer->has[index]) {
-        transfer->has[index] = true;
-        ++transfer->held;
-        memcpy(transfer->data + index * transfer->fragment_bytes, frame->data, frame->bytes);
-        if (last) {
-            transfer->message->bytes = index * transfer->fragment_bytes + frame->bytes;
-        }
-        if (index > transfer->highest + 1 && transfer->highest + 1 < transfer->gap) {
-            transfer->gap = transfer->highest + 1;
-        }
-        transfer->highest = index > transfer->highest ? index : transfer->highest;
-        transfer->progress_at = now;
-        transfer->wait = kAskAgain;
-        while (transfer->received < count && transfer->has[transfer->received]) {
-            ++transfer->received;
-        }
+        keep_fragment(transfer, frame, index, now);
     }
     if (transfer->held == count) {
         complete(core, transfer, hash, now);

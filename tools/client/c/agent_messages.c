@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How the threads of a program send and receive messages through an agent with a socket. */
+#include <errno.h>
+
+#include "agent.h"
+
+/* Waits while very much is on its way. Without any lock, so that all else goes on. */
+static void await_room(ph_agent* agent) {
+    if (atomic_load(&agent->full)) {
+        pthread_mutex_lock(&agent->lock);
+        while (atomic_load(&agent->full) && !atomic_load(&agent->ended)) {
+            await(agent, &agent->room, NEVER);
+        }
+        pthread_mutex_unlock(&agent->lock);
+    }
+}
+
+ph_error ph_request(ph_agent* agent,
+                    ph_address to,
+                    const void* data,
+                    size_t bytes,
+                    int timeout_ms,
+                    ph_message** answer) {
+    return ph_request_traced(agent, to, data, bytes, NULL, timeout_ms, answer);
+}
+
+ph_error ph_request_traced(ph_agent* agent,
+                           ph_address to,
+                           const void* data,
+                           size_t bytes,
+                           const char* traceparent,
+                           int timeout_ms,
+                           ph_message** answer) {
+    *answer = NULL;
+    struct trace trace;
+    if (!trace_from_text(&trace, traceparent)) {
+        return PH_INVALID;
+    }
+    if (message_error(&to, bytes) != PH_OK || to.addressing == TO_ALL) {
+        return to.addressing == TO_ALL ? PH_INVALID : message_error(&to, bytes);
+    }
+    unstage_all(agent);
+    const uint64_t timeout = timeout_ms < 0 ? NEVER : (uint64_t)timeout_ms * MS;
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    struct waiter waiter = {
+        .next = agent->waiters,
+        .ticket = ph_core_request_traced(agent->core, &to, data, bytes, traceparent, timeout, now),
+    };
+    if (waiter.ticket == 0) {
+        pthread_mutex_unlock(&agent->lock);
+        return PH_NO_MEMORY;
+    }
+    agent->waiters = &waiter;
+    settle(agent, now);
+    while (!waiter.done) { /* the core ends each request in time */
+        await(agent, &agent->changed, NEVER);
+    }
+    struct waiter** at = &agent->waiters;
+    while (*at != &waiter) {
+        at = &(*at)->next;
+    }
+    *at = waiter.next;
+    pthread_mutex_unlock(&agent->lock);
+    *answer = waiter.answer;
+    return waiter.error;
+}
+
+/* The thread sends what is left in the stage soon. */
+static void wake_soon(ph_agent* agent, uint64_t now) {
+    pthread_mutex_lock(&agent->lock);
+    if (agent->next > now + STAGE_US) {
+        agent->next = now + STAGE_US;
+        signal_fd(agent->wake);
+    }
+    pthread_mutex_unlock(&agent->lock);
+}
+
+/* Adds a message to the stage. False: there is no room, or the stage is for others. */
+static bool put_on_stage(
+    struct stage* stage, const ph_address* to, const void* data, size_t bytes, ph_flags flags) {
+    const uint32_t length = (uint32_t)bytes;
+    /* What may be refused goes to the core at once. */
+    if (to->addressing != TO_AGENT || bytes > STAGE_BYTES / 8 ||
+        stage->used + sizeof length + bytes > STAGE_BYTES || flags != stage->flags ||
+        !same_id(&to->id, &stage->to.id)) {
+        return false;
+    }
+    memcpy(stage->bytes + stage->used, &length, sizeof length);
+    if (bytes != 0) {
+        memcpy(stage->bytes + stage->used + sizeof length, data, bytes);
+    }
+    stage->used += sizeof length + bytes;
+    return true;
+}
+
+ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes, ph_flags flags) {
+    struct stage* const stage = &agent->stage;
+    if (atomic_load(&agent->ended)) {
+        return PH_CLOSED;
+    }
+    await_room(agent);
+    pthread_mutex_lock(&agent->staging);
+    if (stage->used != 0 && put_on_stage(stage, &to, data, bytes, flags)) {
+        pthread_mutex_unlock(&agent->staging);
+        return PH_OK;
+    }
+    const uint64_t now = now_us();
+    ph_error error = unstage(agent);
+    stage->to = to;
+    stage->flags = flags;
+    /* A single message does not wait. */
+    if (error == PH_OK && now - stage->sent_at < STAGE_US &&
+        put_on_stage(stage, &to, data, bytes, flags)) {
+        wake_soon(agent, now);
+    } else if (error == PH_OK) {
+        pthread_mutex_lock(&agent->lock);
+        error = ph_core_send(agent->core, &to, data, bytes, flags, now);
+        settle(agent, now);
+        pthread_mutex_unlock(&agent->lock);
+    }
+    stage->sent_at = now;
+    pthread_mutex_unlock(&agent->staging);
+    return error;
+}
+
+ph_error ph_send_traced(ph_agent* agent,
+                        ph_address to,
+                        const void* data,
+                        size_t bytes,
+                        const char* traceparent,
+                        ph_flags flags) {
+    if (atomic_load(&agent->ended)) {
+        return PH_CLOSED;
+    }
+    await_room(agent);
+    unstage_all(agent);
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    const ph_error error =
+        ph_core_send_traced(agent->core, &to, data, bytes, traceparent, flags, now);
+    settle(agent, now);
+    pthread_mutex_unlock(&agent->lock);
+    return error;
+}
+
+ph_error ph_flush(ph_agent* agent, int timeout_ms) {
+    unstage_all(agent);
+    const uint64_t deadline = deadline_in(timeout_ms);
+    pthread_mutex_lock(&agent->lock);
+    bool in_time = true;
+    while (in_time && ph_core_unreported(agent->core) != 0) {
+        in_time = await(agent, &agent->changed, deadline);
+    }
+    const ph_error error = ph_core_failure(agent->core);
+    pthread_mutex_unlock(&agent->lock);
+    return error != PH_OK || in_time ? error : PH_NO_ANSWER;
+}
+
+/* A message that has come. */
+static ph_message* take(ph_agent* agent) {
+    pthread_mutex_lock(&agent->taking);
+    if (agent->taken.first == NULL) {
+        pthread_mutex_lock(&agent->lock);
+        stored_append(&agent->taken, &agent->inbox);
+        agent->core->inbox_bytes = 0;
+        atomic_store(&agent->has_taken, agent->taken.first != NULL);
+        pthread_mutex_unlock(&agent->lock);
+    }
+    ph_message* const message = stored_take(&agent->taken);
+    if (message != NULL && agent->taken.first == NULL) {
+        atomic_store(&agent->has_taken, false);
+        pthread_mutex_lock(&agent->lock);
+        if (agent->inbox.first == NULL) {
+            clear_fd(agent->ready);
+        }
+        pthread_mutex_unlock(&agent->lock);
+    }
+    pthread_mutex_unlock(&agent->taking);
+    return message;
+}
+
+ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
+    ph_message* message = take(agent);
+    const uint64_t deadline = message == NULL ? deadline_in(timeout_ms) : 0;
+    bool goes_on = timeout_ms != 0;
+    while (message == NULL && goes_on) {
+        pthread_mutex_lock(&agent->lock);
+        while (agent->inbox.first == NULL && !atomic_load(&agent->has_taken) && goes_on) {
+            goes_on = agent->state < PH_REFUSED && await(agent, &agent->arrived, deadline);
+        }
+        pthread_mutex_unlock(&agent->lock);
+        message = take(agent);
+    }
+    if (message == NULL) {
+        errno = atomic_load(&agent->ended) ? ESHUTDOWN : ETIMEDOUT;
+    }
+    return message;
+}
+
+static ph_error answer(
+    ph_agent* agent, const ph_message* request, const void* data, size_t bytes, bool failed) {
+    unstage_all(agent);
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    const ph_error error = ph_core_reply(agent->core, request, data, bytes, failed, now);
+    settle(agent, now);
+    pthread_mutex_unlock(&agent->lock);
+    return error;
+}
+
+ph_error ph_reply(ph_agent* agent, const ph_message* request, const void* data, size_t bytes) {
+    return answer(agent, request, data, bytes, false);
+}
+
+ph_error ph_fail(ph_agent* agent, const ph_message* request, const char* reason) {
+    return answer(agent, request, reason, strlen(reason), true);
+}
