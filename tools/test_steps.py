@@ -72,7 +72,7 @@ class Plan:
 
 
 def check_sources(report: Report) -> None:
-    listed = subprocess.run(["git", "ls-files", "*.cpp", "*.h"], cwd=ROOT, check=True,
+    listed = subprocess.run(["git", "ls-files", "*.cpp", "*.c", "*.h"], cwd=ROOT, check=True,
                             capture_output=True, text=True).stdout.split()
     report.run(f"sources: format ({len(listed)} files)",
                ["clang-format-14", "--dry-run", "--Werror", *listed],

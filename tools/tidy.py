@@ -26,6 +26,9 @@ TOP_LEVEL = {*FOLDERS, "meson.build", "README.md", "LICENSE"}  # and dot files
 # Folders without such a line follow the folder above them.
 MAY_INCLUDE = re.compile(r"^May include: (.+?)\.$", re.M | re.S)
 
+# Other projects compile these without our include path, so their files name headers without folder.
+C_FOLDERS = {"tools/client/c"}
+
 # Which DPDK headers the files of a folder may include; first match of the path decides.
 DPDK_HEADERS = (
     ("routing/", r"rte_(hash|hash_crc|rcu_qsbr|malloc|ring|ring_elem|byteorder|errno|prefetch)\.h"),
@@ -181,7 +184,7 @@ class Tree:
 
     def kind_of(self, path: str) -> str | None:
         suffix = pathlib.PurePath(path).suffix
-        if suffix in (".cpp", ".h"):
+        if suffix in (".cpp", ".c", ".h"):
             return "cpp"
         if suffix == ".py":
             return "python"
@@ -269,7 +272,8 @@ class Tree:
         may = (f"{folder}/", *self.may_include(folder))
         for number, line in enumerate(text.split("\n"), 1):
             ours = re.match(r'\s*#\s*include\s*"([^"]+)"', line)
-            if ours and not ours.group(1).startswith(may):
+            beside = ours and "/" not in ours.group(1) and f"{folder}/{ours.group(1)}" in self.files
+            if ours and not ours.group(1).startswith(may) and not (beside and folder in C_FOLDERS):
                 self.report(path, number, "layers", f'{folder}/ may not include "{ours.group(1)}"')
             dpdk = re.match(r"\s*#\s*include\s*[<\"](rte_\w+\.h)", line)
             if dpdk:
@@ -304,7 +308,7 @@ class Tree:
                         f"these may include each other: {', '.join(sorted(allowed))}")
 
     def check_listed(self, path: str) -> None:
-        if not path.endswith(".cpp"):
+        if not path.endswith((".cpp", ".c")):
             return
         folder, name = path.rsplit("/", 1)
         builds = [f for f in self.files if f.endswith("meson.build")]
