@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Finds faults in changed C++ files and in all scripts without running them.
+"""Finds faults in changed C and C++ files and in all scripts without running them.
 
-clang-tidy parses each changed C++ file on its own, so it also finds a missing #include, which a
+clang-tidy parses each changed file on its own, so it also finds a missing #include, which a
 unity build hides. flake8 checks all Python files. mypy checks the types of Python that is no test.
 shellcheck checks all bash scripts.
 """
@@ -25,8 +25,13 @@ from typing import NamedTuple
 from testing.builds import DEVELOPMENT
 from testing.report import ROOT, Report
 
-# Where no branch tells what is new, this many C++ files are: half a minute of two processors.
-LATEST_FILES = 12
+# Names the last commit that clang-tidy has passed. Only --record writes it.
+RECORD = ".lint-passed"
+CPP = (".cpp", ".c", ".h")
+# A file takes about four seconds of a processor. These limits bound the time of tools/test.
+CHANGED_MAX = 250
+INCLUDERS_MAX = 30
+INCLUDE = re.compile(r'^\s*#\s*include\s*[<"]([^>"]+)[>"]', flags=re.M)
 # Flags of a compile command that name outputs; the second group takes an argument.
 OUTPUT_FLAGS, OUTPUT_FLAGS_WITH_VALUE = {"-MD"}, {"-MQ", "-MF", "-o", "-c"}
 FINDING = re.compile(r"(?P<path>[^\s:][^:]*):(?P<line>\d+):(?:\d+:)? (?:warning|error): "
@@ -34,12 +39,15 @@ FINDING = re.compile(r"(?P<path>[^\s:][^:]*):(?P<line>\d+):(?:\d+:)? (?:warning|
 FLAKE8_FINDING = re.compile(r"(?P<path>[^:]+):(?P<line>\d+):\d+: (?P<check>\w+) (?P<what>.*)")
 
 EPILOG = f"""\
-Which C++ files are checked:
-  without arguments   committed since the branch left main (on main: since origin/main),
-                      uncommitted and untracked files; where nothing differs, as in a fresh
-                      clone, the {LATEST_FILES} that were committed last
-  --since REV         committed since REV, uncommitted and untracked files
+Which C and C++ files are checked:
+  without arguments   all that differ from the commit in {RECORD}, committed or not;
+                      with more than {CHANGED_MAX} the check fails and asks for --record
+  --since REV         all that differ from REV
   FILE...             these files and the files of these folders, C++, Python and bash
+
+Where a header has lost an #include, unchanged files that include the header must still compile.
+If the history lacks the recorded commit, the check begins at the commit that wrote the record, or
+at the oldest one of a shallow clone. What is left out is named in a line that begins "skipped:".
 
 A C++ file without findings is checked again when it, a header it includes, its compile flags,
 .clang-tidy or an installed package changes. Settings: .clang-tidy, .flake8, .mypy.ini.
@@ -64,13 +72,14 @@ class Finding(NamedTuple):
 
 def run(command: Sequence[str | pathlib.Path], good: Iterable[int] = (0,),
         cwd: pathlib.Path = ROOT, env: dict[str, str] | None = None) -> str:
-    """The output of a command; raises ToolFailure where its status is not a good one."""
+    """The output of a command. Raises ToolFailure where its status is not a good one, and where
+    status 1 comes with a complaint instead of findings."""
     try:
         done = subprocess.run(command, cwd=cwd, env={**os.environ, **(env or {})}, text=True,
                               capture_output=True, errors="replace", check=False)
     except OSError as error:
         raise ToolFailure(f"{command[0]}: {error.strerror} (tools/bootstrap installs it)") from None
-    if done.returncode not in good:
+    if done.returncode not in good or (done.returncode == 1 and done.stderr and not done.stdout):
         said = (done.stderr.strip() or done.stdout.strip() or "no output").splitlines()
         raise ToolFailure(f"{command[0]}: status {done.returncode}: " + " | ".join(said[-5:]))
     return done.stdout
@@ -100,29 +109,33 @@ def differing(base: str) -> list[str]:
                    *git("ls-files", "--others", "--exclude-standard", "-z")})
 
 
-def changed_files(since: str | None) -> tuple[str, list[str]]:
-    """What the files are compared with, in words, and those that differ."""
-    if since is not None:
-        if revision(since) is None:
-            raise ToolFailure(f"git: no commit is named {since}")
-        return f"since {since}", differing(since)
-    branch = run(["git", "rev-parse", "--abbrev-ref", "HEAD"]).strip()
-    for main in ("origin/main",) if branch == "main" else ("main", "origin/main"):
-        base = revision(main) and run(["git", "merge-base", "HEAD", main], good=(0, 1)).strip()
-        files = differing(base) if base else []
-        if base and files:
-            return f"since {main} ({base[:8]})", files
-        if base:
-            break
-    return f"committed last (up to {LATEST_FILES})", latest_files()
+def recorded_commit() -> str:
+    try:
+        return (ROOT / RECORD).read_text(encoding="utf-8").strip()
+    except OSError as error:
+        raise ToolFailure(f"{RECORD}: {error.strerror}") from None
 
 
-def latest_files() -> list[str]:
-    """The C++ files that were committed last, the latest first."""
-    committed = git("log", "--max-count=200", "--format=", "--name-only", "--diff-filter=d", "-z",
-                    "--", "*.cpp", "*.c", "*.h")
-    names = dict.fromkeys(name.strip() for name in committed)
-    return [name for name in names if (ROOT / name).is_file()][:LATEST_FILES]
+def base_commit(since: str | None, strict: bool) -> str:
+    """The commit that files are compared with. Unless `strict`, a later commit stands in for a
+    recorded one that the history lacks."""
+    name = since or recorded_commit()
+    if found := revision(name):
+        return found
+    if since or strict or not re.fullmatch(r"[0-9a-f]{40,}", name):
+        raise ToolFailure(f"git: no commit is named {name}")
+    # To git, the oldest commit of a shallow clone has written every file.
+    later = run(["git", "log", "--max-count=1", "--format=%H", "--", RECORD]).strip() or "HEAD"
+    print(f"skipped: clang-tidy on the changes up to {later[:8]}: the history has no commit "
+          f"{name[:8]} (in a shallow clone, run: git fetch --unshallow)")
+    return later
+
+
+def record_head() -> None:
+    if any(path.endswith(CPP) for path in differing("HEAD")):
+        raise ToolFailure("--record: commit the C and C++ files first; the record names a commit")
+    (ROOT / RECORD).write_text(f"{revision('HEAD')}\n", encoding="utf-8")
+    print(f"lint: {RECORD} names HEAD now; commit it")
 
 
 def named_files(names: Sequence[str]) -> list[str]:
@@ -144,7 +157,7 @@ def named_files(names: Sequence[str]) -> list[str]:
 def includes(path: str) -> tuple[str, ...]:
     """Our headers that a file includes itself, in order."""
     text = (ROOT / path).read_text(encoding="utf-8", errors="replace")
-    named = re.findall(r'^\s*#\s*include\s*"([^"]+)"', text, flags=re.M)
+    named = INCLUDE.findall(text)
     beside = f"{path.rpartition('/')[0]}/"  # C sources name headers of their own folder
     return tuple(name for each in named for name in (each, beside + each)
                  if (ROOT / name).is_file())
@@ -158,6 +171,26 @@ def with_headers(path: str) -> list[str]:
         found |= new
         pending += new
     return sorted(found)
+
+
+def lost_an_include(header: str, base: str) -> bool:
+    before = run(["git", "show", f"{base}:{header}"], good=(0, 128))  # 128: the header is new
+    now = (ROOT / header).read_text(encoding="utf-8", errors="replace")
+    return bool(set(INCLUDE.findall(before)) - set(INCLUDE.findall(now)))
+
+
+def includers(changed: Sequence[str], base: str, tree: Sequence[str], limit: int) -> list[str]:
+    """Unchanged files that may have relied on an #include which a header has lost. Those that
+    include such a header themselves come first."""
+    headers = {path for path in changed if path.endswith(".h") and lost_an_include(path, base)}
+    found = [path for path in tree
+             if headers and path.endswith(CPP) and path not in changed and (ROOT / path).is_file()
+             and headers.intersection(with_headers(path))]
+    found.sort(key=lambda path: headers.isdisjoint(includes(path)))
+    if len(found) > limit:
+        print(f"skipped: clang-tidy on {len(found) - limit} unchanged files: they include a header "
+              f"that lost an #include (run: tools/lint.py --includers {len(found)})")
+    return found[:limit]
 
 
 class CompileFlags:
@@ -283,6 +316,10 @@ def clang_tidy(files: Sequence[str]) -> set[Finding]:
     return findings
 
 
+def compile_errors(files: Sequence[str]) -> set[Finding]:
+    return {found for found in clang_tidy(files) if found.check == "clang-diagnostic-error"}
+
+
 def check_file(path: str, headers: Sequence[str], database: str) -> set[Finding]:
     """What clang-tidy finds in a file and in these headers of it."""
     reported = "|".join(map(re.escape, headers)) or "$^"  # the latter matches nothing
@@ -312,29 +349,55 @@ def shellcheck(files: Sequence[str]) -> set[Finding]:
     return parse_findings(run(command, good=(0, 1))) if files else set()
 
 
-def main() -> int:
+def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tools/lint.py", description=__doc__, epilog=EPILOG,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--since", metavar="REV", help="compare with this commit")
+    parser.add_argument("--record", action="store_true",
+                        help=f"if nothing is found, write HEAD to {RECORD}")
+    parser.add_argument("--includers", metavar="N", type=int, default=INCLUDERS_MAX,
+                        help="compile at most this many unchanged files (%(default)s)")
     parser.add_argument("files", nargs="*", metavar="FILE", help="check these files or folders")
     options = parser.parse_args()
-    try:
+    if options.record and options.files:
+        parser.error("--record needs all changed files, not named ones")
+    if options.includers < 0:
+        parser.error("--includers cannot be negative")
+    return options
+
+
+def lint(options: argparse.Namespace) -> int:
+    unchanged: list[str] = []
+    if options.files:
+        compared, scripts = "named", named_files(options.files)
+        cpp = [path for path in scripts if path.endswith(CPP)]
+    else:
+        base = base_commit(options.since, strict=options.record)
+        compared = f"since {base[:8]}"
         scripts = git("ls-files", "--cached", "--others", "--exclude-standard", "-z")
-        if options.files:
-            compared, files = "named", named_files(options.files)
-            scripts = files
-        else:
-            compared, files = changed_files(options.since)
+        cpp = [path for path in differing(base) if path.endswith(CPP)]
+        if len(cpp) > CHANGED_MAX and not (options.since or options.record):
+            raise ToolFailure(f"{len(cpp)} files have changed {compared}, more than {CHANGED_MAX}; "
+                              f"run tools/lint.py --record, and commit {RECORD}")
+        unchanged = includers(cpp, base, scripts, options.includers)
+    python = [path for path in scripts if is_script(path, ".py", b"python")]
+    bash = [path for path in scripts if is_script(path, ".bash", b"bash")]
+    print(f"lint: {len(cpp)} C and C++ files {compared}; {len(python)} Python files", flush=True)
+    no_tests = [path for path in python if not path.startswith("tests/")]
+    status = max(report("clang-tidy", clang_tidy, cpp),
+                 report("includers", compile_errors, unchanged), report("flake8", flake8, python),
+                 report("mypy", mypy, no_tests), report("shellcheck", shellcheck, bash))
+    if options.record and status == 0:
+        record_head()
+    return status
+
+
+def main() -> int:
+    try:
+        return lint(parse_arguments())
     except ToolFailure as failure:
         print(f"lint: {failure}", file=sys.stderr)
         return 2
-    python = [path for path in scripts if is_script(path, ".py", b"python")]
-    bash = [path for path in scripts if is_script(path, ".bash", b"bash")]
-    cpp = [path for path in files if path.endswith((".cpp", ".c", ".h"))]
-    print(f"lint: {len(cpp)} C++ files {compared}; {len(python)} Python files", flush=True)
-    no_tests = [path for path in python if not path.startswith("tests/")]
-    return max(report("clang-tidy", clang_tidy, cpp), report("flake8", flake8, python),
-               report("mypy", mypy, no_tests), report("shellcheck", shellcheck, bash))
 
 
 def is_script(path: str, suffix: str, interpreter: bytes) -> bool:
