@@ -12,6 +12,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tools"))
 sys.path.insert(0, str(ROOT / "tests" / "scapy"))
 from lab.laboratory import Laboratory, TwoRouters  # noqa: E402
+from testing import earlier_release  # noqa: E402
 
 OF_A_FILE = {"shared", "tiny"}  # fixtures that the tests of a file have together
 IDLE_SLEEP_US = 1_000  # many routers run at once, and few of them have a frame to forward
@@ -42,6 +43,16 @@ def pytest_collection_modifyitems(items):
 @pytest.fixture(name="build", scope="session")
 def build_folder():
     return pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build"))
+
+
+@pytest.fixture(name="earlier_build", scope="session")
+def build_folder_of_the_earlier_release() -> pathlib.Path:
+    if named := os.environ.get("POSTHASTE_EARLIER_BUILD"):
+        return pathlib.Path(named).resolve()
+    try:
+        return earlier_release.build_of(optimized=False)
+    except earlier_release.MissingCommit as missing:
+        pytest.skip(str(missing))
 
 
 def interrupted(request):

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """posthastectl trace and capture on running routers, and trace context in the clients."""
 import json
-import os
 import signal
 import subprocess
 import sys
@@ -92,10 +91,11 @@ def test_a_drop_by_the_control_thread_shows_the_request(hosts, agents, record):
     assert frame["hops"][0]["stages"] == {"control": "dropped: control_refused"}
 
 
-def test_a_flagged_frame_is_followed_over_routers_and_exported(lab, build, record):
+@pytest.mark.parametrize("third", ["build", "earlier_build"])
+def test_a_flagged_frame_is_followed_over_routers_and_exported(lab, record, request, third):
+    binary = program(request.getfixturevalue(third), "posthaste")
     cluster = Cluster(lab, 3)
-    cluster.routers[3].binary = program(os.environ.get("POSTHASTE_EARLIER_BUILD", build),
-                                        "posthaste")
+    cluster.routers[3].binary = binary
     cluster.start()
     sender, receiver = cluster.agent(1), cluster.agent(2)
     cluster.await_route(receiver.id, 2)

@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A cluster goes on delivering while its routers are replaced one after the other.
 
-POSTHASTE_EARLIER_BUILD is the build folder of an earlier release, with which the cluster begins.
-Without it, the routers are only restarted."""
-import os
-import pathlib
+The cluster begins with the release of tools/testing/earlier_release.py, or with the build folder in
+POSTHASTE_EARLIER_BUILD."""
+import filecmp
 
 from lab.cluster import Cluster, exchange
 from lab.keyed import keyed_at
@@ -47,8 +46,8 @@ def check_delivery(cluster, senders, providers):
 class Upgrade:
     """A cluster whose routers run the earlier release, each with a store, and its agents."""
 
-    def __init__(self, lab, build):
-        self.earlier = pathlib.Path(os.environ.get("POSTHASTE_EARLIER_BUILD", build)).resolve()
+    def __init__(self, lab, earlier):
+        self.earlier = earlier
         self.cluster = Cluster(lab, ROUTERS)
         for number, router in self.cluster.routers.items():
             router.binary = program(self.earlier, "posthaste")
@@ -84,8 +83,10 @@ class Upgrade:
         self.check()
 
 
-def test_a_cluster_delivers_while_it_is_upgraded_and_when_a_router_goes_back(lab, build):
-    upgrade = Upgrade(lab, build)
+def test_a_cluster_delivers_while_it_is_upgraded_and_when_a_router_goes_back(lab, earlier_build):
+    assert not filecmp.cmp(program(earlier_build, "posthaste"), program(lab.build, "posthaste"),
+                           shallow=False), "the earlier release is this build"
+    upgrade = Upgrade(lab, earlier_build)
     upgrade.check()
     for number in upgrade.cluster.routers:
         upgrade.replace(number, program(lab.build, "posthaste"))
