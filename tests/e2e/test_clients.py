@@ -39,15 +39,24 @@ def example(name, hosts, folder):
     return [hosts.library.parent / "examples" / f"example-{name.replace('.', '-')}"]
 
 
-def test_hello_takes_fifteen_lines_in_each_language(hosts, tmp_path):
+def needing(name: str, compiler: str):
+    """An example whose compiler tools/bootstrap does not install."""
+    return pytest.param(name, marks=pytest.mark.skipif(not shutil.which(compiler),
+                                                       reason=f"{compiler} is not installed"))
+
+
+def test_hello_takes_fifteen_lines_in_each_language():
+    for suffix in ("py", "c", "cpp", "rs", "go"):
+        lines = (EXAMPLES / f"hello.{suffix}").read_text().splitlines()
+        assert len(lines) <= 16, f"hello.{suffix}: 15 and the licence"
+
+
+@pytest.mark.parametrize("name", ["hello.py", "hello.c", "hello.cpp", needing("hello.rs", "rustc"),
+                                  needing("hello.go", "go")])
+def test_hello_gets_its_answer(hosts, tmp_path, name):
     hosts.start("b", sys.executable, EXAMPLES / "greeter.py", "ROUTER")
     hosts.await_capability("greet/hello")
-    names = ["hello.py", "hello.c", "hello.cpp"]
-    names += [name for name, compiler in (("hello.rs", "rustc"), ("hello.go", "go"))
-              if shutil.which(compiler)]
-    for name in names:
-        assert len((EXAMPLES / name).read_text().splitlines()) <= 16, "15 and the licence"
-        assert hosts.run("a", *example(name, hosts, tmp_path), "ROUTER") == "hello Ada\n", name
+    assert hosts.run("a", *example(name, hosts, tmp_path), "ROUTER") == "hello Ada\n"
 
 
 @pytest.mark.parametrize("language", ["python", "c"])

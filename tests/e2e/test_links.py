@@ -251,6 +251,7 @@ def test_a_message_too_long_for_the_other_end_of_a_veth_stops_no_others(lab):
     for number in range(3):
         sender.send(receiver.id, bytes([number]))
         assert receiver.receive(2.0).payload == bytes([number])
-    if router.ports()["edge2"]["mtu"] < 1500:  # older kernels drop the message and say nothing
-        sender.send(receiver.id, bytes(1400), want_error=True)
-        assert client.error_name(sender.receive(2.0).error[0]) == "too-large"
+    if router.ports()["edge2"]["mtu"] >= 1500:
+        pytest.skip("its last step needs a kernel that reports the drop; older ones say nothing")
+    sender.send(receiver.id, bytes(1400), want_error=True)
+    assert client.error_name(sender.receive(2.0).error[0]) == "too-large"

@@ -217,6 +217,16 @@ TEST(route_table, every_batch_size_finds_what_is_there_and_nothing_else) {
     EXPECT_TRUE(twin.spilled.empty());
 }
 
+// Without AVX2 the other tests compare scalar lookups only. This one reports it.
+TEST(route_table, avx2_finds_what_the_scalar_lookup_finds) {
+    if (!RouteTable::has_avx2()) {
+        GTEST_SKIP() << "this CPU has no AVX2";
+    }
+    Twin twin(100, 3);
+    twin.put(7, 8);
+    EXPECT_EQ(twin.look_up({6, 7}), (std::vector<std::uint32_t>{RouteTable::kNone, 8}));
+}
+
 TEST(route_table, an_id_many_times_in_one_batch_has_one_answer) {
     Twin twin(1, 3);
     twin.put(5, 55);
