@@ -11,6 +11,7 @@ from __future__ import annotations
 import argparse
 import concurrent.futures
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -19,8 +20,9 @@ from typing import Any
 
 from testing.builds import ADDRESS, OPTIMIZED, THREAD
 from testing.one import run_one
-from testing.report import ROOT, Report
-from testing.suites import fuzz_targets, run_appliance, run_fuzzer, run_pytest, run_suites
+from testing.report import ROOT, Cases, Report, Skip, junit
+from testing.suites import (PYTEST, build_earlier_release, fuzz_targets, run_appliance, run_fuzzer,
+                            run_pytest, run_suites, skip_pytest)
 
 FUZZ_SECONDS = 20
 END_TO_END = ("-n", "3", "--dist", "loadgroup", "tests/e2e", "tests/scapy")
@@ -45,6 +47,10 @@ class Plan:
         """Compiles folder after folder; returns when the last test has ended."""
         if "sources" in parts:
             self.start(check_sources)
+        if parts == set(PARTS):
+            skip_named_parts(self.report)
+        if "e2e" in parts:
+            build_earlier_release(self.report, OPTIMIZED)
         if parts & {"build", "e2e", "vm", *APPLIANCE} and OPTIMIZED.compile(
                 self.report, files=OPTIMIZED.programs,
                 suites=OPTIMIZED.suites if "build" in parts else ()):
@@ -71,6 +77,14 @@ class Plan:
             step.result()
 
 
+def skip_named_parts(report: Report) -> None:
+    """Counts what even a full run leaves out."""
+    for part in APPLIANCE:
+        skip_pytest(report, part, "they download a Debian system")
+    reason = "it compiles the router again (run: tools/test --only release)"
+    report.count("release", Cases(skipped=(Skip("release: compile", reason),)))
+
+
 def check_sources(report: Report) -> None:
     listed = subprocess.run(["git", "ls-files", "*.cpp", "*.c", "*.h"], cwd=ROOT, check=True,
                             capture_output=True, text=True).stdout.split()
@@ -78,8 +92,14 @@ def check_sources(report: Report) -> None:
                ["clang-format-14", "--dry-run", "--Werror", *listed],
                OPTIMIZED.folder / "log/format.txt")
     for tool in ("tidy", "lint"):
-        report.run(f"sources: {tool}", [sys.executable, f"tools/{tool}.py"],
-                   OPTIMIZED.folder / f"log/{tool}.txt")
+        log = OPTIMIZED.folder / f"log/{tool}.txt"
+        report.run(f"sources: {tool}", [sys.executable, f"tools/{tool}.py"], log)
+        left_out = re.findall(r"^skipped: (.+?): (.+)", log.read_text(errors="replace"), flags=re.M)
+        if left_out:
+            report.count(f"sources: {tool}", Cases(skipped=tuple(Skip(*it) for it in left_out)))
+    results = OPTIMIZED.folder / "checks.junit.xml"
+    report.run("sources: tests of the checks", [*PYTEST, f"--junitxml={results}", "tests/checks"],
+               OPTIMIZED.folder / "log/checks.txt", cases=junit(results))
 
 
 def parse_arguments() -> argparse.Namespace:

@@ -17,7 +17,7 @@ from typing import Any
 
 from testing.builds import BENCHMARKS, DEVELOPMENT, PROGRAMS
 from testing.report import ROOT, Cases, Report, junit
-from testing.suites import run_pytest
+from testing.suites import build_earlier_release, run_pytest
 
 CASE = re.compile(r"^(?:TEST(?:_[FP])?|RC_GTEST_PROP|TYPED_TEST)\(\s*(\w+),\s*(\w+)|"
                   r"^def (test_\w+)", flags=re.M)
@@ -131,6 +131,8 @@ def run_one(report: Report, subjects: Sequence[str]) -> None:
     benchmarks = any("bench" in choice.path.read_text(encoding="utf-8") for choice in scripts)
     programs = PROGRAMS + (BENCHMARKS if benchmarks else ())
     if scripts and DEVELOPMENT.compile(report, files=programs, quiet=True):
+        if any("earlier_build" in choice.path.read_text(encoding="utf-8") for choice in scripts):
+            build_earlier_release(report, DEVELOPMENT)
         words = {choice.words for choice in scripts}
         run_pytest(report, DEVELOPMENT,
                    [*(str(choice.path) for choice in scripts),

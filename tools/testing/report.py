@@ -15,15 +15,23 @@ from collections.abc import Callable, Mapping, Sequence
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRESS_SECONDS = 30
 TAIL_LINES = 40
+NAMES_SHOWN = 3  # of the cases that were skipped for one reason
 FAILURE_LINE = re.compile(r"\berror:|FAILED|^E  |ERROR: |^==\d+==|WARNING: ThreadSanitizer")
 
 
 @dataclasses.dataclass(frozen=True)
+class Skip:
+    """A test case that was not run."""
+    name: str
+    reason: str
+
+
+@dataclasses.dataclass(frozen=True)
 class Cases:
-    """How many test cases passed, failed and were not run."""
+    """How many test cases passed and failed, and which were not run."""
     passed: int = 0
     failed: int = 0
-    skipped: int = 0
+    skipped: tuple[Skip, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -88,7 +96,7 @@ class Report:
               seconds: float = 0.0) -> None:
         """Adds up the cases of a step, says how it ended, and shows the log of a bad one."""
         text = f"{what}: {cases.passed} passed, {cases.failed} failed"
-        text += f", {cases.skipped} skipped" if cases.skipped else ""
+        text += f", {len(cases.skipped)} skipped" if cases.skipped else ""
         with self._lock:
             self._cases.append(cases)
             if self._stopping:
@@ -110,11 +118,12 @@ class Report:
         """Prints the times and the sums; the exit status."""
         self._ended.set()
         self._print_times()
-        skipped = sum(cases.skipped for cases in self._cases)
+        skipped = [skip for cases in self._cases for skip in cases.skipped]
         passed = sum(cases.passed for cases in self._cases)
         failed = sum(cases.failed for cases in self._cases)
         if skipped:
-            self.say(f"{skipped} cases skipped (see above)")
+            self.say(f"{len(skipped)} cases skipped:")
+            show_reasons(skipped)
         if self._failed:
             self.say(f"failed: {', '.join(self._failed)}")
         print(f"{passed} passed, {failed} failed", flush=True)
@@ -165,10 +174,30 @@ def show_tail(log: pathlib.Path) -> None:
     print(f"    (all of it: {log.relative_to(ROOT)})", flush=True)
 
 
+def show_reasons(skipped: Sequence[Skip]) -> None:
+    for reason in dict.fromkeys(skip.reason for skip in skipped):
+        names = [skip.name for skip in skipped if skip.reason == reason]
+        more = f" and {len(names) - NAMES_SHOWN} more" if len(names) > NAMES_SHOWN else ""
+        print(f"    {reason}\n        {', '.join(names[:NAMES_SHOWN])}{more}")
+
+
+def skip_of(case: ElementTree.Element) -> Skip | None:
+    """None for a case of a JUnit file that has run."""
+    name = case.get("name", "")
+    if case.get("status") == "notrun":
+        return Skip(name, "disabled in its source")
+    if (skipped := case.find("skipped")) is None:
+        return None
+    # GoogleTest names the source line first. For a whole program, meson has only its output.
+    said = skipped.get("message") or case.findtext("system-out") or ""
+    return Skip(name, said.strip().rpartition("\n")[2] or "no reason given")
+
+
 def junit(path: pathlib.Path) -> Callable[[], Cases]:
     """A reader of the cases in a JUnit file; a suite that ended badly without cases is one."""
     def read() -> Cases:
-        passed = failed = skipped = 0
+        passed = failed = 0
+        skipped = []
         if not path.exists():
             return Cases()
         for suite in ElementTree.parse(path).getroot().iter("testsuite"):
@@ -178,10 +207,10 @@ def junit(path: pathlib.Path) -> Callable[[], Cases]:
             for case in cases:
                 if case.find("failure") is not None or case.find("error") is not None:
                     failed += 1
-                elif case.find("skipped") is not None:
-                    skipped += 1
+                elif skip := skip_of(case):
+                    skipped.append(skip)
                 else:
                     passed += 1
-        return Cases(passed, failed, skipped)
+        return Cases(passed, failed, tuple(skipped))
     path.unlink(missing_ok=True)
     return read

@@ -7,10 +7,12 @@ import pathlib
 import re
 import shutil
 import subprocess
+import sys
 from collections.abc import Sequence
 
-from testing.builds import Build
-from testing.report import ROOT, Cases, Report, junit
+from testing import earlier_release
+from testing.builds import BEHIND_TESTS, Build
+from testing.report import ROOT, Cases, Report, Skip, junit
 
 # Compilers and other tests take their share of the processors meanwhile.
 PATIENCE = 5
@@ -18,6 +20,8 @@ PATIENCE = 5
 PYTEST_PARTS = {"e2e": ("end to end", "e2e/test_*.py"), "vm": ("emulated cards", "vm/test_*.py"),
                 "package": ("Debian packages", "appliance/test_package.py"),
                 "image": ("disk image", "appliance/test_image.py")}
+PYTEST = ("/usr/bin/python3", "-m", "pytest", "-q", "-rs", "-p", "no:cacheprovider")
+EARLIER_BUILD = "POSTHASTE_EARLIER_BUILD"
 
 
 def run_suites(report: Report, build: Build, names: Sequence[str]) -> None:
@@ -45,22 +49,44 @@ def as_root() -> list[str] | None:
     return None
 
 
+def skip_pytest(report: Report, part: str, why: str) -> None:
+    """Counts each test function of a part as skipped."""
+    what, files = PYTEST_PARTS[part]
+    reason = f"{why} (run: sudo tools/test --only {part})"
+    report.count(what, Cases(skipped=tuple(
+        Skip(name, reason) for path in sorted((ROOT / "tests").glob(files))
+        for name in re.findall(r"^ *def (test_\w+)", path.read_text(), flags=re.M))))
+
+
+def build_earlier_release(report: Report, build: Build) -> None:
+    """Provides the release that upgrades begin with. Tests may run as another user, who has
+    another cache, so they get its folder in the environment."""
+    if EARLIER_BUILD in os.environ or as_root() is None:
+        return
+    try:
+        if not earlier_release.kept_build(optimized=False):
+            report.run("earlier release: compile",
+                       [*BEHIND_TESTS, sys.executable, earlier_release.__file__, "--quick"],
+                       build.folder / "log/earlier-release.txt")
+        if folder := earlier_release.kept_build(optimized=False):
+            os.environ[EARLIER_BUILD] = str(folder)
+    except earlier_release.MissingCommit:
+        pass  # each test that needs the release is skipped with this reason
+
+
 def run_pytest(report: Report, build: Build, arguments: Sequence[str], part: str = "e2e") -> None:
     """Runs Python tests with the programs of a build; `part` names their logs."""
-    what, files = PYTEST_PARTS[part]
     prefix = as_root()
     if prefix is None:
-        count = sum(len(re.findall(r"^ *def test_", path.read_text(), flags=re.M))
-                    for path in (ROOT / "tests").glob(files))
-        report.count(f"{what}: not run, network namespaces need root (run: sudo tools/test "
-                     f"--only {part})", Cases(skipped=count))
+        skip_pytest(report, part, "network namespaces need root")
         return
     results = build.folder / f"{part}.junit.xml"
     variables = {**build.env, "POSTHASTE_BUILD": str(build.folder)}
-    report.run(what,
+    if EARLIER_BUILD in os.environ:
+        variables[EARLIER_BUILD] = os.environ[EARLIER_BUILD]
+    report.run(PYTEST_PARTS[part][0],
                [*prefix, "env", *(f"{key}={value}" for key, value in variables.items()),
-                "/usr/bin/python3", "-m", "pytest", "-q", "-rs", "-p", "no:cacheprovider",
-                f"--junitxml={results}", *arguments],
+                *PYTEST, f"--junitxml={results}", *arguments],
                build.folder / f"log/{part}.txt", cases=junit(results))
 
 
