@@ -28,9 +28,9 @@ from testing.report import ROOT, Report
 # Names the last commit that clang-tidy has passed. Only --record writes it.
 RECORD = ".lint-passed"
 CPP = (".cpp", ".c", ".h")
-# A file takes about four seconds of a processor. These limits bound the time of tools/test.
-CHANGED_MAX = 250
-INCLUDERS_MAX = 30
+# A file takes about ten seconds of a processor. These limits bound the time of tools/test.
+CHANGED_MAX = 150
+INCLUDERS_MAX = 20
 INCLUDE = re.compile(r'^\s*#\s*include\s*[<"]([^>"]+)[>"]', flags=re.M)
 # Flags of a compile command that name outputs; the second group takes an argument.
 OUTPUT_FLAGS, OUTPUT_FLAGS_WITH_VALUE = {"-MD"}, {"-MQ", "-MF", "-o", "-c"}
