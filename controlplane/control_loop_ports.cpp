@@ -5,6 +5,7 @@
 
 #include "controlplane/control_loop.h"
 #include "controlplane/process/log.h"
+#include "controlplane/workers/port_options.h"
 
 namespace posthaste::controlplane {
 

@@ -4,6 +4,24 @@ iniparser = compiler.find_library('iniparser', has_headers: 'iniparser/iniparser
 sqlite = dependency('sqlite3', version: '>=3.37', include_type: 'system')
 nlohmann_json = dependency('nlohmann_json', include_type: 'system')
 
+# From a Config to a worker. A library of its own, so that tests of the data plane need no more.
+worker_setup_needs = [dpdk, gossip_claims, pipeline, ports, routing]
+worker_setup = declare_dependency(
+  link_with: static_library(
+    'worker_setup',
+    [
+      'config/memory_plan.cpp',
+      'config/queue_owners.cpp',
+      'workers/port_views.cpp',
+      'workers/worker_options.cpp',
+    ],
+    cpp_args: steering,
+    dependencies: worker_setup_needs,
+    override_options: control_optimization,
+  ),
+  dependencies: worker_setup_needs,
+)
+
 controlplane_lib = static_library(
   'controlplane',
   [
@@ -52,11 +70,9 @@ controlplane_lib = static_library(
     'config/ini_scan.cpp',
     'config/ini_values.cpp',
     'config/key_lines.cpp',
-    'config/memory_plan.cpp',
     'config/near_word.cpp',
     'config/port_addresses.cpp',
     'config/private_file.cpp',
-    'config/queue_owners.cpp',
     'config/saved_text.cpp',
     'identity/authenticator.cpp',
     'identity/control_request.cpp',
@@ -116,6 +132,7 @@ controlplane_lib = static_library(
     'trace/trace_commands.cpp',
     'trace/trace_message.cpp',
     'trace/tracing.cpp',
+    'workers/port_options.cpp',
   ],
   cpp_args: ['-DPOSTHASTE_VERSION="@0@"'.format(meson.project_version()), steering],
   dependencies: [
@@ -130,12 +147,13 @@ controlplane_lib = static_library(
     routing,
     sqlite,
     threads,
+    worker_setup,
   ],
   override_options: control_optimization,
 )
 controlplane = declare_dependency(
   link_with: controlplane_lib,
-  dependencies: [gossip_claims, iniparser, nlohmann_json, pipeline, ports, routing, threads],
+  dependencies: [iniparser, nlohmann_json, threads, worker_setup],
 )
 
 subdir('cluster')

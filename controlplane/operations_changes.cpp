@@ -15,6 +15,7 @@
 #include "controlplane/port_removal.h"
 #include "controlplane/process/log.h"
 #include "controlplane/store/settled_answer.h"
+#include "controlplane/workers/port_options.h"
 
 namespace posthaste::controlplane {
 

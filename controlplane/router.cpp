@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <set>
 #include <utility>
 
 #include "controlplane/cluster/keyring_file.h"
@@ -18,6 +17,9 @@
 #include "controlplane/process/log.h"
 #include "controlplane/routes/warm_list.h"
 #include "controlplane/store/kept_sessions.h"
+#include "controlplane/workers/port_options.h"
+#include "controlplane/workers/port_views.h"
+#include "controlplane/workers/worker_options.h"
 
 namespace posthaste::controlplane {
 
@@ -35,69 +37,16 @@ int run_worker(void* argument) {
     return 0;
 }
 
-dataplane::CoarseClock make_clock() {
-    dataplane::CoarseClock clock;
-    clock.origin_tsc = rte_rdtsc();
-    clock.cycles_per_ms = std::max<std::uint64_t>(rte_get_tsc_hz() / 1'000, 1);
-    return clock;
-}
-
-std::vector<dataplane::RxQueue> rx_queues_of(const Config& config,
-                                             const std::vector<PortSlot>& ports,
-                                             unsigned id) {
-    std::vector<dataplane::RxQueue> queues;
-    for (std::size_t i = 0; i < ports.size(); ++i) {
-        for (std::uint16_t queue = 0; queue < ports[i].device->rx_queues(); ++queue) {
-            if (owner_of(config.ports[i], queue, config.dataplane.workers) == id) {
-                queues.push_back(
-                    {static_cast<std::uint16_t>(i), queue, ports[i].device->rx_descriptors()});
-            }
-        }
-    }
-    return queues;
-}
-
-std::uint64_t cycles_now() noexcept {
-    return rte_rdtsc();
-}
-
-routing::ResolverOptions resolver_options(const Router& router, unsigned worker) {
-    const LookupConfig& lookup = router.config.lookup;
-    routing::ResolverOptions options;
-    options.cache_lines = router.plan.cache_lines;
-    options.local_ttl_ms = lookup.local_ttl_ms;
-    options.remote_ttl_ms = lookup.remote_ttl_ms;
-    options.cycles = cycles_now;
+std::unique_ptr<routing::Resolver> create_resolver(const Router& router, unsigned worker) {
+    routing::ResolverOptions options = resolver_options(router.config, router.plan);
     // Prefer memory of the lcore's NUMA node.
     options.socket = static_cast<int>(rte_lcore_to_socket_id(lcore_of_worker(worker)));
-    return options;
-}
-
-std::unique_ptr<routing::Resolver> create_resolver(const Router& router, unsigned worker) {
-    routing::ResolverOptions options = resolver_options(router, worker);
     auto resolver = routing::Resolver::create(*router.fib, options);
     if (resolver == nullptr) {
         options.socket = -1;
         resolver = routing::Resolver::create(*router.fib, options);
     }
     return resolver;
-}
-
-// The sockets on which an idle worker can sleep. Empty if it must poll a port, or if other
-// workers pass it frames to send.
-std::vector<int> sockets_of(const dataplane::WorkerOptions& worker,
-                            const std::vector<PortSlot>& ports) {
-    const bool is_handed_frames = std::ranges::any_of(
-        worker.tx, [](const dataplane::TxQueue& tx) { return tx.owner && tx.handoff != nullptr; });
-    std::set<int> sockets;  // queues of one port share them
-    for (const dataplane::RxQueue& queue : worker.rx) {
-        const std::vector<int>& of_port = ports[queue.port].device->sockets();
-        if (of_port.empty() || is_handed_frames) {
-            return {};
-        }
-        sockets.insert(of_port.begin(), of_port.end());
-    }
-    return {sockets.begin(), sockets.end()};
 }
 
 std::string warm_path(const Config& config) {
@@ -107,12 +56,6 @@ std::string warm_path(const Config& config) {
 constexpr std::uint32_t kLinesPerKilobyte = 1024 / sizeof(routing::RouteCache::Line);
 
 }  // namespace
-
-std::uint32_t error_share(const PortConfig& port, unsigned workers) {
-    const std::size_t listed = port.workers.empty() ? workers : port.workers.size();
-    const auto polling = static_cast<std::uint32_t>(std::min<std::size_t>(listed, port.queues));
-    return std::max<std::uint32_t>(port.error_rate / (polling + 1), port.error_rate > 0 ? 1 : 0);
-}
 
 NeighbourPort neighbour_port(const PortConfig& config, const routing::Mac& mac, std::uint16_t mtu) {
     NeighbourPort port;
@@ -139,7 +82,7 @@ RegistrarOptions registrar_options(const Config& config) {
 Router::Router(const Config& config_, const std::vector<unsigned>& cpus_)
     : config(config_),
       cpus(cpus_),
-      clock(make_clock()),
+      clock(start_clock()),
       plan(plan_memory(config_)),
       qsbr(config_.dataplane.workers),
       rib(rib_limits(config_)),
@@ -214,11 +157,7 @@ std::vector<SavedPort> Router::saved_ports() const {
 
 tl::expected<void, std::string> Router::open_pools() {
     std::uint64_t before = eal_memory().taken;
-    dataplane::PoolOptions frames;
-    frames.name = "frames";
-    frames.mbufs = plan.frame_mbufs;
-    frames.mtu = plan.mtu;
-    auto frame = dataplane::create_pool(frames);
+    auto frame = dataplane::create_pool(frame_pool_options(plan));
     if (!frame.has_value()) {
         return tl::unexpected(frame.error());
     }
@@ -240,13 +179,8 @@ tl::expected<void, std::string> Router::open_pools() {
 }
 
 tl::expected<void, std::string> Router::open_fib() {
-    routing::FibOptions options;
-    options.capacity = fib_capacity(config);
-    options.key = routing::KeyHash::random_key();
-    options.stripes = plan.stripes;
-    options.table = config.lookup.table;
     const std::uint64_t before = eal_memory().taken;
-    auto table = routing::Fib::create(options, qsbr);
+    auto table = routing::Fib::create(fib_options(config, plan), qsbr);
     if (!table.has_value()) {
         return tl::unexpected(table.error());
     }
@@ -301,26 +235,15 @@ tl::expected<void, std::string> Router::create_workers() {
     if (const std::string idle = workers_without_queue(config); !idle.empty()) {
         log_warning(idle);
     }
+    std::vector<DeviceQueues> devices;
+    for (const PortSlot& slot : ports) {
+        devices.push_back(device_queues(*slot.device, config.dataplane.workers));
+    }
     for (unsigned id = 0; id < config.dataplane.workers; ++id) {
-        dataplane::WorkerOptions options;
-        options.id = id;
+        dataplane::WorkerOptions options = worker_options(config);
+        assign_queues(options, id, config, devices);
         options.clock = clock;
-        options.rx = rx_queues_of(config, ports, id);
         options.pool = frame_pool.get();
-        options.burst = config.dataplane.burst;
-        options.tx_backlog = config.dataplane.tx_backlog;
-        options.punt_ring = config.dataplane.punt_ring;
-        options.inject_ring = config.dataplane.inject_ring;
-        options.conversations = config.capabilities.conversations;
-        options.conversation_seed = routing::KeyHash::random_key().words[0];
-        options.idle_sleep_us = config.dataplane.idle_sleep_us;
-        options.negative_ttl_ms = config.lookup.negative_ttl_ms;
-        options.shed = config.dataplane.shed;
-        for (std::size_t i = 0; i < ports.size(); ++i) {
-            const dataplane::TxAssignment tx = ports[i].device->tx_assignment(id);
-            options.tx.push_back({tx.queue, tx.handoff, tx.owner});
-        }
-        options.sockets = sockets_of(options, ports);
         options.control = options.sockets.empty() ? nullptr : &wake_control;
         const std::uint64_t before = eal_memory().taken;
         auto resolver = create_resolver(*this, id);

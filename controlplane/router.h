@@ -202,13 +202,8 @@ inline constexpr std::uint16_t kNoPort = 0xffff;
 [[nodiscard]] routing::ShareLimits share_limits(const Config& config, std::uint64_t places);
 // The limits of the Rib, from [agents] and [capabilities].
 [[nodiscard]] routing::RibLimits rib_limits(const Config& config);
-// The error rate of a port for each of its workers and the control thread, which share it
-// evenly.
-[[nodiscard]] std::uint32_t error_share(const PortConfig& port, unsigned workers);
 // Options of the registrar, with the control thread's share of each port's error rate.
 [[nodiscard]] RegistrarOptions registrar_options(const Config& config);
-// Multicast MAC addresses that a port receives.
-[[nodiscard]] std::vector<routing::Mac> multicast_groups(const PortConfig& port);
 // Settings of a port for Neighbours.
 [[nodiscard]] NeighbourPort neighbour_port(const PortConfig& config,
                                            const routing::Mac& mac,

@@ -36,6 +36,7 @@ DPDK_HEADERS = (
     ("controlplane/process/eal", r"rte_\w+\.h"),
     # The composition: it owns mbufs the lcores gave up, launches workers and shows what DPDK has.
     ("controlplane/router.cpp", r"rte_(cycles|launch|lcore)\.h"),
+    ("controlplane/workers/worker_options.cpp", r"rte_cycles\.h"),
     ("controlplane/control_loop", r"rte_mbuf\.h"),
     ("controlplane/operations_lookup.cpp", r"rte_(cycles|mempool)\.h"),
     ("controlplane/operations_show.cpp", r"rte_(ethdev|lcore|version)\.h"),

@@ -19,9 +19,9 @@ test_frames = declare_dependency(
     'test_frames',
     ['frame_builder.cpp', 'pcap_file.cpp', 'small_world.cpp'],
     include_directories: root,
-    dependencies: routing,
+    dependencies: [routing, worker_setup],
   ),
-  dependencies: routing,
+  dependencies: [routing, worker_setup],
 )
 ring_router = declare_dependency(
   link_with: static_library(

@@ -44,7 +44,30 @@ unsigned free_frames(rte_ring* ring) {
     return total;
 }
 
+controlplane::Config config_of(const RingRouterOptions& options) {
+    controlplane::Config config = small_world_config();
+    config.dataplane.workers = options.workers;
+    // The Fib has exactly this capacity, for agents and capabilities alike.
+    config.agents.agents_max = options.fib_capacity;
+    config.capabilities.names_max = config.capabilities.patterns_max = 0;
+    return config;
+}
+
 }  // namespace
+
+WorkerOptions default_worker_options() {
+    WorkerOptions options = controlplane::worker_options(small_world_config());
+    options.conversation_seed = 0;
+    return options;
+}
+
+routing::ResolverOptions default_resolver_options() {
+    const controlplane::Config config = small_world_config();
+    routing::ResolverOptions options =
+        controlplane::resolver_options(config, controlplane::plan_memory(config));
+    options.cycles = nullptr;
+    return options;
+}
 
 RingRouter::RingRouter(const RingRouterOptions& options) : qsbr_(options.workers) {
     pool_ = rte_pktmbuf_pool_create(unique_name("frames").c_str(),
@@ -58,9 +81,12 @@ RingRouter::RingRouter(const RingRouterOptions& options) : qsbr_(options.workers
     for (unsigned number = 0; number < kPortCount; ++number) {
         open(wires_[number], number, options);
     }
-    auto fib = routing::Fib::create(
-        {.capacity = options.fib_capacity, .key = support::hash_key(1), .stripes = options.stripes},
-        qsbr_);
+    const controlplane::Config config = config_of(options);
+    routing::FibOptions table =
+        controlplane::fib_options(config, controlplane::plan_memory(config));
+    table.key = support::hash_key(1);
+    table.stripes = options.stripes != 0 ? options.stripes : table.stripes;
+    auto fib = routing::Fib::create(table, qsbr_);
     CHECK(fib.has_value());
     fib_ = std::move(*fib);
     for (const routing::FibEntry& entry : small_world_routes()) {
@@ -78,16 +104,8 @@ RingRouter::RingRouter(const RingRouterOptions& options) : qsbr_(options.workers
     }
     for (unsigned id = 0; id < options.workers; ++id) {
         WorkerOptions worker = options.worker;
-        worker.id = id;
+        controlplane::assign_queues(worker, id, config, device_queues(options));
         worker.pool = pool_;
-        for (std::uint16_t port = 0; port < kPortCount; ++port) {
-            worker.rx.push_back({port, static_cast<std::uint16_t>(id)});
-            TxQueue tx{static_cast<std::uint16_t>(id), nullptr, true};
-            if (port == kEdge && handoff_ != nullptr) {
-                tx = {0, handoff_, id == 0};
-            }
-            worker.tx.push_back(tx);
-        }
         workers_.push_back(
             std::make_unique<Worker>(worker,
                                      *forwarding_,
@@ -96,6 +114,22 @@ RingRouter::RingRouter(const RingRouterOptions& options) : qsbr_(options.workers
                                      qsbr_,
                                      routing::Resolver::create(*fib_, options.resolver)));
     }
+}
+
+std::vector<controlplane::DeviceQueues> RingRouter::device_queues(
+    const RingRouterOptions& options) const {
+    std::vector<controlplane::DeviceQueues> devices(kPortCount);
+    for (std::uint16_t port = 0; port < kPortCount; ++port) {
+        controlplane::DeviceQueues& device = devices[port];
+        device.rx_queues = static_cast<std::uint16_t>(options.workers);
+        device.rx_descriptors = static_cast<std::uint16_t>(options.rx_ring);
+        for (std::uint16_t id = 0; id < options.workers; ++id) {
+            device.tx.push_back(port == kEdge && handoff_ != nullptr
+                                    ? TxAssignment{0, handoff_, id == 0}
+                                    : TxAssignment{id, nullptr, true});
+        }
+    }
+    return devices;
 }
 
 RingRouter::~RingRouter() {

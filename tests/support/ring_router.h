@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "controlplane/workers/worker_options.h"
 #include "dataplane/worker.h"
 #include "tests/support/frame_builder.h"
 #include "tests/support/small_world.h"
@@ -16,6 +17,11 @@ struct rte_mempool;
 struct rte_ring;
 
 namespace posthaste::test {
+
+// What the router makes of small_world_config(), but the same in every run: the seed is fixed, and
+// lookups are not timed.
+[[nodiscard]] dataplane::WorkerOptions default_worker_options();
+[[nodiscard]] routing::ResolverOptions default_resolver_options();
 
 struct RingRouterOptions {
     unsigned mbufs = 2047;
@@ -27,9 +33,9 @@ struct RingRouterOptions {
     bool small_routes = true;
     unsigned workers = 1;  // those beyond the first have no queue on kEdge
     // The rest of the worker's options; rx and tx are filled in.
-    dataplane::WorkerOptions worker = {};
-    routing::ResolverOptions resolver = {};
-    std::uint32_t stripes = 0;  // of the Fib; 0: by its capacity
+    dataplane::WorkerOptions worker = default_worker_options();
+    routing::ResolverOptions resolver = default_resolver_options();
+    std::uint32_t stripes = 0;  // of the Fib; 0: as the router has them
 };
 
 class RingRouter {
@@ -92,6 +98,8 @@ class RingRouter {
 
     void open(Wire& wire, unsigned number, const RingRouterOptions& options);
     void close(Wire& wire);
+    [[nodiscard]] std::vector<controlplane::DeviceQueues> device_queues(
+        const RingRouterOptions& options) const;
 
     std::uint32_t now_ms_ = 1;
     routing::QsbrDomain qsbr_;

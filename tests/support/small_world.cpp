@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/support/small_world.h"
 
+#include <array>
 #include <string>
+
+#include "controlplane/workers/port_views.h"
 
 namespace posthaste::test {
 
 using dataplane::Adjacency;
 using dataplane::ForwardingState;
-using dataplane::PortView;
 using dataplane::Role;
 using dataplane::SourceCheck;
 using routing::AgentState;
@@ -16,19 +18,16 @@ using routing::RouteKind;
 
 namespace {
 
-PortView port(std::uint8_t number, Role role) {
-    PortView view;
-    view.rules.mac = mac(static_cast<std::uint8_t>(number + 1));
-    view.rules.edge = role == Role::edge;
-    view.rules.ipv4_count = 1;
-    view.rules.ipv4[0] = ip("10." + std::to_string(number) + ".0.1");
-    view.rules.ipv6_count = 1;
-    view.rules.ipv6[0] = ip("fd0" + std::to_string(number) + "::1");
-    view.role = role;
-    view.error_rate = 1'000'000;
-    view.ethdev = number;
-    view.up = true;
-    return view;
+controlplane::PortConfig port(unsigned number, Role role) {
+    controlplane::PortConfig made;
+    made.name = "port" + std::to_string(number);
+    made.device = "net_ring" + std::to_string(number);
+    made.role = role;
+    made.mac = mac(static_cast<std::uint8_t>(number + 1));
+    made.addresses = {{ip("10." + std::to_string(number) + ".0.1"), 24},
+                      {ip("fd0" + std::to_string(number) + "::1"), 64}};
+    made.error_rate = 2'000'000;  // half of it is the worker's
+    return made;
 }
 
 Adjacency next_hop(std::uint16_t at_port, std::string_view address, std::uint8_t mac_number) {
@@ -81,19 +80,29 @@ FibEntry remote(std::uint32_t number,
 
 }  // namespace
 
+controlplane::Config small_world_config() {
+    controlplane::Config config;
+    config.ports = {port(0, Role::edge),
+                    port(1, Role::edge),
+                    port(2, Role::fabric),
+                    port(3, Role::edge),
+                    port(4, Role::edge)};
+    config.ports[kTagged].vlan = 100;
+    config.ports[kTagged].mtu = 9000;
+    config.ports[kIpv4Only].addresses.pop_back();
+    config.ports[kIpv4Only].source_check = SourceCheck::off;
+    return config;
+}
+
 ForwardingState small_world() {
-    ForwardingState forwarding;
+    const controlplane::Config config = small_world_config();
+    std::array<controlplane::PortStatus, kPortCount> ports;
+    for (std::uint16_t i = 0; i < kPortCount; ++i) {
+        ports[i] = {
+            .ethdev = i, .mac = *config.ports[i].mac, .mtu = config.ports[i].mtu, .up = i != kDown};
+    }
+    ForwardingState forwarding = controlplane::configured_state(config, ports);
     forwarding.version = 1;
-    forwarding.ports = {port(0, Role::edge),
-                        port(1, Role::edge),
-                        port(2, Role::fabric),
-                        port(3, Role::edge),
-                        port(4, Role::edge)};
-    forwarding.ports[kTagged].rules.vlan = 100;
-    forwarding.ports[kTagged].mtu = 9000;
-    forwarding.ports[kIpv4Only].rules.ipv6_count = 0;
-    forwarding.ports[kIpv4Only].source_check = SourceCheck::off;
-    forwarding.ports[kDown].up = false;
     forwarding.adjacencies = {next_hop(kFabric, "10.2.0.7", 77),
                               next_hop(kFabric, "10.2.0.8", 0),
                               next_hop(kTagged, "10.1.0.55", 55),

@@ -5,6 +5,7 @@
 #include <map>
 #include <vector>
 
+#include "controlplane/config/config.h"
 #include "dataplane/burst/forwarding_state.h"
 #include "routing/lookup/fib.h"
 #include "tests/support/frame_builder.h"
@@ -55,6 +56,8 @@ enum AgentNumber : std::uint32_t {
     kUnknown = 99,
 };
 
+// The ports above, and the defaults of everything else.
+[[nodiscard]] controlplane::Config small_world_config();
 [[nodiscard]] dataplane::ForwardingState small_world();
 [[nodiscard]] std::vector<routing::FibEntry> small_world_routes();
 

@@ -81,7 +81,9 @@ TEST(worker, forwards_between_ports_in_order) {
 }
 
 TEST(worker, takes_no_more_frames_at_once_than_it_is_told) {
-    RingRouter router({.worker = {.burst = 3}});
+    RingRouterOptions options;
+    options.worker.burst = 3;
+    RingRouter router(options);
     for (int i = 0; i < 10; ++i) {
         router.arrive(kEdge, build(to(kReceiver)));
     }
@@ -466,15 +468,17 @@ TEST(worker, without_a_queue_hands_its_frames_to_the_one_that_has_it) {
 TEST(worker, sheds_low_priorities_once_a_queue_stays_full) {
     RingRouterOptions options;
     options.mbufs = 8191;
-    options.rx_ring = 8192;
     options.tx_ring = 8192;
     options.worker.tx_backlog = 8192;
     RingRouter router(options);
     FrameSpec low = to(kReceiver);
     low.priority = 0x10;
     const FrameBytes bytes = build(low);
-    for (unsigned i = 0; i < (Overload::kRaiseAfter + 1) * kBurstMax; ++i) {
+    for (unsigned i = 1; i <= (Overload::kRaiseAfter + 1) * kBurstMax; ++i) {
         router.arrive(kEdge, bytes);
+        if (i % kBurstMax == 0) {
+            router.worker().run_once(1);
+        }
     }
     router.turn();
     EXPECT_EQ(router.drops(kEdge, Drop::shed), 2U * kBurstMax);  // the burst that raised it, too

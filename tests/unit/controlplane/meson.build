@@ -71,6 +71,7 @@ test(
       'process/eal_test.cpp',
       'process/instance_test.cpp',
       'routes/warm_list_test.cpp',
+      'workers/worker_options_test.cpp',
     ],
     dependencies: [controlplane, dpdk, gtest_main],
   ),

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/workers/port_views.h"
+
+#include <algorithm>
+
+namespace posthaste::controlplane {
+
+namespace {
+
+dataplane::PortView view_of(const PortConfig& config,
+                            const DataplaneConfig& dataplane,
+                            const PortStatus& status) {
+    const std::optional<ServedAddress>& served = status.served;
+    dataplane::PortView view;
+    view.role = config.role;
+    view.source_check = config.source_check;
+    view.wants_keys = config.wants_keys();
+    view.ethdev = status.ethdev;
+    view.error_rate = error_share(config, dataplane.workers);
+    view.mtu = status.mtu;
+    view.up = status.up;
+    view.adopts_agents = status.adopts_agents;
+    routing::PortRules& rules = view.rules;
+    rules.mac = status.mac;
+    rules.vlan = config.vlan;
+    rules.udp_port = dataplane.udp_port;
+    rules.edge = config.role == dataplane::Role::edge;
+    rules.verify_checksum = config.verify_checksum;
+    rules.partial_checksums = status.partial_checksums;
+    rules.shared_ip = config.shared_address.value_or(routing::IpAddress{});
+    if (served) {
+        rules.shared_mac = served->mac;
+        rules.ipv4[rules.ipv4_count++] = served->ip;  // first: most frames are for it
+    }
+    for (const routing::Prefix& prefix : config.addresses) {
+        const routing::IpAddress& ip = prefix.address;
+        if (served && ip == served->ip) {
+            continue;
+        }
+        if (ip.family == routing::Family::ipv4 && rules.ipv4_count < routing::kPortAddressesMax) {
+            rules.ipv4[rules.ipv4_count++] = ip;
+        } else if (ip.family == routing::Family::ipv6 &&
+                   rules.ipv6_count < routing::kPortAddressesMax) {
+            rules.ipv6[rules.ipv6_count++] = ip;
+        }
+    }
+    return view;
+}
+
+}  // namespace
+
+std::uint32_t error_share(const PortConfig& port, unsigned workers) {
+    const std::size_t listed = port.workers.empty() ? workers : port.workers.size();
+    const auto polling = static_cast<std::uint32_t>(std::min<std::size_t>(listed, port.queues));
+    return std::max<std::uint32_t>(port.error_rate / (polling + 1), port.error_rate > 0 ? 1 : 0);
+}
+
+PortStatus status_of(const dataplane::Port& port) {
+    return {.ethdev = port.ethdev(),
+            .mac = port.mac(),
+            .mtu = port.mtu(),
+            .partial_checksums = port.partial_checksums()};
+}
+
+dataplane::ForwardingState configured_state(const Config& config,
+                                            std::span<const PortStatus> ports) {
+    dataplane::ForwardingState forwarding;
+    forwarding.local_first = config.capabilities.local_first;
+    forwarding.fan_out_max = config.capabilities.fan_out_max;
+    forwarding.ports.reserve(ports.size());
+    for (std::size_t i = 0; i < ports.size(); ++i) {
+        forwarding.ports.push_back(view_of(config.ports[i], config.dataplane, ports[i]));
+    }
+    return forwarding;
+}
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The parts of a ForwardingState that follow from the configuration and the devices.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+
+#include "controlplane/config/config.h"
+#include "controlplane/neighbours/neighbours.h"
+#include "dataplane/burst/forwarding_state.h"
+#include "dataplane/ports/port.h"
+
+namespace posthaste::controlplane {
+
+// The properties of a port that the configuration does not tell, as plain values.
+struct PortStatus {
+    std::uint16_t ethdev = 0;
+    routing::Mac mac;
+    std::uint16_t mtu = 0;
+    bool partial_checksums = false;
+    bool up = true;                         // workers may poll the port and send on it
+    std::optional<ServedAddress> served{};  // its shared address, while this router serves it
+    bool adopts_agents = false;             // see PortView
+};
+
+// What the device tells now. The other members have their defaults.
+[[nodiscard]] PortStatus status_of(const dataplane::Port& port);
+
+// The error rate of a port for each of its workers and the control thread, which share it
+// evenly.
+[[nodiscard]] std::uint32_t error_share(const PortConfig& port, unsigned workers);
+
+// Settings and ports. `ports` is indexed like those of `config`. The caller adds next hops and
+// policies, and calls prepare().
+[[nodiscard]] dataplane::ForwardingState configured_state(const Config& config,
+                                                          std::span<const PortStatus> ports);
+
+}  // namespace posthaste::controlplane

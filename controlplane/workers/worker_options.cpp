@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/workers/worker_options.h"
+
+#include <rte_cycles.h>
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+#include "controlplane/config/queue_owners.h"
+#include "routing/lookup/key_hash.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+std::uint64_t cycles_now() noexcept {
+    return rte_rdtsc();
+}
+
+// The sockets on which an idle worker can sleep. Empty if it must poll a port, or if other
+// workers pass it frames to send.
+std::vector<int> sockets_of(const dataplane::WorkerOptions& worker,
+                            std::span<const DeviceQueues> devices) {
+    const bool is_handed_frames = std::ranges::any_of(
+        worker.tx, [](const dataplane::TxQueue& tx) { return tx.owner && tx.handoff != nullptr; });
+    std::set<int> sockets;  // queues of one port share them
+    for (const dataplane::RxQueue& queue : worker.rx) {
+        const std::vector<int>& of_port = devices[queue.port].sockets;
+        if (of_port.empty() || is_handed_frames) {
+            return {};
+        }
+        sockets.insert(of_port.begin(), of_port.end());
+    }
+    return {sockets.begin(), sockets.end()};
+}
+
+}  // namespace
+
+DeviceQueues device_queues(const dataplane::Port& port, unsigned workers) {
+    DeviceQueues queues{.rx_queues = port.rx_queues(),
+                        .rx_descriptors = port.rx_descriptors(),
+                        .sockets = port.sockets()};
+    for (unsigned worker = 0; worker < workers; ++worker) {
+        queues.tx.push_back(port.tx_assignment(worker));
+    }
+    return queues;
+}
+
+dataplane::CoarseClock start_clock() {
+    dataplane::CoarseClock clock;
+    clock.origin_tsc = rte_rdtsc();
+    clock.cycles_per_ms = std::max<std::uint64_t>(rte_get_tsc_hz() / 1'000, 1);
+    return clock;
+}
+
+dataplane::WorkerOptions worker_options(const Config& config) {
+    dataplane::WorkerOptions options;
+    options.burst = config.dataplane.burst;
+    options.tx_backlog = config.dataplane.tx_backlog;
+    options.punt_ring = config.dataplane.punt_ring;
+    options.inject_ring = config.dataplane.inject_ring;
+    options.conversations = config.capabilities.conversations;
+    options.conversation_seed = routing::KeyHash::random_key().words[0];
+    options.idle_sleep_us = config.dataplane.idle_sleep_us;
+    options.negative_ttl_ms = config.lookup.negative_ttl_ms;
+    options.shed = config.dataplane.shed;
+    return options;
+}
+
+void assign_queues(dataplane::WorkerOptions& options,
+                   unsigned id,
+                   const Config& config,
+                   std::span<const DeviceQueues> devices) {
+    options.id = id;
+    options.rx.clear();
+    options.tx.clear();
+    for (std::size_t port = 0; port < devices.size(); ++port) {
+        const DeviceQueues& device = devices[port];
+        for (std::uint16_t queue = 0; queue < device.rx_queues; ++queue) {
+            if (owner_of(config.ports[port], queue, config.dataplane.workers) == id) {
+                options.rx.push_back(
+                    {static_cast<std::uint16_t>(port), queue, device.rx_descriptors});
+            }
+        }
+        const dataplane::TxAssignment& tx = device.tx[id];
+        options.tx.push_back({tx.queue, tx.handoff, tx.owner});
+    }
+    options.sockets = sockets_of(options, devices);
+}
+
+routing::ResolverOptions resolver_options(const Config& config, const MemoryPlan& plan) {
+    routing::ResolverOptions options;
+    options.cache_lines = plan.cache_lines;
+    options.local_ttl_ms = config.lookup.local_ttl_ms;
+    options.remote_ttl_ms = config.lookup.remote_ttl_ms;
+    options.cycles = cycles_now;
+    return options;
+}
+
+routing::FibOptions fib_options(const Config& config, const MemoryPlan& plan) {
+    routing::FibOptions options;
+    options.capacity = fib_capacity(config);
+    options.key = routing::KeyHash::random_key();
+    options.stripes = plan.stripes;
+    options.table = config.lookup.table;
+    return options;
+}
+
+}  // namespace posthaste::controlplane
