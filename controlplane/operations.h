@@ -29,6 +29,7 @@
 #include "controlplane/monitoring/stall_watch.h"
 #include "controlplane/reload.h"
 #include "controlplane/router.h"
+#include "controlplane/workers/fast_path_totals.h"
 #include "routing/base/address.h"
 #include "routing/base/agent_id.h"
 
@@ -98,6 +99,10 @@ class Operations {
     // [{stage, calls, frames, frames_per_call: number|null, cycles_per_frame: number|null}], in
     // the order of the pipeline, summed over all workers.
     [[nodiscard]] Outcome show_stages();
+
+    // {ports: [{port, messages: valid ones and heartbeats, taken: of these, by the fast path,
+    // share_percent: number|null}], left: [{port, reason, frames}]: what the stages handled}
+    [[nodiscard]] Outcome show_fast_path();
 
     // {drops: [{port, reason, error: error code name|null, frames, lcores: [{lcore, frames}]}],
     // frames: sum}
@@ -385,6 +390,7 @@ class Operations {
 
     [[nodiscard]] Json port_row(std::size_t index, const CounterBase& base) const;
     [[nodiscard]] RateSample port_totals() const;
+    [[nodiscard]] FastPathTotals fast_path_totals(std::size_t port, const CounterBase& base) const;
     [[nodiscard]] Json worker_row(std::size_t index);
     [[nodiscard]] Json control_row() const;
     [[nodiscard]] Json agent_row(const routing::AgentRecord& record) const;

@@ -304,6 +304,36 @@ Outcome Operations::show_stages() {
     return rows;
 }
 
+FastPathTotals Operations::fast_path_totals(std::size_t port, const CounterBase& base) const {
+    FastPathTotals totals;
+    for (const auto& worker : router_.workers) {
+        totals.add(worker->counters().fast_path[port],
+                   [&base](const Counter& counter) { return base.since(counter); });
+    }
+    return totals;
+}
+
+Outcome Operations::show_fast_path() {
+    Json ports = Json::array();
+    Json left = Json::array();
+    for (std::size_t port = 0; port < router_.ports.size(); ++port) {
+        const std::string& name = router_.config.ports[port].name;
+        const FastPathTotals totals = fast_path_totals(port, cleared_);
+        ports.push_back({{"port", name},
+                         {"messages", totals.messages()},
+                         {"taken", totals.taken},
+                         {"share_percent", ratio(100 * totals.taken, totals.messages())}});
+        for (std::size_t reason = 0; reason < totals.left.size(); ++reason) {
+            if (totals.left[reason] > 0) {
+                left.push_back({{"port", name},
+                                {"reason", dataplane::kSlowReasonNames[reason]},
+                                {"frames", totals.left[reason]}});
+            }
+        }
+    }
+    return Json{{"ports", ports}, {"left", left}};
+}
+
 Outcome Operations::show_drops(bool all) {
     Json rows = Json::array();
     std::uint64_t frames = 0;
@@ -345,6 +375,12 @@ Outcome Operations::clear_counters() {
             }
             for (const Counter& drops : port.drops) {
                 cleared_.clear(drops);
+            }
+        }
+        for (const dataplane::FastPathCounters& port : worker->counters().fast_path) {
+            cleared_.clear(port.taken);
+            for (const Counter& left : port.left) {
+                cleared_.clear(left);
             }
         }
         for (const dataplane::StageCounters& stage : worker->counters().stage) {

@@ -101,6 +101,10 @@ Outcome Operations::snapshot() {
         Json& port = all["ports"].emplace_back(port_row(i, since_start));
         port["agents"] = router_.rib.agents_on_port(static_cast<std::uint16_t>(i));
         port["drops"] = counts_by_name(routing::kDropNames, totals.ports[i].drops);
+        const FastPathTotals fast = fast_path_totals(i, since_start);
+        port["fast_path"] = fast.taken;
+        port["slow_path"] = counts_by_name(dataplane::kSlowReasonNames, fast.left);
+        port["fast_path_share"] = fast.share().value_or(1);
     }
     all["workers"] = worker_values(router_, stalls_);
     for (std::size_t i = 0; i < routing::kLookupAnswerNames.size(); ++i) {

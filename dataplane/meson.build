@@ -6,14 +6,20 @@ dataplane_args = ['-fno-exceptions', '-fno-rtti']
 pipeline_lib = static_library(
   'pipeline',
   [
+    'burst/forwarding_state.cpp',
+    'burst/prepared_port.cpp',
+    'fast_path/egress.cpp',
+    'fast_path/fast_path.cpp',
+    'fast_path/headers.cpp',
+    'fast_path/providers.cpp',
+    'fast_path/senders.cpp',
     'idle_wait.cpp',
+    'overload/rx_backlog.cpp',
+    'overload/shed.cpp',
     'stages/answer.cpp',
     'stages/capability.cpp',
     'stages/error_text.cpp',
     'stages/fan_out.cpp',
-    'stages/fast_path.cpp',
-    'stages/fast_path_anycast.cpp',
-    'stages/fast_path_choice.cpp',
     'stages/flow_lookup.cpp',
     'stages/heartbeat.cpp',
     'stages/lookup.cpp',
@@ -44,7 +50,7 @@ pipeline_lib = static_library(
   ],
   include_directories: root,
   dependencies: dpdk,
-  cpp_args: [dataplane_args + '-DRTE_USE_C11_MEM_MODEL', steering],
+  cpp_args: [dataplane_args + '-DRTE_USE_C11_MEM_MODEL', lcore_tuning, steering],
   override_options: lcore_optimization,
 )
 pipeline = declare_dependency(

@@ -11,7 +11,6 @@
 #include "dataplane/stages/answer.h"
 #include "dataplane/stages/ask_routers.h"
 #include "dataplane/stages/capability.h"
-#include "dataplane/stages/fast_path.h"
 #include "dataplane/stages/heartbeat.h"
 #include "dataplane/stages/lookup_timing.h"
 #include "dataplane/stages/parse.h"
@@ -29,10 +28,7 @@ namespace posthaste::dataplane {
 
 namespace {
 
-constexpr unsigned kIdleLoopsMax = 64;  // before a configured sleep
-// The fast path costs time even if it takes no frame. After a burst of at least so many frames of
-// which it took none, the port's next bursts skip it.
-constexpr unsigned kProbeFrames = 8;
+constexpr unsigned kIdleLoopsMax = 64;    // before a configured sleep
 constexpr unsigned kDrainTriesMax = 256;  // turns without a frame sent before the rest is discarded
 
 template <typename T, typename Ring>
@@ -41,6 +37,15 @@ void free_all(Ring& ring) noexcept {
     while (ring.pop(std::span(&item, 1)) == 1) {
         rte_pktmbuf_free(item.frame);
     }
+}
+
+std::vector<TxBacklog> make_backlogs(const WorkerOptions& options) {
+    std::vector<TxBacklog> backlogs;
+    backlogs.reserve(options.tx.size());
+    for (std::size_t port = 0; port < options.tx.size(); ++port) {
+        backlogs.emplace_back(options.tx_backlog);
+    }
+    return backlogs;
 }
 
 }  // namespace
@@ -65,26 +70,27 @@ Worker::Worker(const WorkerOptions& options,
       negatives_(options.negative_ttl_ms),
       idle_(options.sockets),
       poll_time_(options.clock.cycles_per_ms),
+      shed_budget_(rte_get_tsc_hz() / 1'000),
       ingress_(options.tx.size()),
+      tx_(make_backlogs(options)),
       punts_(make_punt_rings(options.punt_ring, options.tx.size())),
       inject_(options.inject_ring),
       discovery_ring_(options.discovery_ring),
       not_here_ring_(options.not_here_ring),
       sample_ring_(options.sample_ring),
       warm_up_ring_(options.warm_up_ring),
-      fast_path_(options.fast_path && has_fast_path()) {
-    CHECK(resolver_ != nullptr);
+      fast_path_(options.fast_path, fib, *resolver_, flows_, tx_) {
     for (const RxQueue& queue : options.rx) {
-        overload_.emplace_back(queue.frames);
+        rx_.emplace_back(options.shed ? queue.frames : 0);
     }
-    tx_.reserve(options.tx.size());
-    for (std::size_t port = 0; port < options.tx.size(); ++port) {
-        tx_.emplace_back(options.tx_backlog);
-    }
+    now_begins_tsc_ = options.clock.origin_tsc;
 }
 
 Worker::~Worker() {
     free_all<Injected>(inject_);
+    for (RxBacklog& backlog : rx_) {
+        std::ranges::for_each(backlog.take_oldest(backlog.size()), rte_pktmbuf_free);
+    }
     for (PuntRing& ring : punts_) {
         free_all<Punted>(ring);
     }
@@ -131,8 +137,7 @@ void Worker::sleep() noexcept {
 
 unsigned Worker::run_once(std::uint64_t tsc) noexcept {
     qsbr_.quiescent(options_.id);
-    now_ms_ = options_.clock.ms32(tsc);
-    resolver_->turn(now_ms_);
+    set_time(tsc);
     unsigned moved = serve_inject();
     // Read after the injected frames: the control thread publishes that a port is up and then sends
     // the port's first frames.
@@ -147,6 +152,19 @@ unsigned Worker::run_once(std::uint64_t tsc) noexcept {
     return moved;
 }
 
+// Divides once in a millisecond only: a division takes older CPUs as long as a frame.
+void Worker::set_time(std::uint64_t tsc) noexcept {
+    const CoarseClock& clock = options_.clock;
+    if (tsc - now_begins_tsc_ >= clock.cycles_per_ms) [[unlikely]] {
+        now_begins_tsc_ = clock.origin_tsc + clock.ms(tsc) * clock.cycles_per_ms;
+        now_ms_ = clock.ms32(tsc);
+        resolver_->turn(now_ms_);
+        if (options_.pool != nullptr && std::ranges::any_of(rx_, &RxBacklog::size)) {
+            pool_is_short_ = rte_mempool_avail_count(options_.pool) < options_.pool->size / 8;
+        }
+    }
+}
+
 // Adds expected agents to the route cache. Runs in idle turns only, for up to 16 agents each time.
 void Worker::warm_cache() noexcept {
     std::array<routing::AgentId, 16> agents;
@@ -159,90 +177,148 @@ unsigned Worker::serve_rx(const ForwardingState& forwarding) noexcept {
     for (std::size_t i = 0; i < options_.rx.size(); ++i) {
         const RxQueue& queue = options_.rx[i];
         const PortView& port = forwarding.ports[queue.port];
-        if (!port.up) [[unlikely]] {
-            continue;
-        }
-        StageTimer timer(counters_.stage, bursts_ % kStageSampling == 0);
-        begin(burst_, queue.port, now_ms_);
-        receive(burst_, port.ethdev, queue.queue, options_.burst);
-        const unsigned count = burst_.received.count();
-        overload_[i].observe(count == options_.burst);
-        if (count > 0) {
-            timer.lap(Stage::receive, count);
-            if (std::exchange(lookup_timed_ms_, now_ms_) != now_ms_) [[unlikely]] {
-                time_lookup(burst_, port, *resolver_, options_.clock);
+        if (rx_[i].is_in_use()) {
+            total += serve_backlog(forwarding, i);
+        } else if (port.up) [[likely]] {
+            StageTimer timer(counters_.stage, bursts_ % kStageSampling == 0);
+            begin(burst_, queue.port, now_ms_);
+            receive(burst_, port.ethdev, queue.queue, options_.burst);
+            const unsigned count = burst_.received.count();
+            rx_[i].note_poll(count);
+            if (count > 0) {
+                run_burst(forwarding, &Worker::forward, timer);
+                total += count;
             }
-            pipeline(forwarding, options_.shed ? overload_[i].floor() : 0, false, timer);
-            total += count;
         }
     }
     return total;
 }
 
-void Worker::pipeline(const ForwardingState& forwarding,
-                      std::uint8_t floor,
-                      bool resubmitted,
-                      StageTimer& timer) noexcept {
-    ++bursts_;
-    burst_.origin = resubmitted ? Origin::resubmitted : Origin::received;
-    if (forwarding.recordings.empty()) [[likely]] {
-        forward(forwarding, floor, timer);
-    } else {
-        forward_recorded(forwarding, floor, timer);
+// Serves a queue that has not been empty for a while: sheds its surplus, and forwards a burst.
+unsigned Worker::serve_backlog(const ForwardingState& forwarding, std::size_t queue) noexcept {
+    const RxQueue& rx = options_.rx[queue];
+    const PortView& port = forwarding.ports[rx.port];
+    RxBacklog& backlog = rx_[queue];
+    if (!port.up) [[unlikely]] {
+        return empty_backlog(forwarding, queue);
+    }
+    unsigned total = 0;
+    // At most the frames of one ring, so that the other queues do not wait longer.
+    for (bool sheds = true; sheds && total < rx.frames;) {
+        sheds = shed_budget_.allows(rte_rdtsc());
+        backlog.read_ahead(port.ethdev, rx.queue, pool_is_short_);
+        std::array<rte_mbuf*, kBurstMax> surplus;
+        const unsigned count = sheds ? backlog.take_surplus(surplus) : 0;
+        if (count == 0) {
+            break;
+        }
+        take_burst(forwarding, rx.port, std::span(surplus).first(count), &Worker::drop_surplus);
+        shed_budget_.spend(rte_rdtsc());
+        total += count;
+        // A few frames arrive during each round. They are shed together in the next turn.
+        sheds = backlog.size() > rx.frames / 2 || count == kBurstMax;
+    }
+    const std::span oldest = backlog.take_oldest(options_.burst);
+    take_burst(forwarding, rx.port, oldest, &Worker::forward);
+    return total + static_cast<unsigned>(oldest.size());
+}
+
+// Forwards all frames that were read ahead, since their port is about to stop.
+unsigned Worker::empty_backlog(const ForwardingState& forwarding, std::size_t queue) noexcept {
+    const unsigned frames = rx_[queue].size();
+    do {
+        take_burst(forwarding,
+                   options_.rx[queue].port,
+                   rx_[queue].take_oldest(kBurstMax),
+                   &Worker::forward);
+        serve_tx(forwarding);
+    } while (rx_[queue].size() > 0);
+    return frames;
+}
+
+// For frames that were read ahead.
+void Worker::take_burst(const ForwardingState& forwarding,
+                        std::uint16_t port,
+                        std::span<rte_mbuf* const> frames,
+                        Pipeline pipeline) noexcept {
+    if (!frames.empty()) {
+        StageTimer timer(counters_.stage, bursts_ % kStageSampling == 0);
+        begin(burst_, port, now_ms_);
+        take(burst_, frames);
+        run_burst(forwarding, pipeline, timer);
     }
 }
 
-// Forwards a burst while a trace or a capture runs.
-void Worker::forward_recorded(const ForwardingState& forwarding,
-                              std::uint8_t floor,
+inline void Worker::run_burst(const ForwardingState& forwarding,
+                              Pipeline pipeline,
                               StageTimer& timer) noexcept {
+    ++bursts_;
+    timer.lap(Stage::receive, burst_.received.count());
+    if (lookup_timed_ms_ != now_ms_) [[unlikely]] {
+        lookup_timed_ms_ = now_ms_;
+        time_lookup(burst_, forwarding.ports[burst_.ingress], *resolver_, options_.clock);
+    }
+    if (forwarding.recordings.empty()) [[likely]] {
+        (this->*pipeline)(forwarding, timer);
+    } else {
+        run_recorded(forwarding, pipeline, timer);
+    }
+}
+
+// Runs a burst while a trace or a capture runs.
+void Worker::run_recorded(const ForwardingState& forwarding,
+                          Pipeline pipeline,
+                          StageTimer& timer) noexcept {
     BurstTracer tracer(burst_, forwarding, options_.id);
     timer.set_observer(tracer.follows_stages() ? &tracer : nullptr);
-    forward(forwarding, floor, timer);
+    (this->*pipeline)(forwarding, timer);
     timer.set_observer(nullptr);
     tracer.finish();
 }
 
-// Forwards a burst: plain messages by the fast path, all other frames by the stages.
-void Worker::forward(const ForwardingState& forwarding,
-                     std::uint8_t floor,
-                     StageTimer& timer) noexcept {
-    const unsigned frames = burst_.received.count();
+// Forwards a burst: by the fast path, and what that leaves by the stages.
+void Worker::forward(const ForwardingState& forwarding, StageTimer& timer) noexcept {
     const CapabilityTables tables{
         forwarding, fib_, provider_sets_, flow_cache_, names_, counters_.capability};
-    IngressState& ingress = ingress_[burst_.ingress];
-    if (ingress.skipped_bursts > 0) {
-        --ingress.skipped_bursts;
-    } else if (fast_path_ && burst_.origin == Origin::received) {
-        const LaneMask taken = forward_plain(burst_, tables, flows_, *resolver_, floor, tx_);
-        if (!taken.any() && frames - burst_.traced.count() >= kProbeFrames) {
-            ingress.skipped_bursts = options_.skipped_bursts;
-        }
-        sampler_.sample(burst_, taken, forwarding, fib_, sample_ring_);
-        timer.lap(Stage::fast_path, frames);
+    if (burst_.origin == Origin::received) [[likely]] {
+        fast_path_.run(burst_, tables);
+        sampler_.sample(burst_, burst_.messages, fib_, sample_ring_);
+        timer.lap(Stage::fast_path, burst_.received.count());
     }
-    if ((burst_.live | burst_.routed | burst_.punted | burst_.dropped).any()) {
-        run_stages(tables, floor, timer);
+    if (burst_.fast != burst_.received) {
+        run_stages(tables, timer);
     }
+    end_burst(timer);
+}
+
+void Worker::drop_surplus(const ForwardingState& forwarding, StageTimer& timer) noexcept {
+    const PortView& port = forwarding.ports[burst_.ingress];
+    routing::TokenBucket& errors = ingress_[burst_.ingress].errors;
+    errors.set_rate(port.error_rate);
+    shed(burst_, port, errors);
+    timer.lap(Stage::parse, burst_.received.count());
+    answer(burst_, forwarding, errors, tx_[burst_.ingress]);
+    timer.lap(Stage::answer, burst_.received.count());
+    end_burst(timer);
+}
+
+inline void Worker::end_burst(StageTimer& timer) noexcept {
     transmit(burst_, tx_);
-    timer.lap(Stage::transmit, frames);
+    timer.lap(Stage::transmit, burst_.received.count());
     count(burst_, counters_);
     release(burst_);
-    timer.lap(Stage::settle, frames);
+    timer.lap(Stage::settle, burst_.received.count());
 }
 
 // Runs all stages up to transmit(). README.md has a table of what each one reads, writes and may
 // drop.
-void Worker::run_stages(const CapabilityTables& tables,
-                        std::uint8_t floor,
-                        StageTimer& timer) noexcept {
+void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexcept {
     const ForwardingState& forwarding = tables.forwarding;
     const PortView& port = forwarding.ports[burst_.ingress];
     const unsigned frames = (burst_.live | burst_.routed).count();
 
     parse(burst_, port);
     answer_path_tests(burst_, tx_);
-    shed(burst_, floor);
     prefetch_lookups(burst_, port, lookups_, flows_, *resolver_, tables);
     timer.lap(Stage::parse, frames);
     lookup(burst_, lookups_, flows_, *resolver_, tables);
@@ -259,7 +335,7 @@ void Worker::run_stages(const CapabilityTables& tables,
     }
     capability(burst_, flows_, tables);
     burst_.live |= std::exchange(burst_.routed, LaneMask());
-    sampler_.sample(burst_, burst_.live - burst_.multicast, forwarding, fib_, sample_ring_);
+    sampler_.sample(burst_, burst_.live - burst_.multicast, fib_, sample_ring_);
     timer.lap(Stage::capability, frames);
     fan_out_.run(
         burst_,
@@ -330,7 +406,8 @@ void Worker::resubmit(const ForwardingState& forwarding, std::span<const Injecte
         StageTimer timer(counters_.stage, false);
         begin(burst_, port, now_ms_);
         take(burst_, std::span(frames).first(frame_count));
-        pipeline(forwarding, 0, true, timer);
+        burst_.origin = Origin::resubmitted;
+        run_burst(forwarding, &Worker::forward, timer);
     }
 }
 
@@ -343,8 +420,11 @@ unsigned Worker::serve_tx(const ForwardingState& forwarding) noexcept {
 }
 
 void Worker::drain(std::uint64_t tsc) noexcept {
-    now_ms_ = options_.clock.ms32(tsc);
+    set_time(tsc);
     const ForwardingState& forwarding = forwarding_.read();
+    for (std::size_t queue = 0; queue < rx_.size(); ++queue) {
+        empty_backlog(forwarding, queue);
+    }
     for (unsigned turns = inject_.capacity(); turns > 0 && serve_inject() > 0; --turns) {
         serve_tx(forwarding);
     }

@@ -20,8 +20,10 @@
 #include "dataplane/burst/forwarding_state.h"
 #include "dataplane/burst/stage_timer.h"
 #include "dataplane/burst/tx_backlog.h"
+#include "dataplane/fast_path/fast_path.h"
 #include "dataplane/idle_wait.h"
-#include "dataplane/overload.h"
+#include "dataplane/overload/rx_backlog.h"
+#include "dataplane/overload/shed_budget.h"
 #include "dataplane/poll_time.h"
 #include "dataplane/stages/fan_out.h"
 #include "dataplane/stages/lookup.h"
@@ -47,7 +49,7 @@ namespace posthaste::dataplane {
 struct RxQueue {
     std::uint16_t port = 0;  // index
     std::uint16_t queue = 0;
-    std::uint16_t frames = 0;  // descriptors in the ring
+    std::uint32_t frames = 0;  // that its ring holds; 0: it has none, so nothing is shed
 };
 
 struct WorkerOptions {
@@ -72,14 +74,11 @@ struct WorkerOptions {
     std::uint32_t negative_ttl_ms = 2'000;  // of the NegativeCache
     bool shed = true;                       // drop low priorities first when overloaded
     bool fast_path = true;                  // false: the stages handle all frames; for tests
-    // So many bursts of a port skip the fast path after one of which it took nothing.
-    std::uint8_t skipped_bursts = 30;
 };
 
 // What a worker keeps of the port where a burst came in.
 struct alignas(64) IngressState {
     routing::TokenBucket errors;
-    std::uint8_t skipped_bursts = 0;  // bursts that will still skip the fast path
 };
 
 class alignas(64) Worker {
@@ -163,15 +162,25 @@ class alignas(64) Worker {
     unsigned serve_inject() noexcept;
     unsigned serve_rx(const ForwardingState& forwarding) noexcept;
     unsigned serve_tx(const ForwardingState& forwarding) noexcept;
-    void pipeline(const ForwardingState& forwarding,
-                  std::uint8_t floor,
-                  bool resubmitted,
-                  StageTimer& timer) noexcept;
-    [[gnu::noinline]] void forward_recorded(const ForwardingState& forwarding,
-                                            std::uint8_t floor,
-                                            StageTimer& timer) noexcept;
-    void forward(const ForwardingState& forwarding, std::uint8_t floor, StageTimer& timer) noexcept;
-    void run_stages(const CapabilityTables& tables, std::uint8_t floor, StageTimer& timer) noexcept;
+    using Pipeline = void (Worker::*)(const ForwardingState&, StageTimer&) noexcept;
+
+    unsigned serve_backlog(const ForwardingState& forwarding, std::size_t queue) noexcept;
+    unsigned empty_backlog(const ForwardingState& forwarding, std::size_t queue) noexcept;
+    void take_burst(const ForwardingState& forwarding,
+                    std::uint16_t port,
+                    std::span<rte_mbuf* const> frames,
+                    Pipeline pipeline) noexcept;
+    void run_burst(const ForwardingState& forwarding,
+                   Pipeline pipeline,
+                   StageTimer& timer) noexcept;
+    [[gnu::noinline]] void run_recorded(const ForwardingState& forwarding,
+                                        Pipeline pipeline,
+                                        StageTimer& timer) noexcept;
+    void forward(const ForwardingState& forwarding, StageTimer& timer) noexcept;
+    void drop_surplus(const ForwardingState& forwarding, StageTimer& timer) noexcept;
+    void run_stages(const CapabilityTables& tables, StageTimer& timer) noexcept;
+    void end_burst(StageTimer& timer) noexcept;
+    void set_time(std::uint64_t tsc) noexcept;
     void resubmit(const ForwardingState& forwarding, std::span<const Injected> held) noexcept;
     void warm_cache() noexcept;
     void sleep() noexcept;
@@ -194,9 +203,11 @@ class alignas(64) Worker {
     FanOut fan_out_;
     routing::NegativeCache negatives_;
     IdleWait idle_;
-    PollTime poll_time_;                 // decides when to call idle_.wait()
-    bool woken_by_frames_ = false;       // poll() reported frames, and none were received since
-    std::vector<Overload> overload_;     // by position in options_.rx
+    PollTime poll_time_;            // decides when to call idle_.wait()
+    bool woken_by_frames_ = false;  // poll() reported frames, and none were received since
+    std::vector<RxBacklog> rx_;     // by position in options_.rx
+    ShedBudget shed_budget_;
+    bool pool_is_short_ = false;
     std::vector<IngressState> ingress_;  // by port
     std::vector<TxBacklog> tx_;          // by port
     PuntRings punts_;
@@ -205,10 +216,11 @@ class alignas(64) Worker {
     SpscRing<Misrouted> not_here_ring_;
     SpscRing<RouteUse> sample_ring_;
     SpscRing<routing::AgentId> warm_up_ring_;
-    const bool fast_path_;
+    FastPath fast_path_;
     RouteSampler sampler_;
     MisroutedReports reports_;
     std::uint64_t last_tsc_ = 0;
+    std::uint64_t now_begins_tsc_ = 0;  // the first cycle of now_ms_
     std::uint32_t now_ms_ = 0;
     std::uint32_t lookup_timed_ms_ = 0;
     std::uint32_t bursts_ = 0;  // for sampling

@@ -80,7 +80,8 @@ MemoryEstimate estimate_memory(const MemoryDemand& demand) noexcept {
     constexpr std::uint64_t kLineBytes = 64;
     constexpr std::uint64_t kObjectBytes = 2'048;  // the objects themselves
     estimate.lists = kObjectBytes + 2 * malloc_bytes(places * sizeof(std::uint32_t)) +
-                     malloc_bytes(places / 8) + malloc_bytes(estimate.table / kLineBytes);
+                     malloc_bytes(places / 8) + malloc_bytes(estimate.table / kLineBytes) +
+                     HostTable::planned_bytes(capacity);
     estimate.access = malloc_bytes(AccessLog::planned_bytes(static_cast<std::uint32_t>(places)));
     estimate.rib = estimate_rib(demand.local, demand.static_routes, demand.shape) +
                    (demand.shape.capabilities > 0 ? malloc_bytes(places * sizeof(OfferList)) : 0);

@@ -39,7 +39,7 @@ struct MemoryEstimate {
     std::uint64_t caches = 0;  // route caches of all workers
 
     // The control thread's heap.
-    std::uint64_t lists = 0;   // free lists
+    std::uint64_t lists = 0;   // free lists and the HostTable
     std::uint64_t access = 0;  // AccessLog
     std::uint64_t rib = 0;
     std::uint64_t providers = 0;  // ProviderSets of all capabilities

@@ -17,6 +17,8 @@ routing_lib = static_library(
     'capability/provider_set_make.cpp',
     'capability/provider_sets.cpp',
     'frame/checksum.cpp',
+    'frame/header_pattern.cpp',
+    'frame/header_template.cpp',
     'frame/message.cpp',
     'frame/own_frame.cpp',
     'frame/parse.cpp',
@@ -25,9 +27,11 @@ routing_lib = static_library(
     'frame/rewrite.cpp',
     'identity/crypto.cpp',
     'identity/session_keys.cpp',
+    'identity/tag_batch.cpp',
     'identity/tag_hash.cpp',
     'lookup/fib.cpp',
     'lookup/fib_index.cpp',
+    'lookup/host_table.cpp',
     'lookup/key_hash.cpp',
     'lookup/resolver.cpp',
     'lookup/route_cache.cpp',
@@ -63,7 +67,7 @@ routing_lib = static_library(
   dependencies: [crypto, dpdk, hyperscan, uuid],
   # Parsing, checksums and hashes are the hot path. The tables get faster, too.
   override_options: lcore_optimization,
-  cpp_args: steering,
+  cpp_args: [lcore_tuning, steering],
 )
 routing = declare_dependency(
   link_with: routing_lib,

@@ -63,7 +63,7 @@ struct DataplaneConfig {  // [dataplane]
     std::uint16_t punt_ring = 256;    // per worker and class
     std::uint16_t inject_ring = 512;  // per worker
     std::uint32_t idle_sleep_us = 0;  // 0: poll without pause
-    bool shed = true;                 // drop low priorities first while rx queues stay full
+    bool shed = true;                 // drop low priorities first from a ring over half full
 
     friend bool operator==(const DataplaneConfig&, const DataplaneConfig&) = default;
 };

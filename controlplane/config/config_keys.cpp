@@ -128,7 +128,8 @@ constexpr KeyRow kGeneralKeys[] = {
                  "af_packet sleeps until a frame arrives. 0: polls without pause."}),
     field<&DataplaneConfig::shed>(
         {.name = "shed",
-         .help = "While receive queues stay full, drop frames of low priority first."}),
+         .help = "While a receive ring is more than half full, drop messages of low priority "
+                 "first."}),
 
     field<&AgentsConfig::agents_max>(
         {.name = "agents_max",

@@ -49,6 +49,13 @@ constexpr Metric kMetrics[] = {
     {"port_punted_frames", kCounter, kByPort, "punted", "Frames passed to the control thread."},
     {"port_dropped_frames", kCounter, kByPort, "drops",
      "Frames received on the port and dropped.", "reason"},
+    {"port_fast_path_frames", kCounter, kByPort, "fast_path",
+     "Messages and heartbeats received on the port that the fast path handled."},
+    {"port_slow_path_frames", kCounter, kByPort, "slow_path",
+     "Frames received on the port that the fast path left to the stages.", "reason"},
+    {"port_fast_path_share", kGauge, kByPort, "fast_path_share",
+     "The fast path's share of the port's messages and heartbeats since the start; 1 before the "
+     "first."},
     {"port_missed_frames", kCounter, kByPort, "missed",
      "Frames that the device lost because its receive queue was full."},
     {"port_discarded_frames", kCounter, kByPort, "tx_discarded",

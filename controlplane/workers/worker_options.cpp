@@ -39,7 +39,7 @@ std::vector<int> sockets_of(const dataplane::WorkerOptions& worker,
 
 DeviceQueues device_queues(const dataplane::Port& port, unsigned workers) {
     DeviceQueues queues{.rx_queues = port.rx_queues(),
-                        .rx_descriptors = port.rx_descriptors(),
+                        .rx_ring_frames = port.rx_ring_frames(),
                         .sockets = port.sockets()};
     for (unsigned worker = 0; worker < workers; ++worker) {
         queues.tx.push_back(port.tx_assignment(worker));
@@ -80,7 +80,7 @@ void assign_queues(dataplane::WorkerOptions& options,
         for (std::uint16_t queue = 0; queue < device.rx_queues; ++queue) {
             if (owner_of(config.ports[port], queue, config.dataplane.workers) == id) {
                 options.rx.push_back(
-                    {static_cast<std::uint16_t>(port), queue, device.rx_descriptors});
+                    {static_cast<std::uint16_t>(port), queue, device.rx_ring_frames});
             }
         }
         const dataplane::TxAssignment& tx = device.tx[id];

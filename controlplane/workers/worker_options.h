@@ -19,7 +19,7 @@ namespace posthaste::controlplane {
 // The queues of an open device, as plain values.
 struct DeviceQueues {
     std::uint16_t rx_queues = 1;
-    std::uint16_t rx_descriptors = 0;
+    std::uint32_t rx_ring_frames = 0;
     std::vector<dataplane::TxAssignment> tx{};  // by worker
     std::vector<int> sockets{};                 // empty: the device must be polled
 };

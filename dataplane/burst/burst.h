@@ -12,6 +12,7 @@
 #include <cstdint>
 
 #include "dataplane/burst/lane_mask.h"
+#include "dataplane/burst/slow_reason.h"
 #include "routing/frame/drop.h"
 #include "routing/frame/frame.h"
 #include "routing/lookup/fib.h"
@@ -62,6 +63,7 @@ struct BurstLanes {
     LaneMask unrouted;          // no usable route here: other routers are asked
     LaneMask of_other_session;  // heartbeats whose agent has another session key now
     LaneMask traced;            // the fast path leaves them to the stages
+    LaneMask fast;              // the fast path has handled them; the others have a `slow_reason`
     LaneMask surplus_of;        // lanes that have an entry in `surplus`
 };
 
@@ -80,6 +82,8 @@ struct Burst : BurstLanes {
     std::array<std::uint8_t, kBurstMax> performative;  // of lanes in `messages`
     std::array<routing::Drop, kBurstMax> reason;       // of dropped lanes
     std::array<PuntClass, kBurstMax> punt_class;
+    std::array<SlowReason, kBurstMax> slow_reason;
+    std::array<std::uint8_t*, kBurstMax> message;  // set by the fast path: the message header
 
     std::array<rte_mbuf*, kBurstMax> surplus;  // segments cut off; release() frees them
 

@@ -42,10 +42,16 @@ struct alignas(64) PortCounters {
     Counter backlog;       // gauge: frames in the backlog now
 };
 
+// Of an ingress port: taken and all of `left` add up to its `received`.
+struct alignas(64) FastPathCounters {
+    Counter taken;
+    std::array<Counter, kSlowReasonCount> left;
+};
+
 enum class Stage : std::uint8_t {
     receive,
     fast_path,
-    parse,  // with shed and prefetch_lookups
+    parse,  // with prefetch_lookups; or shed
     lookup,
     source_check,
     heartbeat,
@@ -109,9 +115,10 @@ struct CapabilityCounters {
 };
 
 struct alignas(64) WorkerCounters {
-    explicit WorkerCounters(unsigned ports) : port(ports) {}
+    explicit WorkerCounters(unsigned ports) : port(ports), fast_path(ports) {}
 
     std::vector<PortCounters> port;
+    std::vector<FastPathCounters> fast_path;  // by port
     std::array<StageCounters, kStageCount> stage;
     Counter injected;      // frames that the control thread sent through this worker
     Counter mirrored;      // copies sent by mirror policies

@@ -7,17 +7,13 @@
 // meaning: a slot is reused only after all routes to it are gone.
 #pragma once
 
-#include <algorithm>
-#include <array>
 #include <cstdint>
 #include <memory>
 #include <vector>
 
+#include "dataplane/burst/prepared_port.h"
 #include "routing/base/address.h"
 #include "routing/frame/frame.h"
-#include "routing/frame/plain_frame.h"
-#include "routing/frame/plain_header_writer.h"
-#include "routing/frame/plain_ipv6.h"
 #include "routing/lookup/fib.h"
 
 namespace posthaste::routing {
@@ -50,12 +46,6 @@ struct PortView {
     bool adopts_agents = false;
     bool wants_keys = false;  // heartbeats of agents without a key do not count
 
-    // Set by ForwardingState::prepare(). Without it, no frame is plain.
-    routing::PlainRules plain_rules;
-    routing::PlainIpv6Rules plain_ipv6_rules;
-    routing::PlainHeaderWriter plain_writer;
-    bool has_one_ipv4 = false;  // so it is the source address of all frames over IPv4
-
     [[nodiscard]] bool wants_tags() const noexcept {
         return role == Role::edge && source_check == SourceCheck::tag;
     }
@@ -70,9 +60,6 @@ struct Adjacency {
     std::uint16_t udp_port = 0;  // of a router
     routing::IpAddress ip;       // of a router: its fabric address
     routing::Mac mac;            // of the host, or of the gateway towards it
-    // For PlainHeaderWriter: IP address, MAC address and UDP port of a router. Set by prepare().
-    alignas(16) std::array<std::uint8_t, 16> plain_hop{};
-    bool takes_plain = false;  // usable, and over IPv4
 };
 
 struct ForwardingState {
@@ -96,23 +83,30 @@ struct ForwardingState {
     // By router number: the route to that router, used for copies of multicast frames.
     std::vector<routing::FibEntry> routers;
 
-    // Computes the members for plain frames, of ports and adjacencies. Call it before publishing.
-    void prepare() {
-        for (PortView& port : ports) {
-            port.plain_rules = routing::PlainRules(port.rules);
-            port.plain_ipv6_rules = routing::PlainIpv6Rules(port.rules);
-            port.has_one_ipv4 = port.rules.has_one_ipv4_source();
-            port.plain_writer = routing::PlainHeaderWriter(
-                port.rules, port.role == Role::fabric ? routing::flag::relayed : 0);
+    // The MAC address that an agent's frames come from. Null if its adjacency is not resolved.
+    [[nodiscard]] const routing::Mac* mac_of(const routing::Endpoint& agent) const noexcept {
+        if (agent.adjacency == routing::kNoAdjacency) {
+            return &agent.mac;
         }
-        for (Adjacency& to : adjacencies) {
-            to.takes_plain = to.used && to.resolved && to.port < ports.size() &&
-                             to.ip.family == routing::Family::ipv4;
-            std::copy_n(to.ip.bytes.begin(), 4, to.plain_hop.begin());
-            std::ranges::copy(to.mac.bytes, to.plain_hop.begin() + 4);
-            std::ranges::copy(routing::Be16(to.udp_port).bytes, to.plain_hop.begin() + 10);
-        }
+        const Adjacency* const via = resolved(agent.adjacency);
+        return via == nullptr ? nullptr : &via->mac;
     }
+
+    // Null if there is no such adjacency, or its MAC address is not known.
+    [[nodiscard]] const Adjacency* resolved(std::uint16_t adjacency) const noexcept {
+        const bool usable = adjacency < adjacencies.size() && adjacencies[adjacency].used &&
+                            adjacencies[adjacency].resolved;
+        return usable ? &adjacencies[adjacency] : nullptr;
+    }
+
+    // For the fast path; set by prepare().
+    std::vector<PreparedPort> prepared;  // by port
+    std::uint64_t open_ports = 0;    // up, and without a policy for frames that leave; a bit each
+    std::uint64_t direct_ports = 0;  // untagged, and with one IPv4 source address
+    std::uint64_t edge_ports = 0;
+
+    // Call it before publishing.
+    void prepare();
 };
 
 }  // namespace posthaste::dataplane

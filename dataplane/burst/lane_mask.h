@@ -19,6 +19,10 @@ class LaneMask {
 
     constexpr explicit LaneMask(std::uint64_t bits) noexcept : bits_(bits) {}
 
+    [[nodiscard]] static constexpr LaneMask of(unsigned lane) noexcept {
+        return LaneMask(1ULL << lane);
+    }
+
     // Lanes 0 to count - 1; count <= 64.
     [[nodiscard]] static constexpr LaneMask first(unsigned count) noexcept {
         return LaneMask(count >= 64 ? ~0ULL : (1ULL << count) - 1);

@@ -108,6 +108,10 @@ class Port {
 
     [[nodiscard]] std::uint16_t rx_descriptors() const noexcept { return rx_descriptors_; }
 
+    [[nodiscard]] std::uint32_t rx_ring_frames() const {
+        return receive_ring_frames(device_, rx_descriptors_);
+    }
+
     [[nodiscard]] std::uint16_t tx_descriptors() const noexcept { return tx_descriptors_; }
 
     // The largest IP packet that passes now: the least of the configured MTU, that of the kernel

@@ -245,6 +245,24 @@ void complete_arguments(DeviceString& device, unsigned queues, unsigned mtu, uns
 }
 
 // Without zero-copy, memif copies the buffers into one mbuf (eth_memif_rx).
+std::uint32_t receive_ring_frames(const DeviceString& device, unsigned descriptors) {
+    const auto number = [&device](std::string_view key, unsigned otherwise) {
+        const std::optional<std::string> text = device.value(key);
+        return text ? static_cast<unsigned>(std::strtoul(text->c_str(), nullptr, 0)) : otherwise;
+    };
+    if (starts_with_driver(device, "net_null") || device.value("rx_pcap").has_value()) {
+        return 0;
+    }
+    // These drivers ignore the number of descriptors. The defaults are those of DPDK's guides.
+    if (starts_with_driver(device, "net_af_packet")) {
+        return number("framecnt", 512);
+    }
+    if (starts_with_driver(device, "net_memif")) {
+        return 1U << std::min(number("rsize", 10), 14U);
+    }
+    return descriptors;
+}
+
 bool gives_chains(const DeviceString& device) {
     return starts_with_driver(device, "net_memif") && device.flag("zero-copy");
 }

@@ -88,6 +88,10 @@ class DeviceString {
 // Adds arguments whose defaults would be wrong: queue pairs, and buffers for a large MTU.
 void complete_arguments(DeviceString& device, unsigned queues, unsigned mtu, unsigned descriptors);
 
+// The frames that can wait at one receive queue of a device with complete arguments. 0: the device
+// makes frames when it is polled, or reads them from a file, so that none ever waits.
+[[nodiscard]] std::uint32_t receive_ring_frames(const DeviceString& device, unsigned descriptors);
+
 // True if received frames may be chains of mbufs.
 [[nodiscard]] bool gives_chains(const DeviceString& device);
 

@@ -20,6 +20,13 @@ void count_values(LaneMask lanes, const std::array<T, kBurstMax>& values, Count&
     }
 }
 
+void count_fast_path(const Burst& burst, FastPathCounters& counters) noexcept {
+    counters.taken.add(burst.fast.count());
+    for (const unsigned lane : burst.received - burst.fast) {
+        counters.left[static_cast<std::size_t>(burst.slow_reason[lane])].add(1);
+    }
+}
+
 }  // namespace
 
 bool conserved(const Burst& burst) noexcept {
@@ -44,6 +51,7 @@ void count(const Burst& burst, WorkerCounters& worker) noexcept {
         case Origin::received:
             counters.received.add(burst.received.count());
             counters.received_bytes.add(burst.received_bytes);
+            count_fast_path(burst, worker.fast_path[burst.ingress]);
             break;
         case Origin::resubmitted:
             counters.resubmitted.add(burst.received.count());

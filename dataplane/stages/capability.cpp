@@ -36,9 +36,6 @@ struct Choice {
     LaneMask notable;  // the choice may be stored in the flow cache
 };
 
-// Number of choices by strategy.
-using Chosen = std::array<std::uint32_t, routing::kStrategyMax + 1U>;
-
 // True if every capability name in the frame belongs to its destination id.
 bool name_holds(const Burst& burst, unsigned lane, const CapabilityTables& tables) noexcept {
     const routing::FrameView& view = burst.view[lane];
@@ -289,19 +286,6 @@ void check_names(Burst& burst, const CapabilityTables& tables) noexcept {
     }
 }
 
-void publish(const CapabilityTables& tables, const Chosen& chosen) noexcept {
-    for (std::size_t i = 0; i < chosen.size(); ++i) {
-        if (chosen[i] > 0) {
-            tables.counters.chosen[i].add(chosen[i]);
-        }
-    }
-    const routing::FlowCacheStats& stats = tables.conversations.stats();
-    tables.counters.remembered.set(stats.hit);
-    tables.counters.kept.set(stats.kept);
-    tables.counters.held.set(stats.held);
-    tables.counters.names_hashed.set(tables.names.hashed());
-}
-
 }  // namespace
 
 routing::NextHop capability_of(const Burst& burst, unsigned lane) noexcept {
@@ -333,13 +317,17 @@ const FibEntry* route_of(const Provider& provider,
                : nullptr;
 }
 
-void count_followed(const Burst& burst, LaneMask lanes, const CapabilityTables& tables) noexcept {
-    Chosen chosen{};
-    for (const unsigned lane : lanes) {
-        ++chosen[header_in(burst, lane).strategy()];
+void count_choices(const CapabilityTables& tables, const Chosen& chosen) noexcept {
+    for (std::size_t i = 0; i < chosen.size(); ++i) {
+        if (chosen[i] > 0) {
+            tables.counters.chosen[i].add(chosen[i]);
+        }
     }
-    tables.conversations.confirm(lanes.count());
-    publish(tables, chosen);
+    const routing::FlowCacheStats& stats = tables.conversations.stats();
+    tables.counters.remembered.set(stats.hit);
+    tables.counters.kept.set(stats.kept);
+    tables.counters.held.set(stats.held);
+    tables.counters.names_hashed.set(tables.names.hashed());
 }
 
 void capability(Burst& burst, const BurstFlows& flows, const CapabilityTables& tables) noexcept {
@@ -348,7 +336,10 @@ void capability(Burst& burst, const BurstFlows& flows, const CapabilityTables& t
     }
     Chosen chosen{};
     check_names(burst, tables);
-    count_followed(burst, burst.live & burst.followed, tables);
+    for (const unsigned lane : burst.live& burst.followed) {
+        ++chosen[header_in(burst, lane).strategy()];
+    }
+    tables.conversations.confirm((burst.live & burst.followed).count());
     if (((burst.live & burst.to_capability) - burst.followed).any()) {
         Choice choice;
         LaneMask lanes = known(burst, choice, tables);
@@ -356,7 +347,7 @@ void capability(Burst& burst, const BurstFlows& flows, const CapabilityTables& t
         lanes = choose(burst, lanes, choice, tables, chosen);
         aim_at_providers(burst, lanes, choice, flows, tables);
     }
-    publish(tables, chosen);
+    count_choices(tables, chosen);
 }
 
 }  // namespace posthaste::dataplane

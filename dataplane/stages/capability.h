@@ -19,8 +19,11 @@ namespace posthaste::dataplane {
 // is unknown.
 [[nodiscard]] routing::NextHop capability_of(const Burst& burst, unsigned lane) noexcept;
 
-// Counts anycast lanes that took a next hop from the flow cache.
-void count_followed(const Burst& burst, LaneMask lanes, const CapabilityTables& tables) noexcept;
+// Number of choices by strategy.
+using Chosen = std::array<std::uint32_t, routing::kStrategyMax + 1U>;
+
+// Adds them to the counters, and publishes the statistics of the flow cache and of names.
+void count_choices(const CapabilityTables& tables, const Chosen& chosen) noexcept;
 
 // For anycast lanes, replaces burst.dst_route by the entry of the chosen provider; lanes with a
 // flow cache hit have it already. Marks multicast lanes. Lanes to an unknown capability are punted

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "dataplane/stages/segments.h"
-#include "routing/frame/plain_frame.h"
+#include "routing/frame/outer_layout.h"
 
 namespace posthaste::dataplane {
 
@@ -27,7 +27,8 @@ std::string_view about_sender(const Burst& burst,
         return "registered at another router since: register to come back";
     }
     if (sender->endpoint.port == burst.ingress &&
-        routing::same_source_mac(bytes_of(burst.frame[lane]), sender->endpoint.mac)) {
+        routing::outer::same_mac(bytes_of(burst.frame[lane]) + routing::outer::kMacSource,
+                                 sender->endpoint.mac)) {
         return "registered from another address of this host: register again";
     }
     return "another host has registered this id";

@@ -14,7 +14,7 @@
 #include "dataplane/burst/burst.h"
 #include "dataplane/stages/capability_tables.h"
 #include "routing/base/mix.h"
-#include "routing/capability/provider.h"
+#include "routing/capability/provider_set.h"
 
 namespace posthaste::dataplane {
 
@@ -79,6 +79,55 @@ struct BurstFlows {
     bool mostly_new = false;          // the last burst with anycast lanes had more misses than hits
 };
 
+// A few bits of the agent's id. Agents with different marks are different.
+[[nodiscard]] inline std::uint32_t mark_of(const routing::AgentId& agent) noexcept {
+    return agent.bytes.back() % routing::FlowCache::kMarks;
+}
+
+// Computes key and hash of an anycast lane, and prefetches its flow cache lines.
+inline void prefetch_flow(const routing::WireHeader& header,
+                          unsigned lane,
+                          BurstFlows& flows,
+                          const CapabilityTables& tables) noexcept {
+    const std::uint64_t key = routing::conversation_key(header.conversation, header.destination);
+    const std::uint64_t hash = tables.conversations.hash(key);
+    tables.conversations.prefetch(hash);
+    flows.key[lane] = key;
+    flows.hash[lane] = hash;
+    flows.capability_version[lane] = tables.fib.version_of_capability(header.destination);
+}
+
+// The lane's entry in the flow cache, or null if it has no valid one. Valid until the cache is used
+// again. The validator must have begun the burst.
+[[nodiscard, gnu::always_inline]] inline const routing::FlowCache::PackedEntry* valid_flow(
+    const routing::WireHeader& header,
+    unsigned lane,
+    const BurstFlows& flows,
+    const CapabilityTables& tables,
+    std::uint32_t now_ms) noexcept {
+    const routing::FlowCache::PackedEntry* const way =
+        tables.conversations.recall(flows.hash[lane]);
+    if (way == nullptr) {
+        return nullptr;
+    }
+    const std::uint32_t now =
+        flows.validator.of({.hash = flows.hash[lane],
+                            .capability = &header.destination,
+                            .capability_version = flows.capability_version[lane],
+                            .set_version = tables.sets.set_version(way->set()),
+                            .strategy = header.strategy(),
+                            .entry_version = tables.fib.version_near(way->entry())});
+    // Only remote routes expire.
+    if (now != way->validity_tag() ||
+        (way->where() == routing::NextHop::kRemote && !way->to().fresh(now_ms))) [[unlikely]] {
+        return nullptr;
+    }
+    // A message does not go back to its sender.
+    const bool own = mark_of(header.source) == way->mark() &&
+                     tables.fib.entry(way->entry())->agent == header.source;
+    return own ? nullptr : way;
+}
+
 // Computes keys and hashes of these anycast lanes, and prefetches their flow cache lines. Call it
 // before flow_cache_lookup().
 void prefetch_flows(const Burst& burst,
@@ -103,10 +152,22 @@ struct FlowChoice {
 };
 
 // What the flow cache stores for the next frame of the conversation.
-[[nodiscard]] routing::FlowCache::Entry flow_entry(const Burst& burst,
-                                                   unsigned lane,
-                                                   const BurstFlows& flows,
-                                                   const FlowChoice& choice) noexcept;
+[[nodiscard]] inline routing::FlowCache::Entry flow_entry(const routing::WireHeader& header,
+                                                          unsigned lane,
+                                                          const BurstFlows& flows,
+                                                          const FlowChoice& choice) noexcept {
+    return {
+        .entry = choice.entry,
+        .set = choice.set,
+        .validity_tag = flows.validator.of({.hash = flows.hash[lane],
+                                            .capability = &header.destination,
+                                            .capability_version = flows.capability_version[lane],
+                                            .set_version = choice.set_version,
+                                            .strategy = header.strategy(),
+                                            .entry_version = choice.entry_version}),
+        .mark = mark_of(*choice.provider),
+        .to = choice.hop};
+}
 
 // Stores the choice for the next frame of the conversation: its provider and the provider's Fib
 // entry. Only for anycast lanes that missed the cache. Redirected lanes are not anycast, so a

@@ -30,8 +30,9 @@ std::size_t NameCheck::victim(std::size_t set) noexcept {
     return tags_[set].next++ % kWays;
 }
 
-bool NameCheck::holds(const routing::AgentId& id, std::span<const std::uint8_t> name) noexcept {
-    if (name.empty() || name.size() > routing::kCapabilityNameMax) {
+bool NameCheck::knows(const routing::AgentId& id,
+                      std::span<const std::uint8_t> name) const noexcept {
+    if (name.empty()) {
         return false;
     }
     const auto [set, tag] = place_of(id);
@@ -42,11 +43,22 @@ bool NameCheck::holds(const routing::AgentId& id, std::span<const std::uint8_t> 
             return true;
         }
     }
+    return false;
+}
+
+bool NameCheck::holds(const routing::AgentId& id, std::span<const std::uint8_t> name) noexcept {
+    if (name.empty() || name.size() > routing::kCapabilityNameMax) {
+        return false;
+    }
+    if (knows(id, name)) {
+        return true;
+    }
     ++hashed_;
     const std::string_view text(reinterpret_cast<const char*>(name.data()), name.size());
     if (!routing::is_capability_name(text) || routing::capability_id(text) != id) {
         return false;
     }
+    const auto [set, tag] = place_of(id);
     const std::size_t way = victim(set);
     Line& line = lines_[set * kWays + way];
     tags_[set].of[way] = tag;

@@ -37,6 +37,10 @@ class NameCheck {
     [[nodiscard]] bool holds(const routing::AgentId& id,
                              std::span<const std::uint8_t> name) noexcept;
 
+    // The same for names in the cache; false for all others.
+    [[nodiscard]] bool knows(const routing::AgentId& id,
+                             std::span<const std::uint8_t> name) const noexcept;
+
     // How many names were not cached and had to be hashed.
     [[nodiscard]] std::uint64_t hashed() const noexcept { return hashed_; }
 

@@ -11,8 +11,4 @@ namespace posthaste::dataplane {
 // Control and neighbour frames are punted.
 void parse(Burst& burst, const PortView& port) noexcept;
 
-// Drops messages with a priority below `floor`. Control frames are not shed; their punt ring is
-// bounded.
-void shed(Burst& burst, std::uint8_t floor) noexcept;
-
 }  // namespace posthaste::dataplane

@@ -3,8 +3,9 @@
 
 #include <cstring>
 
+#include "dataplane/stages/rewrite.h"
 #include "dataplane/stages/segments.h"
-#include "routing/frame/plain_frame.h"
+#include "routing/frame/outer_layout.h"
 
 namespace posthaste::dataplane {
 
@@ -18,9 +19,10 @@ constexpr std::uint32_t kIpChecksum = 24;
 constexpr std::uint32_t kIpDestination = 30;
 constexpr std::uint32_t kUdpDestination = 36;
 constexpr std::uint32_t kUdpChecksum = 40;
+constexpr std::uint32_t kMessageAt = routing::outer_bytes(routing::Family::ipv4, false);
 
-static_assert(PlainHead::kBytes >= routing::kPlainMessage + 16 &&
-              PlainHead::kBytes <= routing::kPlainMessage + routing::kHeaderBytesMin);
+static_assert(PlainHead::kBytes >= kMessageAt + 16 &&
+              PlainHead::kBytes <= kMessageAt + routing::kHeaderBytesMin);
 
 }  // namespace
 
@@ -31,12 +33,12 @@ bool PlainHead::prepare(const Burst& burst,
     const routing::FrameView& view = burst.view[lane];
     const rte_mbuf* const frame = burst.frame[lane];
     const std::uint16_t egress = to.endpoint.port;
-    if (forwarding.policies != nullptr || !is_simple(to) || !routing::is_plain(view) ||
+    if (!is_simple(to) || view.family != routing::Family::ipv4 || view.message != kMessageAt ||
         frame->nb_segs != 1 || egress >= forwarding.ports.size()) {
         return false;
     }
     const PortView& port = forwarding.ports[egress];
-    if (!port.up || port.rules.vlan != 0 || !port.rules.has_one_ipv4_source() ||
+    if (((forwarding.open_ports & forwarding.direct_ports) >> egress & 1) == 0 ||
         routing::frame_end(view) - view.l3 > port.mtu) {
         return false;
     }
@@ -45,20 +47,24 @@ bool PlainHead::prepare(const Burst& burst,
     if (header.type != static_cast<std::uint8_t>(routing::Type::message)) {
         return false;
     }
-    const auto target =
-        routing::PlainTarget::of(to.endpoint.ip, to.endpoint.mac, to.endpoint.udp_port);
     egress_ = egress;
     checksum_ = load<std::uint16_t>(bytes + kUdpChecksum) != 0;
     std::memcpy(head_.data(), bytes, kBytes);
     const auto flags = static_cast<std::uint16_t>(
         header.flags | (port.role == Role::fabric ? routing::flag::relayed : 0));
-    routing::PlainSource(port.rules.ipv4_mac(), port.rules.ipv4_source(), port.rules.udp_source())
-        .rewrite(head_.data(), target, flags);
+    const bool written = routing::rewrite_frame(
+        head_.data(),
+        std::span(head_).subspan(kMessageAt),
+        static_cast<std::uint16_t>(view.header_bytes + view.payload_bytes),
+        routing::read_outer(bytes, view),
+        *hop_to_agent(port, to.endpoint),
+        {static_cast<std::uint8_t>(header.hop_limit - 1), flags, header.lifetime_ms});
+    CHECK(written);
     // RFC 1624, equation 3: ~(~checksum + ~before + after). The complement of a 32-bit value is its
     // negative modulo 0xffff.
-    const std::uint64_t before = ~target.ip;
+    const std::uint64_t before = ~load<std::uint32_t>(&head_[kIpDestination]);
     ip_sum_ = before + static_cast<std::uint16_t>(~load<std::uint16_t>(&head_[kIpChecksum]));
-    udp_sum_ = before + static_cast<std::uint16_t>(~target.udp_port) +
+    udp_sum_ = before + static_cast<std::uint16_t>(~load<std::uint16_t>(&head_[kUdpDestination])) +
                static_cast<std::uint16_t>(~load<std::uint16_t>(&head_[kUdpChecksum]));
     return true;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // PlainHead: the rewritten headers that all copies of a multicast frame on one egress port share.
 // Only addresses, UDP port and checksums differ between recipients, so the rest is written once.
-// For plain frames only (routing/frame/plain_frame.h). Runs on the lcore.
+// For untagged frames over IPv4 without options, in one segment. Runs on the lcore.
 #pragma once
 
 #include <array>

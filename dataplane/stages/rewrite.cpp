@@ -7,8 +7,7 @@
 
 #include "dataplane/stages/segments.h"
 #include "routing/base/check.h"
-#include "routing/frame/plain_frame.h"
-#include "routing/frame/plain_ipv6.h"
+#include "routing/frame/outer_layout.h"
 
 namespace posthaste::dataplane {
 
@@ -31,17 +30,28 @@ routing::Hop hop_to(const Endpoint& endpoint, const routing::PortRules& rules) n
     return hop;
 }
 
+// Reads the Fib entry only if the next hop does not have the endpoint.
+Endpoint endpoint_in(const Burst& burst, unsigned lane) noexcept {
+    const routing::NextHop& hop = burst.dst_nexthop[lane];
+    if (hop.is_local()) {
+        return routing::endpoint_of(hop);
+    }
+    return hop.is_remote() ? Endpoint{} : burst.dst_route[lane]->endpoint;
+}
+
 // The next hop, without its source IP address. If there is an adjacency, it gives the MAC address,
 // and for routers the IP address and UDP port too.
-routing::Hop hop_of(const Burst& burst, unsigned lane, const ForwardingState& forwarding) noexcept {
-    const Endpoint& endpoint = burst.dst_route[lane]->endpoint;
-    const bool local = burst.dst_route[lane]->kind == routing::RouteKind::local;
+routing::Hop hop_of(const Burst& burst,
+                    unsigned lane,
+                    const Endpoint& endpoint,
+                    const ForwardingState& forwarding) noexcept {
     const routing::PortRules& rules = forwarding.ports[burst.egress[lane]].rules;
     routing::Hop hop = hop_to(endpoint, rules);
     if (burst.adjacency[lane] != routing::kNoAdjacency) {
         const Adjacency& adjacency = forwarding.adjacencies[burst.adjacency[lane]];
         hop.destination_mac = adjacency.mac;
-        if (!local) {
+        if (burst.dst_nexthop[lane].is_remote() ||
+            burst.dst_route[lane]->kind != routing::RouteKind::local) {
             hop.destination_ip = adjacency.ip;
             hop.udp_port = adjacency.udp_port;
         }
@@ -49,18 +59,17 @@ routing::Hop hop_of(const Burst& burst, unsigned lane, const ForwardingState& fo
     return hop;
 }
 
-unsigned common_bits(const routing::IpAddress& a, const routing::IpAddress& b) noexcept {
-    const auto [at, other] = std::ranges::mismatch(a.bytes, b.bytes);
-    const auto bytes = static_cast<unsigned>(at - a.bytes.begin());
-    return at == a.bytes.end() ? 8 * bytes
-                               : 8 * bytes + static_cast<unsigned>(std::countl_zero(
-                                                 static_cast<std::uint8_t>(*at ^ *other)));
+int common_bits(const routing::IpAddress& a, const routing::IpAddress& b) noexcept {
+    const auto differ = [&](std::size_t at) {
+        return __builtin_bswap64(routing::outer::load<std::uint64_t>(&a.bytes[at]) ^
+                                 routing::outer::load<std::uint64_t>(&b.bytes[at]));
+    };
+    return differ(0) != 0 ? std::countl_zero(differ(0)) : 64 + std::countl_zero(differ(8));
 }
 
 // Sets the source address. So agents get messages from the address that they registered with:
 // - the address that the port shares with other routers, unless the agent is `at_own_address`;
-// - otherwise the port's address with the longest common prefix with the destination (RFC 6724,
-//   rule 8).
+// - otherwise the port's address with the longest common prefix with the destination.
 // False: the port has no address of that family.
 bool set_source(routing::Hop& hop, const routing::PortRules& rules, bool at_own_address) noexcept {
     const bool ipv6 = hop.destination_ip.family == Family::ipv6;
@@ -69,18 +78,11 @@ bool set_source(routing::Hop& hop, const routing::PortRules& rules, bool at_own_
         hop.source_ip = rules.shared_ip;
         return true;
     }
-    const std::size_t shared = rules.shared_mac.is_zero() ? 0 : 1;  // the first of `ipv4`
-    const auto own = ipv6 ? std::span(rules.ipv6).first(rules.ipv6_count)
-                          : std::span(rules.ipv4).first(rules.ipv4_count).subspan(shared);
+    const auto own = rules.own_addresses(hop.destination_ip.family);
     if (own.empty()) {
         return false;
     }
-    hop.source_ip = own.front();
-    if (own.size() > 1) [[unlikely]] {
-        hop.source_ip = *std::ranges::max_element(own, {}, [&hop](const routing::IpAddress& ip) {
-            return common_bits(ip, hop.destination_ip);
-        });
-    }
+    hop.source_ip = own[own.size() == 1 ? 0 : nearest_address(own, hop.destination_ip)];
     return true;
 }
 
@@ -90,19 +92,15 @@ Drop rewrite_lane(Burst& burst, unsigned lane, const ForwardingState& forwarding
     const PortView& port = forwarding.ports[burst.egress[lane]];
     DCHECK(rte_mbuf_refcnt_read(frame) == 1);
 
-    routing::Hop hop = hop_of(burst, lane, forwarding);
-    if (!set_source(hop, port.rules, burst.dst_route[lane]->endpoint.at_own_address)) {
+    const Endpoint endpoint = endpoint_in(burst, lane);
+    routing::Hop hop = hop_of(burst, lane, endpoint, forwarding);
+    if (!set_source(hop, port.rules, endpoint.at_own_address)) {
         return Drop::no_source_address;
     }
     const std::uint32_t message_bytes = std::uint32_t{view.header_bytes} + view.payload_bytes;
     const bool ipv6 = hop.destination_ip.family == Family::ipv6;
     if ((ipv6 ? 40U : 20U) + kUdpBytes + message_bytes > port.mtu) {
         return Drop::too_large;
-    }
-    if (ipv6 && hop.vlan == 0 && routing::is_plain_ipv6(view) && frame->nb_segs == 1) {
-        shorten(burst, lane, routing::frame_end(view));
-        routing::rewrite_plain_ipv6(bytes_of(frame), hop, burst.flags[lane]);
-        return Drop::none;
     }
     const auto outer =
         static_cast<std::uint16_t>(routing::outer_bytes(hop.destination_ip.family, hop.vlan != 0));
@@ -138,85 +136,18 @@ Drop rewrite_lane(Burst& burst, unsigned lane, const ForwardingState& forwarding
     return Drop::none;
 }
 
-// The egress port of consecutive lanes, and the header fields that it gives plain frames.
-struct Egress {
-    std::uint16_t index = 0xffff;  // none yet
-    bool plain = false;            // plain frames can leave here: no VLAN, one IPv4 address
-    std::uint32_t mtu = 0;
-    routing::PlainSource source;
-
-    void turn_to(std::uint16_t port, const ForwardingState& forwarding) noexcept {
-        const PortView& view = forwarding.ports[port];
-        index = port;
-        plain = view.rules.vlan == 0 && view.rules.has_one_ipv4_source();
-        mtu = view.mtu;
-        source = routing::PlainSource(
-            view.rules.ipv4_mac(), view.rules.ipv4_source(), view.rules.udp_source());
-    }
-};
-
-// Sets the addresses of the next hop. False: it is reached over IPv6, or from another address than
-// plain frames.
-bool set_target(const Burst& burst,
-                unsigned lane,
-                const ForwardingState& forwarding,
-                routing::PlainTarget& target) noexcept {
-    if (const routing::NextHop& to = burst.dst_nexthop[lane]; to.is_local()) [[likely]] {
-        target = routing::PlainTarget::of(to);
-        return true;
-    }
-    const Adjacency* const adjacency = burst.adjacency[lane] == routing::kNoAdjacency
-                                           ? nullptr
-                                           : &forwarding.adjacencies[burst.adjacency[lane]];
-    if (burst.dst_nexthop[lane].is_remote() ||
-        burst.dst_route[lane]->kind == routing::RouteKind::remote) {
-        target = routing::PlainTarget::of(adjacency->ip, adjacency->mac, adjacency->udp_port);
-        return adjacency->ip.family == Family::ipv4;
-    }
-    const Endpoint& endpoint = burst.dst_route[lane]->endpoint;
-    target = routing::PlainTarget::of(
-        endpoint.ip, adjacency != nullptr ? adjacency->mac : endpoint.mac, endpoint.udp_port);
-    return endpoint.ip.family == Family::ipv4 && !endpoint.at_own_address;
-}
-
-// Rewrites a plain frame in place for a next hop over untagged IPv4. False: the frame is not plain
-// or does not fit the MTU, and is unchanged.
-bool rewrite_plain_lane(Burst& burst,
-                        unsigned lane,
-                        const ForwardingState& forwarding,
-                        const Egress& egress) noexcept {
-    rte_mbuf* const frame = burst.frame[lane];
-    const routing::FrameView& view = burst.view[lane];
-    const std::uint32_t end = routing::frame_end(view);
-    routing::PlainTarget target;
-    if (!egress.plain || !routing::is_plain(view) || frame->nb_segs != 1 ||
-        end - view.l3 > egress.mtu || !set_target(burst, lane, forwarding, target)) [[unlikely]] {
-        return false;
-    }
-    DCHECK(rte_mbuf_refcnt_read(frame) == 1);
-    shorten(burst, lane, end);
-    egress.source.rewrite(bytes_of(frame), target, burst.flags[lane]);
-    return true;
-}
-
 }  // namespace
 
 void rewrite(Burst& burst, const ForwardingState& forwarding) noexcept {
     LaneMask messages;
     LaneMask done;
-    Egress egress;
     for (const unsigned lane : burst.live) {
         const routing::WireHeader& header = header_in(burst, lane);
         burst.performative[lane] = header.performative;
         if (header.type == static_cast<std::uint8_t>(routing::Type::message)) [[likely]] {
             messages.set(lane);
         }
-        if (burst.egress[lane] != egress.index) [[unlikely]] {
-            egress.turn_to(burst.egress[lane], forwarding);
-        }
-        if (rewrite_plain_lane(burst, lane, forwarding, egress)) [[likely]] {
-            done.set(lane);
-        } else if (const Drop why = rewrite_lane(burst, lane, forwarding); why != Drop::none) {
+        if (const Drop why = rewrite_lane(burst, lane, forwarding); why != Drop::none) {
             burst.drop(lane, why);
         } else {
             done.set(lane);
@@ -225,6 +156,12 @@ void rewrite(Burst& burst, const ForwardingState& forwarding) noexcept {
     burst.messages |= messages & done;
     burst.finished |= done;
     burst.live = burst.live - done;
+}
+
+std::size_t nearest_address(std::span<const routing::IpAddress> own,
+                            const routing::IpAddress& to) noexcept {
+    const auto shared_bits = [&to](const routing::IpAddress& ip) { return common_bits(ip, to); };
+    return static_cast<std::size_t>(std::ranges::max_element(own, {}, shared_bits) - own.begin());
 }
 
 std::optional<routing::Hop> hop_to_agent(const PortView& port, const Endpoint& agent) noexcept {

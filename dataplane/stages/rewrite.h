@@ -4,6 +4,8 @@
 #pragma once
 
 #include <optional>
+#include <span>
+
 #include "dataplane/burst/burst.h"
 #include "dataplane/burst/forwarding_state.h"
 
@@ -12,6 +14,11 @@ namespace posthaste::dataplane {
 // Live lanes become finished, or are dropped unchanged. Runs after resolve(). The mbufs must have
 // reference count 1.
 void rewrite(Burst& burst, const ForwardingState& forwarding) noexcept;
+
+// The place of the first address in `own` that has the longest prefix in common with `to` (RFC
+// 6724, rule 8). There must be one.
+[[nodiscard]] std::size_t nearest_address(std::span<const routing::IpAddress> own,
+                                          const routing::IpAddress& to) noexcept;
 
 // The addresses that rewrite() gives a message to a registered agent. nullopt: the port has none.
 [[nodiscard]] std::optional<routing::Hop> hop_to_agent(const PortView& port,

@@ -2,7 +2,6 @@
 #include "dataplane/stages/route_use.h"
 
 #include "dataplane/stages/segments.h"
-#include "routing/frame/plain_frame.h"
 
 namespace posthaste::dataplane {
 
@@ -11,15 +10,10 @@ namespace {
 constexpr std::uint32_t kSamplePeriodMs = 250;
 constexpr std::uint32_t kExtrasPerPeriod = 64;
 
-const routing::WireHeader& sampled_header(const Burst& burst,
-                                          unsigned lane,
-                                          const ForwardingState& forwarding) noexcept {
-    if (!burst.finished.has(lane)) {
-        return header_in(burst, lane);
-    }
-    const PortView& port = forwarding.ports[burst.egress[lane]];
-    return *reinterpret_cast<const routing::WireHeader*>(
-        bytes_of(burst.frame[lane]) + port.plain_writer.tag_bytes() + routing::kPlainMessage);
+const routing::WireHeader& sampled_header(const Burst& burst, unsigned lane) noexcept {
+    return burst.finished.has(lane)
+               ? *reinterpret_cast<const routing::WireHeader*>(burst.message[lane])
+               : header_in(burst, lane);
 }
 
 unsigned nth_lane(LaneMask lanes, unsigned skip) noexcept {
@@ -52,7 +46,6 @@ void RouteSampler::begin_period(std::uint32_t now_ms) noexcept {
 
 void RouteSampler::sample(const Burst& burst,
                           LaneMask lanes,
-                          const ForwardingState& forwarding,
                           const routing::Fib& fib,
                           SpscRing<RouteUse>& uses) noexcept {
     if (burst.now_ms - period_ms_ >= kSamplePeriodMs) [[unlikely]] {
@@ -71,7 +64,7 @@ void RouteSampler::sample(const Burst& burst,
         --extras_left_;
     }
     const unsigned lane = nth_lane(lanes, random_below(count));
-    const routing::WireHeader& header = sampled_header(burst, lane, forwarding);
+    const routing::WireHeader& header = sampled_header(burst, lane);
     const routing::FibEntry* route = burst.dst_route[lane];
     if (burst.finished.has(lane) && !burst.anycast.has(lane)) {
         // The fast path does not need the Fib entry, so it is looked up for the sample.

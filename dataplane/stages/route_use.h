@@ -10,7 +10,6 @@
 #include <cstdint>
 
 #include "dataplane/burst/burst.h"
-#include "dataplane/burst/forwarding_state.h"
 #include "dataplane/stages/punt.h"
 
 namespace posthaste::dataplane {
@@ -36,7 +35,6 @@ class RouteSampler {
     // sets the route of anycast frames. If the ring is full, the sample is lost.
     void sample(const Burst& burst,
                 LaneMask lanes,
-                const ForwardingState& forwarding,
                 const routing::Fib& fib,
                 SpscRing<RouteUse>& uses) noexcept;
 

@@ -2,39 +2,26 @@
 #include "dataplane/stages/source_check.h"
 
 #include "dataplane/stages/segments.h"
-#include "routing/frame/plain_frame.h"
+#include "routing/frame/outer_layout.h"
 
 namespace posthaste::dataplane {
 
 using routing::Drop;
 using routing::Endpoint;
 using routing::FrameKind;
+namespace outer = routing::outer;
 
 namespace {
 
-// The MAC address that the agent's frames come from. Null if its adjacency is not resolved; then
-// only the IP address is checked.
-const routing::Mac* mac_of(const Endpoint& endpoint, const ForwardingState& forwarding) noexcept {
-    if (endpoint.adjacency == routing::kNoAdjacency) {
-        return &endpoint.mac;
-    }
-    if (endpoint.adjacency >= forwarding.adjacencies.size()) {
-        return nullptr;
-    }
-    const Adjacency& adjacency = forwarding.adjacencies[endpoint.adjacency];
-    return adjacency.used && adjacency.resolved ? &adjacency.mac : nullptr;
-}
-
-// Compares IP and MAC address. The UDP source port is not compared, since it is a hash of the
-// conversation. The addresses are compared in place: copying them would cost more than the
-// comparison.
+// Compares IP and MAC address, or only the IP address if the MAC address is not resolved. The UDP
+// source port is not compared, since it is a hash of the conversation.
 bool comes_from(const Endpoint& endpoint,
                 const ForwardingState& forwarding,
                 const std::uint8_t* frame,
                 const routing::FrameView& view) noexcept {
-    const routing::Mac* const mac = mac_of(endpoint, forwarding);
-    return endpoint.ip.family == view.family && routing::same_source_ip(frame, view, endpoint.ip) &&
-           (mac == nullptr || routing::same_source_mac(frame, *mac));
+    const routing::Mac* const mac = forwarding.mac_of(endpoint);
+    return outer::has_source(frame + view.l3, view.family, endpoint.ip) &&
+           (mac == nullptr || outer::same_mac(frame + outer::kMacSource, *mac));
 }
 
 // Checks the source of a lane. If the next hop to the source is inlined, it has all addresses
@@ -46,10 +33,9 @@ Drop verdict(const Burst& burst,
     const routing::FrameView& view = burst.view[lane];
     const std::uint8_t* const frame = bytes_of(burst.frame[lane]);
     if (const routing::NextHop& hop = burst.src_nexthop[lane]; hop.is_local()) [[likely]] {
-        const bool right =
-            hop.port() == burst.ingress &&
-            (check == SourceCheck::port ||
-             (view.family == routing::Family::ipv4 && routing::comes_from(frame, view.l3, hop)));
+        const bool right = hop.port() == burst.ingress &&
+                           (check == SourceCheck::port ||
+                            comes_from(routing::endpoint_of(hop), forwarding, frame, view));
         return right ? Drop::none : Drop::source_spoofed;
     }
     const routing::FibEntry* const sender = burst.src_route[lane];

@@ -18,11 +18,6 @@ bool has_valid_tag(const Burst& burst,
                    routing::TagHash& hash) noexcept {
     const routing::FrameView& view = burst.view[lane];
     std::uint8_t* const tag = bytes_of(burst.frame[lane]) + view.message + routing::kAuthTagAt;
-    if (view.header_bytes == routing::kHeaderBytesMin ||
-        tag[-2] != static_cast<std::uint8_t>(routing::Tlv::auth_tag) ||
-        tag[-1] != routing::kAuthTagBytes) {
-        return false;
-    }
     std::uint64_t given = 0;
     std::memcpy(&given, tag, sizeof given);
     std::memset(tag, 0, sizeof given);
@@ -54,15 +49,12 @@ void check_tags(Burst& burst,
     }
     for (const unsigned lane : lanes) {
         const SessionKey key = keys.get(burst.src_route[lane]->agent_slot);
-        bool usable = key.is_secret;
-        if (burst.heartbeats.has(lane)) {
-            if (key.rules_version == SessionKey::kNone && !port.wants_keys) {
-                continue;
-            }
-            usable = key.rules_version >= forwarding.rules_version &&
-                     header_in(burst, lane).message >= key.last_message;
+        const TagDemand demand =
+            tag_demand(header_in(burst, lane), key, port.wants_keys, forwarding.rules_version);
+        if (demand == TagDemand::none) {
+            continue;
         }
-        if (!usable || !has_valid_tag(burst, lane, key, hash)) [[unlikely]] {
+        if (demand == TagDemand::refused || !has_valid_tag(burst, lane, key, hash)) [[unlikely]] {
             burst.drop(lane, routing::Drop::bad_tag);
             if (burst.heartbeats.has(lane) && key.rules_version >= forwarding.rules_version) {
                 burst.of_other_session.set(lane);

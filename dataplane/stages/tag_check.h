@@ -9,6 +9,28 @@
 
 namespace posthaste::dataplane {
 
+enum class TagDemand : std::uint8_t { none, verify, refused };
+
+// What becomes of a heartbeat, or of a message from a port that wants tags. `key` is that of the
+// sender. The header's TLVs must lie behind it.
+[[nodiscard]] inline TagDemand tag_demand(const routing::WireHeader& header,
+                                          const routing::SessionKey& key,
+                                          bool port_wants_keys,
+                                          std::uint32_t rules_version) noexcept {
+    bool usable = key.is_secret;
+    if (header.type == static_cast<std::uint8_t>(routing::Type::heartbeat)) {
+        if (key.rules_version == routing::SessionKey::kNone && !port_wants_keys) {
+            return TagDemand::none;
+        }
+        usable = key.rules_version >= rules_version && header.message >= key.last_message;
+    }
+    const auto* const tag = reinterpret_cast<const std::uint8_t*>(&header) + routing::kAuthTagAt;
+    const bool has_tag = header.header_bytes() > routing::kHeaderBytesMin &&
+                         tag[-2] == static_cast<std::uint8_t>(routing::Tlv::auth_tag) &&
+                         tag[-1] == routing::kAuthTagBytes;
+    return usable && has_tag ? TagDemand::verify : TagDemand::refused;
+}
+
 // Heartbeats need a tag if the agent has a key or the port demands one. Messages need it on ports
 // with SourceCheck::tag. Call it after source_check(), which leaves only senders that are here.
 void check_tags(Burst& burst,

@@ -45,15 +45,11 @@ struct PortRules {
         return shared_mac.is_zero() ? mac : shared_mac;
     }
 
-    // The source address of messages over IPv4, if has_one_ipv4_source().
-    [[nodiscard]] const IpAddress& ipv4_source() const noexcept {
-        return shared_ip.is_none() ? ipv4[0] : shared_ip;
-    }
-
-    // Whether all messages over IPv4 have one source address. Agents that are registered at another
-    // address are an exception: see Endpoint::at_own_address.
-    [[nodiscard]] bool has_one_ipv4_source() const noexcept {
-        return ipv4_count == 1 || !shared_ip.is_none();
+    // The port's addresses of a family, without the shared one.
+    [[nodiscard]] std::span<const IpAddress> own_addresses(Family family) const noexcept {
+        const std::size_t shared = shared_mac.is_zero() ? 0 : 1;  // the first of `ipv4`
+        return family == Family::ipv6 ? std::span(ipv6).first(ipv6_count)
+                                      : std::span(ipv4).first(ipv4_count).subspan(shared);
     }
 
     // UDP source port of messages that leave by this port. On edge ports it is the port that agents

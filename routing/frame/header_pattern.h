@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// HeaderPattern: the values that the first 64 bytes of a frame must have, as a mask and the
-// expected bytes.
+// HeaderPattern: the bits that are the same in all messages and heartbeats that a port accepts over
+// one family, as a mask and their values. The fast path compares a frame with it in two vectors.
+//
+// The first vector begins twelve bytes before the ethertype: in a frame with a VLAN tag, four bytes
+// after its start. The second one begins kSecondBefore bytes before the message header.
 #pragma once
 
 #include <array>
@@ -8,57 +11,34 @@
 #include <cstdint>
 #include <span>
 
-#include "routing/base/simd.h"
+#include "routing/frame/frame.h"
 
 namespace posthaste::routing {
 
 class HeaderPattern {
   public:
-    static constexpr std::size_t kBytes = 64;
+    static constexpr std::size_t kVectorBytes = 32;
+    static constexpr std::size_t kSecondBefore = 10;
 
-    // Every frame matches, until something is expected.
     HeaderPattern() = default;
+    HeaderPattern(const PortRules& rules, Family family) noexcept;
 
-    [[nodiscard]] static HeaderPattern of_no_frame() noexcept {
-        HeaderPattern pattern;
-        pattern.expected_[0] = 1;
-        return pattern;
-    }
+    // Whether the pattern has the MAC and IP addresses, too. That is so over IPv4, if the port has
+    // no VLAN and one address of each kind.
+    [[nodiscard]] bool has_addresses() const noexcept { return has_addresses_; }
 
-    void expect(std::size_t at, std::span<const std::uint8_t> bytes) noexcept {
-        for (const std::uint8_t byte : bytes) {
-            expect_bits(at++, 0xff, byte);
-        }
-    }
+    // Both vectors each.
+    [[nodiscard]] const std::uint8_t* mask() const noexcept { return mask_.data(); }
 
-    void expect_bits(std::size_t at, unsigned mask, unsigned value) noexcept {
-        mask_[at] = static_cast<std::uint8_t>(mask);
-        expected_[at] = static_cast<std::uint8_t>(value & mask);
-    }
-
-    // `frame` must have at least kBytes.
-    [[nodiscard]] bool matches(const std::uint8_t* frame) const noexcept {
-        __m128i differ = _mm_setzero_si128();
-#pragma GCC unroll 4
-        for (std::size_t at = 0; at < kBytes; at += 16) {
-            const __m128i part = _mm_and_si128(load_128(frame + at), load_128(&mask_[at]));
-            differ = _mm_or_si128(differ, _mm_xor_si128(part, load_128(&expected_[at])));
-        }
-        return _mm_testz_si128(differ, differ) != 0;
-    }
-
-    // kBytes each: which bits matter, and their values.
-    [[nodiscard]] const std::uint8_t* mask() const noexcept {
-        return mask_.data();
-    }
-
-    [[nodiscard]] const std::uint8_t* expected() const noexcept {
-        return expected_.data();
-    }
+    [[nodiscard]] const std::uint8_t* expected() const noexcept { return expected_.data(); }
 
   private:
-    alignas(32) std::array<std::uint8_t, kBytes> mask_{};
-    alignas(32) std::array<std::uint8_t, kBytes> expected_{};
+    void expect(std::size_t at, std::span<const std::uint8_t> bytes) noexcept;
+    void expect_bits(std::size_t at, unsigned mask, unsigned value) noexcept;
+
+    alignas(32) std::array<std::uint8_t, 2 * kVectorBytes> mask_{};
+    alignas(32) std::array<std::uint8_t, 2 * kVectorBytes> expected_{};
+    bool has_addresses_ = false;
 };
 
 }  // namespace posthaste::routing

@@ -254,7 +254,19 @@ class TlvReader {
   public:
     explicit TlvReader(std::span<const std::uint8_t> bytes) noexcept : rest_(bytes) {}
 
-    [[nodiscard]] bool next() noexcept;
+    [[nodiscard]] bool next() noexcept {
+        if (rest_.empty() || rest_[0] == static_cast<std::uint8_t>(Tlv::pad)) {
+            return false;
+        }
+        if (rest_.size() < kTlvHeadBytes || rest_.size() < kTlvHeadBytes + rest_[1]) {
+            ok_ = false;
+            return false;
+        }
+        type_ = rest_[0];
+        value_ = rest_.subspan(kTlvHeadBytes, rest_[1]);
+        rest_ = rest_.subspan(kTlvHeadBytes + rest_[1]);
+        return true;
+    }
 
     [[nodiscard]] std::uint8_t type() const noexcept { return type_; }
 

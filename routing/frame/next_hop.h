@@ -2,9 +2,12 @@
 // NextHop: the part of a route that most frames need, in 16 bytes. The RouteTable stores it in the
 // same cache line as the agent's id, so that forwarding need not read the Fib entry.
 //
-// It exists for running local agents that are reached over IPv4 by a MAC learnt from them, on a
-// port with an index up to kPortMax; for agents at other routers; and for capabilities. For all
+// It exists for running local agents, for agents at other routers, and for capabilities. For all
 // other routes it is "not inlined": the Fib entry must be read.
+//
+// It has the addresses of a local agent that is reached over IPv4 by a MAC learnt from it, on a
+// port with an index up to kPortMax. For other local agents it has the number of their host in the
+// HostTable (routing/lookup/host_table.h).
 #pragma once
 
 #include <emmintrin.h>
@@ -21,7 +24,8 @@ struct RouteLine;
 class alignas(16) NextHop {
   public:
     // Values of where(). Lower ones are the index of a local port.
-    static constexpr std::uint32_t kPortMax = 12;
+    static constexpr std::uint32_t kPortMax = 11;
+    static constexpr std::uint32_t kHost = 12;
     static constexpr std::uint32_t kCapability = 13;
     static constexpr std::uint32_t kRemote = 14;
     // not inlined; the highest value, so that four bits are enough
@@ -60,6 +64,8 @@ class alignas(16) NextHop {
 
     [[nodiscard]] bool is_local() const noexcept { return where_ <= kPortMax; }
 
+    [[nodiscard]] bool is_host() const noexcept { return where_ == kHost; }
+
     [[nodiscard]] bool is_remote() const noexcept { return where_ == kRemote; }
 
     [[nodiscard]] bool is_capability() const noexcept { return where_ == kCapability; }
@@ -78,9 +84,13 @@ class alignas(16) NextHop {
         return reinterpret_cast<const std::uint8_t*>(&word_[1]);
     }
 
+    // Also if is_host().
     [[nodiscard]] std::uint16_t udp_port() const noexcept {
         return static_cast<std::uint16_t>(word_[2] >> 16);
     }
+
+    // --- host: for Fib::host_of() ---
+    [[nodiscard]] std::uint32_t host() const noexcept { return word_[0]; }
 
     // --- remote, capability: as in the Fib entry ---
     [[nodiscard]] bool fresh(std::uint32_t now_ms) const noexcept {

@@ -71,6 +71,12 @@ inline void store_be16(std::uint8_t* at, std::uint32_t value) noexcept {
     return (word & 0xffffffffU) + (word >> 32);
 }
 
+// With end-around carry: 2^64 = 1 modulo 0xffff.
+[[nodiscard]] inline std::uint64_t add_words(std::uint64_t a, std::uint64_t b) noexcept {
+    const std::uint64_t sum = a + b;
+    return sum + (sum < b ? 1 : 0);
+}
+
 // Folds a sum to 16 bits with end-around carry: 64 to 32 bits, then both halves in one addition.
 [[nodiscard]] inline std::uint16_t fold(std::uint64_t sum) noexcept {
     const auto high = static_cast<std::uint32_t>(sum >> 32);
@@ -102,10 +108,36 @@ inline void store_be16(std::uint8_t* at, std::uint32_t value) noexcept {
     return checksum == 0 ? std::uint16_t{0xffff} : checksum;
 }
 
+// False for 0/8, 127/8, multicast and reserved addresses.
+[[nodiscard]] inline bool is_ipv4_host(const std::uint8_t* at) noexcept {
+    return at[0] != 0 && at[0] != 127 && at[0] < 224;
+}
+
 // False for multicast and for ::/80, which contains the unspecified, loopback and IPv4-mapped
 // addresses.
 [[nodiscard]] inline bool is_ipv6_host(const std::uint8_t* at) noexcept {
     return at[0] != 0xff && (load<std::uint64_t>(at) | load<std::uint16_t>(at + 8)) != 0;
+}
+
+[[nodiscard]] inline bool same_mac(const std::uint8_t* at, const Mac& mac) noexcept {
+    const std::uint8_t* const known = mac.bytes.data();
+    return load<std::uint32_t>(at) == load<std::uint32_t>(known) &&
+           load<std::uint16_t>(at + 4) == load<std::uint16_t>(known + 4);
+}
+
+// Whether the IP header, which is of `family`, has this source address.
+[[nodiscard]] inline bool has_source(const std::uint8_t* l3,
+                                     Family family,
+                                     const IpAddress& ip) noexcept {
+    const std::uint8_t* const known = ip.bytes.data();
+    if (ip.family != family) {
+        return false;
+    }
+    if (family == Family::ipv4) {
+        return load<std::uint32_t>(l3 + kIpv4Source) == load<std::uint32_t>(known);
+    }
+    return ((load<std::uint64_t>(l3 + kIpv6Source) ^ load<std::uint64_t>(known)) |
+            (load<std::uint64_t>(l3 + kIpv6Source + 8) ^ load<std::uint64_t>(known + 8))) == 0;
 }
 
 // Sum over bytes in memory order, not folded; at most 2^32 bytes.

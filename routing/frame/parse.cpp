@@ -210,8 +210,7 @@ POSTHASTE_HOT Drop parse_udp(Reading& in, std::uint32_t ip_payload) noexcept {
     for (std::uint32_t option = kIpv4Bytes; option < bytes; option += 4) {
         sum += load<std::uint32_t>(ip + option);
     }
-    const std::uint8_t net = ip[kIpv4Source];
-    return fold(sum) == 0xffff && net != 0 && net != 127 && net < 224;
+    return fold(sum) == 0xffff && is_ipv4_host(ip + kIpv4Source);
 }
 
 // For a datagram to this port of which only the start was received.

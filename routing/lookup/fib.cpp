@@ -72,7 +72,8 @@ Fib::Fib(const FibOptions& options, QsbrDomain& qsbr)
     : options_(options),
       qsbr_(qsbr),
       capacity_(options.capacity),
-      entry_count_(options.capacity + slack_for(options.capacity)) {
+      entry_count_(options.capacity + slack_for(options.capacity)),
+      hosts_(options.capacity) {
     if (options_.stripes == 0) {
         options_.stripes = stripes_for(capacity_);
     }
@@ -177,6 +178,9 @@ const FibEntry* Fib::put(const FibEntry& entry, std::uint32_t last_heard_ms) {
     FibEntry& slot = entries_[index];
     slot = entry;
     slot.agent_slot = agent_slot;
+    slot.host_place = slot.is_attached() && !fits_next_hop(slot.endpoint)
+                          ? hosts_.acquire(slot.endpoint)
+                          : HostTable::kNoPlace;
     release_entry(slot, entry.version);
 
     const bool stays = old != nullptr && old->kind == RouteKind::local && old->kind == slot.kind;
@@ -185,6 +189,7 @@ const FibEntry* Fib::put(const FibEntry& entry, std::uint32_t last_heard_ms) {
         session_keys_.set(agent_slot, {});
     }
     if (!owned_index_->put(slot, hash, old != nullptr)) {
+        hosts_.release(slot.endpoint, slot.host_place);
         return nullptr;  // nothing was taken from the free lists; cannot happen for a replacement
     }
     put_in_next(slot);
@@ -243,6 +248,8 @@ void Fib::retire(const FibEntry& entry, std::uint32_t agent_slot) {
 
 void Fib::reclaim() {
     while (!retired_.empty() && qsbr_.elapsed(retired_.front().token)) {
+        const FibEntry& entry = entries_[retired_.front().index];
+        hosts_.release(entry.endpoint, entry.host_place);
         free_entries_.push_back(retired_.front().index);
         if (retired_.front().agent_slot != kNoSlot) {
             free_slots_.push_back(retired_.front().agent_slot);
@@ -324,7 +331,8 @@ std::size_t Fib::rekey_heap_bytes(std::uint32_t capacity,
 std::size_t Fib::memory_bytes() const noexcept {
     const std::size_t lists = free_entries_.capacity() + free_slots_.capacity();
     return sizeof *this + heap_bytes_ + lists * sizeof(std::uint32_t) +
-           retired_.size() * sizeof(Retired) + current_.capacity() / 8;
+           retired_.size() * sizeof(Retired) + current_.capacity() / 8 +
+           HostTable::planned_bytes(capacity_);
 }
 
 // Like entry(), with integer arithmetic instead of a branch, so that the compiler vectorises it.

@@ -32,7 +32,9 @@
 #include "routing/base/thread_sanitizer.h"
 #include "routing/frame/message.h"
 #include "routing/identity/session_keys.h"
+#include "routing/lookup/endpoint.h"
 #include "routing/lookup/fib_index.h"
+#include "routing/lookup/host_table.h"
 #include "routing/lookup/key_hash.h"
 #include "routing/lookup/load_table.h"
 #include "routing/lookup/router_mask.h"
@@ -40,33 +42,11 @@
 
 namespace posthaste::routing {
 
-inline constexpr std::uint16_t kNoAdjacency = 0xffff;
-
 // Capabilities have entries, too, under capability_key() (routing/capability/capability_name.h).
 enum class RouteKind : std::uint8_t { local = 1, remote = 2, capability = 3 };
 
 // How often an agent moves. Route caches keep stable agents longer.
 enum class Stability : std::uint8_t { normal = 0, stable = 1, unstable = 2 };
-
-// Where a local agent is reached. If `adjacency` is set (static agents whose MAC was resolved), the
-// MAC is that of the adjacency. Otherwise it was learnt from the agent's registration.
-struct Endpoint {
-    IpAddress ip;
-    // The agent is registered at an address of the port itself, although the port shares another
-    // one with other routers. Messages reach it from the port's own address.
-    bool at_own_address = false;
-    std::uint16_t udp_port = 0;
-    Mac mac;
-    std::uint16_t port = 0;  // index of the Posthaste port
-    std::uint16_t adjacency = kNoAdjacency;
-
-    friend bool operator==(const Endpoint&, const Endpoint&) = default;
-};
-
-// Compares everything but the UDP port.
-[[nodiscard]] inline bool same_host(const Endpoint& a, const Endpoint& b) noexcept {
-    return a.port == b.port && a.mac == b.mac && a.ip == b.ip;
-}
 
 // One route: 64 bytes, one cache line.
 struct alignas(64) FibEntry {
@@ -76,6 +56,7 @@ struct alignas(64) FibEntry {
     RouteKind kind = RouteKind::local;
     AgentState state = AgentState::running;
     Stability stability = Stability::normal;
+    std::uint8_t host_place = HostTable::kNoPlace;  // set by the Fib
     // remote: index of the router. local: where the agent runs, too, while it is draining or
     // stopped here; kNoRouter: nowhere
     std::uint16_t router = kNoRouter;
@@ -87,6 +68,11 @@ struct alignas(64) FibEntry {
     // False once the route has expired. Times are milliseconds modulo 2^32.
     [[nodiscard]] bool fresh(std::uint32_t now_ms) const noexcept {
         return fresh_until_ms == 0 || static_cast<std::int32_t>(fresh_until_ms - now_ms) > 0;
+    }
+
+    // Whether messages go to `endpoint`: the agent is local, is not stopped and runs nowhere else.
+    [[nodiscard]] bool is_attached() const noexcept {
+        return kind == RouteKind::local && state != AgentState::stopped && router == kNoRouter;
     }
 
     // For capabilities: number of the ProviderSet, 0 if there is no provider. It is stored in the
@@ -104,6 +90,12 @@ struct alignas(64) FibEntry {
 
 static_assert(sizeof(FibEntry) == 64);
 
+// Whether a NextHop has room for all that is needed to reach this endpoint.
+[[nodiscard]] inline bool fits_next_hop(const Endpoint& at) noexcept {
+    return at.ip.family == Family::ipv4 && !at.at_own_address && at.adjacency == kNoAdjacency &&
+           at.port <= NextHop::kPortMax;
+}
+
 inline NextHop NextHop::of(const FibEntry& entry) noexcept {
     const Endpoint& at = entry.endpoint;
     NextHop hop = not_inlined();
@@ -115,17 +107,28 @@ inline NextHop NextHop::of(const FibEntry& entry) noexcept {
         hop.word_[0] = entry.fresh_until_ms;
         hop.word_[1] = entry.provider_set();
         hop.where_ = kCapability;
-    } else if (entry.kind == RouteKind::local && entry.state != AgentState::stopped &&
-               entry.router == kNoRouter && at.ip.family == Family::ipv4 && !at.at_own_address &&
-               at.adjacency == kNoAdjacency && at.port <= kPortMax) {
+    } else if (entry.is_attached() && fits_next_hop(at)) {
         std::uint16_t mac_end;
         std::memcpy(&hop.word_[0], at.ip.bytes.data(), 4);
         std::memcpy(&hop.word_[1], at.mac.bytes.data(), 4);
         std::memcpy(&mac_end, at.mac.bytes.data() + 4, 2);
         hop.word_[2] = mac_end | std::uint32_t{__builtin_bswap16(at.udp_port)} << 16;
         hop.where_ = at.port;
+    } else if (entry.is_attached()) {
+        hop.word_[0] = HostTable::number_of(at, entry.host_place);
+        hop.word_[2] = std::uint32_t{__builtin_bswap16(at.udp_port)} << 16;
+        hop.where_ = kHost;
     }
     return hop;
+}
+
+// The endpoint in a next hop that is_local().
+[[nodiscard]] inline Endpoint endpoint_of(const NextHop& hop) noexcept {
+    Endpoint at{.udp_port = __builtin_bswap16(hop.udp_port()), .port = hop.port()};
+    at.ip.family = Family::ipv4;
+    std::memcpy(at.ip.bytes.data(), hop.words().data(), 4);
+    std::memcpy(at.mac.bytes.data(), hop.mac(), at.mac.bytes.size());
+    return at;
 }
 
 struct FibOptions {
@@ -264,6 +267,12 @@ class Fib {
         return entry;
     }
 
+    // The endpoint behind a next hop that is_host(), but for its UDP port. `number` is that of the
+    // entry, which is read only if the HostTable had no room.
+    [[nodiscard]] const Endpoint& host_of(const NextHop& hop, std::uint32_t number) const noexcept {
+        return hop.host() != HostTable::kNone ? hosts_.at(hop.host()) : entry(number)->endpoint;
+    }
+
     // Batch form of entry(): found[i] is the entry of numbers[i].
     void entries(std::span<const std::uint32_t> numbers, const FibEntry** found) const noexcept;
 
@@ -295,6 +304,14 @@ class Fib {
     void prefetch_slot(std::uint32_t agent_slot) const noexcept {
         prefetch_line(slot_entry_ + agent_slot);
     }
+
+    // Prefetches what a heartbeat writes.
+    void prefetch_lease(std::uint32_t agent_slot) const noexcept {
+        prefetch_line(last_heard_ + agent_slot);
+        prefetch_line(load_slots_ + agent_slot);
+    }
+
+    [[nodiscard]] const SessionKeys& session_keys() const noexcept { return session_keys_; }
 
     [[nodiscard]] SessionKeys& session_keys() noexcept { return session_keys_; }
 
@@ -371,6 +388,7 @@ class Fib {
     alignas(64) RouterMask routers_;
     RouterMask routers_to_avoid_;
     LoadTable loads_;
+    HostTable hosts_;
     SessionKeys session_keys_;
     std::unique_ptr<FibIndex> owned_index_;
     std::atomic<const FibIndex*> index_{nullptr};  // the same pointer, for readers

@@ -249,7 +249,7 @@ void Resolver::resolve(std::span<const AgentId* const> agents,
 
 void Resolver::ask_entries(const Batch& batch, const Call& call) noexcept {
     for (std::size_t i = 0; i < batch.agents.size(); ++i) {
-        if (batch.hops[i].is_not_inlined()) [[unlikely]] {
+        if (batch.hops[i].is_not_inlined() || batch.hops[i].is_host()) [[unlikely]] {
             rte_prefetch0(call.found[batch.first + i]);
         }
     }

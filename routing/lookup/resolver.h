@@ -72,15 +72,7 @@ class alignas(64) Resolver {
     // Looks up one id, only to time it. Counts no lookup and adds nothing to the cache.
     [[nodiscard]] LookupAnswer classify(const AgentId& id, std::uint32_t now_ms) noexcept;
 
-    // For code that reads the route table itself: the current index. Null if lookups use the route
-    // cache, or rte_hash only.
-    [[nodiscard]] const FibIndex* uncached_index() const noexcept {
-        const FibIndex& index = fib_.index();
-        return cache_.enabled() || options_.authority_only || index.table() == nullptr ? nullptr
-                                                                                       : &index;
-    }
-
-    // Counts ids that such code found.
+    // Counts ids that the fast path found. It reads the route table itself, never the cache.
     void count_found(std::size_t ids) noexcept {
         counters_.lookups.add(ids);
         counters_.found.add(ids);

@@ -134,32 +134,33 @@ struct alignas(64) RouteLine {
     struct Copy {
         __m128i addresses;  // the words of the next hop in the first twelve bytes
         Word word;
-        unsigned slot;
+        const Word* origin;  // of `word`
 
         [[nodiscard]] std::uint32_t number() const noexcept { return word & kNumberMax; }
 
         [[nodiscard]] std::uint32_t where() const noexcept { return word >> kWhereShift; }
 
         [[nodiscard]] NextHop hop() const noexcept { return NextHop::of(addresses, where()); }
+
+        // Whether the slot has not changed since it was copied.
+        [[nodiscard]] bool is_current() const noexcept {
+            return load<Word>(origin, std::memory_order_relaxed) == word;
+        }
     };
 
     // For code that looks up one id at a time. False: the id is not in this line, or its slot is
-    // being changed; RouteTable::find_hop() tells.
+    // being changed.
     [[nodiscard, gnu::always_inline]] POSTHASTE_AVX2 inline bool find_here(
         const AgentId& wanted, Copy& copy) const noexcept {
         const std::uint64_t both = words();
         const unsigned halves = compare_avx2(wanted);
-        copy.slot = halves >> 3;
-        copy.word = word_of(both, copy.slot);
-        copy.addresses = _mm_loadu_si128(reinterpret_cast<const __m128i*>(&hop[copy.slot]));
+        const unsigned slot = halves >> 3;
+        copy.origin = &word[slot];
+        copy.word = word_of(both, slot);
+        copy.addresses = _mm_loadu_si128(reinterpret_cast<const __m128i*>(&hop[slot]));
         std::atomic_signal_fence(std::memory_order_acquire);  // as in copy_hop()
         // Bits 3 and 12: both halves of one slot match.
-        return (0x1008U >> halves & 1) != 0 && copy.number() != kNone && is_current(copy);
-    }
-
-    // Whether the slot has not changed since it was copied.
-    [[nodiscard]] bool is_current(const Copy& copy) const noexcept {
-        return load<Word>(&word[copy.slot], std::memory_order_relaxed) == copy.word;
+        return (0x1008U >> halves & 1) != 0 && copy.number() != kNone && copy.is_current();
     }
 
   private:

@@ -43,8 +43,8 @@ class RouteTable {
     static constexpr std::uint32_t kInOverflow = ~0U;  // not stored here; rte_hash may have it
     static constexpr std::uint32_t kNumberMax = RouteLine::kNumberMax;
     static constexpr unsigned kSlots = RouteLine::kSlots;
-    static constexpr std::size_t kAlignment = 128;  // a line and its first neighbour
     static constexpr std::uint32_t kGroup = 8;  // lines an id may lie in, its home line included
+    static constexpr std::size_t kAlignment = kGroup * sizeof(RouteLine);
 
     enum class Isa : std::uint8_t { scalar, avx2 };  // instruction set of the probe
     // wanted: compute the hashes. given: they are known. announced: known, and prefetch() was
@@ -138,16 +138,17 @@ class RouteTable {
 
     // The first neighbour of a home line: the other half of the 128 bytes.
     [[nodiscard]] static const RouteLine* beside(const RouteLine* home) noexcept {
-        static_assert(kAlignment == 2 * sizeof(RouteLine));
         const auto address = reinterpret_cast<std::uintptr_t>(home);
         return reinterpret_cast<const RouteLine*>(address ^ sizeof(RouteLine));
     }
 
     void prefetch(std::uint64_t hash) const noexcept { prefetch_line(home(hash)); }
 
-    // Finds the next hop of one id in all lines where it may be. False: it is in none of them, and
-    // rte_hash may have it.
-    [[nodiscard]] bool find_hop(const AgentId& id, std::uint64_t hash, NextHop& hop) const noexcept;
+    // Finds an id that RouteLine::find_here() has not found in its home line. False: it is in no
+    // line, or its slot is being changed. Then lookup() tells.
+    [[nodiscard]] POSTHASTE_AVX2 static bool find_beyond(const RouteLine* home,
+                                                         const AgentId& id,
+                                                         RouteLine::Copy& copy) noexcept;
 
     // Whether this CPU has the instructions of POSTHASTE_AVX2.
     [[nodiscard]] static bool has_avx2() noexcept;

@@ -234,10 +234,20 @@ std::uint32_t RouteTable::lookup_one(const AgentId& id, std::uint64_t hash) cons
     return Probe{*this, {}, nullptr, Hashes::given}.search<Line::kNoCopy>(id, hash, nullptr);
 }
 
-bool RouteTable::find_hop(const AgentId& id, std::uint64_t hash, NextHop& hop) const noexcept {
-    const std::uint32_t number =
-        Probe{*this, {}, nullptr, Hashes::given}.search<&Line::copy_scalar>(id, hash, &hop);
-    return number != kNone && number != kInOverflow;
+POSTHASTE_AVX2 bool RouteTable::find_beyond(const RouteLine* home,
+                                            const AgentId& id,
+                                            RouteLine::Copy& copy) noexcept {
+    const std::uint64_t words = home->words();
+    if (!Line::is_away(words, 0) && !Line::is_away(words, 1)) {
+        return false;
+    }
+    const std::size_t place = reinterpret_cast<std::uintptr_t>(home) % kAlignment / sizeof(Line);
+    for (std::size_t step = 1; step < kGroup; ++step) {
+        if ((home - place)[place ^ step].find_here(id, copy)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 }  // namespace posthaste::routing

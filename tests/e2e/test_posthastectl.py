@@ -15,7 +15,8 @@ import pytest
 from lab.laboratory import program
 from lab.namespaces import run, wait_until
 
-SHOWS = ["ports", "lcores", "stages", "drops", "agents", "routers", "routes", "neighbours",
+SHOWS = ["ports", "lcores", "stages", "fast-path", "drops", "agents",
+         "routers", "routes", "neighbours",
          "lookup", "memory", "config", "policies", "version"]
 GOLDEN = pathlib.Path(__file__).resolve().parent.parent / "golden"
 PORT_KEYS = {"name", "device", "role", "addresses", "mac", "mtu", "up", "link", "received", "sent",

@@ -113,7 +113,7 @@ def test_a_start_warms_caches_with_those_the_last_run_used_most(lab):
     west, host = lab.namespace("west"), lab.namespace("a1")
     link(host, "eth0", west, "edge1")
     host.address("eth0", "10.1.1.2/24")
-    sections = [port("edge1", "edge", EDGE), ("lookup", {"cache_kb": 64})]
+    sections = [port("edge1", "edge", EDGE), ("lookup", {"table": False, "cache_kb": 64})]
     router = lab.router("west", sections, west).start()
     sender, receiver = (lab.agent(host, "10.1.1.2", "10.1.1.1", uuid.uuid4()) for _ in range(2))
     router.stop()

@@ -48,6 +48,8 @@ def test_the_page_follows_the_router_and_shows_names_as_text(lab):
         await_text(page, "agents", MARKUP)
         await_text(page, "capabilities", "vision/ocr")
         await_text(page, "drops", "unknown_agent")
+        await_text(page, "left", "destination")
+        await_text(page, "ports", "Fast path")
         page.save_screenshot(str(lab.build / "status-page.png"))
         page.find_element("id", "find").send_keys(str(sender.id))
         await_text(page, "agents", "vision/ocr")

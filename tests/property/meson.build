@@ -6,7 +6,6 @@ test(
     'property-frame',
     [
       'frame_property_test.cpp',
-      'plain_frame_property_test.cpp',
     ],
     include_directories: root,
     dependencies: [gtest_main, rapidcheck, routing, test_frames],

@@ -122,7 +122,7 @@ std::vector<controlplane::DeviceQueues> RingRouter::device_queues(
     for (std::uint16_t port = 0; port < kPortCount; ++port) {
         controlplane::DeviceQueues& device = devices[port];
         device.rx_queues = static_cast<std::uint16_t>(options.workers);
-        device.rx_descriptors = static_cast<std::uint16_t>(options.rx_ring);
+        device.rx_ring_frames = options.rx_ring;
         for (std::uint16_t id = 0; id < options.workers; ++id) {
             device.tx.push_back(port == kEdge && handoff_ != nullptr
                                     ? TxAssignment{0, handoff_, id == 0}

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "dataplane/overload/shed.h"
 #include "dataplane/stages/account_and_free.h"
 #include "dataplane/stages/answer.h"
 #include "dataplane/stages/ask_routers.h"
@@ -36,12 +37,12 @@ inline dataplane::PuntRing& ring_of(dataplane::PuntRings& rings, dataplane::Punt
 class StageRun {
   public:
     dataplane::ForwardingState forwarding = small_world();
-    std::uint8_t floor = 0;
-    bool with_hops = true;  // false: all is asked of the Fib's entries
+    bool overloaded = false;  // all that may be shed is surplus
+    bool with_hops = true;    // false: all is asked of the Fib's entries
     routing::TokenBucket errors{1000};
     std::vector<dataplane::TxBacklog> tx;
     dataplane::PuntRings punts = dataplane::make_punt_rings(64);
-    dataplane::Burst burst;
+    dataplane::Burst burst{};
     std::map<routing::AgentId, routing::FibEntry> routes;
 
     StageRun() {
@@ -75,11 +76,13 @@ class StageRun {
         burst.origin = origin;
         take(burst, mbufs);
         sound &= conserved(burst);
+        if (overloaded) {
+            shed_all(port);
+        }
+        sound &= conserved(burst);
         dataplane::parse(burst, port);
         sound &= conserved(burst);
         answer_path_tests(burst, tx);
-        sound &= conserved(burst);
-        shed(burst, floor);
         sound &= conserved(burst);
         look_up();
         source_check(burst, forwarding);
@@ -130,6 +133,18 @@ class StageRun {
     }
 
   private:
+    void shed_all(const dataplane::PortView& port) {
+        dataplane::LaneMask kept;
+        for (const unsigned lane : burst.live) {
+            if (dataplane::shed_class_of(*burst.frame[lane]) == dataplane::ShedClass::kept) {
+                kept.set(lane);
+            }
+        }
+        burst.live = burst.live - kept;
+        shed(burst, port, errors);
+        burst.live = kept;
+    }
+
     const routing::FibEntry* find(const routing::AgentId& id) const {
         const auto found = routes.find(id);
         return found == routes.end() ? nullptr : &found->second;

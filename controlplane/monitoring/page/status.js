@@ -149,7 +149,7 @@ function showPorts(ports) {
     ["Received/s", "received_per_second", "number"], ["Bit/s in", "rx_bits_per_second", "number"],
     ["Transmitted/s", "transmitted_per_second", "number"],
     ["Bit/s out", "tx_bits_per_second", "number"], ["Dropped/s", "dropped_per_second", "number"],
-    ["Missed", "missed", "number"],
+    ["Missed", "missed", "number"], ["Fast path, %", "share_percent", "number"],
   ]);
 }
 
@@ -187,11 +187,11 @@ async function showAgents(page) {
 
 async function showAll() {
   const paths = ["check", "show/version", "show/ports", "show/rates", "show/routers", "show/drops",
-    "show/top?limit=10", "show/log?limit=30"];
-  const [health, version, links, rates, routers, drops, top, log, agents, capabilities] =
+    "show/fast-path", "show/top?limit=10", "show/log?limit=30"];
+  const [health, version, links, rates, routers, drops, fast, top, log, agents, capabilities] =
     await Promise.all([...paths.map(ask), askPage("agents"), askPage("capabilities")]);
   const ports = links.map((port, i) => ({
-    ...port, ...rates.ports[i], state: port.up ? "up" : "down",
+    ...port, ...rates.ports[i], ...fast.ports[i], state: port.up ? "up" : "down",
     addresses: port.addresses.join(", "),
   }));
   showVersion(version);
@@ -200,6 +200,8 @@ async function showAll() {
   showMap(version.name, ports, routers);
   showPorts(ports);
   showDrops(drops.drops, rates.drops);
+  showTable("left", fast.left.sort((a, b) => b.frames - a.frames),
+    [["Port", "port"], ["Reason", "reason"], ["Total", "frames", "number"]]);
   for (const table of ["senders", "receivers"]) {
     showTable(table, top[table], [
       ["Agent", "agent", "id"], ["Name", "name", "text"],

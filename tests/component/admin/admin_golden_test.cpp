@@ -63,6 +63,7 @@ constexpr const char* kInCluster[] = {
     "show config",
     "show discovery",
     "show drops --all",
+    "show fast-path",
     "show lcores",
     "show lookup",
     "show memory",

@@ -2,7 +2,7 @@
 // Goal: the fast path changes nothing but the speed. Method: two routers, one without it, get the
 // same random bursts in the same random worlds. Both must send the same bytes in the same order,
 // hand the same frames to the control thread, and count alike.
-#include "dataplane/stages/fast_path.h"
+#include "dataplane/fast_path/fast_path.h"
 
 #include <gtest/gtest.h>
 #include <rte_mbuf.h>
@@ -10,8 +10,7 @@
 #include <random>
 
 #include "dataplane/trace/recording.h"
-#include "routing/policy/policy_set.h"
-#include "tests/support/capability_router.h"
+#include "tests/component/dataplane/fast_path_frames.h"
 #include "tests/support/fake_mbuf.h"
 
 using namespace posthaste;
@@ -25,7 +24,7 @@ constexpr std::uint32_t kNeighbours = 30;  // agents 30 .. 59 on kEdge, besides 
 
 class Draw {
   public:
-    explicit Draw(std::uint64_t seed) : random_(seed) {}
+    explicit Draw(std::uint64_t seed) : random_(seed), message_(seed * 1'000) {}
 
     std::uint32_t below(std::uint32_t count) {
         return std::uniform_int_distribution<std::uint32_t>(0, count - 1)(random_);
@@ -36,6 +35,9 @@ class Draw {
     // For what is rare in a calm round, of which there are many.
     bool odd(std::uint32_t count) { return one_in(calm_ ? 40 * count : count); }
 
+    // Rises from round to round, but for a few.
+    std::uint64_t next_message() { return odd(8) ? 0 : message_ += below(2); }
+
     template <typename T>
     T of(std::initializer_list<T> values) {
         return values.begin()[below(static_cast<std::uint32_t>(values.size()))];
@@ -43,6 +45,7 @@ class Draw {
 
   private:
     std::mt19937_64 random_;
+    std::uint64_t message_;
     bool calm_ = !one_in(3);
 };
 
@@ -59,61 +62,98 @@ std::uint32_t any_agent(Draw& draw) {
                             : kNeighbours + draw.below(32);
 }
 
-// `sender`: null if nobody is registered under its number. `conversation`: of its own in a burst,
-// since the fast path looks up all plain messages before the others.
-FrameSpec any_spec(Draw& draw,
-                   std::uint16_t ingress,
-                   const routing::FibEntry* sender,
-                   std::size_t conversation) {
+// What a burst is drawn for.
+struct Ingress {
+    std::uint16_t index;
+    const PortView& port;
+};
+
+// `sender`: null if nobody is registered under its number.
+FrameSpec any_outer_headers(Draw& draw, const Ingress& ingress, const routing::FibEntry* sender) {
+    const routing::PortRules& rules = ingress.port.rules;
     FrameSpec spec;
-    spec.conversation = conversation;
     spec.source = sender == nullptr ? agent(kUnknown) : sender->agent;
-    if (sender != nullptr && sender->endpoint.ip.family == routing::Family::ipv4 && !draw.odd(8)) {
+    if (sender != nullptr && sender->kind == routing::RouteKind::local && !draw.odd(8)) {
         spec.source_ip = sender->endpoint.ip;
         spec.source_mac = sender->endpoint.mac;
+    } else if (draw.one_in(3)) {
+        spec.source_ip = ip(draw.odd(2) ? "::1" : "fd00::9");
+    } else if (draw.odd(4)) {
+        spec.source_ip = ip(draw.of({"127.0.0.1", "0.0.0.1", "224.0.0.1"}));
     }
-    if (ingress == kFabric) {
-        from_fabric(spec);
-        spec.flags |= draw.odd(8) ? routing::flag::redirected : 0;
-    } else if (ingress == kEdge && draw.odd(12)) {
-        over_ipv6(spec);
+    const bool ipv6 = spec.source_ip.family == routing::Family::ipv6;
+    const unsigned address =
+        draw.below(std::max<unsigned>(1, ipv6 ? rules.ipv6_count : rules.ipv4_count));
+    spec.destination_ip = (ipv6 ? rules.ipv6 : rules.ipv4)[address];
+    spec.destination_ip.family = spec.source_ip.family;
+    spec.destination_mac = draw.one_in(2) ? rules.mac : rules.ipv4_mac();
+    if (rules.vlan != 0 || draw.odd(20)) {
+        spec.tag =
+            static_cast<std::uint16_t>((draw.odd(8) ? 101 : rules.vlan) | draw.below(8) << 13);
     }
-    if (ingress == kIpv4Only) {
-        spec.destination_mac = mac(4);
-        spec.destination_ip = ip("10.3.0.1");
+    if (!rules.edge) {
+        spec.flags = routing::flag::relayed | (draw.odd(8) ? routing::flag::redirected : 0);
     }
-    if (ingress == kTagged) {
-        spec.tag = static_cast<std::uint16_t>((draw.odd(8) ? 101 : 100) | draw.below(8) << 13);
-        spec.destination_mac = mac(draw.odd(8) ? 3 : 2);
-        spec.destination_ip = ip("10.1.0.1");
-    }
-    spec.destination = agent(any_agent(draw));
-    spec.performative = static_cast<std::uint8_t>(draw.below(3));
-    spec.message = draw.below(1'000'000);
-    spec.flags |= draw.odd(8) ? 0x10 : 0;
-    spec.hop_limit = static_cast<std::uint8_t>(draw.odd(20) ? draw.below(2) : 30);
-    spec.payload.assign(draw.one_in(2) ? 0 : draw.below(1'500), 'x');
+    spec.source_port = static_cast<std::uint16_t>(draw.below(65'536));
     spec.udp_checksum = !draw.odd(6);
-    if (draw.one_in(10)) {
-        spec.destination = routing::capability_id(draw.of({"a", "a", "a", "b", "nobody's"}));
-        spec.destination.bytes[8] ^= draw.odd(4) ? 0x40 : 0;  // then it is no capability's id
-        spec.addressing_strategy = draw.of<std::uint8_t>({1, 2, 0x11, 0x21});
-    }
-    if (draw.odd(25)) {
-        spec.source = spec.destination;
-    }
-    if (draw.odd(25)) {
-        spec.tlvs = {200, 2, 1, 1};
-    }
     spec.ethernet_padding = draw.odd(25) ? 3 : 0;
     return spec;
 }
 
+void address_to_capability(Draw& draw, FrameSpec& spec) {
+    const char* const name = draw.of({"a", "a", "a", "b", "nobody"});
+    spec.destination = routing::capability_id(name);
+    spec.destination.bytes[8] ^= draw.odd(4) ? 0x40 : 0;  // then it is no capability's id
+    spec.addressing_strategy = draw.of<std::uint8_t>({1, 1, 1, 1, 1, 0x11, 0x21, 0x31});
+    spec.addressing_strategy = draw.one_in(20) ? 2 : spec.addressing_strategy;
+    while (draw.one_in(4)) {
+        spec = named(spec, draw.odd(6) ? "b" : name);
+    }
+}
+
+// `conversation`: of its own in a burst, since the fast path looks up its messages before the
+// others.
+FrameSpec any_spec(Draw& draw,
+                   const Ingress& ingress,
+                   const routing::FibEntry* sender,
+                   std::size_t conversation) {
+    FrameSpec spec = any_outer_headers(draw, ingress, sender);
+    spec.conversation = conversation;
+    spec.destination = agent(any_agent(draw));
+    spec.performative = static_cast<std::uint8_t>(draw.below(3));
+    spec.message = draw.next_message();
+    spec.flags |= draw.one_in(2) ? routing::flag::want_error : routing::flag::fragment;
+    spec.hop_limit = static_cast<std::uint8_t>(draw.odd(20) ? draw.below(2) : 30);
+    spec.payload.resize(draw.below(draw.of({1, 140, 300, 1'500})));
+    std::ranges::generate(spec.payload,
+                          [&] { return draw.one_in(30) ? 'x' : 0xff - draw.below(4); });
+    if (draw.one_in(5)) {
+        spec.tlvs = {200, static_cast<std::uint8_t>(draw.odd(4) ? 99 : 2), 1, 1};
+    }
+    if (draw.one_in(4)) {
+        address_to_capability(draw, spec);
+    } else if (draw.one_in(8)) {
+        spec.type = routing::Type::heartbeat;
+        spec.destination = draw.odd(8) ? spec.destination : routing::kRouterId;
+        spec.payload = {35, 6, 0, static_cast<std::uint8_t>(draw.below(200)), 0, 0, 0, 1};  // load
+    }
+    if (draw.odd(25)) {
+        spec.source = draw.of({spec.destination, routing::kRouterId, routing::AgentId{}});
+    }
+    if ((ingress.port.wants_tags() || spec.type == routing::Type::heartbeat) && !draw.odd(8)) {
+        add_tag(spec);
+    }
+    return spec;
+}
+
 Arrival any_arrival(Draw& draw,
-                    std::uint16_t ingress,
+                    const Ingress& ingress,
                     const routing::FibEntry* sender,
                     std::size_t conversation) {
     Arrival made{build(any_spec(draw, ingress, sender, conversation)), {}, 0};
+    if (ingress.port.rules.partial_checksums ? draw.one_in(2) : draw.odd(20)) {
+        leave_partial_checksum(made.bytes);
+    }
     if (draw.odd(10)) {  // damaged, mostly in the headers
         const std::size_t message = message_offset(made.bytes);
         const std::size_t end = draw.one_in(3) ? made.bytes.size() : message + 64;
@@ -135,29 +175,11 @@ Arrival any_arrival(Draw& draw,
     return made;
 }
 
-std::shared_ptr<const routing::PolicySet> policies() {
-    static const std::shared_ptr<const routing::PolicySet> only = [] {
-        routing::Policy policy;
-        policy.name = "x";
-        policy.rules.push_back({{"xx", {}}, {}});
-        policy.ports = {kEdge};
-        policy.action = routing::PolicyAction::drop;
-        auto set = routing::PolicySet::compile(
-            {policy}, {.workers = 1, .ports = kPortCount, .database_bytes_max = 1U << 20});
-        CHECK(set.has_value());
-        return std::move(*set);
-    }();
-    return only;
-}
-
-// While the router serves the shared address, frames for it are those of the port in other tests.
-void share_address(routing::PortRules& rules, bool served) {
-    rules.shared_ip = ip("10.9.0.2");
-    if (served) {
-        rules.shared_ip = rules.ipv4[0];
-        rules.shared_mac = rules.mac;
-        rules.mac.bytes[5] ^= 0x80;
-    }
+std::shared_ptr<const routing::PolicySet> any_policies(Draw& draw) {
+    static const std::array all = {policy_at(kEdge, routing::PolicyDirection::in),
+                                   policy_at(kEdge, routing::PolicyDirection::out),
+                                   policy_at(kTagged, routing::PolicyDirection::out)};
+    return all[draw.below(all.size())];
 }
 
 ForwardingState any_state(Draw& draw) {
@@ -165,24 +187,32 @@ ForwardingState any_state(Draw& draw) {
     made.draining = draw.odd(12);
     made.asks_routers = draw.odd(2);
     made.patterns = draw.odd(2);
+    made.local_first = draw.one_in(4);
+    made.rules_version += draw.odd(12) ? 1 : 0;
     for (PortView& port : made.ports) {
         port.up = port.up && !draw.odd(12);
-        port.rules.verify_checksum = !draw.odd(4);
-        port.rules.partial_checksums = draw.odd(4);
+        routing::PortRules& rules = port.rules;
+        rules.verify_checksum = !draw.one_in(6);
+        rules.partial_checksums = draw.one_in(3);
         port.mtu = draw.odd(4) ? 600 : port.mtu;
-        port.source_check = draw.of({SourceCheck::strict, SourceCheck::port, SourceCheck::off});
-        if (draw.odd(8)) {
-            port.rules.ipv4[port.rules.ipv4_count++] = ip("10.9.0.1");
+        port.wants_keys = draw.odd(4);
+        port.source_check =
+            draw.of({SourceCheck::strict, SourceCheck::tag, SourceCheck::port, SourceCheck::off});
+        while (draw.one_in(4) && rules.ipv4_count < routing::kPortAddressesMax) {
+            rules.ipv4[rules.ipv4_count++] = ipv4(static_cast<std::uint8_t>(draw.below(64)));
         }
-        if (draw.odd(6)) {
-            share_address(port.rules, draw.one_in(2));
+        while (draw.one_in(4) && rules.ipv6_count < routing::kPortAddressesMax) {
+            rules.ipv6[rules.ipv6_count++] = ipv6(static_cast<std::uint8_t>(draw.below(64)));
+        }
+        if (draw.one_in(6)) {
+            share_address(rules, draw.one_in(2));
         }
     }
     for (Adjacency& adjacency : made.adjacencies) {
         adjacency.resolved = adjacency.resolved && !draw.odd(6);
     }
-    if (draw.odd(12)) {
-        made.policies = policies();
+    if (draw.one_in(10)) {
+        made.policies = any_policies(draw);
     }
     return made;
 }
@@ -247,7 +277,6 @@ RingRouterOptions options(bool fast_path) {
     made.tx_ring = 16;  // so that it fills up when nobody empties it
     made.worker.tx_backlog = 128;
     made.worker.fast_path = fast_path;
-    made.worker.skipped_bursts = 0;
     return made;
 }
 
@@ -257,8 +286,10 @@ class TwoRouters {
         for (CapabilityRouter* router : both()) {
             for (std::uint32_t i = 0; i < 30; ++i) {
                 EXPECT_TRUE(router->fib().set(edge_agent(kNeighbours + i), 0));
+                give_key(*router, kNeighbours + i);
             }
-            router->provide("a", {kReceiver, kRemote, kNeighbours});
+            give_key(*router, kSender);
+            router->provide("a", {kReceiver, kReceiverIpv6, kRemote, kNeighbours});
             expiring_set_ = router->provide("b", {kReceiver, kNeighbours + 1});
         }
     }
@@ -284,11 +315,16 @@ class TwoRouters {
         entry.endpoint.mac = mac(static_cast<std::uint8_t>(100 + draw.below(3)));
         entry.endpoint.port = draw.of({kEdge, kEdge, kEdge, kEdge, kIpv4Only, kTagged, kFabric});
         entry.state = draw.one_in(8) ? routing::AgentState::stopped : routing::AgentState::running;
-        entry.endpoint.at_own_address = draw.odd(8);
+        entry.endpoint.at_own_address = draw.one_in(8);
+        if (draw.one_in(3)) {  // so many hosts with one address that the HostTable has no room
+            entry.endpoint.ip = ipv6(200);
+            entry.endpoint.mac = mac(static_cast<std::uint8_t>(number));
+        }
         const bool gone = draw.one_in(6);
         for (CapabilityRouter* router : both()) {
             if (!gone) {
                 EXPECT_TRUE(router->fib().set(entry, 0));
+                give_key(*router, number);
             } else if (router->fib().find(entry.agent) != nullptr) {
                 router->fib().remove(entry.agent);
             }
@@ -308,6 +344,7 @@ class TwoRouters {
             EXPECT_EQ(fast.leave(port), staged.leave(port)) << "port " << port;
         }
         EXPECT_EQ(punted(fast.worker()), punted(staged.worker()));
+        EXPECT_EQ(leases(fast), leases(staged));
         EXPECT_EQ(reported(fast.worker()), reported(staged.worker()));
         const std::vector<std::uint64_t> of_fast = counts(fast.worker());
         const std::vector<std::uint64_t> of_staged = counts(staged.worker());
@@ -321,6 +358,29 @@ class TwoRouters {
     CapabilityRouter staged{options(false)};
 
   private:
+    // Some agents have none.
+    static void give_key(CapabilityRouter& router, std::uint32_t number) {
+        if (number % 8 != 0) {
+            router.fib().session_keys().set(router.fib().find(agent(number))->agent_slot,
+                                            session_of(agent(number)));
+        }
+    }
+
+    // What heartbeats have stored.
+    static std::vector<std::uint64_t> leases(CapabilityRouter& router) {
+        std::vector<std::uint64_t> all;
+        routing::Fib& fib = router.fib();
+        for (std::uint32_t number = 1; number < kNeighbours + 30; ++number) {
+            if (const routing::FibEntry* const entry = fib.find(agent(number))) {
+                all.insert(all.end(),
+                           {fib.last_heard_ms(*entry),
+                            fib.loads().rank(entry->agent_slot),
+                            fib.session_keys().get(entry->agent_slot).last_message});
+            }
+        }
+        return all;
+    }
+
     std::uint32_t expiring_set_ = 0;
 };
 
@@ -360,19 +420,19 @@ TEST(fast_path, gives_what_the_stages_give) {
             sender = draw.one_in(4) ? kNeighbours + draw.below(30) : sender;
             sender = draw.odd(4) ? any_agent(draw) : sender;
             arrival = any_arrival(draw,
-                                  ingress,
+                                  {ingress, state.ports[ingress]},
                                   routers.fast.fib().find(agent(sender)),
                                   static_cast<std::size_t>(&arrival - burst.data()));
         }
         routers.receive(ingress, burst);
         routers.expect_alike(round / 16 % 3 != 0);  // else nobody takes what was sent
     }
-    // One burst in 16 is timed; these count its frames.
-    const auto staged_frames = [](CapabilityRouter& router) {
-        const auto parse = static_cast<std::size_t>(Stage::parse);
-        return router.worker().counters().stage[parse].frames.read();
-    };
-    EXPECT_LT(staged_frames(routers.fast), staged_frames(routers.staged) * 8 / 10);
+    for (const std::uint16_t port : {kEdge, kFabric, kIpv4Only, kTagged}) {
+        EXPECT_GT(routers.fast.worker().counters().fast_path[port].taken.read(),
+                  routers.fast.port(port).received.read() / 10)
+            << "port " << port;
+        EXPECT_EQ(routers.staged.worker().counters().fast_path[port].taken.read(), 0U);
+    }
     for (CapabilityRouter* router : routers.both()) {
         for (std::uint16_t port = 0; port < kPortCount; ++port) {
             do {

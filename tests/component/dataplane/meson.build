@@ -1,5 +1,6 @@
 # These run twice: with sanitizers, and in the optimised build.
 fast_path_tests = [
+  'fast_path_share_test.cpp',
   'fast_path_test.cpp',
 ]
 
@@ -14,6 +15,7 @@ test(
       'fan_out_test.cpp',
       'flow_lookup_test.cpp',
       'lookup_test.cpp',
+      'overload_test.cpp',
       'policy_test.cpp',
       'route_use_test.cpp',
       'worker_test.cpp',

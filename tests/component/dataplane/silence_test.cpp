@@ -6,7 +6,7 @@
 
 #include <cstdlib>
 
-#include "tests/support/ring_router.h"
+#include "tests/component/dataplane/fast_path_frames.h"
 
 #if defined(__has_feature)
 #define POSTHASTE_HAS_FEATURE(x) __has_feature(x)
@@ -73,6 +73,10 @@ std::vector<FrameBytes> frames_of_every_kind() {
     frames.push_back(build(control_spec(routing::Type::heartbeat)));
     frames.push_back(build(control_spec(routing::Type::register_agent)));
     frames.push_back(FrameBytes(60, 0));
+    frames.push_back(build(named(to_capability("a"), "a")));
+    FrameSpec tagged = control_spec(routing::Type::heartbeat);
+    add_tag(tagged);
+    frames.push_back(build(tagged));
     return frames;
 }
 
@@ -86,7 +90,10 @@ TEST(silence, a_worker_allocates_nothing_after_its_constructor) {
     options.worker.punt_ring = 63;
     options.worker.tx_backlog = 64;  // runs full
     options.tx_ring = 64;
-    RingRouter router(options);
+    CapabilityRouter router(options);
+    router.provide("a", {kReceiver});
+    const routing::FibEntry& sender = *router.fib().find(agent(kSender));
+    router.fib().session_keys().set(sender.agent_slot, session_of(sender.agent));
     const std::vector<FrameBytes> frames = frames_of_every_kind();
     const std::uint64_t at_start = allocations;
     EXPECT_GT(at_start, 0U);  // the count works
@@ -94,6 +101,9 @@ TEST(silence, a_worker_allocates_nothing_after_its_constructor) {
     for (std::uint32_t turn = 0; turn < 200; ++turn) {
         for (const FrameBytes& bytes : frames) {
             router.arrive(kEdge, bytes);
+        }
+        for (unsigned more = 0; turn >= 185 && more < 90; ++more) {  // until it sheds
+            router.arrive(kEdge, frames.front());
         }
         const std::uint64_t before = allocations;
         router.worker().run_once(turn);
@@ -106,6 +116,7 @@ TEST(silence, a_worker_allocates_nothing_after_its_constructor) {
         router.discard(kEdge);
     }
     EXPECT_EQ(by_worker, 0U);
+    EXPECT_GT(router.drops(kEdge, routing::Drop::shed), 0U);
     EXPECT_GT(router.port(kEdge).answered.read(), 0U);
     EXPECT_GT(router.port(kEdge).resubmitted.read(), 0U);
     EXPECT_GT(router.drops(kEdge, routing::Drop::tx_full), 0U);

@@ -465,37 +465,17 @@ TEST(worker, without_a_queue_hands_its_frames_to_the_one_that_has_it) {
     EXPECT_EQ(router.broken_law(), "");
 }
 
-TEST(worker, sheds_low_priorities_once_a_queue_stays_full) {
-    RingRouterOptions options;
-    options.mbufs = 8191;
-    options.tx_ring = 8192;
-    options.worker.tx_backlog = 8192;
-    RingRouter router(options);
-    FrameSpec low = to(kReceiver);
-    low.priority = 0x10;
-    const FrameBytes bytes = build(low);
-    for (unsigned i = 1; i <= (Overload::kRaiseAfter + 1) * kBurstMax; ++i) {
-        router.arrive(kEdge, bytes);
-        if (i % kBurstMax == 0) {
-            router.worker().run_once(1);
-        }
-    }
-    router.turn();
-    EXPECT_EQ(router.drops(kEdge, Drop::shed), 2U * kBurstMax);  // the burst that raised it, too
-    EXPECT_EQ(router.discard(kEdge), (Overload::kRaiseAfter - 1) * kBurstMax);
-    EXPECT_EQ(router.broken_law(), "");
-}
-
 TEST(worker, samples_the_time_of_every_sixteenth_burst) {
     RingRouter router;
-    FrameSpec spec = ipv6_spec();  // the fast path leaves it to the stages
+    FrameSpec spec = to(kReceiver);
+    spec.ipv4_options = {1, 1, 1, 1};  // the fast path leaves it to the stages
     for (int i = 0; i < 32; ++i) {
         router.arrive(kEdge, build(spec));
         router.turn();
         router.discard(kEdge);
     }
     for (unsigned i = 0; i < kStageCount; ++i) {
-        SCOPED_TRACE(std::string(kStageNames[i]) + ": Worker::pipeline() calls timer.lap() for it");
+        SCOPED_TRACE(std::string(kStageNames[i]) + ": the worker calls timer.lap() for it");
         const StageCounters& stage = router.worker().counters().stage[i];
         EXPECT_EQ(stage.calls.read(), 2U);
         EXPECT_EQ(stage.frames.read(), 2U);

@@ -28,7 +28,7 @@ test(
     [
       'burst/lane_mask_test.cpp',
       'burst/tx_backlog_test.cpp',
-      'overload_test.cpp',
+      'overload/shed_budget_test.cpp',
       'poll_time_test.cpp',
       'stages/conservation_test.cpp',
       'stages/frames_test.cpp',

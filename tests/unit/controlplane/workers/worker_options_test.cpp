@@ -26,8 +26,8 @@ Config two_workers_on_two_ports() {
 
 std::vector<DeviceQueues> queues_with_sockets() {
     const std::vector<dataplane::TxAssignment> tx = {{0, nullptr, true}, {1, nullptr, true}};
-    return {{.rx_queues = 3, .rx_descriptors = 256, .tx = tx, .sockets = {5}},
-            {.rx_queues = 1, .rx_descriptors = 512, .tx = tx}};
+    return {{.rx_queues = 3, .rx_ring_frames = 256, .tx = tx, .sockets = {5}},
+            {.rx_queues = 1, .rx_ring_frames = 512, .tx = tx}};
 }
 
 TEST(worker_options, have_the_keys_of_the_file) {

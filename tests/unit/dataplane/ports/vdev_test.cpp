@@ -33,6 +33,17 @@ unsigned number(const DeviceString& device, std::string_view key) {
     return result;
 }
 
+TEST(vdev, the_ring_of_a_queue_is_the_one_that_the_driver_has) {
+    EXPECT_EQ(receive_ring_frames(DeviceString("0000:03:00.0"), 256), 256U);
+    EXPECT_EQ(receive_ring_frames(DeviceString("net_af_packet0,iface=a,framecnt=4096"), 256),
+              4'096U);
+    EXPECT_EQ(receive_ring_frames(DeviceString("net_memif0"), 256), 1'024U);
+    EXPECT_EQ(receive_ring_frames(DeviceString("net_memif0,rsize=12"), 256), 4'096U);
+    EXPECT_EQ(receive_ring_frames(DeviceString("net_pcap0,iface=a"), 256), 256U);
+    EXPECT_EQ(receive_ring_frames(DeviceString("net_pcap0,rx_pcap=in.pcap"), 256), 0U);
+    EXPECT_EQ(receive_ring_frames(DeviceString("net_null0"), 256), 0U);
+}
+
 TEST(device_string, name_and_arguments_part_at_the_first_comma) {
     const DeviceString device("net_memif0,role=server,socket=/run/x.sock,zero-copy=yes");
     EXPECT_EQ(device.name(), "net_memif0");

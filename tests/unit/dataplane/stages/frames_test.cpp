@@ -274,7 +274,7 @@ TEST(frames, that_wait_for_a_neighbour_go_up_with_their_next_hop) {
 
 TEST(frames, control_frames_go_up_even_when_messages_are_shed) {
     StageRun run;
-    run.floor = 9;
+    run.overloaded = true;
     const FrameSpec spec = control_spec(Type::register_agent);
     EXPECT_TRUE(run.run(FakeFrame(build(spec)), kEdge));
     EXPECT_EQ(run.outcome(), punted_as(dataplane::PuntClass::registration));

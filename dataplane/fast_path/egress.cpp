@@ -1,0 +1,267 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/fast_path/egress.h"
+
+#include <bit>
+
+#include "dataplane/stages/rewrite.h"
+
+namespace posthaste::dataplane {
+
+namespace {
+
+using routing::Ipv4Template;
+using routing::Ipv6Template;
+using routing::NextHop;
+
+std::uint64_t ipv4_addresses(const std::uint8_t* message) noexcept {
+    return std::uint64_t{routing::outer::load<std::uint32_t>(message - 16)} +
+           routing::outer::load<std::uint32_t>(message - 12);
+}
+
+// The common case. A local variable, since the compiler must assume that writing a frame changes
+// members.
+struct DirectWay {
+    FastBurst& fast;
+    Burst& burst;
+    const PreparedPort* ports;
+    std::uint64_t direct;
+
+    // For a frame over IPv4. False: it needs more, and is unchanged.
+    [[nodiscard]] POSTHASTE_IN_LOOP bool take(unsigned lane,
+                                              std::uint32_t where,
+                                              __m128i addresses) const noexcept {
+        if ((direct >> where & 1) == 0 || fast.bytes[lane] > ports[where].ipv4_bytes_max)
+            [[unlikely]] {
+            return false;
+        }
+        std::uint8_t* const message = burst.message[lane];
+        burst.egress[lane] = static_cast<std::uint16_t>(where);
+        ports[where].usual_ipv4.write(message, addresses, ipv4_addresses(message));
+        return true;
+    }
+};
+
+// The first of the port's own addresses that has the longest prefix in common with `ip`.
+const Ipv4Template& nearest_ipv4(const PreparedPort& port, std::uint32_t ip) noexcept {
+    unsigned best = 0;
+    std::uint32_t least = port.own_ipv4_address[0] ^ ip;
+    for (unsigned i = 1; i < port.own_ipv4_count; ++i) {
+        const std::uint32_t differ = port.own_ipv4_address[i] ^ ip;
+        const bool nearer = differ < (least & ~differ);  // its highest bit is a lower one
+        best = nearer ? i : best;
+        least = nearer ? differ : least;
+    }
+    return port.own_ipv4[best];
+}
+
+}  // namespace
+
+Egress::Egress(FastBurst& fast, std::uint64_t with_room) noexcept
+    : fast_(fast),
+      burst_(fast.burst),
+      ports_(fast.forwarding.prepared.data()),
+      open_(fast.forwarding.open_ports & with_room) {
+    if (fast.port.role == Role::fabric) {
+        open_ &= fast.forwarding.edge_ports;  // templates add the flag `relayed`, which these have
+    }
+    constexpr std::uint64_t kInlined = (2U << NextHop::kPortMax) - 1;
+    direct_ = fast.port.rules.vlan != 0 ? 0 : open_ & fast.forwarding.direct_ports & kInlined;
+}
+
+bool Egress::refuse(unsigned lane, SlowReason why) noexcept {
+    fast_.leave(LaneMask::of(lane), why);
+    return false;
+}
+
+std::uint64_t Egress::old_addresses(unsigned lane) const noexcept {
+    namespace outer = routing::outer;
+    const std::uint8_t* const message = burst_.message[lane];
+    if (!fast_.ipv6.has(lane)) {
+        return ipv4_addresses(message);
+    }
+    return outer::halves(
+        outer::add_words(outer::add_words(outer::load<std::uint64_t>(message - 40),
+                                          outer::load<std::uint64_t>(message - 32)),
+                         outer::add_words(outer::load<std::uint64_t>(message - 24),
+                                          outer::load<std::uint64_t>(message - 16))));
+}
+
+// Whether the message may leave by this port. If not, it is left to the stages.
+bool Egress::fits(unsigned lane, std::uint32_t port, routing::Family family) noexcept {
+    if (port >= 64 || (open_ >> port & 1) == 0) [[unlikely]] {
+        const bool by_policy =
+            port < fast_.forwarding.prepared.size() && ports_[port].has_egress_policy;
+        return refuse(lane, by_policy ? SlowReason::policy : SlowReason::egress);
+    }
+    const std::uint32_t bytes_max =
+        family == routing::Family::ipv4 ? ports_[port].ipv4_bytes_max : ports_[port].ipv6_bytes_max;
+    const std::ptrdiff_t room =
+        burst_.message[lane] - static_cast<std::uint8_t*>(burst_.frame[lane]->buf_addr);
+    if (fast_.bytes[lane] > bytes_max || room < std::ptrdiff_t(routing::outer_bytes(family, true)))
+        [[unlikely]] {
+        return refuse(lane, SlowReason::egress);
+    }
+    return true;
+}
+
+// Adds the VLAN tag to new outer headers, and makes the frame begin with them.
+void Egress::finish(unsigned lane, std::uint32_t port, std::uint32_t outer_bytes) noexcept {
+    namespace outer = routing::outer;
+    rte_mbuf& buffer = *burst_.frame[lane];
+    std::uint8_t* frame = burst_.message[lane] - outer_bytes;
+    std::uint32_t length = fast_.bytes[lane] + outer_bytes;
+    if (const std::uint32_t tag = ports_[port].vlan_tag; tag != 0) {
+        const auto macs = outer::load<std::uint64_t>(frame);
+        const auto rest = outer::load<std::uint32_t>(frame + 8);
+        frame -= outer::kTagBytes;
+        length += outer::kTagBytes;
+        outer::store(frame, macs);
+        outer::store(frame + 8, rest | std::uint64_t{tag} << 32);
+    }
+    buffer.data_off =
+        static_cast<std::uint16_t>(frame - static_cast<std::uint8_t*>(buffer.buf_addr));
+    buffer.data_len = static_cast<std::uint16_t>(length);
+    buffer.pkt_len = length;
+    burst_.egress[lane] = static_cast<std::uint16_t>(port);
+}
+
+bool Egress::over_ipv4(unsigned lane,
+                       std::uint32_t port,
+                       __m128i addresses,
+                       bool at_own_address) noexcept {
+    namespace outer = routing::outer;
+    if (!fits(lane, port, routing::Family::ipv4)) [[unlikely]] {
+        return false;
+    }
+    const PreparedPort& out = ports_[port];
+    const Ipv4Template* source = &out.usual_ipv4;
+    if (at_own_address || !out.has_one_ipv4_source) {
+        if (out.own_ipv4_count == 0) [[unlikely]] {
+            return refuse(lane, SlowReason::egress);
+        }
+        source = &nearest_ipv4(
+            out, __builtin_bswap32(static_cast<std::uint32_t>(_mm_cvtsi128_si32(addresses))));
+    }
+    std::uint8_t* const message = burst_.message[lane];
+    const std::uint64_t old = old_addresses(lane);
+    if (fast_.ipv6.has(lane)) {
+        outer::store_be16(message - Ipv4Template::kOuterBytes + outer::kEthernetBytes + 2,
+                          fast_.bytes[lane] + outer::kIpv4Bytes + outer::kUdpBytes);
+    }
+    source->write(message, addresses, old);
+    finish(lane, port, Ipv4Template::kOuterBytes);
+    return true;
+}
+
+bool Egress::over_ipv6(unsigned lane, const Way& way) noexcept {
+    if (!fits(lane, way.port, routing::Family::ipv6)) [[unlikely]] {
+        return false;
+    }
+    std::uint8_t* const message = burst_.message[lane];
+    if (routing::outer::load<std::uint16_t>(message - 2) == 0) [[unlikely]] {
+        return refuse(lane,
+                      SlowReason::headers);  // IPv6 needs a checksum, which rewrite() computes
+    }
+    const routing::PortRules& rules = fast_.forwarding.ports[way.port].rules;
+    const std::size_t source =
+        rules.ipv6_count == 1 ? 0
+                              : nearest_address(rules.own_addresses(routing::Family::ipv6), way.ip);
+    ports_[way.port].own_ipv6[source].write(
+        message, way.mac, way.ip, way.udp_port, old_addresses(lane));
+    finish(lane, way.port, Ipv6Template::kOuterBytes);
+    return true;
+}
+
+bool Egress::by_way(unsigned lane, const Way& way) noexcept {
+    using routing::outer::load;
+    if (way.ip.family == routing::Family::ipv6) {
+        return over_ipv6(lane, way);
+    }
+    const std::uint8_t* const mac = way.mac.bytes.data();
+    const __m128i addresses = _mm_setr_epi32(
+        load<int>(way.ip.bytes.data()),
+        load<int>(mac),
+        static_cast<int>(load<std::uint16_t>(mac + 4) | std::uint32_t{way.udp_port} << 16),
+        0);
+    return over_ipv4(lane, way.port, addresses, way.at_own_address);
+}
+
+bool Egress::by_next_hop(unsigned lane) noexcept {
+    const NextHop& hop = burst_.dst_nexthop[lane];
+    const routing::Fib& fib = fast_.tables.fib;
+    if (hop.is_local()) {
+        return over_ipv4(lane, hop.port(), routing::load_128(&hop), false);
+    }
+    if (hop.is_host()) {
+        const routing::Endpoint& host = fib.host_of(hop, fast_.entry[lane]);
+        const routing::Mac* mac = &host.mac;
+        std::uint16_t port = host.port;
+        if (host.adjacency != routing::kNoAdjacency) [[unlikely]] {
+            const Adjacency* const via = fast_.forwarding.resolved(host.adjacency);
+            if (via == nullptr) {
+                return refuse(lane, SlowReason::destination);
+            }
+            mac = &via->mac;
+            port = via->port;
+        }
+        return by_way(lane, {host.ip, *mac, hop.udp_port(), port, host.at_own_address});
+    }
+    const bool leads_on = hop.is_remote() && fast_.port.role == Role::edge &&
+                          hop.fresh(burst_.now_ms) && !fib.routers().out(hop.router());
+    const Adjacency* const router = leads_on ? fast_.forwarding.resolved(hop.adjacency()) : nullptr;
+    if (router == nullptr) [[unlikely]] {
+        return refuse(lane, SlowReason::destination);
+    }
+    const bool done = by_way(
+        lane, {router->ip, router->mac, __builtin_bswap16(router->udp_port), router->port, false});
+    remote_ += done ? 1 : 0;
+    return done;
+}
+
+POSTHASTE_AVX2_AES LaneMask Egress::by_any_way(LaneMask lanes) noexcept {
+    for (const unsigned lane : lanes) {
+        static_cast<void>(by_next_hop(lane));
+    }
+    return lanes & fast_.open;
+}
+
+POSTHASTE_AVX2_AES LaneMask Egress::to_next_hops(LaneMask lanes) noexcept {
+    const DirectWay direct{fast_, burst_, ports_, direct_};
+    LaneMask others = direct_ == 0 ? lanes : lanes & fast_.ipv6;
+    for (const unsigned lane : lanes - others) {
+        const NextHop& hop = direct.burst.dst_nexthop[lane];
+        if (!direct.take(lane, hop.where(), routing::load_128(&hop))) {
+            others.set(lane);
+        }
+    }
+    return others.any() ? (lanes - others) | by_any_way(others) : lanes;
+}
+
+POSTHASTE_AVX2_AES LaneMask Egress::to_agents(LaneMask lanes) noexcept {
+    // With frames of both families, all take the longer way.
+    const DirectWay direct{fast_, burst_, ports_, (lanes & fast_.ipv6).any() ? 0 : direct_};
+    FastBurst& fast = direct.fast;
+    LaneMask others;
+    LaneMask unknown;
+    for (const unsigned lane : lanes) {
+        routing::RouteLine::Copy route;
+        const auto& header =
+            *reinterpret_cast<const routing::WireHeader*>(direct.burst.message[lane]);
+        if (!find_route(fast.destination_line[lane], header.destination, route)) [[unlikely]] {
+            unknown.set(lane);
+        } else if (!direct.take(lane, route.where(), route.addresses)) {
+            direct.burst.dst_nexthop[lane] = route.hop();
+            fast.entry[lane] = route.number();
+            others.set(lane);
+            if (route.where() == NextHop::kHost) {
+                routing::prefetch_line(&fast.tables.fib.host_of(route.hop(), route.number()));
+            }
+        }
+    }
+    fast.leave(unknown, SlowReason::destination);
+    const LaneMask done = (lanes - unknown - others) | (others.any() ? by_any_way(others) : others);
+    fast.ids_found += done.count();
+    return done;
+}
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/fast_path/fast_path.h"
+
+#include "dataplane/fast_path/egress.h"
+#include "dataplane/fast_path/fast_burst.h"
+#include "dataplane/fast_path/headers.h"
+#include "dataplane/fast_path/providers.h"
+#include "dataplane/fast_path/senders.h"
+#include "dataplane/stages/heartbeat.h"
+
+namespace posthaste::dataplane {
+
+bool has_fast_path() noexcept {
+    return routing::RouteTable::has_avx2() && routing::KeyHash::has(routing::KeyHash::Variant::aes);
+}
+
+std::uint64_t FastPath::ports_with_room(unsigned frames) const noexcept {
+    std::uint64_t ports = 0;
+    for (std::size_t port = 0; port < tx_.size(); ++port) {
+        ports |= std::uint64_t{tx_[port].room() >= frames} << port;
+    }
+    return ports;
+}
+
+void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
+    FastBurst fast(burst, tables, fib_.index());
+    if (!enabled_ || fast.index.table() == nullptr) [[unlikely]] {
+        return fast.leave(burst.live, SlowReason::unavailable);
+    }
+    if (tables.forwarding.prepared[burst.ingress].has_ingress_policy) {
+        return fast.leave(burst.live, SlowReason::policy);
+    }
+    fast.open = burst.live;
+    fast.leave(burst.traced, SlowReason::traced);
+    check_headers(fast);
+    Providers providers(fast, flows_);
+    if (const LaneMask anycast = fast.anycast & fast.open; anycast.any()) {
+        providers.prefetch(anycast);
+    }
+    check_senders(fast);
+    if (const LaneMask tagged = fast.port.wants_tags() ? fast.open : fast.open & fast.heartbeats;
+        tagged.any()) {
+        verify_tags(fast, tagged, tags_);
+    }
+
+    const std::uint64_t with_room = ports_with_room(burst.received.count());
+    if ((with_room >> burst.ingress & 1) == 0) [[unlikely]] {
+        fast.leave(fast.heartbeats & fast.open, SlowReason::egress);
+    }
+    // Before providers are chosen, since a heartbeat may report a load.
+    if (const LaneMask heartbeats = fast.heartbeats & fast.open; heartbeats.any()) {
+        for (const unsigned lane : heartbeats) {
+            fast.set_view(lane);
+        }
+        burst.heartbeats = heartbeats;
+        heartbeat(burst, tables.forwarding, fib_, tx_);
+    }
+    Egress egress(fast, with_room);
+    LaneMask messages;
+    if (const LaneMask to_agents = fast.to_agents & fast.open; to_agents.any()) {
+        messages = egress.to_agents(to_agents);
+    }
+    if (const LaneMask anycast = fast.anycast & fast.open; anycast.any()) {
+        messages |= providers.forward(anycast, egress);
+    }
+
+    burst.messages = messages;
+    burst.fast = burst.finished |= messages;
+    burst.live = burst.live - messages;
+    if (burst.fast.any()) {
+        resolver_.count_found(fast.ids_found);
+        resolver_.counters().local.add(messages.count() - egress.remote_count());
+        resolver_.counters().remote.add(egress.remote_count());
+    }
+    if (burst.fast != burst.received) {
+        for (const unsigned lane : messages) {
+            tx_[burst.egress[lane]].reserve(1);
+        }
+    }
+}
+
+}  // namespace posthaste::dataplane

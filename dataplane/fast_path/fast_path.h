@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// FastPath: forwards the messages and answers the heartbeats of a burst, before the stages see it.
+// The stages handle all other frames, and all that fail a check.
+//
+// The stages are the reference: they would do the same with every frame that the fast path takes.
+// Owned by one lcore.
+#pragma once
+
+#include <span>
+
+#include "dataplane/burst/burst.h"
+#include "dataplane/burst/tx_backlog.h"
+#include "dataplane/stages/capability_tables.h"
+#include "dataplane/stages/flow_lookup.h"
+#include "routing/identity/tag_batch.h"
+#include "routing/lookup/resolver.h"
+
+namespace posthaste::dataplane {
+
+// Whether this CPU has the instructions that the fast path uses.
+[[nodiscard]] bool has_fast_path() noexcept;
+
+class FastPath {
+  public:
+    // `enabled` false: it leaves all frames to the stages. `tx` is indexed by port. All arguments
+    // belong to the worker, and outlive this.
+    FastPath(bool enabled,
+             routing::Fib& fib,
+             routing::Resolver& resolver,
+             BurstFlows& flows,
+             std::span<TxBacklog> tx) noexcept
+        : enabled_(enabled && has_fast_path()),
+          fib_(fib),
+          resolver_(resolver),
+          flows_(flows),
+          tx_(tx) {}
+
+    // For a burst that was just received. The lanes that it takes are `fast` and `finished`; the
+    // others have a slow_reason. If there are others, it reserves the slots of its own in `tx`.
+    void run(Burst& burst, const CapabilityTables& tables) noexcept;
+
+  private:
+    [[nodiscard]] std::uint64_t ports_with_room(unsigned frames) const noexcept;
+
+    bool enabled_;
+    routing::Fib& fib_;
+    routing::Resolver& resolver_;
+    BurstFlows& flows_;
+    std::span<TxBacklog> tx_;
+    routing::TagBatch tags_;
+};
+
+}  // namespace posthaste::dataplane

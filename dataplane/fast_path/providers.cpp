@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/fast_path/providers.h"
+
+#include "routing/capability/capability_name.h"
+#include "routing/capability/nearest_avx2.h"
+
+namespace posthaste::dataplane {
+
+namespace {
+
+using routing::Provider;
+using routing::ProviderSet;
+using routing::RingPoint;
+
+// As capability_key(). Its bytes would be written one by one and then read at once, which takes the
+// CPU longer.
+[[nodiscard]] POSTHASTE_IN_LOOP __m128i key_of_capability(const routing::AgentId& id) noexcept {
+    const __m128i bytes = routing::load_128(&id);
+    const __m128i variant_bit =
+        _mm_and_si128(_mm_srli_si128(bytes, 2), _mm_set_epi64x(0, 0x20LL << 48));
+    return _mm_or_si128(_mm_or_si128(bytes, _mm_set_epi64x(0xe0, 0)),
+                        _mm_slli_epi64(variant_bit, 2));
+}
+
+}  // namespace
+
+POSTHASTE_AVX2_AES void Providers::prefetch(LaneMask lanes) noexcept {
+    for (const unsigned lane : lanes) {
+        prefetch_flow(fast_.header(lane), lane, flows_, tables_);
+    }
+    // Where most conversations are new, their capabilities are found while the flow cache is
+    // fetched.
+    if (flows_.mostly_new) {
+        asked_ = lanes;
+        known_ = find_capabilities(lanes);
+    }
+}
+
+POSTHASTE_AVX2_AES LaneMask Providers::find_capabilities(LaneMask lanes) noexcept {
+    const HomeLines lines(fast_.index);
+    const std::uint32_t now_ms = fast_.burst.now_ms;
+    for (const unsigned lane : lanes) {
+        fast_.destination_line[lane] =
+            lines.fetch(key_of_capability(fast_.header(lane).destination));
+    }
+    LaneMask unknown;
+    for (const unsigned lane : lanes) {
+        const routing::AgentId& id = fast_.header(lane).destination;
+        routing::AgentId key;
+        _mm_storeu_si128(reinterpret_cast<__m128i*>(&key), key_of_capability(id));
+        routing::RouteLine::Copy route;
+        if (!routing::is_capability_id(id) || !find_route(fast_.destination_line[lane], key, route))
+            [[unlikely]] {
+            unknown.set(lane);
+            continue;
+        }
+        const routing::NextHop& hop = capability_[lane] = route.hop();
+        if (!hop.is_capability() || hop.provider_set() == 0 || !hop.fresh(now_ms)) [[unlikely]] {
+            unknown.set(lane);
+            continue;
+        }
+        set_version_[lane] = tables_.sets.set_version(hop.provider_set());
+        set_[lane] = tables_.sets.read(hop.provider_set());
+        routing::prefetch_line(set_[lane]);
+    }
+    for (const unsigned lane : (lanes - unknown) & fast_.sticky) {
+        if (set_[lane] != nullptr) [[likely]] {
+            set_[lane]->prefetch(flows_.key[lane], local_only_);
+        }
+    }
+    return lanes - unknown;
+}
+
+// Finds the provider that a sticky choice tries first.
+POSTHASTE_AVX2_AES LaneMask Providers::find_nearest(LaneMask lanes) noexcept {
+    LaneMask left;
+    LaneMask unsure;
+    for (const unsigned lane : lanes) {
+        const ProviderSet* const set = set_[lane];
+        if (set == nullptr || set->ring(local_only_).count() == 0 || !capability_[lane].lasts())
+            [[unlikely]] {
+            left.set(lane);
+            continue;
+        }
+        const RingPoint* const home = set->ring(local_only_).home_line(flows_.key[lane]);
+        const std::uint32_t number = routing::nearest_avx2(home, flows_.key[lane]);
+        if (number == RingPoint::kEnd) [[unlikely]] {
+            unsure.set(lane);
+            routing::prefetch_line(home + 2 * routing::ProviderRing::kPlaces);
+        } else {
+            provider_[lane] = set->providers().data() + number;
+            routing::prefetch_line(provider_[lane]);
+        }
+    }
+    for (const unsigned lane : unsure) {
+        provider_[lane] = set_[lane]->providers().data() +
+                          set_[lane]->prefetch_choice(flows_.key[lane], local_only_);
+    }
+    return lanes - left;
+}
+
+// Checks that the provider may get a conversation that begins.
+POSTHASTE_AVX2_AES LaneMask Providers::ask_providers(LaneMask lanes) noexcept {
+    const HomeLines lines(fast_.index);
+    LaneMask left;
+    for (const unsigned lane : lanes) {
+        const Provider& provider = *provider_[lane];
+        const __m128i id = routing::load_128(&provider.agent);
+        fast_.destination_line[lane] = lines.fetch(id);
+        if (provider.state != routing::AgentState::running ||
+            tables_.fib.routers_to_avoid().out(provider.router) ||
+            routing::same_128(id, routing::load_128(&fast_.header(lane).source))) [[unlikely]] {
+            left.set(lane);
+        }
+    }
+    return lanes - left;
+}
+
+POSTHASTE_AVX2_AES LaneMask Providers::find_routes(LaneMask lanes) noexcept {
+    const routing::Fib& fib = tables_.fib;
+    LaneMask left;
+    for (const unsigned lane : lanes) {
+        const Provider& provider = *provider_[lane];
+        routing::RouteLine::Copy route;
+        if (!find_route(fast_.destination_line[lane], provider.agent, route)) [[unlikely]] {
+            left.set(lane);
+            continue;
+        }
+        const routing::NextHop& hop = fast_.burst.dst_nexthop[lane] = route.hop();
+        fast_.entry[lane] = route.number();
+        entry_version_[lane] = fib.version_near(route.number());
+        // The set may be older than the route.
+        const bool usable = provider.local() ? hop.is_local() || hop.is_host()
+                                             : hop.is_remote() && hop.fresh(fast_.burst.now_ms) &&
+                                                   !fib.routers().out(hop.router());
+        if (!usable || !route.is_current()) [[unlikely]] {
+            left.set(lane);
+        }
+    }
+    // An index that was replaced does not see later changes, so the versions might be too new.
+    return &fib.index() == &fast_.index ? lanes - left : LaneMask();
+}
+
+POSTHASTE_AVX2_AES void Providers::remember(LaneMask lanes) noexcept {
+    for (const unsigned lane : lanes) {
+        const FlowChoice choice{.set = capability_[lane].provider_set(),
+                                .set_version = set_version_[lane],
+                                .entry = fast_.entry[lane],
+                                .entry_version = entry_version_[lane],
+                                .provider = &provider_[lane]->agent,
+                                .hop = fast_.burst.dst_nexthop[lane]};
+        tables_.conversations.store(flows_.hash[lane],
+                                    provider_[lane]->agent_slot,
+                                    flow_entry(fast_.header(lane), lane, flows_, choice));
+    }
+}
+
+POSTHASTE_AVX2_AES LaneMask Providers::follow_conversations(LaneMask lanes) noexcept {
+    Burst& burst = fast_.burst;
+    flows_.validator.begin(tables_, fast_.port.role == Role::fabric);
+    LaneMask followed;
+    for (const unsigned lane : lanes) {
+        if (const auto* const way =
+                valid_flow(fast_.header(lane), lane, flows_, tables_, burst.now_ms)) {
+            burst.dst_nexthop[lane] = way->to();
+            fast_.entry[lane] = way->entry();
+            followed.set(lane);
+        }
+    }
+    flows_.mostly_new = 2 * followed.count() < lanes.count();
+    return followed;
+}
+
+// capability() counts its choices and stores them in the flow cache.
+LaneMask Providers::forward_by_stage(LaneMask lanes, Egress& egress) noexcept {
+    Burst& burst = fast_.burst;
+    for (const unsigned lane : lanes) {
+        fast_.set_view(lane);
+        burst.dst_nexthop[lane] = capability_[lane];
+    }
+    const LaneMask others = burst.live - lanes;
+    burst.live = lanes;
+    burst.anycast |= lanes;
+    burst.to_capability |= lanes;
+    flows_.index_version = fast_.index.version();
+    capability(burst, flows_, tables_);
+    const LaneMask chosen = burst.live;
+    fast_.leave(lanes - chosen, SlowReason::destination);
+    for (const unsigned lane : chosen) {
+        burst.dst_nexthop[lane] = routing::NextHop::of(*burst.dst_route[lane]);
+        fast_.entry[lane] = tables_.fib.number_of(*burst.dst_route[lane]);
+    }
+    const LaneMask done = egress.to_next_hops(chosen);
+    burst.routed = chosen - done;
+    burst.live = others | done;
+    return done;
+}
+
+POSTHASTE_AVX2_AES LaneMask Providers::forward(LaneMask lanes, Egress& egress) noexcept {
+    Burst& burst = fast_.burst;
+    const LaneMask followed = follow_conversations(lanes);
+    LaneMask fresh = lanes - followed;
+    LaneMask nearest;
+    if (fresh.any()) {
+        const LaneMask known = asked_.any() ? known_ : find_capabilities(fresh);
+        fast_.leave(fresh - known, SlowReason::destination);
+        fresh = fresh & known;
+        fast_.ids_found += fresh.count();
+        nearest = find_routes(ask_providers(find_nearest(fresh & fast_.sticky)));
+    }
+    LaneMask done = egress.to_next_hops(followed | nearest);
+    remember(nearest & done);
+
+    Chosen chosen{};
+    chosen[static_cast<std::size_t>(routing::Strategy::sticky)] = (done & fast_.sticky).count();
+    for (const unsigned lane : done - fast_.sticky) {
+        ++chosen[fast_.header(lane).strategy()];
+    }
+    for (const unsigned lane : done) {
+        burst.dst_route[lane] = tables_.fib.entry(fast_.entry[lane]);
+    }
+    tables_.conversations.confirm((followed & done).count());
+    tables_.counters.names.add((done & fast_.named).count());
+    count_choices(tables_, chosen);
+    burst.anycast = burst.to_capability = done;
+    if (const LaneMask rest = fresh - nearest; rest.any()) {
+        done |= forward_by_stage(rest, egress);
+    }
+    burst.followed = followed & done;
+    return done;
+}
+
+}  // namespace posthaste::dataplane

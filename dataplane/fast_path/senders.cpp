@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/fast_path/senders.h"
+
+#include <bit>
+
+#include "dataplane/stages/tag_check.h"
+
+namespace posthaste::dataplane {
+
+namespace {
+
+// Checks the senders of the frames of one family.
+template <routing::Family kFamily>
+class SenderCheck {
+  public:
+    explicit SenderCheck(FastBurst& fast) noexcept
+        : fast_(fast),
+          frame_before_(kOuter + (fast.port.rules.vlan != 0 ? routing::outer::kTagBytes : 0)),
+          ingress_(fast.burst.ingress),
+          inlined_port_(ingress_ <= routing::NextHop::kPortMax ? ingress_ : ~0U) {}
+
+    // `lanes`: all of this family that check_headers() has looked at. Returns those that fail.
+    POSTHASTE_IN_LOOP LaneMask run(LaneMask lanes) const noexcept {
+        const SourceCheck check =
+            fast_.port.role == Role::edge ? fast_.port.source_check : SourceCheck::off;
+        const LaneMask runs = fast_.runs & lanes;
+        LaneMask failed;
+        if (check == SourceCheck::off) {
+            for (const unsigned lane : runs) {
+                if (!is_from_host(lane) || !is_agent(lane)) [[unlikely]] {
+                    failed |= run_of(lane, runs);
+                }
+            }
+        } else {
+            const bool strict = check != SourceCheck::port;
+            for (const unsigned lane : runs) {
+                if (!is_from_host(lane) || !is_registered(lane, strict)) [[unlikely]] {
+                    failed |= run_of(lane, runs);
+                }
+            }
+            fast_.ids_found += (runs - failed).count();
+        }
+        // Heartbeats are checked strictly on every port.
+        if (check == SourceCheck::off || check == SourceCheck::port) {
+            for (const unsigned lane : fast_.heartbeats& lanes) {
+                fast_.sender_line[lane] =
+                    HomeLines(fast_.index).fetch(routing::load_128(&fast_.header(lane).source));
+                fast_.runs.set(lane);
+                if (!is_registered(lane, true)) {
+                    failed.set(lane);
+                }
+            }
+        }
+        return failed & lanes;
+    }
+
+  private:
+    static constexpr std::uint32_t kOuter = routing::outer_bytes(kFamily, false);
+
+    // From a lane up to the next run.
+    [[nodiscard]] static LaneMask run_of(unsigned lane, LaneMask runs) noexcept {
+        return LaneMask::range(
+            lane, 1U + static_cast<unsigned>(std::countr_zero(runs.bits() >> lane >> 1)));
+    }
+
+    [[nodiscard]] const std::uint8_t* ip_header(unsigned lane) const noexcept {
+        return fast_.burst.message[lane] - kOuter + routing::outer::kEthernetBytes;
+    }
+
+    [[nodiscard]] bool is_from_host(unsigned lane) const noexcept {
+        namespace outer = routing::outer;
+        return kFamily == routing::Family::ipv4
+                   ? outer::is_ipv4_host(ip_header(lane) + outer::kIpv4Source)
+                   : outer::is_ipv6_host(ip_header(lane) + outer::kIpv6Source);
+    }
+
+    // Not needed for a registered sender: nobody can register these ids.
+    [[nodiscard]] bool is_agent(unsigned lane) const noexcept {
+        const __m128i id = routing::load_128(&fast_.header(lane).source);
+        return _mm_testz_si128(id, id) == 0 &&
+               !routing::same_128(id, routing::load_128(&routing::kRouterId));
+    }
+
+    // Whether the sender is registered at this port and, if `strict`, at the frame's source
+    // addresses.
+    [[nodiscard]] POSTHASTE_IN_LOOP bool is_registered(unsigned lane, bool strict) const noexcept {
+        namespace outer = routing::outer;
+        routing::RouteLine::Copy route;
+        if (!find_route(fast_.sender_line[lane], fast_.header(lane).source, route)) [[unlikely]] {
+            return false;
+        }
+        fast_.sender_entry[lane] = route.number();
+        const std::uint8_t* const mac =
+            fast_.burst.message[lane] - frame_before_ + outer::kMacSource;
+        if (route.where() == inlined_port_) [[likely]] {
+            // The IPv4 and the MAC address, as a next hop has them.
+            const __m128i seen =
+                _mm_insert_epi32(routing::load_128(mac - 4),
+                                 outer::load<int>(ip_header(lane) + outer::kIpv4Source),
+                                 0);
+            return (kFamily == routing::Family::ipv4 &&
+                    _mm_testz_si128(_mm_xor_si128(seen, route.addresses),
+                                    _mm_set_epi64x(0xffff, -1)) != 0) ||
+                   !strict;
+        }
+        if (route.where() != routing::NextHop::kHost) {
+            return false;
+        }
+        const routing::Endpoint& host = fast_.tables.fib.host_of(route.hop(), route.number());
+        const routing::Mac* const known = fast_.forwarding.mac_of(host);
+        return host.port == ingress_ &&
+               (!strict || (outer::has_source(ip_header(lane), kFamily, host.ip) &&
+                            (known == nullptr || outer::same_mac(mac, *known))));
+    }
+
+    FastBurst& fast_;
+    std::uint32_t frame_before_;  // bytes before the message header
+    std::uint32_t ingress_;
+    std::uint32_t inlined_port_;  // NextHop::where() of the port, if it has one
+};
+
+}  // namespace
+
+POSTHASTE_AVX2_AES void check_senders(FastBurst& fast) noexcept {
+    LaneMask failed = SenderCheck<routing::Family::ipv4>(fast).run(fast.burst.live - fast.ipv6);
+    if (fast.ipv6.any()) {
+        failed |= SenderCheck<routing::Family::ipv6>(fast).run(fast.ipv6);
+    }
+    fast.leave(failed & fast.open, SlowReason::sender);
+}
+
+// Each loop prefetches what the next one reads.
+POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,
+                                    LaneMask lanes,
+                                    routing::TagBatch& batch) noexcept {
+    Burst& burst = fast.burst;
+    const routing::Fib& fib = fast.tables.fib;
+    for (const unsigned lane : lanes) {
+        const LaneMask runs = fast.ipv6.has(lane) ? fast.runs & fast.ipv6 : fast.runs - fast.ipv6;
+        const int run = std::bit_width(runs.bits() << (63 - lane) >> (63 - lane)) - 1;
+        burst.src_route[lane] = fib.entry(fast.sender_entry[run]);
+        routing::prefetch_line(burst.src_route[lane]);
+    }
+    for (const unsigned lane : lanes) {
+        fib.session_keys().prefetch(burst.src_route[lane]->agent_slot);
+    }
+    LaneMask untagged;
+    LaneMask tagged;
+    for (const unsigned lane : lanes) {
+        const routing::SessionKey key = fib.session_keys().get(burst.src_route[lane]->agent_slot);
+        const TagDemand demand =
+            tag_demand(fast.header(lane), key, fast.port.wants_keys, fast.forwarding.rules_version);
+        if (demand == TagDemand::verify) [[likely]] {
+            batch.set(lane, {key.bytes, burst.message[lane], fast.bytes[lane]});
+            tagged.set(lane);
+        } else if (demand == TagDemand::none) {
+            untagged.set(lane);
+        }
+    }
+    for (const unsigned lane : lanes& fast.heartbeats) {
+        fib.prefetch_lease(burst.src_route[lane]->agent_slot);
+    }
+    fast.leave(lanes - untagged - LaneMask(batch.verify(tagged.bits())), SlowReason::sender);
+}
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/overload/rx_backlog.h"
+
+#include <rte_ethdev.h>
+
+#include <algorithm>
+#include <limits>
+
+namespace posthaste::dataplane {
+
+// The slots hold the most frames twice, so that they are seldom moved to the front.
+RxBacklog::RxBacklog(std::uint32_t ring_frames)
+    : half_(ring_frames / 2),
+      look_after_(ring_frames == 0 ? std::numeric_limits<std::uint64_t>::max() : ring_frames / 4),
+      slots_(2 * (half_ + 2 * kBurstMax)),
+      frames_(std::make_unique<rte_mbuf*[]>(slots_)),
+      classes_(std::make_unique<ShedClass[]>(slots_)) {}
+
+void RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept {
+    while (size() < (pool_is_short ? 0 : half_) + kBurstMax) {
+        if (tail_ + kBurstMax > slots_) {
+            std::copy(&frames_[head_], frames_.get() + tail_, frames_.get());
+            std::copy(&classes_[head_], classes_.get() + classified_, classes_.get());
+            classified_ -= head_;
+            tail_ -= head_;
+            head_ = 0;
+        }
+        const unsigned count = rte_eth_rx_burst(ethdev, queue, &frames_[tail_], kBurstMax);
+        if (count == 0) {
+            return;
+        }
+        tail_ += count;
+    }
+}
+
+std::span<rte_mbuf* const> RxBacklog::take_oldest(unsigned most) noexcept {
+    const std::span<rte_mbuf* const> oldest(frames_.get() + head_, std::min(most, size()));
+    const auto end = static_cast<std::uint32_t>(head_ + oldest.size());
+    for (std::uint32_t at = head_; at < std::min(end, classified_); ++at) {
+        --of_class_[static_cast<std::size_t>(classes_[at])];
+    }
+    head_ = end;
+    classified_ = std::max(classified_, end);
+    if (size() == 0) {
+        since_empty_ = head_ = classified_ = tail_ = 0;
+    }
+    return oldest;
+}
+
+void RxBacklog::classify() noexcept {
+    for (std::uint32_t at = classified_; at < tail_; ++at) {
+        routing::prefetch_line(rte_pktmbuf_mtod(frames_[at], const void*));
+    }
+    for (; classified_ < tail_; ++classified_) {
+        classes_[classified_] = shed_class_of(*frames_[classified_]);
+        ++of_class_[static_cast<std::size_t>(classes_[classified_])];
+    }
+}
+
+unsigned RxBacklog::take_surplus(std::span<rte_mbuf*, kBurstMax> taken) noexcept {
+    if (size() <= half_) {
+        return 0;
+    }
+    classify();
+    const auto present =
+        std::ranges::find_if(of_class_, [](std::uint32_t count) { return count != 0; });
+    const auto lowest = static_cast<ShedClass>(present - of_class_.begin());
+    if (lowest == ShedClass::kept) {
+        return 0;
+    }
+    const unsigned count = std::min({*present, size() - half_, kBurstMax});
+    std::uint32_t from = tail_;
+    for (unsigned found = 0; found < count;) {
+        found += classes_[--from] == lowest ? 1 : 0;
+    }
+    // Each frame is written to both places, since the CPU could not predict a branch.
+    std::array<rte_mbuf*, kBurstMax + 1> victims;
+    unsigned victim = 0;
+    std::uint32_t kept = from;
+    for (; from < tail_; ++from) {
+        const ShedClass of = classes_[from];
+        victims[victim] = frames_[kept] = frames_[from];
+        classes_[kept] = of;
+        victim += of == lowest ? 1 : 0;
+        kept += of == lowest ? 0 : 1;
+    }
+    std::copy_n(victims.begin(), count, taken.begin());
+    classified_ = tail_ = kept;
+    *present -= count;
+    return count;
+}
+
+}  // namespace posthaste::dataplane

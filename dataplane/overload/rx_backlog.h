@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// RxBacklog: the frames that wait at one receive queue, and which of them are too many.
+//
+// Few drivers tell how full their ring is, and a full burst says nothing about it. So a worker
+// counts for itself: when a queue has not been empty for a while, it reads ahead into this FIFO
+// until the queue is empty. Frames beyond half the size of the ring are the surplus, which is shed.
+// The ring itself stays nearly empty then, so that no frame of a higher priority is lost in it.
+//
+// One lcore owns it. Memory is allocated in the constructor only.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <span>
+
+#include "dataplane/overload/shed.h"
+
+namespace posthaste::dataplane {
+
+class alignas(64) RxBacklog {
+  public:
+    // `ring_frames`: what the queue holds. 0: it is never read ahead.
+    explicit RxBacklog(std::uint32_t ring_frames);
+
+    // Whether the next burst comes from here, and not from the queue itself.
+    [[nodiscard]] bool is_in_use() const noexcept { return since_empty_ > look_after_; }
+
+    // Call it after each poll of the queue itself.
+    void note_poll(unsigned frames) noexcept {
+        since_empty_ = frames == 0 ? 0 : since_empty_ + frames;
+    }
+
+    [[nodiscard]] std::uint32_t size() const noexcept { return tail_ - head_; }
+
+    // Polls the queue until it is empty, or a whole burst is surplus. The memory plan has no
+    // buffers for this, since most drivers leave some of theirs unused. So while `pool_is_short`,
+    // it stops at one burst.
+    void read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept;
+
+    // Takes the oldest frames. They are valid until the next call of read_ahead().
+    [[nodiscard]] std::span<rte_mbuf* const> take_oldest(unsigned most) noexcept;
+    // Takes messages of the surplus: the newest ones of the lowest class that there is. Returns
+    // their number, which is 0 if there is no surplus, or if all frames are to be kept.
+    [[nodiscard]] unsigned take_surplus(std::span<rte_mbuf*, kBurstMax> taken) noexcept;
+
+  private:
+    void classify() noexcept;
+
+    std::uint32_t half_;
+    std::uint64_t look_after_;  // frames without an empty poll
+    std::uint64_t since_empty_ = 0;
+    std::uint32_t slots_;
+    std::uint32_t head_ = 0;
+    std::uint32_t classified_ = 0;  // frames from head_ up to here have a class
+    std::uint32_t tail_ = 0;
+    std::array<std::uint32_t, static_cast<std::size_t>(ShedClass::kept) + 1> of_class_{};
+    std::unique_ptr<rte_mbuf*[]> frames_;
+    std::unique_ptr<ShedClass[]> classes_;
+};
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/overload/shed.h"
+
+#include "dataplane/stages/segments.h"
+#include "routing/frame/outer_layout.h"
+
+namespace posthaste::dataplane {
+
+namespace {
+
+// The header of a frame that looks like a message; null for all others.
+const routing::WireHeader* apparent_message(const rte_mbuf& frame) noexcept {
+    namespace outer = routing::outer;
+    const auto* const bytes = rte_pktmbuf_mtod(&frame, const std::uint8_t*);
+    if (frame.data_len <
+        routing::outer_bytes(routing::Family::ipv4, false) + routing::kHeaderBytesMin) {
+        return nullptr;
+    }
+    const bool tagged = outer::load_be16(bytes + outer::kEthertype) == outer::kEthertypeTag;
+    const std::uint8_t* const ip = bytes + outer::kEthernetBytes + (tagged ? outer::kTagBytes : 0);
+    const std::uint16_t ethertype = outer::load_be16(ip - 2);
+    const bool ipv4 = ethertype == outer::kEthertypeIpv4;
+    const std::uint8_t* const message =
+        ip + (ipv4 ? (ip[0] & 0x0fU) * 4 : outer::kIpv6Bytes) + outer::kUdpBytes;
+    if ((!ipv4 && ethertype != outer::kEthertypeIpv6) || ip[ipv4 ? 9 : 6] != outer::kProtocolUdp ||
+        message + routing::kHeaderBytesMin > bytes + frame.data_len) {
+        return nullptr;
+    }
+    const auto* const header = reinterpret_cast<const routing::WireHeader*>(message);
+    return header->magic == routing::kMagic &&
+                   header->type == static_cast<std::uint8_t>(routing::Type::message)
+               ? header
+               : nullptr;
+}
+
+}  // namespace
+
+ShedClass shed_class_of(const rte_mbuf& frame) noexcept {
+    const routing::WireHeader* const header = apparent_message(frame);
+    if (header == nullptr) {
+        return ShedClass::kept;
+    }
+    // The wire format names the priorities 1 low, 5 normal, 8 high and 10 critical.
+    const unsigned level = header->priority_level();
+    return static_cast<ShedClass>((level >= 2 ? 1 : 0) + (level >= 6 ? 1 : 0) +
+                                  (level >= 9 ? 1 : 0));
+}
+
+void shed(Burst& burst, const PortView& port, routing::TokenBucket errors) noexcept {
+    bool may_answer = true;
+    for (const unsigned lane : burst.live) {
+        rte_mbuf* const frame = burst.frame[lane];
+        routing::FrameView& view = burst.view[lane];
+        view = {};
+        burst.reason[lane] = routing::Drop::shed;
+        burst.slow_reason[lane] = SlowReason::shed;
+        if (!wants_error(*apparent_message(*frame))) {
+            continue;
+        }
+        may_answer = may_answer && errors.take(burst.now_ms);
+        if (!may_answer) {
+            burst.answer_refused.set(lane);
+            continue;
+        }
+        const routing::ParseResult parsed = routing::parse_frame(
+            first_segment(frame), frame->pkt_len, port.rules, hint_of(*frame), view);
+        if (parsed.drop != routing::Drop::none ||
+            (parsed.checksum_pending && udp_checksum_over_chain(frame, view) != 0)) {
+            view.message = 0;
+        }
+    }
+    burst.dropped |= burst.live;
+    burst.live = LaneMask();
+}
+
+}  // namespace posthaste::dataplane

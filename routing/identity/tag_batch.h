@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// TagBatch: verifies the tags of up to 64 messages, eight at once in vector registers. libcrypto
+// hashes one message at a time (TagHash), which is the reference for this code. Needs AVX2, and
+// uses the rotations of AVX-512 where the CPU has them. Allocates nothing.
+#pragma once
+
+#include <array>
+#include <cstdint>
+
+namespace posthaste::routing {
+
+class TagBatch {
+  public:
+    static constexpr unsigned kMax = 64;
+
+    enum class Isa : std::uint8_t { avx2, avx512 };
+
+    struct Item {
+        std::array<std::uint8_t, 16> key;
+        const std::uint8_t* message;  // has room for the tag at kAuthTagAt, and at least 80 bytes
+        std::uint32_t bytes;
+    };
+
+    [[nodiscard]] static Isa best_isa() noexcept;
+
+    // The CPU must have `isa`.
+    explicit TagBatch(Isa isa = best_isa()) noexcept : isa_(isa) {}
+
+    void set(unsigned number, const Item& item) noexcept { items_[number] = item; }
+
+    // `numbers` has a bit for each item to verify. Returns those whose tag is right.
+    [[nodiscard]] std::uint64_t verify(std::uint64_t numbers) const noexcept;
+
+  private:
+    Isa isa_;
+    std::array<Item, kMax> items_{};
+};
+
+}  // namespace posthaste::routing

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Endpoint: the port and the addresses of a local agent.
+#pragma once
+
+#include <cstdint>
+
+#include "routing/base/address.h"
+
+namespace posthaste::routing {
+
+inline constexpr std::uint16_t kNoAdjacency = 0xffff;
+
+// Where a local agent is reached. If `adjacency` is set (static agents whose MAC was resolved), the
+// MAC is that of the adjacency. Otherwise it was learnt from the agent's registration.
+struct Endpoint {
+    IpAddress ip;
+    // The agent is registered at an address of the port itself, although the port shares another
+    // one with other routers. Messages reach it from the port's own address.
+    bool at_own_address = false;
+    std::uint16_t udp_port = 0;
+    Mac mac;
+    std::uint16_t port = 0;  // index of the Posthaste port
+    std::uint16_t adjacency = kNoAdjacency;
+
+    friend bool operator==(const Endpoint&, const Endpoint&) = default;
+};
+
+// Compares everything but the UDP port.
+[[nodiscard]] inline bool same_host(const Endpoint& a, const Endpoint& b) noexcept {
+    return a.port == b.port && a.mac == b.mac && a.ip == b.ip;
+}
+
+}  // namespace posthaste::routing

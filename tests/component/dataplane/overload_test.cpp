@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Shedding, on rings that do not tell how full they are.
+#include <gtest/gtest.h>
+#include <rte_ethdev.h>
+
+#include "tests/support/ring_router.h"
+
+using namespace posthaste;
+using namespace posthaste::dataplane;
+using namespace posthaste::test;
+
+namespace {
+
+constexpr unsigned kRxRing = 512;
+constexpr std::uint8_t kLow = 0x10;
+constexpr std::uint8_t kNormal = 0x50;
+constexpr std::uint8_t kHigh = 0x80;
+constexpr std::uint8_t kCritical = 0xa0;
+
+struct Polling {
+    std::uint16_t burst;
+    std::uint16_t driver_gives;  // frames in a call, at most
+};
+
+// The driver's own receive function is asked for fewer frames.
+eth_rx_burst_t whole_poll = nullptr;
+std::uint16_t frames_in_a_poll = 0;
+
+std::uint16_t short_poll(void* queue, rte_mbuf** frames, std::uint16_t most) {
+    return whole_poll(queue, frames, std::min(most, frames_in_a_poll));
+}
+
+class overload : public testing::TestWithParam<Polling> {
+  protected:
+    overload() {
+        for (rte_eth_fp_ops& port : rte_eth_fp_ops) {
+            if (rte_eth_dev_is_valid_port(static_cast<std::uint16_t>(&port - rte_eth_fp_ops)) !=
+                0) {
+                whole_poll = std::exchange(port.rx_pkt_burst, short_poll);
+            }
+        }
+        frames_in_a_poll = GetParam().driver_gives;
+    }
+
+    ~overload() override {
+        router.turn();
+        router.discard(kEdge);
+        EXPECT_EQ(router.broken_law(), "");
+    }
+
+    static RingRouterOptions options() {
+        RingRouterOptions made{.rx_ring = kRxRing, .tx_ring = 1'024};
+        made.worker.burst = GetParam().burst;
+        return made;
+    }
+
+    void offer(std::uint8_t priority, unsigned count = 1, std::uint16_t flags = 0) {
+        for (unsigned i = 0; i < count; ++i) {
+            router.arrive(kEdge,
+                          build({.priority = priority, .flags = flags, .message = ++offered}));
+        }
+    }
+
+    // One turn of the worker. Returns how many frames it sent, and counts them by priority.
+    unsigned step() {
+        router.worker().run_once(1);
+        const std::vector<FrameBytes> frames = router.leave(kEdge);
+        for (const FrameBytes& frame : frames) {
+            const routing::WireHeader& header =
+                *reinterpret_cast<const routing::WireHeader*>(&frame[message_offset(frame)]);
+            if (header.type == static_cast<std::uint8_t>(routing::Type::error)) {
+                ++errors;
+            } else {
+                EXPECT_GT(header.message, std::exchange(last_delivered, header.message))
+                    << "in order";
+                ++delivered[header.priority];
+            }
+        }
+        return static_cast<unsigned>(frames.size());
+    }
+
+    void step_until_idle() {
+        while (step() != 0) {
+        }
+    }
+
+    RingRouter router{options()};
+    std::uint64_t offered = 0;
+    std::uint64_t last_delivered = 0;
+    unsigned errors = 0;
+    std::map<std::uint8_t, unsigned> delivered;
+};
+
+}  // namespace
+
+TEST_P(overload, nothing_is_shed_while_the_ring_is_half_full) {
+    offer(kLow, kRxRing / 2);
+    while (offered < 4 * kRxRing) {
+        offer(kLow, step());
+    }
+    step_until_idle();
+    EXPECT_EQ(router.drops(kEdge, routing::Drop::shed), 0U);
+    EXPECT_EQ(delivered[kLow], offered);
+}
+
+TEST_P(overload, the_lowest_priority_is_shed_and_every_turn_forwards_a_burst) {
+    const unsigned burst = GetParam().burst;
+    offer(kNormal, kRxRing / 2 + kRxRing / 8);
+    unsigned high = 0;
+    for (unsigned forwarded = 0; forwarded < 3 * kRxRing;) {
+        const unsigned sent = step();
+        ASSERT_GE(sent, std::min<unsigned>(burst, GetParam().driver_gives));
+        for (unsigned i = 0; i < sent; ++i, ++forwarded) {  // one and a half times as many
+            offer(kNormal);
+            if (forwarded % 2 == 0) {
+                offer(kHigh);
+                ++high;
+            }
+        }
+    }
+    step_until_idle();
+    const std::uint64_t shed = router.drops(kEdge, routing::Drop::shed);
+    EXPECT_EQ(delivered[kHigh], high);
+    EXPECT_GT(shed, kRxRing);
+    EXPECT_EQ(delivered[kNormal] + high + shed, offered);
+    EXPECT_EQ(router.worker()
+                  .counters()
+                  .fast_path[kEdge]
+                  .left[static_cast<std::size_t>(SlowReason::shed)]
+                  .read(),
+              shed);
+}
+
+TEST_P(overload, critical_messages_and_registrations_are_never_shed) {
+    offer(kCritical, kRxRing - 2);
+    router.arrive(kEdge, build(control_spec(routing::Type::register_agent)));
+    step_until_idle();
+    EXPECT_EQ(delivered[kCritical], offered);
+    EXPECT_EQ(router.port(kEdge).punted.read(), 1U);
+}
+
+TEST_P(overload, the_sender_of_a_shed_message_gets_the_error_that_it_asked_for) {
+    offer(kNormal, kRxRing - 1, routing::flag::want_error);
+    step_until_idle();
+    EXPECT_GT(errors, 0U);
+    EXPECT_EQ(errors, router.drops(kEdge, routing::Drop::shed));
+}
+
+TEST_P(overload, frames_that_were_read_ahead_do_not_wait_at_a_port_that_is_down) {
+    offer(kCritical, kRxRing - 1);
+    while (delivered[kCritical] < kRxRing / 2) {
+        step();
+    }
+    ForwardingState state = small_world();
+    state.ports[kEdge].up = false;
+    router.publish(state);
+    step();
+    EXPECT_EQ(router.port(kEdge).received.read(), offered);
+    EXPECT_EQ(router.in_use(), 0U);
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    whatever_the_bursts,
+    overload,
+    testing::Values(Polling{64, 64}, Polling{1, 64}, Polling{64, 32}, Polling{8, 3}));
