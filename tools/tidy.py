@@ -18,6 +18,8 @@ Rules = Sequence[tuple[str, str]]  # a regular expression, and what is wrong whe
 COLUMNS_MAX = 100
 FILE_LINES_MAX = 500
 FUNCTION_LINES_MAX = 70
+# Users copy this library with its command as one file, so it cannot be split.
+LONGER_FILES = {"tools/client/posthaste_client.py": 600}
 
 FOLDERS = ("dataplane", "controlplane", "routing", "gossip", "tests", "tools", "configs")
 TOP_LEVEL = {*FOLDERS, "meson.build", "README.md", "LICENSE"}  # and dot files
@@ -226,8 +228,8 @@ class Tree:
             self.search(path, text, "machine", BANNED_EVERYWHERE[-1:])
             return
         self.search(path, text, "words", BANNED_EVERYWHERE)
-        if len(lines) - 1 > FILE_LINES_MAX:
-            self.report(path, len(lines), "size", f"{len(lines) - 1} > {FILE_LINES_MAX} lines")
+        if len(lines) - 1 > (lines_max := LONGER_FILES.get(path, FILE_LINES_MAX)):
+            self.report(path, len(lines), "size", f"{len(lines) - 1} > {lines_max} lines")
         if kind != "meson" and not any("SPDX-License-Identifier: BSD-3-Clause" in line
                                        for line in lines[:2]):
             self.report(path, 1, "licence", "no SPDX line at the top")

@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Registration in band: leases, moves, refusals, and the client's own command."""
 import json
+import pathlib
+import shutil
 import signal
 import subprocess
+import sys
 import uuid
 
 import pytest
@@ -171,3 +174,22 @@ def test_the_clients_own_command_reports_an_error(network):
                                       uuid.uuid4(), "hello", check=False)
     assert sender.returncode == 1
     assert json.loads(sender.stdout.splitlines()[-1])["error"] == "unknown-agent"
+
+
+def test_the_client_is_a_command_when_it_is_copied_alone(network: TwoRouters,
+                                                         tmp_path: pathlib.Path) -> None:
+    copy = shutil.copy(CLIENT, tmp_path)
+    network.registered("a2", capabilities=["mail/sort"])
+
+    def command(*words: object) -> tuple[int, list[dict[str, object]]]:
+        done = network.spaces["a1"].run(
+            sys.executable, "-I", "-S", copy, "--router", network.gateway("a1"),
+            "--bind-port", 5001, "--agent", network.agent_ids["a1"], *words, check=False)
+        return done.returncode, [json.loads(line) for line in done.stdout.splitlines()]
+    assert command("register", "--lease-ms", 60_000) == (
+        0, [{"registered": str(network.agent_ids["a1"]), "lease_ms": 60_000}])
+    assert command("heartbeat") == command("deregister") == (0, [])
+    assert command("heartbeat")[0] == 1
+    assert command("query", "mail/sort")[1][-1]["agent"] == str(network.agent_ids["a2"])
+    assert command("send", uuid.uuid4(), "--wait", 2)[1][-1]["error"] == "unknown-agent"
+    assert command("listen", "--count", "some")[0] == 2

@@ -12,7 +12,7 @@ import zipfile
 from typing import Any
 
 HERE = pathlib.Path(__file__).resolve().parent
-MODULES = ("posthaste_client.py", "posthaste_commands.py")  # the interface without a package
+MODULES = ("posthaste_client.py",)  # the interface without a package
 TIME = (2026, 1, 1, 0, 0, 0)  # so that equal sources make equal wheels
 
 
