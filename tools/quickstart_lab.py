@@ -3,6 +3,7 @@
 """The quickstart's laboratory: two routers, four agents on kernel sockets, a table of flows."""
 import argparse
 import collections
+import contextlib
 import json
 import os
 import pathlib
@@ -10,12 +11,15 @@ import shutil
 import signal
 import struct
 import sys
+import threading
 import time
 import uuid
+from collections.abc import Iterator
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 from lab.laboratory import ROOT, Laboratory, TwoRouters, client, program  # noqa: E402
 from lab.namespaces import run, wait_until  # noqa: E402
+import posthaste.blocking  # noqa: E402  (lab.laboratory has put its folder on the path)
 
 KEPT = "posthaste"  # names of what --keep leaves begin so
 STATE = pathlib.Path("/run/posthaste-quickstart.json")
@@ -23,6 +27,8 @@ ANSWER_SECONDS = 1.0
 ERRORS_MAX = 200  # a port sends no more than 1000 errors a second
 STAMP = struct.Struct("!IQ")  # sequence number, time of sending in ns
 PAYLOAD_BYTES = 256
+CAPABILITY = "demo/reverse"
+REQUEST_SECONDS = 10.0
 
 Flow = collections.namedtuple("Flow", "title sender receiver window want_error")
 
@@ -89,6 +95,54 @@ def measure(flow: Flow, count: int) -> Measured:
     return result
 
 
+@contextlib.contextmanager
+def library_agent(network: TwoRouters, host: str,
+                  serves: bool = False) -> Iterator[posthaste.blocking.Agent]:
+    """A registered agent of the client library, with its default settings, on a host."""
+    agent = posthaste.blocking.Agent(network.gateway(host))
+    if serves:
+        agent.serve(CAPABILITY, reverse)
+    with network.spaces[host].entered():
+        agent.open()
+    try:
+        yield agent
+    finally:
+        agent.close()
+
+
+def reverse(request: posthaste.Message) -> bytes:
+    return request.data[::-1]
+
+
+def answer_requests(provider: posthaste.blocking.Agent) -> None:
+    """Until the provider is closed."""
+    for request in provider:
+        request.reply(reverse(request))
+
+
+def measure_requests(network: TwoRouters, count: int) -> Measured:
+    """Requests to a capability, one after the other, each timed until its reply."""
+    result = Measured("a1 -> a2  library: request and reply")
+    with (library_agent(network, "a2", serves=True) as provider,
+          library_agent(network, "a1") as asker):
+        threading.Thread(target=answer_requests, args=(provider,), daemon=True).start()
+        began = time.perf_counter()
+        while result.sent < count:
+            now = time.perf_counter_ns()
+            data = STAMP.pack(result.sent, now).ljust(PAYLOAD_BYTES)
+            result.sent += 1
+            try:
+                reply = asker.request(CAPABILITY, data, timeout=REQUEST_SECONDS)
+            except posthaste.PosthasteError as error:  # the library has tried again already
+                say(f"{result.title}: {error}")
+                result.errors += 1
+                break
+            result.latencies_us.append((time.perf_counter_ns() - now) / 1000)
+            result.delivered += reply.data == data[::-1]
+        result.seconds = max(time.perf_counter() - began, 1e-9)
+    return result
+
+
 def print_table(rows: list[list[str]]) -> None:
     head = ["flow", "sent", "delivered", "errors", "p50 us", "p90 us", "p99 us", "max us",
             "answers/s"]
@@ -116,6 +170,8 @@ def flows_of(agents: dict[str, client.Agent]) -> list[Flow]:
 
 def send_and_judge(network: TwoRouters, count: int) -> bool:
     """Runs the flows, prints the table; True where everything arrived and adds up."""
+    say(f"sending {count} requests to {CAPABILITY} with the client library ...")
+    requests = measure_requests(network, count)  # first: the routers have counted nothing else yet
     agents = {}
     for host in network.HOSTS:
         agents[host] = network.registered(host, v6=host.startswith("b"), capabilities=["demo/echo"])
@@ -123,8 +179,8 @@ def send_and_judge(network: TwoRouters, count: int) -> bool:
                                      network.gateway("a2"))
     agents["n1"].register(name="n1")
     say(f"registered {len(agents)} agents; sending {count} messages a flow ...")
-    results = [measure(flow, min(count, ERRORS_MAX) if flow.want_error else count)
-               for flow in flows_of(agents)]
+    results = [requests, *(measure(flow, min(count, ERRORS_MAX) if flow.want_error else count)
+                           for flow in flows_of(agents))]
     print_table([result.row() for result in results])
     complaints = [f"{result.title}: {result.sent} sent, {result.delivered} delivered"
                   for result in results[:-1] if result.delivered != result.sent]

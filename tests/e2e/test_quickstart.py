@@ -27,3 +27,8 @@ def test_what_is_kept_can_be_looked_at_and_stopped(build):
         stopped = quickstart("--stop")
     assert stopped.returncode == 0 and "nothing left" in stopped.stdout
     assert not pathlib.Path(socket).exists() and not STATE.exists()
+
+
+def test_requests_of_the_client_library_get_their_replies(build: pathlib.Path) -> None:
+    done = run("/usr/bin/python3", TOOL, "--build", build, "--count", 20)
+    assert re.search(r"library: request and reply +20 +20 +0 ", done.stdout), done.stdout
