@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/benchmark/lookup_bench.h"
 
-#include <rte_cycles.h>
+#include <pthread.h>
 #include <rte_eal.h>
-#include <rte_hash.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <array>
-#include <bit>
+#include <chrono>
+#include <cmath>
 #include <cstdio>
 #include <ctime>
-#include <memory>
+#include <fstream>
+#include <latch>
 #include <span>
+#include <thread>
 
 #include "routing/base/mix.h"
-#include "routing/base/qsbr_domain.h"
-#include "routing/lookup/fib.h"
-#include "routing/lookup/resolver.h"
 #include "tools/benchmark/eal.h"
 #include "tools/benchmark/generator.h"
+#include "tools/benchmark/lookup_tables.h"
+#include "tools/benchmark/machine.h"
 #include "tools/benchmark/report.h"
 
 namespace posthaste::tools {
@@ -28,96 +28,61 @@ namespace {
 
 using routing::AgentId;
 
-constexpr std::size_t kBatch = 64;  // as many frames as a worker receives at once
+constexpr unsigned kUsualBatch = 64;
 constexpr std::size_t kIds = std::size_t{1} << 21;
 constexpr std::uint64_t kEalBytesPerAgent = 384;  // of both tables
-constexpr std::uint64_t kEalBytesMore = 48U << 20;
+constexpr std::uint64_t kCacheBytesPerAgent = 32;
+constexpr std::uint64_t kEalBytesMore = 56U << 20;
 
-using Keys = std::array<const AgentId*, kBatch>;
-
-// The router's own: a Resolver in front of the Fib, as each worker has it.
-class RouterTable {
-  public:
-    [[nodiscard]] bool fill(std::uint32_t agents) {
-        auto made = routing::Fib::create(
-            {.name = "bench", .capacity = agents, .key = routing::KeyHash::random_key()}, qsbr_);
-        if (!made.has_value()) {
-            return false;
-        }
-        fib_ = std::move(*made);
-        routing::FibEntry entry;
-        entry.endpoint.ip.family = routing::Family::ipv4;
-        entry.endpoint.udp_port = 4'747;
-        for (std::uint32_t number = 0; number < agents; ++number) {
-            entry.agent = agent_id(number);
-            if (!fib_->set(entry, 0)) {
-                return false;
-            }
-        }
-        routing::ResolverOptions options;
-        options.cycles = []() noexcept -> std::uint64_t { return rte_rdtsc(); };
-        resolver_ = routing::Resolver::create(*fib_, options);
-        return resolver_ != nullptr;
-    }
-
-    [[nodiscard]] std::size_t find(const Keys& keys) {
-        const auto now_ms = static_cast<std::uint32_t>(rte_rdtsc() / cycles_per_ms_);
-        std::array<const routing::FibEntry*, kBatch> found;
-        resolver_->resolve(keys, found.data(), now_ms);
-        resolver_->turn(now_ms);
-        qsbr_.quiescent(0);
-        return kBatch - static_cast<std::size_t>(std::ranges::count(found, nullptr));
-    }
-
-    RouterTable() { qsbr_.online(0); }
-
-    ~RouterTable() { qsbr_.offline(0); }
-
-    RouterTable(const RouterTable&) = delete;
-    RouterTable& operator=(const RouterTable&) = delete;
-
-  private:
-    routing::QsbrDomain qsbr_ = routing::QsbrDomain(1);
-    std::unique_ptr<routing::Fib> fib_;
-    std::unique_ptr<routing::Resolver> resolver_;
-    std::uint64_t cycles_per_ms_ = rte_get_tsc_hz() / 1'000;
+// One stream of ids, asked of tables with so many agents in batches of so many.
+struct LookupCase {
+    std::string stream;
+    std::uint32_t agents = 0;
+    unsigned batch = 0;
 };
 
-// rte_hash in its usual configuration, with the default hash (CRC32C).
-class RteHash {
-  public:
-    // A table with exactly as many entries may refuse the last ones, so users double its size.
-    [[nodiscard]] bool fill(std::uint32_t agents) {
-        rte_hash_parameters parameters{};
-        parameters.name = "rte_hash";
-        parameters.entries = std::bit_ceil(std::max(agents, 8U)) + 1;
-        parameters.key_len = sizeof(AgentId);
-        parameters.socket_id = -1;
-        hash_.reset(rte_hash_create(&parameters));
-        for (std::uint32_t number = 0; hash_ != nullptr && number < agents; ++number) {
-            const AgentId id = agent_id(number);
-            if (rte_hash_add_key_data(hash_.get(), &id, this) != 0) {
-                return false;
-            }
-        }
-        return hash_ != nullptr;
-    }
+struct LookupTimes {
+    Row row;
+    Row quiet;                  // churn only: the same lookups without changes
+    std::vector<double> rates;  // churn only: changes a second
+};
 
-    [[nodiscard]] std::size_t find(Keys& keys) {
-        std::array<void*, kBatch> data;
-        std::uint64_t found = 0;
-        rte_hash_lookup_bulk_data(
-            hash_.get(), reinterpret_cast<const void**>(keys.data()), kBatch, &found, data.data());
-        return static_cast<std::size_t>(std::popcount(found));
-    }
-
-  private:
-    struct Free {
-        void operator()(rte_hash* hash) const noexcept { rte_hash_free(hash); }
+// Number k has a share in proportion to (k + 1)^-0.99. Draws from the continuous density by
+// inversion, then rejects what the whole numbers have too much.
+std::uint32_t zipf_number(std::uint32_t count, std::uint64_t random) {
+    constexpr double kRest = 1 - 0.99;
+    const auto area = [](double from, double to) {
+        return (std::pow(to, kRest) - std::pow(from, kRest)) / kRest;
     };
+    const auto unit = [&random] {
+        random = routing::mix(random + 1);
+        return static_cast<double>(random >> 11) * 0x1p-53;
+    };
+    while (true) {
+        const double rank =
+            std::floor(std::pow(1 + kRest * unit() * area(1, count + 1.0), 1 / kRest));
+        if (rank <= count &&
+            unit() * area(rank, rank + 1) <= std::pow(rank, kRest - 1) * area(1, 2)) {
+            return static_cast<std::uint32_t>(rank) - 1;
+        }
+    }
+}
 
-    std::unique_ptr<rte_hash, Free> hash_;
-};
+std::vector<AgentId> stream_of(const std::string& stream,
+                               std::uint32_t agents,
+                               std::uint64_t seed) {
+    std::vector<AgentId> ids(kIds);
+    const bool misses = stream == "misses";
+    const bool zipf = stream == "zipf";
+    for (std::size_t i = 0; i < ids.size(); ++i) {
+        const std::uint64_t place = (seed << 32) + i;
+        const std::uint64_t random = routing::mix(place);
+        ids[i] = agent_id(misses ? agents + place
+                          : zipf ? zipf_number(agents, random)
+                                 : routing::scaled(static_cast<std::uint32_t>(random), agents));
+    }
+    return ids;
+}
 
 // Processor time of this thread, so that other programs do not count.
 double thread_ns() {
@@ -126,69 +91,320 @@ double thread_ns() {
     return static_cast<double>(now.tv_sec) * 1e9 + static_cast<double>(now.tv_nsec);
 }
 
-// Nanoseconds of one lookup. Returns an error if not exactly `expected` ids of each batch are
-// found.
-template <class Table>
-tl::expected<double, std::string> time_lookups(Table& table,
-                                               const std::vector<AgentId>& ids,
-                                               std::size_t expected,
-                                               double seconds) {
-    const double start = thread_ns();
-    double past = 0;
-    std::size_t rounds = 0;
-    for (; past < seconds * 1e9; past = thread_ns() - start) {
-        for (std::size_t at = 0; at < ids.size(); at += kBatch) {
-            Keys keys;
-            for (std::size_t i = 0; i < kBatch; ++i) {
-                keys[i] = &ids[at + i];
-            }
-            if (table.find(keys) != expected) {
-                return tl::unexpected(std::string("wrong answer of a table"));
-            }
-        }
-        ++rounds;
+// Changes routes at a steady rate on another core, from its construction until stop().
+class RouteChanges {
+  public:
+    RouteChanges(const LookupOptions& options, const std::function<bool(std::uint64_t)>& change)
+        : thread_([this, &options, change](const std::stop_token& stop) {
+              cpu_set_t cores;
+              CPU_ZERO(&cores);
+              CPU_SET(options.writer_core.value_or(options.core), &cores);
+              pinned_ = pthread_setaffinity_np(pthread_self(), sizeof cores, &cores) == 0;
+              started_.count_down();
+              run(stop, options.changes_per_second, change);
+          }) {
+        started_.wait();
     }
-    return past / static_cast<double>(rounds * ids.size());
+
+    // Returns the changes a second that were made.
+    [[nodiscard]] tl::expected<double, std::string> stop() {
+        thread_.request_stop();
+        thread_.join();
+        if (!pinned_) {
+            return tl::unexpected(std::string("cannot run on the processor of --writer-core"));
+        }
+        return rate_;
+    }
+
+  private:
+    void run(const std::stop_token& stop,
+             unsigned wanted,
+             const std::function<bool(std::uint64_t)>& change) {
+        const auto start = std::chrono::steady_clock::now();
+        std::chrono::duration<double> past{};
+        std::uint64_t made = 0;
+        do {
+            if (static_cast<double>(made) <= past.count() * wanted && change(made)) {
+                ++made;
+            } else {
+                std::this_thread::yield();
+            }
+            past = std::chrono::steady_clock::now() - start;
+        } while (!stop.stop_requested());
+        rate_ = static_cast<double>(made) / past.count();
+    }
+
+    std::latch started_{1};
+    bool pinned_ = false;
+    double rate_ = 0;
+    std::jthread thread_;  // last: it uses the members above
+};
+
+// Measures the chosen contenders in turn, and collects the report.
+class LookupRun {
+  public:
+    explicit LookupRun(LookupOptions options) : options_(std::move(options)) {
+        // Before EAL pins this thread, and so hides the other processors.
+        options_.writer_core = options_.writer_core.value_or(other_processor(options_.core));
+        choose(options_.subject);
+        if (chosen_.empty()) {
+            choose(LookupOptions{}.subject);
+        }
+        for (const std::string& name : options_.rivals) {
+            choose(name);
+        }
+        describe();
+    }
+
+    [[nodiscard]] std::uint64_t eal_bytes() const {
+        const auto caches = static_cast<std::uint64_t>(
+            std::ranges::count(chosen_, Contender::Table::cached_fib, &Contender::table));
+        const std::uint64_t each = kEalBytesPerAgent + caches * kCacheBytesPerAgent;
+        return std::ranges::max(options_.agents) * each + kEalBytesMore;
+    }
+
+    [[nodiscard]] tl::expected<void, std::string> measure(std::uint32_t agents);
+
+    [[nodiscard]] const Report& report() const { return report_; }
+
+  private:
+    void choose(const std::string& name);
+    void describe();
+    [[nodiscard]] tl::expected<void, std::string> measure_case(const LookupCase& what);
+    [[nodiscard]] tl::expected<void, std::string> repeat_once(const LookupCase& what,
+                                                              std::size_t who,
+                                                              LookupTimes& times);
+    [[nodiscard]] tl::expected<double, std::string> time_lookups(const LookupCase& what,
+                                                                 std::size_t who);
+    void add_rows(const LookupCase& what, std::vector<LookupTimes>& times);
+    void add_to_lists(const LookupCase& what, std::span<const LookupTimes> times);
+
+    LookupOptions options_;
+    std::vector<Contender> chosen_;  // the subject first
+    Report report_;
+    LookupTables* tables_ = nullptr;
+    std::span<const LookupTables::Find> finders_;  // one for each of chosen_
+    std::vector<AgentId> ids_;
+};
+
+void LookupRun::choose(const std::string& name) {
+    const auto* const known = std::ranges::find(kContenders, name, &Contender::name);
+    if (known == kContenders.end()) {
+        report_.notes.push_back(name + " was removed from this benchmark, and is not measured");
+        std::fprintf(stderr, "lookup: %s\n", report_.notes.back().c_str());
+    } else if (std::ranges::find(chosen_, name, &Contender::name) == chosen_.end()) {
+        chosen_.push_back(*known);
+    }
 }
 
-tl::expected<void, std::string> measure(const LookupOptions& options,
-                                        std::uint32_t agents,
-                                        Report& report) {
-    RouterTable ours;
-    RteHash theirs;
-    if (!ours.fill(agents) || !theirs.fill(agents)) {
-        return tl::unexpected("no room for " + std::to_string(agents) + " agents");
+void LookupRun::describe() {
+    std::string batches;
+    for (const unsigned batch : options_.batches) {
+        batches += std::to_string(batch) + ", ";
     }
-    for (const std::string what : {"hits", "misses"}) {
-        const bool known = what == "hits";
-        std::vector<AgentId> ids(kIds);
-        for (std::size_t i = 0; i < ids.size(); ++i) {
-            const auto random = static_cast<std::uint32_t>(routing::mix(i + 1));
-            ids[i] = agent_id(known ? routing::scaled(random, agents) : std::uint64_t{agents} + i);
+    const std::string pages = options_.hugepages ? "2 MiB pages" : "4 KiB pages";
+    report_.heading = "lookup: batches of " + batches + pages;
+    report_.unit = "lookup";
+    report_.options = {{"core", options_.core},
+                       {"hugepages", options_.hugepages},
+                       {"repeat", options_.repeat},
+                       {"seconds", options_.seconds}};
+    // Beside rows and ratios: the keys that the JSON object had at commit c87a9f7.
+    const Machine machine = this_machine();
+    report_.more = {{"benchmark", "lookup"},
+                    {"machine",
+                     {{"processor", machine.processor},
+                      {"processors", machine.processors},
+                      {"kernel", machine.release},
+                      {"cpu", machine.processor},
+                      {"release", machine.release},
+                      {"pages", pages},
+                      {"core", options_.core},
+                      {"writer_core", options_.writer_core.value_or(options_.core)}}},
+                    {"subject", chosen_.front().name},
+                    {"seed", options_.seed},
+                    {"lookups", nlohmann::ordered_json::array()},
+                    {"churn", nlohmann::ordered_json::array()},
+                    {"answers", "right"}};  // a wrong answer ends the run without a report
+    report_.more.update(report_.options);
+    for (const Contender& contender : chosen_) {
+        report_.more["contenders"][std::string(contender.name)] = contender.what;
+    }
+}
+
+// Churn has tables of its own, since rte_hash is slower in the mode that allows changes.
+tl::expected<void, std::string> LookupRun::measure(std::uint32_t agents) {
+    for (const bool changing : {false, true}) {
+        std::vector<std::string> streams = options_.streams;
+        std::erase_if(streams,
+                      [&](const std::string& each) { return (each == "churn") != changing; });
+        if (streams.empty()) {
+            continue;
         }
-        const std::string key = what + "_" + std::to_string(agents);
-        const std::string title = std::to_string(agents) + " agents, " + what + ", ";
-        std::array rows = {Row{"router_" + key, title + "router", {}},
-                           Row{"rte_hash_" + key, title + "rte_hash", {}}};
-        for (unsigned i = 0; i < options.repeat; ++i) {
-            const std::size_t expected = known ? kBatch : 0;
-            const auto our_ns = time_lookups(ours, ids, expected, options.seconds);
-            const auto their_ns = time_lookups(theirs, ids, expected, options.seconds);
-            if (!our_ns.has_value() || !their_ns.has_value()) {
-                return tl::unexpected((our_ns.has_value() ? their_ns : our_ns).error());
+        LookupTables tables;
+        std::vector<LookupTables::Find> finders;
+        bool has_room = tables.fill(agents, changing);
+        for (const Contender& contender : chosen_) {
+            has_room = has_room && finders.emplace_back(tables.finder(contender));
+        }
+        if (!has_room) {
+            return tl::unexpected("no room for " + std::to_string(agents) + " agents");
+        }
+        tables_ = &tables;
+        finders_ = finders;
+        for (const std::string& stream : streams) {
+            ids_ = stream_of(stream, agents, options_.seed);
+            for (const unsigned batch : options_.batches) {
+                if (auto done = measure_case({stream, agents, batch}); !done.has_value()) {
+                    return done;
+                }
             }
-            rows[0].ns.push_back(*our_ns);
-            rows[1].ns.push_back(*their_ns);
+            std::fprintf(stderr, "lookup: %u agents, %s\n", agents, stream.c_str());
         }
-        report.ratios.push_back({"rate_" + key,
-                                 title + "rate to rte_hash's",
-                                 median_ratio(rows[1], rows[0]),
-                                 1,
-                                 false});
-        report.rows.insert(report.rows.end(), rows.begin(), rows.end());
-        std::fprintf(stderr, "lookup: %u agents, %s\n", agents, what.c_str());
     }
     return {};
+}
+
+tl::expected<void, std::string> LookupRun::measure_case(const LookupCase& what) {
+    std::vector<LookupTimes> times(chosen_.size());
+    for (unsigned i = 0; i < options_.repeat; ++i) {
+        for (std::size_t who = 0; who < chosen_.size(); ++who) {
+            if (auto done = repeat_once(what, who, times[who]); !done.has_value()) {
+                return done;
+            }
+        }
+    }
+    add_rows(what, times);
+    add_to_lists(what, times);
+    return {};
+}
+
+tl::expected<void, std::string> LookupRun::repeat_once(const LookupCase& what,
+                                                       std::size_t who,
+                                                       LookupTimes& times) {
+    auto ns = time_lookups(what, who);
+    if (ns.has_value() && what.stream == "churn") {
+        times.quiet.ns.push_back(*ns);
+        RouteChanges changes(options_, [&](std::uint64_t number) {
+            const auto random = static_cast<std::uint32_t>(routing::mix(~number ^ options_.seed));
+            return tables_->change(chosen_[who], routing::scaled(random, what.agents));
+        });
+        ns = time_lookups(what, who);
+        const auto rate = changes.stop();
+        if (!rate.has_value()) {
+            return tl::unexpected(rate.error());
+        }
+        times.rates.push_back(*rate);
+    }
+    return ns.map([&times](double each) { times.row.ns.push_back(each); });
+}
+
+// Nanoseconds of one lookup. An error if a known id is not found, or an unknown one is.
+tl::expected<double, std::string> LookupRun::time_lookups(const LookupCase& what, std::size_t who) {
+    const std::size_t expected = what.stream == "misses" ? 0 : what.batch;
+    const std::size_t count = ids_.size() - ids_.size() % what.batch;
+    std::vector<const AgentId*> keys(what.batch);
+    bool right = true;
+    double past = 0;
+    std::size_t rounds = 0;
+    tables_->start_reading();
+    for (const double start = thread_ns(); right && past < options_.seconds * 1e9; ++rounds) {
+        for (std::size_t at = 0; at < count; at += keys.size()) {
+            const AgentId* next = &ids_[at];
+            for (const AgentId*& key : keys) {
+                key = next++;
+            }
+            right &= finders_[who](keys) == expected;
+        }
+        past = thread_ns() - start;
+    }
+    tables_->stop_reading();
+    if (!right) {
+        return tl::unexpected("wrong answer of a table: " + std::string(chosen_[who].name));
+    }
+    return past / static_cast<double>(rounds * count);
+}
+
+void LookupRun::add_rows(const LookupCase& what, std::vector<LookupTimes>& times) {
+    std::string key = "_" + what.stream + "_" + std::to_string(what.agents);
+    std::string title = std::to_string(what.agents) + " agents, " + what.stream + ", ";
+    if (what.batch != kUsualBatch) {
+        key += "_batch_" + std::to_string(what.batch);
+        title += "batches of " + std::to_string(what.batch) + ", ";
+    }
+    for (std::size_t who = 0; who < times.size(); ++who) {
+        const std::string name(chosen_[who].key);
+        Row& row = times[who].row;
+        row.key = name + key;
+        row.title = title + name;
+        report_.rows.push_back(row);
+        if (const Row& quiet = times[who].quiet; !quiet.ns.empty()) {
+            report_.rows.push_back({row.key + "_quiet", row.title + ", no changes", quiet.ns});
+        }
+        if (who > 0) {
+            report_.ratios.push_back({"rate" + key + (name == "rte_hash" ? "" : "_to_" + name),
+                                      title + "rate to " + name + "'s",
+                                      median_ratio(row, times[0].row),
+                                      1,
+                                      false});
+        }
+    }
+}
+
+nlohmann::ordered_json spread_of(const std::vector<double>& values) {
+    const auto [low, high] = std::ranges::minmax(values);
+    return {{"median", median(values)}, {"min", low}, {"max", high}};
+}
+
+nlohmann::ordered_json spread_of_ratios(const Row& upper, const Row& lower) {
+    std::vector<double> ratios(upper.ns.size());
+    std::ranges::transform(upper.ns, lower.ns, ratios.begin(), std::divides());
+    return spread_of(ratios);
+}
+
+void LookupRun::add_to_lists(const LookupCase& what, std::span<const LookupTimes> times) {
+    for (std::size_t who = 0; who < times.size(); ++who) {
+        const auto& [row, quiet, rates] = times[who];
+        nlohmann::ordered_json entry = {{"stream", what.stream},
+                                        {"agents", what.agents},
+                                        {"batch", what.batch},
+                                        {"contender", chosen_[who].name}};
+        if (rates.empty()) {
+            entry["ns"] = spread_of(row.ns);
+            entry["ratio"] = spread_of_ratios(row, times[0].row);
+            entry["all_ns"] = row.ns;
+        } else {
+            entry["quiet_ns"] = spread_of(quiet.ns);
+            entry["churn_ns"] = spread_of(row.ns);
+            entry["slowdown"] = spread_of_ratios(row, quiet);
+            entry["changes_per_second"] = median(rates);
+        }
+        report_.more[rates.empty() ? "lookups" : "churn"].push_back(std::move(entry));
+    }
+}
+
+void add_contender_options(CLI::App& command, LookupOptions& options) {
+    std::vector<std::string> names;
+    std::string footer = "Contenders:\n";
+    for (const Contender& contender : kContenders) {
+        const std::string& name = names.emplace_back(contender.name);
+        footer += "  " + name + std::string(20 - name.size(), ' ');
+        footer.append(contender.what).append("\n");
+    }
+    footer += "Removed, and left out of a run that names them:\n ";
+    for (const std::string_view name : kRemovedContenders) {
+        footer += " " + names.emplace_back(name);
+    }
+    command.add_option("--rivals", options.rivals, "contenders, a list")
+        ->delimiter(',')
+        ->check(CLI::IsMember(names).description(""))
+        ->capture_default_str();
+    command.add_option("--subject", options.subject, "contender that is compared with the others")
+        ->check(CLI::IsMember(names).description(""))
+        ->capture_default_str();
+    command.footer(
+        footer +
+        "\n\nExit status: 0 done, 1 a measurement failed or an answer was wrong, 2 usage.");
 }
 
 }  // namespace
@@ -200,6 +416,20 @@ void add_lookup(CLI::App& app, LookupOptions& options) {
         ->delimiter(',')
         ->check(CLI::Range(1U, 50'000'000U))
         ->capture_default_str();
+    command
+        ->add_option(
+            "--stream",
+            options.streams,
+            "ids asked for, a list: hits (each agent alike), zipf (exponent 0.99), misses, "
+            "churn (hits while routes change)")
+        ->delimiter(',')
+        ->check(CLI::IsMember({"hits", "zipf", "misses", "churn"}))
+        ->capture_default_str();
+    command->add_option("--batch", options.batches, "ids that come in at once, a list")
+        ->delimiter(',')
+        ->check(CLI::Range(1U, kLookupBatchMax))
+        ->capture_default_str();
+    add_contender_options(*command, options);
     command->add_option("--seconds", options.seconds, "length of one repetition")
         ->check(CLI::Range(0.001, 60.0))
         ->capture_default_str();
@@ -207,31 +437,37 @@ void add_lookup(CLI::App& app, LookupOptions& options) {
         ->check(CLI::Range(1U, 101U))
         ->capture_default_str();
     command->add_option("--core", options.core, "processor to run on")->capture_default_str();
+    command->add_option("--writer-core", options.writer_core, "processor for churn (another one)")
+        ->check(CLI::Range(0U, 1'023U));
+    command
+        ->add_option("--changes-per-second", options.changes_per_second, "routes changed by churn")
+        ->check(CLI::Range(1U, 10'000'000U))
+        ->capture_default_str();
+    command->add_option("--seed", options.seed, "of the streams")->capture_default_str();
     command->add_flag("--hugepages", options.hugepages, "tables in hugepages");
     command->add_flag("--json", options.json, "one JSON object instead of a table");
+    command->add_option("--save", options.save, "a file to write the JSON object to, as well");
 }
 
 tl::expected<std::string, std::string> run_lookup(const LookupOptions& options) {
-    const std::uint64_t bytes = std::ranges::max(options.agents) * kEalBytesPerAgent;
-    if (auto started = start_eal(options.core, options.hugepages, bytes + kEalBytesMore);
+    LookupRun run(options);
+    if (auto started = start_eal(options.core, options.hugepages, run.eal_bytes());
         !started.has_value()) {
         return tl::unexpected(started.error());
     }
-    Report report;
-    report.heading =
-        std::string("lookup: batches of 64, ") + (options.hugepages ? "2 MiB" : "4 KiB") + " pages";
-    report.unit = "lookup";
-    report.options = {{"core", options.core},
-                      {"hugepages", options.hugepages},
-                      {"repeat", options.repeat},
-                      {"seconds", options.seconds}};
     for (const std::uint32_t agents : options.agents) {
-        if (auto done = measure(options, agents, report); !done.has_value()) {
+        if (auto done = run.measure(agents); !done.has_value()) {
             return tl::unexpected(done.error());
         }
     }
     rte_eal_cleanup();
-    return options.json ? json_of(report) : table_of(report);
+    const std::string json = json_of(run.report());
+    std::string printed = options.json ? json : table_of(run.report());
+    if (!options.save.empty() && !(std::ofstream(options.save) << json << std::flush)) {
+        std::fputs(printed.c_str(), stdout);  // the figures are not lost
+        return tl::unexpected("cannot write " + options.save);
+    }
+    return printed;
 }
 
 }  // namespace posthaste::tools

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The lookup benchmark: finding agents in the router's table, as a worker does it, compared with
-// rte_hash. One thread.
+// rte_hash. One thread looks up; for the stream `churn`, a second one changes routes.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <tl/expected.hpp>
 #include <vector>
@@ -16,11 +17,19 @@ namespace posthaste::tools {
 
 struct LookupOptions {
     std::vector<std::uint32_t> agents = {10'000, 1'000'000};
+    std::vector<std::string> streams = {"hits", "misses"};
+    std::vector<unsigned> batches = {64};  // as many frames as a worker receives at once
+    std::vector<std::string> rivals = {"rte-hash-bulk"};
+    std::string subject = "resolver-uncached";
     double seconds = 0.2;  // for each repetition of a row
     unsigned repeat = 7;
     unsigned core = 0;
+    std::optional<unsigned> writer_core;  // none: one that is not `core`
+    unsigned changes_per_second = 100'000;
+    std::uint64_t seed = 1;
     bool hugepages = false;
     bool json = false;
+    std::string save;  // a file for the JSON object; empty: none
 };
 
 // Adds the command. Parsing writes to `options`, which must outlive it.

@@ -18,6 +18,7 @@ benchmark_lib = static_library(
     'generator.cpp',
     'instructions.cpp',
     'lookup_bench.cpp',
+    'lookup_tables.cpp',
     'machine.cpp',
     'matched_names.cpp',
     'pages.cpp',
