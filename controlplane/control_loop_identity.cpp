@@ -28,7 +28,8 @@ void ControlLoop::serve_contests(std::uint64_t now_ms) {
         log_at(LogLevel::warning,
                "id conflict",
                "agent " + conflict.agent.to_text() + ": " + conflict.text +
-                   ", which was refused; give a copied agent its own id, or use agent release");
+                   ", which was refused; give a copied agent its own id, or use agent release" +
+                   (conflict.keyless ? kKeylessMovesHint : ""));
         router_.events.note({.kind = NotedKind::id_conflict,
                              .at_ms = router_.wall_ms(),
                              .agent = conflict.agent,

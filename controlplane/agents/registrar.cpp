@@ -23,11 +23,6 @@ using routing::Type;
 
 namespace {
 
-// The most bytes an answer can carry: it keeps only the fixed header of the request.
-std::size_t answer_room(const FrameView& view) noexcept {
-    return view.header_bytes - routing::kHeaderBytesMin + view.payload_bytes;
-}
-
 bool is_own(const dataplane::PortView& port, const routing::IpAddress& ip) noexcept {
     const auto& rules = port.rules;
     const auto* const own4 = rules.ipv4.data();

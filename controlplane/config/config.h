@@ -192,8 +192,9 @@ struct PortConfig {  // [port NAME]
     dataplane::SourceCheck source_check = dataplane::SourceCheck::strict;
     IdentityMode identity = IdentityMode::open;
     bool require_cookie = false;
-    std::uint32_t error_rate = 1'000;    // error frames per second
-    bool regex_patterns = false;         // agents may register regular expressions
+    bool keyless_moves = false;        // its agents without a key yield to any register of their id
+    std::uint32_t error_rate = 1'000;  // error frames per second
+    bool regex_patterns = false;       // agents may register regular expressions
     std::uint32_t link_wait_ms = 2'000;  // longest wait for a link at start
     bool reconnect = true;  // memif, virtio_user: restart the port when the peer returns
     std::uint32_t path_timeout_ms = 700;  // a silent router is out after this time; 0: no tests

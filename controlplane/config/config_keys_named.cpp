@@ -90,6 +90,12 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .reloadable = true,
          .help =
              "Refuse clients that return no cookie and have no key, also with identity = open."}),
+    field<&PortConfig::keyless_moves>(
+        {.name = "keyless_moves",
+         .reloadable = true,
+         .help = "An agent of this port that has no key moves by registering elsewhere, also while "
+                 "its old socket is open. So any host, at any port or router, can take its id. No "
+                 "effect on a port that demands keys."}),
     field<&PortConfig::error_rate>({.name = "error_rate",
                                     .min = 0,
                                     .max = 10'000'000,

@@ -19,6 +19,11 @@ namespace posthaste::controlplane {
 
 inline constexpr std::size_t kCookieBytes = 24;
 
+// The most bytes an answer can carry: it keeps only the fixed header of the request.
+[[nodiscard]] inline std::size_t answer_room(const routing::FrameView& view) noexcept {
+    return view.header_bytes - routing::kHeaderBytesMin + view.payload_bytes;
+}
+
 struct ControlRequest {
     std::span<std::uint8_t> frame;
     routing::FrameView view;

@@ -5,8 +5,29 @@
 #include <algorithm>
 
 #include "controlplane/config/port_addresses.h"
+#include "routing/frame/own_frame.h"
 
 namespace posthaste::controlplane {
+
+namespace {
+
+// An answer is no longer than its request, and is cut at its end. So with little room the endpoints
+// give way to the name of the setting.
+std::string with_setting(const ControlRequest& request,
+                         const std::string& text,
+                         const std::string& holder) {
+    const std::size_t room = std::min(answer_room(request.view), routing::kTlvBytesMax);
+    for (std::string longer : {text + kKeylessMovesHint,
+                               "id in use by " + holder + kKeylessMovesHint,
+                               "id in use by " + holder + "; see keyless_moves"}) {
+        if (routing::kTlvHeadBytes + 1 + longer.size() <= room) {
+            return longer;
+        }
+    }
+    return "id in use; see keyless_moves";
+}
+
+}  // namespace
 
 std::string socket_text(const routing::Endpoint& endpoint) {
     const std::string ip = endpoint.ip.to_text();
@@ -30,6 +51,12 @@ IdHolders Ownership::holders_of(const routing::AgentId& agent) const {
             cluster_->holders_of(agent)};
 }
 
+// A port that demands keys has agents without one only for a while after a reload.
+bool Ownership::is_keyless_on_open_port(const routing::Registration& held) const {
+    return held.credentials.owner.is_none() && held.credentials.tenant == 0 &&
+           !config_.ports[held.endpoint.port].wants_keys();
+}
+
 // An agent without a key can show who it is only by its address.
 bool Ownership::yields_at_once(const routing::AgentRecord& holder,
                                const Contender& contender) const {
@@ -41,6 +68,10 @@ bool Ownership::yields_at_once(const routing::AgentRecord& holder,
         return held.credentials.owner == contender.key;
     }
     const routing::Endpoint& at = held.endpoint;
+    // The holder's port decides, so the setting of one port weakens no other.
+    if (config_.ports[at.port].keyless_moves && is_keyless_on_open_port(held)) {
+        return true;
+    }
     const routing::Endpoint& from = contender.from;
     // The socket has another address of its host now, or has turned to another router of its link.
     const bool same_socket =
@@ -57,7 +88,8 @@ Ownership::Judgement Ownership::judge_here(const routing::AgentRecord& holder,
         return {};
     }
     return {probes(contest, holder) ? verdict_of(contest.probe->findings) : std::nullopt,
-            socket_text(holder.registration.endpoint)};
+            socket_text(holder.registration.endpoint),
+            is_keyless_on_open_port(holder.registration)};
 }
 
 Ownership::Judgement Ownership::judge_elsewhere(const RemoteHolder& holder,
@@ -77,7 +109,9 @@ Ownership::Judgement Ownership::judge_elsewhere(const RemoteHolder& holder,
     }
     const auto asked = contest.questions.find(holder.router);
     if (asked != contest.questions.end() && asked->second.answer) {
-        return {asked->second.answer->verdict, asked->second.answer->endpoint + router};
+        return {asked->second.answer->verdict,
+                asked->second.answer->endpoint + router,
+                holder.owner.is_none()};
     }
     const std::uint64_t waited_ms =
         asked == contest.questions.end() ? 0 : now_ms - asked->second.asked_ms;
@@ -161,12 +195,12 @@ tl::expected<bool, routing::RibError> Ownership::admit(const ControlRequest& req
         return true;
     }
     const std::string text = conflict_text(found.holder, contender);
-    note_conflict({agent, text, now_ms});
-    if (found.verdict == HolderVerdict::lives) {
-        return unauthorised(text);
-    }
+    note_conflict({agent, text, now_ms, found.keyless});
+    const bool lives = found.verdict == HolderVerdict::lives;
+    const std::string why = lives ? text : text + "; the holder is silent: try again";
     return tl::unexpected(
-        routing::RibError{ErrorCode::rate_limited, text + "; the holder is silent: try again"});
+        routing::RibError{lives ? ErrorCode::unauthorised : ErrorCode::rate_limited,
+                          found.keyless ? with_setting(request, why, found.holder) : why});
 }
 
 std::optional<Ownership::Released> Ownership::releasable(const IdHolders& holders) {

@@ -29,6 +29,10 @@ namespace posthaste::controlplane {
 // "10.0.0.2:4747" or "[2001:db8::2]:4747".
 [[nodiscard]] std::string socket_text(const routing::Endpoint& endpoint);
 
+// Ends the refusal, and its line in the log, if that setting would have let the id move.
+inline constexpr const char* kKeylessMovesHint =
+    "; keyless_moves = yes on the holder's port allows such moves";
+
 struct IdHolders {
     const routing::AgentRecord* here = nullptr;
     std::vector<RemoteHolder> elsewhere{};
@@ -38,6 +42,7 @@ struct IdConflict {
     routing::AgentId agent;
     std::string text;  // names both endpoints
     std::uint64_t at_ms = 0;
+    bool keyless = false;  // [port] keyless_moves would have let the id move
 };
 
 struct OwnershipOutput {
@@ -156,8 +161,10 @@ class Ownership {
     struct Judgement {
         std::optional<HolderVerdict> verdict = HolderVerdict::yields;  // nullopt: not known yet
         std::string holder{};
+        bool keyless = false;  // [port] keyless_moves would make the holder yield
     };
 
+    [[nodiscard]] bool is_keyless_on_open_port(const routing::Registration& held) const;
     [[nodiscard]] bool yields_at_once(const routing::AgentRecord& holder,
                                       const Contender& contender) const;
     [[nodiscard]] Judgement judge(const IdHolders& holders,

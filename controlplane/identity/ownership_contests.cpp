@@ -162,7 +162,8 @@ bool Ownership::advance_for_router(const routing::AgentId& agent,
         return true;
     }
     if (found.verdict != HolderVerdict::yields) {
-        note_conflict({agent, conflict_text(found.holder, contest.contender), now_ms});
+        note_conflict(
+            {agent, conflict_text(found.holder, contest.contender), now_ms, found.keyless});
     }
     cluster_->send({contest.contender.router,
                     HolderAnswer{contest.number, agent, *found.verdict, found.holder}});

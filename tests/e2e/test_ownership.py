@@ -11,6 +11,7 @@ from lab.namespaces import wait_until
 from lab.router import AdminError
 
 CONFLICT = 14
+SETTING = "; keyless_moves = yes on the holder's port allows such moves"
 
 
 def refusal(agent, **options):
@@ -30,7 +31,7 @@ def test_a_clone_is_refused_and_everybody_is_told_both_endpoints(lab, v6):
     holder.socket.connect(holder.router)  # it takes a probe only from where messages come
     clone = network.agent("a2", v6, holder.id)
     text = f"id in use by {endpoint(holder)}; wanted by {endpoint(clone)} on port edge2"
-    assert refusal(clone, epoch=9) == text
+    assert refusal(clone, epoch=9) == text + SETTING
     assert holder.receive(1.0).error == (CONFLICT, text)
     network.west.await_logged(f"warning agent {holder.id}: {text}")
     assert network.west.command("agent", "owner", holder.id)["conflict"] == text
