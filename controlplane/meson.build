@@ -22,6 +22,20 @@ worker_setup = declare_dependency(
   dependencies: worker_setup_needs,
 )
 
+# A library of its own, so that a new commit compiles this one small file and no other.
+version_lib = static_library(
+  'version',
+  vcs_tag(
+    command: [find_program('../tools/source_commit').full_path()],
+    fallback: 'unknown',
+    input: 'process/version.cpp.in',
+    output: 'version.cpp',
+  ),
+  cpp_args: '-DPOSTHASTE_RELEASE="@0@"'.format(meson.project_version()),
+  include_directories: root,
+)
+version = declare_dependency(link_with: version_lib, include_directories: root)
+
 controlplane_lib = static_library(
   'controlplane',
   [
@@ -101,7 +115,6 @@ controlplane_lib = static_library(
     'process/log.cpp',
     'process/log_writer.cpp',
     'process/service_notifier.cpp',
-    'process/version.cpp',
     'reload.cpp',
     'routes/path_tests.cpp',
     'routes/router_table.cpp',
@@ -134,7 +147,7 @@ controlplane_lib = static_library(
     'trace/tracing.cpp',
     'workers/port_options.cpp',
   ],
-  cpp_args: ['-DPOSTHASTE_VERSION="@0@"'.format(meson.project_version()), steering],
+  cpp_args: steering,
   dependencies: [
     cli11,
     crypto,
@@ -152,7 +165,7 @@ controlplane_lib = static_library(
   override_options: control_optimization,
 )
 controlplane = declare_dependency(
-  link_with: controlplane_lib,
+  link_with: [controlplane_lib, version_lib],
   dependencies: [iniparser, nlohmann_json, threads, worker_setup],
 )
 

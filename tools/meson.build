@@ -37,8 +37,7 @@ subdir('doctor')
 posthastectl = executable(
   'posthastectl',
   'ctl/main.cpp',
-  cpp_args: '-DPOSTHASTE_VERSION="@0@"'.format(meson.project_version()),
-  dependencies: [cli11, ctl, doctor],
+  dependencies: [cli11, ctl, doctor, version],
   override_options: control_optimization,
   install: true,
 )

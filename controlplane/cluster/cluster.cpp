@@ -8,6 +8,7 @@
 
 #include "controlplane/cluster/cluster_options.h"
 #include "controlplane/cluster/transport.h"
+#include "controlplane/process/version.h"
 
 namespace posthaste::controlplane {
 
@@ -83,10 +84,11 @@ tl::expected<std::unique_ptr<Cluster>, std::string> Cluster::open(const ClusterC
         return tl::unexpected(keyring.error());
     }
     const gossip::claims::RouterId self = router_id_of(config.name, node);
-    const auto tags = router_tags(self,
-                                  bound_port(*routes),
-                                  socket_address(start.fabric, start.fabric_port),
-                                  start.second_fabric);
+    auto tags = router_tags(self,
+                            bound_port(*routes),
+                            socket_address(start.fabric, start.fabric_port),
+                            start.second_fabric);
+    tags.emplace(kVersionTag, version());
     auto options = membership_options(config, node, members->address, tags);
     if (!options) {
         return tl::unexpected(options.error());

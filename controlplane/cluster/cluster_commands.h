@@ -40,7 +40,8 @@ class ClusterCommands {
     //           router: 16 hexadecimal digits|null (a member that is no router), session: of the
     //           route plane, up; fabric: ADDRESS:PORT|null, drift: changes that one of the two
     //           lacks|null, compared_ms: ago|null, round_trip_us: number|null, since_ms: of the
-    //           status, incarnation, protocol, tags: {KEY: VALUE}}], total, next}, by name.
+    //           status, incarnation, protocol, tags: {KEY: VALUE},
+    //           version: of a router|null}], total, next}, by name.
     [[nodiscard]] Outcome show_peers(const Page& page) const;
     // {node, cluster, health_score: 0 well..7, sealed: bool, keys, leaving: bool, routers,
     // sessions,

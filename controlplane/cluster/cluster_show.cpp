@@ -211,6 +211,8 @@ Json ClusterCommands::peer_row(const MemberView& member,
     for (const auto& [key, value] : member.tags) {
         tags[key] = value;
     }
+    // Only routers of 0.1.0 do not tell their version.
+    const Json release = id == RouterId{} ? Json(nullptr) : Json(tags.value(kVersionTag, "0.1.0"));
     return {{"name", member.name},
             {"status", status_of(member)},
             {"self", member.self},
@@ -228,7 +230,8 @@ Json ClusterCommands::peer_row(const MemberView& member,
             {"since_ms", ago(source_.now_ms(), member.since_ms)},
             {"incarnation", member.incarnation},
             {"protocol", member.versions[2]},
-            {"tags", std::move(tags)}};
+            {"tags", std::move(tags)},
+            {"version", release}};
 }
 
 Outcome ClusterCommands::show_peers(const Page& page) const {

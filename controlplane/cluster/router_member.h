@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A router as its member tags describe it: role=posthaste, rid (16 hex digits), rp (port of the
 // route plane), dp (ADDRESS:PORT of the fabric), dp2 (a second address there, optional), pt=1 (it
-// answers path tests), hq=1 (it answers questions about the holder of an id).
+// answers path tests), hq=1 (it answers questions about the holder of an id), ver (its
+// version; routers of 0.1.0 have no such tag).
 #pragma once
 
 #include <cstdint>
@@ -13,6 +14,8 @@
 #include "routing/base/address.h"
 
 namespace posthaste::controlplane {
+
+inline constexpr const char* kVersionTag = "ver";
 
 struct RouterMember {
     std::string name;

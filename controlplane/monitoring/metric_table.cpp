@@ -29,7 +29,7 @@ constexpr MetricSource kByPolicy{"/policies", "policy", "policy"};
 // clang-format off
 constexpr Metric kMetrics[] = {
     {"version", kGauge, kOfRouter, "version",
-     "Always 1. The label has the version of the router.", "version"},
+     "Always 1. The label has the router's version and commit.", "version"},
     {"uptime_seconds", kGauge, kOfRouter, "uptime_seconds", "Time since the start."},
     {"ready", kGauge, kOfRouter, "ready",
      "1 if all workers run, a port is up, and the router does not shut down."},

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <string>
 
+#include "controlplane/process/version.h"
 #include "tools/benchmark/forward.h"
 #include "tools/benchmark/lookup_bench.h"
 #include "tools/benchmark/pages.h"
@@ -15,6 +16,8 @@ int main(int argc, char** argv) {
         "Measures the router on this machine. Compare figures of one run only: each is given "
         "beside a rival measured in turn with it, as the median of several repetitions.",
         "posthaste-bench");
+    app.set_version_flag("-V,--version",
+                         "posthaste-bench " + std::string(posthaste::controlplane::version()));
     app.require_subcommand(1);
     ForwardOptions forward;
     add_forward(app, forward);

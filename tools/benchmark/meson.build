@@ -39,7 +39,7 @@ benchmark_parts = declare_dependency(
 posthaste_bench = executable(
   'posthaste-bench',
   'main.cpp',
-  dependencies: benchmark_parts,
+  dependencies: [benchmark_parts, version],
   override_options: lcore_optimization,
 )
 # On kernel sockets, without DPDK.

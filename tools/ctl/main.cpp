@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "controlplane/command/protocol.h"
+#include "controlplane/process/version.h"
 #include "tools/ctl/batch.h"
 #include "tools/ctl/check.h"
 #include "tools/ctl/command.h"
@@ -46,7 +47,9 @@ struct Line {
 
 void declare(CLI::App& app, Line& line) {
     app.set_help_flag();
-    app.set_version_flag("-V,--version", "posthastectl " POSTHASTE_VERSION, "Print the version");
+    app.set_version_flag("-V,--version",
+                         "posthastectl " + std::string(controlplane::version()),
+                         "Print the version");
     app.add_flag("-h,--help", line.help, "Print this text, or the help of a command");
     app.add_option("-s,--socket", line.settings.socket, "The router's admin socket")
         ->envname(std::string(controlplane::kSocketVariable))

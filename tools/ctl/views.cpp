@@ -136,6 +136,7 @@ constexpr std::array kPeers{
     Key{"compared_ms"},
     Key{"round_trip_us"},
     Key{"since_ms"},
+    Key{"version"},
 };
 
 constexpr std::array kVersions{

@@ -26,12 +26,19 @@ def source_time() -> int:
         return int(time.time())
 
 
+def package_version(release: str, changed: int) -> str:
+    """RELEASE+TIME.COMMIT from the router's RELEASE+COMMIT: the time sorts later ones higher."""
+    number, _, commit = release.partition("+")
+    stamp = time.strftime("%Y%m%d.%H%M%S", time.gmtime(changed))
+    return f"{number}+{stamp}.{commit}".rstrip(".")
+
+
 def write_debian_folder(folder: pathlib.Path, build: pathlib.Path, version: str | None) -> None:
     shutil.copytree(HERE / "debian", folder)
     shutil.copy(ROOT / "LICENSE", folder / "copyright")
     changed = source_time()
     release = run(build / TARGETS[0], "--version").split()[1]
-    version = version or release + time.strftime("+%Y%m%d.%H%M%S", time.gmtime(changed))
+    version = version or package_version(release, changed)
     maintainer, = re.findall(r"^Maintainer: (.*)", (folder / "control").read_text(), flags=re.M)
     (folder / "changelog").write_text(
         f"posthaste ({version}) bookworm; urgency=medium\n\n  * Packages of Posthaste {release}."
@@ -80,7 +87,7 @@ def main() -> None:
     parser.add_argument("--build", type=pathlib.Path, metavar="FOLDER",
                         help="take the programs of this build folder, and compile nothing")
     parser.add_argument("--version",
-                        help="of the packages (the router's, and the time of the last commit)")
+                        help="of the packages (the release, the last commit's time, the commit)")
     options = parser.parse_args()
     for package in make_packages(options.output, options.build, options.version):
         print(package)

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "controlplane/command_table.h"
+#include "controlplane/process/version.h"
 #include "tests/support/admin_server.h"
 #include "tests/support/eal_fixture.h"
 #include "tests/support/live_router.h"
@@ -295,7 +296,7 @@ TEST_F(posthastectl, a_batch_stops_at_its_first_error) {
     ASSERT_EQ(documents.size(), 3U) << through.out;
     EXPECT_EQ(documents[0]["outcome"], "draining");
     EXPECT_EQ(documents[1]["error"]["code"], "usage");
-    EXPECT_EQ(documents[2]["version"], "0.1.0");
+    EXPECT_EQ(documents[2]["version"], std::string(controlplane::version()));
     EXPECT_EQ(run({}, "show version\n").status, 0);
     EXPECT_EQ(run({}, "show 'version\n").status, 2);
 }
