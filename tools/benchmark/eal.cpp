@@ -8,16 +8,20 @@
 
 namespace posthaste::tools {
 
-tl::expected<void, std::string> start_eal(unsigned core, bool hugepages, std::uint64_t bytes) {
-    std::vector<std::string> words = {"posthaste-bench",
-                                      "--lcores",
-                                      "0@" + std::to_string(core),
-                                      "--file-prefix",
-                                      "posthaste-bench-" + std::to_string(getpid()),
-                                      "--no-pci",
-                                      "--no-telemetry",
-                                      "--log-level",
-                                      "error"};
+tl::expected<void, std::string> start_eal(unsigned core,
+                                          bool hugepages,
+                                          std::uint64_t bytes,
+                                          std::optional<unsigned> second_core) {
+    std::vector<std::string> words = {
+        "posthaste-bench",
+        "--lcores",
+        "0@" + std::to_string(core) + (second_core ? ",1@" + std::to_string(*second_core) : ""),
+        "--file-prefix",
+        "posthaste-bench-" + std::to_string(getpid()),
+        "--no-pci",
+        "--no-telemetry",
+        "--log-level",
+        "error"};
     if (hugepages) {
         words.insert(words.end(), {"--in-memory"});
     } else {

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The forwarding benchmark: one Worker between two net_null ports, in this process.
+// The forwarding benchmark: workers between net_null ports, in this process.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <tl/expected.hpp>
+#include <vector>
 
 namespace CLI {
 class App;
@@ -14,10 +16,14 @@ namespace posthaste::tools {
 
 struct ForwardOptions {
     std::uint32_t agents = 1'000'000;
-    double seconds = 1.0;
+    std::optional<double> seconds;
     unsigned repeat = 7;
-    unsigned burst = 64;
-    unsigned payload = 0;
+    std::string ini;  // empty: the defaults
+    std::string traffic = "messages";
+    std::vector<std::string> variants;  // their names, or "all"
+    unsigned workers = 1;
+    std::optional<unsigned> burst;
+    std::optional<unsigned> payload;
     std::string ingress = "edge";
     std::string egress = "edge";
     unsigned ip = 4;
@@ -27,10 +33,13 @@ struct ForwardOptions {
     std::string address = "agent";  // or any, all: to capabilities, beside agents
     std::string strategy = "sticky";
     std::uint32_t capabilities = 1'000;
-    std::uint32_t providers = 0;  // of each; 0: 1 000 for any, 16 for all
+    std::uint32_t providers = 0;  // of each; 0: 1 000 for any, 16 for all, 100 for requests
     bool identity = false;
     bool hugepages = false;
+    bool overload = false;
     bool json = false;
+
+    [[nodiscard]] bool has_requests() const { return traffic == "requests" || !variants.empty(); }
 };
 
 // Adds the command. Parsing writes to `options`, which must outlive it.

@@ -4,14 +4,12 @@
 #include <rte_mbuf.h>
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <span>
 #include <string>
 
-#include <bit>
 #include "routing/base/mix.h"
-#include "routing/base/prefetch.h"
-#include "routing/capability/capability_name.h"
 #include "routing/frame/frame.h"
 #include "routing/frame/message.h"
 #include "routing/identity/tag_hash.h"
@@ -20,233 +18,205 @@ namespace posthaste::tools {
 
 namespace {
 
-using routing::mix;
+constexpr std::size_t kDestinationAt = offsetof(routing::WireHeader, destination);
+constexpr std::size_t kSourceAt = offsetof(routing::WireHeader, source);
+constexpr std::size_t kConversationAt = offsetof(routing::WireHeader, conversation);
+constexpr std::size_t kMessageIdAt = offsetof(routing::WireHeader, message);
+constexpr std::uint32_t kToRouter = 1;  // in destinations_
+constexpr std::uint32_t kToCapabilities = 2;
+constexpr std::size_t kItemsAhead = 64;  // the tape is larger than any cache
 
-// Offsets in a frame over IPv4. Over IPv6 all after the Ethernet header lies kLonger further on.
-constexpr std::size_t kIp = 14;
-constexpr std::size_t kLonger = 20;
-constexpr std::size_t kUdp = kIp + 20;
-constexpr std::size_t kMessage = kUdp + 8;
-constexpr std::size_t kUdpChecksum = kUdp + 6;
-constexpr std::size_t kDestination = kMessage + offsetof(routing::WireHeader, destination);
-constexpr std::size_t kSender = kMessage + offsetof(routing::WireHeader, source);
-constexpr std::size_t kConversation = kMessage + offsetof(routing::WireHeader, conversation);
-constexpr std::uint16_t kSourcePort = 40'000;
-constexpr std::uint8_t kUdpProtocol = 17;
-constexpr std::size_t kNameDigits = 8;
-constexpr std::size_t kTargetsAhead = 64;
-constexpr std::uint32_t kTargetsMin = 1U << 20;
-constexpr std::uint32_t kTargetsMax = 1U << 24;
-
-static_assert(kMessage + routing::kHeaderBytesMin == Generator::kHeadBytes);
-
-void put16(std::uint8_t* at, std::uint16_t value) noexcept {
-    const routing::Be16 wire(value);
-    std::memcpy(at, &wire, sizeof wire);
-}
-
-bool says_names(const GeneratorOptions& options) noexcept {
-    return options.offered != routing::OfferKind::name;
+template <typename T>
+void put_raw(std::uint8_t* at, const T& value) noexcept {
+    std::memcpy(at, &value, sizeof value);
 }
 
 }  // namespace
 
-routing::AgentId agent_id(std::uint64_t number) noexcept {
-    const std::uint64_t half[2] = {mix(number + 1), mix(~number)};
-    routing::AgentId id;
-    std::memcpy(id.bytes.data(), half, sizeof half);
-    return id;
-}
-
-std::string capability_name(std::uint64_t number, routing::OfferKind offered) {
-    const std::string digits = std::to_string(number);
-    return (offered == routing::OfferKind::name ? "bench/offered-by-name/"
-                                                : "bench/reached-by-glob/") +
-           std::string(digits.size() < kNameDigits ? kNameDigits - digits.size() : 0, '0') + digits;
-}
-
-routing::AgentId capability_id(std::uint64_t number, routing::OfferKind offered) {
-    return routing::capability_id(capability_name(number, offered));
-}
-
-std::uint32_t targets_for(std::uint32_t agents) noexcept {
+std::uint32_t tape_frames_for(std::uint32_t agents) noexcept {
     return static_cast<std::uint32_t>(
-        std::clamp<std::uint64_t>(std::uint64_t{agents} * 2, kTargetsMin, kTargetsMax));
+        std::clamp<std::uint64_t>(std::uint64_t{agents} * 2, 1U << 20, 1U << 24));
+}
+
+template <std::size_t kOuterBytes, bool kHasTlvs, typename Place>
+void Generator::write_as(unsigned count, Place place) noexcept {
+    // Copies of the members, which a store to a frame would else force the compiler to read again.
+    const Item* const items = tape_.data() + next_;
+    const std::uint64_t* const tags = tags_.empty() ? nullptr : tags_.data() + next_;
+    const Form* const forms = forms_.data();
+    const routing::AgentId* const destinations = destinations_.data();
+    const std::uint64_t* const digits = digits_.data();
+    const std::size_t at = message_at_;
+    const std::uint64_t first_id = next_ + 1;
+    // The lap and its complement add up to nothing in a checksum.
+    const std::uint64_t lap = (lap_ | std::uint64_t{lap_ ^ 0xffffU} << 16) << 32;
+    next_ += count;
+    for (unsigned i = 0; i < count; ++i) {
+        __builtin_prefetch(items + i + kItemsAhead, 0, 0);
+        const Item item = items[i];
+        const Form& form = forms[item.form];
+        std::uint8_t* const frame = place(i, form.head.frame_bytes);
+        std::uint8_t* const message = frame + at;
+        std::memcpy(frame, form.head.bytes.data(), kOuterBytes);
+        if constexpr (kHasTlvs) {
+            std::memcpy(message + routing::kHeaderBytesMin,
+                        form.head.bytes.data() + at + routing::kHeaderBytesMin,
+                        FrameHead::kTlvBytesMax);
+            put_raw(frame + form.digits_at, digits[item.destination]);
+            if (tags != nullptr) {
+                __builtin_prefetch(tags + i + kItemsAhead, 0, 0);
+                put_raw(frame + form.tag_at, tags[i]);
+            }
+        }
+        __m128i destination;
+        std::memcpy(&destination, destinations + item.destination, sizeof destination);
+        put_raw(message - sizeof item.checksum, item.checksum);
+        put_raw(message + kDestinationAt,
+                _mm_or_si128(destination, _mm_and_si128(id_of_seed(item.to), form.agent_mask)));
+        put_raw(message + kSourceAt, id_of_seed(item.from));
+        put_raw(message + kConversationAt, item.to | (lap & form.lap_mask));
+        put_raw(message + kMessageIdAt, __builtin_bswap64(first_id + i));
+    }
+}
+
+template <typename Place>
+void Generator::write(unsigned count, Place place) noexcept {
+    constexpr std::size_t kShort = 64;  // up to the destination, over IPv4
+    constexpr std::size_t kLong = 96;
+    if (frames_left() < count) {
+        rewind();
+    }
+    if (has_tlvs_) {
+        write_as<kLong, true>(count, place);
+    } else if (message_at_ + kDestinationAt > kShort) {
+        write_as<kLong, false>(count, place);
+    } else {
+        write_as<kShort, false>(count, place);
+    }
 }
 
 Generator::Generator(const GeneratorOptions& options)
-    : shift_(options.source.family == routing::Family::ipv6 ? kLonger : 0),
-      head_bytes_(static_cast<unsigned>(kHeadBytes + shift_ +
-                                        (says_names(options) ? kNameTlvBytes : 0) +
-                                        (options.tag_key != nullptr ? 16 : 0))),
-      frame_bytes_(head_bytes_ + options.payload),
-      many_senders_(options.many_senders),
-      to_capabilities_(options.addressing != routing::Addressing::agent) {
-    if (says_names(options)) {
-        write_names(options);
+    : destinations_{routing::AgentId{}, routing::kRouterId},
+      digits_(kToCapabilities),
+      message_at_(options.link.message_at()) {
+    for (std::uint32_t i = 0; i < options.population.capabilities; ++i) {
+        const std::string name = capability_name(i, options.traffic.offered);
+        destinations_.push_back(capability_id(i, options.traffic.offered));
+        std::uint64_t& digits = digits_.emplace_back();
+        std::memcpy(&digits, name.data() + name.size() - sizeof digits, sizeof digits);
     }
-    if (options.tag_key != nullptr) {
-        frame_[kHeadBytes + shift_] = static_cast<std::uint8_t>(routing::Tlv::auth_tag);
-        frame_[kHeadBytes + shift_ + 1] = routing::kAuthTagBytes;
-    }
-    write_template(options);
-    draw_targets(options);
-    if (options.tag_key != nullptr) {
-        add_tags(*options.tag_key);
+    tape_.resize(options.frames != 0 ? options.frames : tape_frames_for(options.population.agents));
+    add_forms(options);
+    draw(options);
+    seal(options.link);
+}
+
+void Generator::add_forms(const GeneratorOptions& options) {
+    const auto spare = static_cast<std::uint16_t>(message_at_ + kMessageIdAt);
+    for (const FrameKind& kind : options.traffic.kinds) {
+        const FrameHead head = head_of(kind, options.traffic, options.link);
+        const bool request = kind.purpose == Purpose::request;
+        const bool to_agent = !request && kind.purpose != Purpose::heartbeat;
+        const bool renewed = request && options.traffic.conversations == 0 && head.tag_at == 0;
+        forms_.push_back({.head = head,
+                          .agent_mask = _mm_set1_epi32(to_agent ? -1 : 0),
+                          .lap_mask = renewed ? ~std::uint64_t{0} : 0,
+                          .tag_at = head.tag_at != 0 ? head.tag_at : spare,
+                          .digits_at = head.digits_at != 0 ? head.digits_at : spare});
+        has_tlvs_ = has_tlvs_ || head.tag_at != 0 || kind.extension != Extension::none;
+        if (head.tag_at != 0) {
+            tags_.resize(tape_.size());
+        }
     }
 }
 
-void Generator::add_tags(const routing::SessionKey& key) {
-    routing::TagHash hash;
-    std::vector<std::uint8_t> frame(frame_bytes_);
-    std::vector<std::uint64_t> tags;
-    for (Target& target : targets_) {
-        write(frame.data());
-        hash.begin(key.bytes);
-        hash.add(std::span(frame).subspan(kMessage + shift_));
-        target.checksum = checksum_of(target, tags.emplace_back(hash.end()));
-    }
-    tags_ = std::move(tags);
-}
-
-void Generator::write_names(const GeneratorOptions& options) {
-    names_.resize(options.agents);
-    for (std::uint32_t i = 0; i < options.agents; ++i) {
-        const std::string text = capability_name(i, options.offered);
-        std::memcpy(names_[i].data(), text.data(), std::min(text.size(), names_[i].size()));
-    }
-    frame_[kHeadBytes + shift_] = static_cast<std::uint8_t>(routing::Tlv::capability_name);
-    frame_[kHeadBytes + shift_ + 1] = static_cast<std::uint8_t>(sizeof(Name));
-}
-
-void Generator::write_ip(const GeneratorOptions& options) {
-    std::uint8_t* const ip = frame_.data() + kIp;
-    if (shift_ != 0) {
-        put16(ip - 2, 0x86dd);
-        ip[0] = 0x60;
-        put16(ip + 4, static_cast<std::uint16_t>(frame_bytes_ - kIp - 40));
-        ip[6] = kUdpProtocol;
-        ip[7] = routing::kOuterHopLimit;
-        std::memcpy(ip + 8, options.source.bytes.data(), 16);
-        std::memcpy(ip + 24, options.destination.bytes.data(), 16);
-        return;
-    }
-    put16(ip - 2, 0x0800);
-    ip[0] = 0x45;
-    put16(ip + 2, static_cast<std::uint16_t>(frame_bytes_ - kIp));
-    ip[8] = routing::kOuterHopLimit;
-    ip[9] = kUdpProtocol;
-    std::memcpy(ip + 12, options.source.bytes.data(), 4);
-    std::memcpy(ip + 16, options.destination.bytes.data(), 4);
-    put16(ip + 10, routing::fold_checksum(routing::ones_sum({ip, 20})));
-}
-
-void Generator::write_template(const GeneratorOptions& options) {
-    std::uint8_t* frame = frame_.data();
-    std::memcpy(frame, options.destination_mac.bytes.data(), 6);
-    std::memcpy(frame + 6, options.source_mac.bytes.data(), 6);
-    write_ip(options);
-    frame += shift_;
-    const auto udp_bytes = static_cast<std::uint16_t>(frame_bytes_ - shift_ - kUdp);
-    put16(frame + kUdp, kSourcePort);
-    put16(frame + kUdp + 2, routing::kUdpPortDefault);
-    put16(frame + kUdp + 4, udp_bytes);
-    routing::WireHeader header{};
-    header.magic = routing::kMagic;
-    header.version_length =
-        static_cast<std::uint8_t>(routing::kVersion << 4 | (head_bytes_ - shift_ - kMessage) / 16);
-    header.type = static_cast<std::uint8_t>(routing::Type::message);
-    header.priority = 0x50;
-    header.hop_limit = routing::kHopLimitDefault;
-    header.flags = options.relayed ? routing::flag::relayed : std::uint16_t{0};
-    header.payload_length = static_cast<std::uint16_t>(options.payload);
-    header.source = many_senders_ ? routing::AgentId{} : options.sender;
-    header.conversation = to_capabilities_ ? 0 : 1;
-    header.addressing_strategy = static_cast<std::uint8_t>(
-        static_cast<unsigned>(options.addressing) | static_cast<unsigned>(options.strategy) << 4);
-    std::memcpy(frame + kMessage, &header, sizeof header);
-    for (unsigned i = 0; i < options.payload; ++i) {
-        frame_[head_bytes_ + i] = static_cast<std::uint8_t>(i);
-    }
-    const bool ipv6 = shift_ != 0;
-    const std::span<const std::uint8_t> ips(frame_.data() + kIp + (ipv6 ? 8 : 12), ipv6 ? 32 : 8);
-    const std::span<const std::uint8_t> datagram(frame + kUdp, udp_bytes);
-    partial_sum_ = routing::ones_sum(datagram, routing::ones_sum(ips, kUdpProtocol + udp_bytes));
-}
-
-void Generator::draw_targets(const GeneratorOptions& options) {
-    targets_.resize(options.targets != 0 ? options.targets : targets_for(options.agents));
-    std::uint64_t drawn = 0;
+void Generator::draw(const GeneratorOptions& options) {
+    const Population& population = options.population;
+    const Traffic& traffic = options.traffic;
+    std::uint64_t drawn = routing::mix(options.seed);
     const auto below = [&drawn](std::size_t count) {
-        return routing::scaled(static_cast<std::uint32_t>(mix(++drawn)),
+        return routing::scaled(static_cast<std::uint32_t>(routing::mix(++drawn)),
                                static_cast<std::uint32_t>(count));
     };
-    std::vector<routing::AgentId> capabilities;
-    for (std::uint32_t i = 0; to_capabilities_ && i < options.agents; ++i) {
-        capabilities.push_back(capability_id(i, options.offered));
+    std::vector<std::uint16_t> lots;  // each kind as often as its weight says
+    for (std::size_t kind = 0; kind < traffic.kinds.size(); ++kind) {
+        lots.insert(lots.end(), traffic.kinds[kind].weight, static_cast<std::uint16_t>(kind));
     }
-    std::vector<std::uint32_t> with(options.conversations);  // which capability, by conversation
-    std::ranges::generate(with, [&] { return below(options.agents); });
-    for (std::uint32_t i = 0; i < targets_.size(); ++i) {
-        Target& target = targets_[i];
-        target.conversation = !to_capabilities_ ? 0 : with.empty() ? i : below(with.size());
-        target.number = with.empty() ? below(options.agents) : with[target.conversation];
-        if (many_senders_) {
-            target.number = 2 * below(options.agents / 2) + 1;
-            target.sender = agent_id(2 * below(options.agents / 2));
+    std::vector<std::uint32_t> capability_of(traffic.conversations);
+    std::ranges::generate(capability_of, [&] { return below(population.capabilities); });
+    std::uint64_t bytes = 0;
+    for (std::uint32_t i = 0; i < tape_.size(); ++i) {
+        Item& item = tape_[i];
+        item.form = lots[below(lots.size())];
+        item.from =
+            agent_seed(population.sender(traffic.one_sender ? 0 : below(population.senders())));
+        const Purpose purpose = traffic.kinds[item.form].purpose;
+        if (purpose == Purpose::heartbeat) {
+            item.to = item.from;
+            item.destination = kToRouter;
+        } else if (purpose != Purpose::request) {
+            item.to = agent_seed(population.receiver(below(population.receivers())));
+        } else if (capability_of.empty()) {
+            item.to = agent_seed(i);  // as good as random, and none occurs twice
+            item.destination = kToCapabilities + below(population.capabilities);
+        } else {
+            const std::uint32_t conversation = below(capability_of.size());
+            item.to = agent_seed(conversation);
+            item.destination = kToCapabilities + capability_of[conversation];
         }
-        target.agent = to_capabilities_ ? capabilities[target.number] : agent_id(target.number);
-        target.checksum = checksum_of(target);
+        bytes += forms_[item.form].head.frame_bytes;
     }
+    mean_frame_bytes_ = static_cast<unsigned>(bytes / tape_.size());
 }
 
-std::uint16_t Generator::checksum_of(const Target& target, std::uint64_t tag) const noexcept {
-    const routing::Be64 wire(target.conversation);
-    std::uint64_t sum = routing::ones_sum(std::span<const std::uint8_t>(wire.bytes), partial_sum_);
-    sum = routing::ones_sum(target.agent.bytes, sum);
-    sum = routing::ones_sum(target.sender.bytes, sum);
-    sum = routing::ones_sum(std::bit_cast<std::array<std::uint8_t, sizeof tag>>(tag), sum);
-    if (!names_.empty()) {
-        sum = routing::ones_sum(names_[target.number], sum);
+// Writes each frame once, to compute its tag and its checksum.
+void Generator::seal(const Link& link) {
+    std::array<std::uint8_t, 2'048> frame{};
+    const std::span<std::uint8_t> message = std::span(frame).subspan(message_at_);
+    routing::TagHash hash;
+    for (std::size_t i = 0; i < tape_.size(); ++i) {
+        const FrameHead& head = forms_[tape_[i].form].head;
+        write(1, [&frame](unsigned, unsigned) { return frame.data(); });
+        if (head.tag_at != 0) {
+            hash.begin(kSendersKey.bytes);
+            hash.add(message.first(head.frame_bytes - message_at_));
+            tags_[i] = hash.end();
+            put_raw(frame.data() + head.tag_at, tags_[i]);
+        }
+        const std::span<const std::uint8_t> written(message.data() - 8,
+                                                    frame.data() + kWrittenBytesMax);
+        const auto checksum = static_cast<std::uint16_t>(
+            link.partial_checksums
+                ? ~routing::fold_checksum(head.pseudo_sum)
+                : routing::fold_checksum(routing::ones_sum(written, head.pseudo_sum)));
+        tape_[i].checksum = __builtin_bswap16(checksum == 0 ? std::uint16_t{0xffff} : checksum);
     }
-    const std::uint16_t checksum = routing::fold_checksum(sum);
-    return __builtin_bswap16(checksum == 0 ? std::uint16_t{0xffff} : checksum);
+    next_ = 0;
 }
 
-void Generator::write(std::uint8_t* bytes) noexcept {
-    const Target& target = targets_[next_];
-    next_ = next_ + 1 == targets_.size() ? 0 : next_ + 1;
-    routing::prefetch_line(&target + kTargetsAhead);  // the list is larger than any cache
-    std::memcpy(bytes, frame_.data(), kHeadBytes);
-    if (frame_bytes_ > kHeadBytes) {
-        std::memcpy(bytes + kHeadBytes, frame_.data() + kHeadBytes, frame_bytes_ - kHeadBytes);
-        if (!tags_.empty()) {
-            std::memcpy(bytes + shift_ + kMessage + routing::kAuthTagAt,
-                        &tags_[&target - targets_.data()],
-                        routing::kAuthTagBytes);
-        }
-    }
-    bytes += shift_;
-    std::memcpy(bytes + kDestination, target.agent.bytes.data(), sizeof target.agent);
-    if (many_senders_) {
-        std::memcpy(bytes + kSender, target.sender.bytes.data(), sizeof target.sender);
-    }
-    std::memcpy(bytes + kUdpChecksum, &target.checksum, sizeof target.checksum);
-    if (to_capabilities_) {
-        const routing::Be64 wire(target.conversation);
-        std::memcpy(bytes + kConversation, wire.bytes.data(), wire.bytes.size());
-    }
-    if (!names_.empty()) {
-        std::memcpy(bytes + kHeadBytes + 2, names_[target.number].data(), sizeof(Name));
-    }
+void Generator::rewind() noexcept {
+    next_ = 0;
+    ++lap_;
 }
 
 void Generator::fill(rte_mbuf** frames, std::uint16_t count) noexcept {
-    for (std::uint16_t i = 0; i < count; ++i) {
-        write(rte_pktmbuf_mtod(frames[i], std::uint8_t*));
-        frames[i]->data_len = static_cast<std::uint16_t>(frame_bytes_);
-        frames[i]->pkt_len = frame_bytes_;
-    }
+    write(count, [frames](unsigned i, std::uint16_t bytes) {
+        rte_mbuf* const frame = frames[i];
+        frame->pkt_len = bytes;
+        frame->data_len = bytes;
+        return rte_pktmbuf_mtod(frame, std::uint8_t*);
+    });
+}
+
+std::vector<std::uint8_t> Generator::next_frame() {
+    std::vector<std::uint8_t> frame(kWrittenBytesMax);
+    std::size_t length = 0;
+    write(1, [&frame, &length](unsigned, unsigned bytes) {
+        length = bytes;
+        return frame.data();
+    });
+    frame.resize(length);
+    return frame;
 }
 
 }  // namespace posthaste::tools

@@ -1,112 +1,91 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Generator: writes complete frames, Ethernet to Posthaste header, at low cost.
+// Generator: writes the headers of frames, at a cost that does not depend on the number of agents.
 //
-// The destinations and their UDP checksums are computed at the start and stored in an array, which
-// is then read in order and repeated. To write a frame, it copies a template and replaces two
-// fields. So the cost does not depend on the number of agents. One thread.
+// Kinds, agents and UDP checksums are drawn at the start and stored on a tape, 16 bytes a frame.
+// The tape is read in order and repeated. Payloads are zeros and are not written: the buffers must
+// have zeros behind the headers, as if a card had put the payload there. One thread.
 #pragma once
 
-#include <array>
 #include <cstdint>
-#include <span>
-#include <string>
 #include <vector>
 
-#include "routing/base/address.h"
 #include "routing/base/agent_id.h"
-#include "routing/capability/offer.h"
-#include "routing/capability/provider.h"
-#include "routing/frame/message.h"
-#include "routing/identity/credentials.h"
+#include "tools/benchmark/population.h"
+#include "tools/benchmark/traffic.h"
 
 struct rte_mbuf;
 
 namespace posthaste::tools {
 
-// The id of agent `number`. Ids are evenly distributed.
-[[nodiscard]] routing::AgentId agent_id(std::uint64_t number) noexcept;
-
 struct GeneratorOptions {
-    routing::Mac source_mac;
-    routing::Mac destination_mac;
-    routing::IpAddress source;
-    routing::IpAddress destination;  // of the same family
-    routing::AgentId sender;
-    // Each frame comes from another agent: half of the agents send, and the other half receive.
-    bool many_senders = false;
-    std::uint32_t agents = 1;   // destinations are agents 0 .. agents - 1, at random
-    std::uint32_t targets = 0;  // 0: targets_for(agents)
-    unsigned payload = 0;       // bytes after the Posthaste header
-    bool relayed = false;       // as if sent by another router
-    // For frames to capabilities; then `agents` is the number of capabilities.
-    routing::Addressing addressing = routing::Addressing::agent;
-    routing::Strategy strategy = routing::Strategy::sticky;
-    std::uint32_t conversations = 0;  // open, each with one capability; 0: every frame begins one
-    // How providers offer the capabilities. If by a pattern, each frame carries the capability's
-    // name.
-    routing::OfferKind offered = routing::OfferKind::name;
-    const routing::SessionKey* tag_key = nullptr;  // of frames to agents; null: no tags
+    Population population;
+    Traffic traffic;
+    Link link;
+    std::uint32_t frames = 0;  // on the tape, at least a burst; 0: tape_frames_for(agents)
+    std::uint64_t seed = 0;
 };
 
-// Name and id of capability `number`. Capabilities offered by name differ from those offered by a
-// pattern. All names have the same length up to number 99 999 999.
-[[nodiscard]] std::string capability_name(std::uint64_t number,
-                                          routing::OfferKind offered = routing::OfferKind::name);
-[[nodiscard]] routing::AgentId capability_id(std::uint64_t number,
-                                             routing::OfferKind offered = routing::OfferKind::name);
-
-// Whether agent `number` is one of many senders.
-[[nodiscard]] constexpr bool is_sender(std::uint32_t number) noexcept {
-    return number % 2 == 0;
-}
-
-// A number of destinations that covers nearly all agents, within limits.
-[[nodiscard]] std::uint32_t targets_for(std::uint32_t agents) noexcept;
+// A length of the tape that covers nearly all agents, within limits.
+[[nodiscard]] std::uint32_t tape_frames_for(std::uint32_t agents) noexcept;
 
 class Generator {
   public:
-    static constexpr std::size_t kHeadBytes = 14 + 20 + 8 + 64;  // over IPv4
-    static constexpr std::size_t kNameTlvBytes = 32;  // follows the header if frames carry names
+    // No generator writes beyond this offset.
+    static constexpr std::size_t kWrittenBytesMax = sizeof(FrameHead::bytes);
 
     explicit Generator(const GeneratorOptions& options);
 
-    // Writes the next `count` frames into mbufs.
+    // Writes the next `count` frames into mbufs. Rewinds first if fewer are left.
     void fill(rte_mbuf** frames, std::uint16_t count) noexcept;
-    // Writes the next frame, frame_bytes() long.
-    void write(std::uint8_t* bytes) noexcept;
+    // The next frame, with its payload.
+    [[nodiscard]] std::vector<std::uint8_t> next_frame();
 
-    [[nodiscard]] unsigned frame_bytes() const noexcept { return frame_bytes_; }
+    // Begins the next lap. New conversations get other ids in each lap, unless a tag covers them.
+    // Message ids rise within a lap, and begin again with the next one.
+    void rewind() noexcept;
+
+    [[nodiscard]] std::size_t frames_left() const noexcept { return tape_.size() - next_; }
+
+    [[nodiscard]] unsigned mean_frame_bytes() const noexcept { return mean_frame_bytes_; }
 
   private:
-    struct Target {
-        routing::AgentId agent;
-        routing::AgentId sender;
-        std::uint16_t checksum;  // as it lies in the frame
-        std::uint32_t number;    // of the agent or capability
-        std::uint32_t conversation;
+    struct Item {
+        std::uint32_t to;           // seed of the agent; of a request: its conversation
+        std::uint32_t from;         // seed of the agent
+        std::uint32_t destination;  // index in destinations_
+        std::uint16_t checksum;     // as it lies in the frame
+        std::uint16_t form;
     };
 
-    void write_ip(const GeneratorOptions& options);
-    void write_template(const GeneratorOptions& options);
-    void write_names(const GeneratorOptions& options);
-    void draw_targets(const GeneratorOptions& options);
-    void add_tags(const routing::SessionKey& key);
-    [[nodiscard]] std::uint16_t checksum_of(const Target& target,
-                                            std::uint64_t tag = 0) const noexcept;
+    struct Form {
+        FrameHead head;
+        __m128i agent_mask;      // all ones if the destination is an agent
+        std::uint64_t lap_mask;  // all ones if the conversation id has the lap
+        // Where tag and digits go. If the frame has none, a place that is overwritten afterwards.
+        std::uint16_t tag_at;
+        std::uint16_t digits_at;
+    };
 
-    std::array<std::uint8_t, 2'048> frame_{};  // to the nil agent, without UDP checksum
-    std::uint64_t partial_sum_ = 0;            // over pseudo header and datagram of that
-    std::vector<Target> targets_;
-    std::vector<std::uint64_t> tags_;  // by target, if frames carry tags
-    // By number, if frames carry names.
-    using Name = std::array<std::uint8_t, kNameTlvBytes - 2>;
-    std::vector<Name> names_;
+    void add_forms(const GeneratorOptions& options);
+    void draw(const GeneratorOptions& options);
+    void seal(const Link& link);
+    // `place(i, bytes)` returns the buffer for the i-th frame, which has so many bytes.
+    template <std::size_t kOuterBytes, bool kHasTlvs, typename Place>
+    void write_as(unsigned count, Place place) noexcept;
+    template <typename Place>
+    void write(unsigned count, Place place) noexcept;
+
+    std::vector<Form> forms_;  // by kind
+    // Nil for frames to agents, the router's id, then the ids of the capabilities.
+    std::vector<routing::AgentId> destinations_;
+    std::vector<std::uint64_t> digits_;  // the end of the name, by destination
+    std::vector<Item> tape_;
+    std::vector<std::uint64_t> tags_;  // by place on the tape; empty if no frame has one
     std::size_t next_ = 0;
-    std::size_t shift_;  // how much longer the headers are than over IPv4
-    unsigned head_bytes_;
-    unsigned frame_bytes_;
-    bool many_senders_;
-    bool to_capabilities_;  // each frame has a conversation id
+    std::uint16_t lap_ = 0;
+    unsigned message_at_;
+    unsigned mean_frame_bytes_ = 0;
+    bool has_tlvs_ = false;
 };
 
 }  // namespace posthaste::tools

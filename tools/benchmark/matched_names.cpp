@@ -8,7 +8,6 @@
 #include "routing/capability/offer_names.h"
 #include "routing/pattern/pattern_directory.h"
 #include "routing/rib/capability_index.h"
-#include "tools/benchmark/generator.h"
 
 namespace posthaste::tools {
 
@@ -46,14 +45,13 @@ struct Patterns {
 
 }  // namespace
 
-tl::expected<void, std::string> put_matched_names(const MatchedNamesOptions& options,
+tl::expected<void, std::string> put_matched_names(const Population& population,
                                                   routing::ProviderSets& sets,
                                                   routing::Fib& fib) {
-    Patterns patterns(options.names);
+    Patterns patterns(population.capabilities);
     routing::CapabilityIndex index(patterns.names, sets, fib, {});
     std::vector<std::uint32_t> offers;
-    std::uint64_t next = 0;
-    for (std::uint32_t i = 0; i < options.names; ++i) {
+    for (std::uint32_t i = 0; i < population.capabilities; ++i) {
         const std::string glob = glob_of(capability_name(i, OfferKind::glob));
         auto read = routing::read_pattern(routing::PatternKind::glob, glob);
         const auto offer = patterns.names.hold(OfferKind::glob, glob);
@@ -62,9 +60,9 @@ tl::expected<void, std::string> put_matched_names(const MatchedNamesOptions& opt
         }
         offers.push_back(*offer);
         patterns.directory.add(*offer, std::move(*read), 0);
-        for (std::uint32_t provider = 0; provider < options.providers; ++provider) {
+        for (std::uint32_t provider = 0; provider < population.providers; ++provider) {
             routing::OfferChange change{.number = *offer};
-            change.provider.agent = agent_id(next++ % options.agents);
+            change.provider.agent = agent_id(population.provider(i, provider));
             index.apply(change, 0);
         }
         index.publish_all(0, kTableVersion);
@@ -72,7 +70,7 @@ tl::expected<void, std::string> put_matched_names(const MatchedNamesOptions& opt
     if (auto built = patterns.build(); !built.has_value()) {
         return built;
     }
-    for (std::uint32_t i = 0; i < options.names; ++i) {
+    for (std::uint32_t i = 0; i < population.capabilities; ++i) {
         const std::string name = capability_name(i, OfferKind::glob);
         const routing::AgentId id = capability_id(i, OfferKind::glob);
         const auto found = patterns.directory.look_up(id, name, Patterns::kNow);

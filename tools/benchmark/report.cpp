@@ -25,7 +25,7 @@ std::string line_of(const Row& row, const std::string& unit) {
     std::array<char, 256> text;
     std::snprintf(text.data(),
                   text.size(),
-                  "  %-34s %8.2f ns/%s %8.2f M%ss/s   (%.2f to %.2f ns)\n",
+                  "  %-34s %8.2f ns/%s %8.2f M%ss/s   (%.2f to %.2f ns)",
                   row.title.c_str(),
                   row.cost(),
                   unit.c_str(),
@@ -33,11 +33,21 @@ std::string line_of(const Row& row, const std::string& unit) {
                   unit.c_str(),
                   low,
                   high);
-    return text.data();
+    const std::string line = text.data();
+    if (!row.fast_path) {
+        return line + "\n";
+    }
+    std::snprintf(text.data(), text.size(), "  fast path %.0f %%\n", 100 * *row.fast_path);
+    return line + text.data();
 }
 
 std::string line_of(const Ratio& ratio) {
     std::array<char, 256> text;
+    if (ratio.goal == 0) {
+        std::snprintf(
+            text.data(), text.size(), "  %-58s %6.2f\n", ratio.title.c_str(), ratio.value);
+        return text.data();
+    }
     std::snprintf(text.data(),
                   text.size(),
                   "  %-58s %6.2f  goal: at %s %.2f%s\n",
@@ -105,9 +115,16 @@ std::string json_of(const Report& report) {
                                  {"m" + report.unit + "s_per_s", rounded(row.millions_per_s())},
                                  {"ns_least", rounded(low)},
                                  {"ns_most", rounded(high)}};
+        if (row.fast_path) {
+            made["rows"][row.key]["fast_path"] = rounded(*row.fast_path);
+        }
     }
     made["ratios"] = Json::object();
     for (const Ratio& ratio : report.ratios) {
+        if (ratio.goal == 0) {
+            made["ratios"][ratio.key] = {{"value", rounded(ratio.value)}};
+            continue;
+        }
         made["ratios"][ratio.key] = {{"value", rounded(ratio.value)},
                                      {"goal", ratio.goal},
                                      {"goal_is", ratio.at_most ? "at most" : "at least"},

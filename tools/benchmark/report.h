@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,7 +16,8 @@ namespace posthaste::tools {
 struct Row {
     std::string key;
     std::string title;
-    std::vector<double> ns;  // cost of one unit, for each repetition
+    std::vector<double> ns;             // cost of one unit, for each repetition
+    std::optional<double> fast_path{};  // its share of the frames, in rows of a router
 
     [[nodiscard]] double cost() const { return median(ns); }
 
@@ -29,7 +31,7 @@ struct Ratio {
     std::string key;
     std::string title;
     double value = 0;
-    double goal = 0;
+    double goal = 0;       // 0: none
     bool at_most = false;  // the goal is a maximum; otherwise a minimum
 
     [[nodiscard]] bool reached() const { return at_most ? value <= goal : value >= goal; }

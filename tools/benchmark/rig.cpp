@@ -3,76 +3,36 @@
 
 #include <rte_cycles.h>
 #include <rte_ethdev.h>
+#include <rte_launch.h>
 #include <rte_mbuf.h>
 
 #include <algorithm>
+#include <array>
+#include <cstring>
+#include <functional>
+#include <utility>
 
-#include "routing/capability/capability_name.h"
-#include "routing/memory_estimate.h"
+#include "controlplane/policy/policy_rules.h"
+#include "controlplane/workers/port_options.h"
+#include "controlplane/workers/port_views.h"
+#include "controlplane/workers/worker_options.h"
 #include "tools/benchmark/instructions.h"
-#include "tools/benchmark/matched_names.h"
 
 namespace posthaste::tools {
 
-using dataplane::ForwardingState;
-using dataplane::Worker;
-
 namespace {
 
-constexpr unsigned kPorts = 2;
 constexpr unsigned kTurnsPerClockRead = 64;
-constexpr std::uint32_t kMbufs = 8'191;
-constexpr std::uint64_t kOtherMemory = 96U << 20;  // mbufs, rings, rte_malloc's own
-constexpr std::uint32_t kConversations = 30'000;   // open at a time
-constexpr std::uint32_t kFlowCacheEntries = 131'072;
 
-// All agents have the same key, each in its own slot.
-constexpr routing::SessionKey kRigSession{
-    .bytes = {1, 2, 3}, .rules_version = routing::SessionKey::kFirstRules, .is_secret = true};
-
-routing::Mac mac(std::uint8_t last) {
-    return {{2, 0, 0, 0, 0, last}};
-}
-
-routing::IpAddress ipv4(std::uint8_t third, std::uint8_t last) {
-    return {{10, 0, third, last}, routing::Family::ipv4};
-}
-
-routing::IpAddress ipv6(std::uint8_t third, std::uint8_t last) {
-    routing::IpAddress address{{0xfd}, routing::Family::ipv6};
-    address.bytes[7] = third;
-    address.bytes[15] = last;
-    return address;
-}
-
-GeneratorOptions generator_options(const RigOptions& rig, Traffic traffic) {
-    GeneratorOptions made;
-    made.source_mac = mac(9);
-    made.destination_mac = mac(1);
-    made.source = rig.ipv6 ? ipv6(0, 9) : ipv4(0, 9);
-    made.destination = rig.ipv6 ? ipv6(0, 1) : ipv4(0, 1);
-    made.sender = agent_id(rig.agents);
-    const bool to_agents = traffic == Traffic::agents || traffic >= Traffic::keyed;
-    made.many_senders = rig.many_senders && to_agents;
-    made.tag_key = traffic == Traffic::tagged ? &kRigSession : nullptr;
-    made.agents = rig.agents;
-    made.payload = rig.payload;
-    made.relayed = !rig.edge;
-    if (!to_agents) {
-        made.agents = rig.capabilities;
-        made.targets = targets_for(rig.agents);
-        made.addressing = rig.addressing;
-        made.strategy = rig.strategy;
-        made.conversations = traffic == Traffic::offered_anew ? 0 : kConversations;
+// The plan with the largest pool. A worker uses only the few mbufs of its cache, so a larger pool
+// costs the other scenarios nothing.
+controlplane::MemoryPlan largest_plan(const std::vector<Scenario>& scenarios) {
+    controlplane::MemoryPlan largest;
+    for (const Scenario& scenario : scenarios) {
+        const controlplane::MemoryPlan plan = controlplane::plan_memory(scenario.config);
+        largest = plan.frame_pool > largest.frame_pool ? plan : largest;
     }
-    if (traffic == Traffic::matched) {
-        made.offered = routing::OfferKind::glob;
-    }
-    return made;
-}
-
-std::uint64_t cycles_now() noexcept {
-    return rte_rdtsc();
+    return largest;
 }
 
 std::uint16_t fill_frames(std::uint16_t /*port*/,
@@ -81,15 +41,28 @@ std::uint16_t fill_frames(std::uint16_t /*port*/,
                           std::uint16_t count,
                           std::uint16_t /*room*/,
                           void* filling) {
-    (*static_cast<Generator**>(filling))->fill(frames, count);
+    if (count > 0) {
+        (*static_cast<Generator**>(filling))->fill(frames, count);
+    }
     return count;
 }
 
-template <typename Turn>
-Rig::Turned turn_for(std::uint64_t cycles, Turn&& turn) noexcept {
+// Clears the first `*bytes` of the frame in an mbuf.
+void clear_frame(rte_mempool* /*pool*/, void* bytes, void* mbuf, unsigned /*index*/) {
+    auto* const buffer = static_cast<std::uint8_t*>(static_cast<rte_mbuf*>(mbuf)->buf_addr);
+    std::memset(buffer + RTE_PKTMBUF_HEADROOM, 0, *static_cast<std::size_t*>(bytes));
+}
+
+void clear_frames(rte_mempool* pool, std::size_t bytes) noexcept {
+    rte_mempool_obj_iter(pool, clear_frame, &bytes);
+}
+
+// Calls `turn` until `cycles` have passed, or `may_go_on` says no.
+template <typename Turn, typename Condition>
+Rig::Turned turn_while(std::uint64_t cycles, Turn turn, Condition may_go_on) noexcept {
     Rig::Turned total;
     const std::uint64_t start = rte_rdtsc();
-    while (total.cycles < cycles) {
+    while (total.cycles < cycles && may_go_on()) {
         for (unsigned i = 0; i < kTurnsPerClockRead; ++i) {
             total.frames += turn();
         }
@@ -98,219 +71,284 @@ Rig::Turned turn_for(std::uint64_t cycles, Turn&& turn) noexcept {
     return total;
 }
 
+template <typename Turn>
+Rig::Turned turn_for(std::uint64_t cycles, Turn turn) noexcept {
+    return turn_while(cycles, turn, [] { return true; });
+}
+
+// Empty if the worker has sent every frame, or shed it where it may.
+std::string losses_of(const dataplane::WorkerCounters& counters, bool may_shed) {
+    const dataplane::PortCounters& in = counters.port[kIngressPort];
+    const std::uint64_t shed = in.drops[static_cast<std::size_t>(routing::Drop::shed)].read();
+    if (in.received.read() > 0 &&
+        in.received.read() + in.copied.read() == in.sent.read() + (may_shed ? shed : 0)) {
+        const bool sent_all = std::ranges::all_of(counters.port, [](const auto& out) {
+            return out.queued.read() == out.transmitted.read();
+        });
+        return sent_all ? "" : "a port did not take every frame";
+    }
+    std::string text = "the router received " + std::to_string(in.received.read()) +
+                       " frames, copied " + std::to_string(in.copied.read()) + " and sent " +
+                       std::to_string(in.sent.read());
+    for (unsigned why = 0; why < routing::kDropCount; ++why) {
+        if (in.drops[why].read() != 0) {
+            text += "; " + std::string(routing::name_of(static_cast<routing::Drop>(why))) + ": " +
+                    std::to_string(in.drops[why].read());
+        }
+    }
+    return text;
+}
+
 }  // namespace
 
-std::uint64_t Rig::eal_bytes(const RigOptions& options) {
-    const std::uint32_t routes = options.agents + options.capability_entries() + 1;
-    return routing::Fib::planned_heap_bytes(routes, 0, true) + kOtherMemory;
+unsigned RigOptions::workers() const {
+    unsigned most = 1;
+    for (const Scenario& scenario : scenarios) {
+        most = std::max(most, scenario.config.dataplane.workers);
+    }
+    return most;
 }
 
-Rig::Rig(const RigOptions& options) : options_(options), qsbr_(1) {
-    const std::size_t kinds = options.matched_names()                            ? 4
-                              : options.addressing == routing::Addressing::agent ? 1
-                                                                                 : 2;
-    for (std::size_t i = 0; i < subjects_.size(); ++i) {
-        if (i >= kinds && !(options.identity && static_cast<Traffic>(i) >= Traffic::keyed)) {
-            continue;
+std::uint64_t RigOptions::eal_bytes() const {
+    std::uint64_t bytes = largest_plan(scenarios).total_bytes();
+    std::vector<Layout> layouts = {scenarios[0].layout};
+    for (const Scenario& scenario : scenarios) {
+        const controlplane::MemoryPlan plan = controlplane::plan_memory(scenario.config);
+        bytes += plan.route_caches + plan.rings;
+        if (std::ranges::find(layouts, scenario.layout) == layouts.end()) {
+            layouts.push_back(scenario.layout);
+            bytes += plan.fib;
         }
-        subjects_[i].generator =
-            std::make_unique<Generator>(generator_options(options, static_cast<Traffic>(i)));
     }
-    filling_ = subjects_[0].generator.get();
+    return bytes;
 }
 
-tl::expected<std::unique_ptr<Rig>, std::string> Rig::open(const RigOptions& options) {
-    std::unique_ptr<Rig> rig(new Rig(options));
-    for (const auto step :
-         {&Rig::open_ports, &Rig::fill_table, &Rig::fill_capabilities, &Rig::start}) {
-        if (auto done = ((*rig).*step)(); !done.has_value()) {
-            return tl::unexpected(done.error());
+// DPDK has no more devices than a router has ports. Without load, this one serves as an idle port.
+std::string clocked_device() {
+    return null_device(controlplane::kPortsMax - 1);
+}
+
+double fast_path_share(const dataplane::WorkerCounters& counters) noexcept {
+    const auto frames = [&counters](dataplane::Stage stage) {
+        return static_cast<double>(counters.stage[static_cast<std::size_t>(stage)].frames.read());
+    };
+    return 1 - frames(dataplane::Stage::parse) / std::max(frames(dataplane::Stage::receive), 1.0);
+}
+
+double Rig::Turned::ns_per_frame() const {
+    return static_cast<double>(cycles) * 1e9 / static_cast<double>(rte_get_tsc_hz()) /
+           static_cast<double>(std::max<std::uint64_t>(frames, 1));
+}
+
+Rig::Rig(RigOptions options)
+    : options_(std::move(options)), qsbr_(options_.workers()), filling_(options_.workers()) {}
+
+tl::expected<std::unique_ptr<Rig>, std::string> Rig::open(RigOptions options) {
+    std::unique_ptr<Rig> rig(new Rig(std::move(options)));
+    auto pool =
+        dataplane::create_pool(controlplane::frame_pool_options(largest_plan(rig->scenarios())));
+    if (!pool.has_value()) {
+        return tl::unexpected(pool.error());
+    }
+    rig->pool_ = std::move(*pool);
+    clear_frames(rig->pool_.get(),
+                 rte_pktmbuf_data_room_size(rig->pool_.get()) - RTE_PKTMBUF_HEADROOM);
+    for (const Scenario& scenario : rig->scenarios()) {
+        const auto added =
+            rig->open_devices(scenario).and_then([&] { return rig->add_router(scenario); });
+        if (!added.has_value()) {
+            return tl::unexpected(added.error());
         }
     }
+    rig->select(0);
     return rig;
 }
 
-Rig::~Rig() {
-    if (subjects_[0].worker != nullptr) {
-        qsbr_.offline(0);
-    }
-}
-
-tl::expected<void, std::string> Rig::open_ports() {
-    dataplane::PoolOptions pool;
-    pool.name = "bench";
-    pool.mbufs = kMbufs;
-    auto made = dataplane::create_pool(pool);
-    if (!made.has_value()) {
-        return tl::unexpected(made.error());
-    }
-    pool_ = std::move(*made);
-    for (unsigned i = 0; i < kPorts; ++i) {
-        dataplane::PortOptions port;
-        port.name = "bench" + std::to_string(i);
-        port.device = "net_null" + std::to_string(i) + ",size=" + std::to_string(frame_bytes());
-        port.pool = pool_.get();
-        auto opened = dataplane::Port::open(port);
+// Opens those that are not open yet, with queues for all workers of the rig.
+tl::expected<void, std::string> Rig::open_devices(const Scenario& scenario) {
+    for (const controlplane::PortConfig& port : scenario.config.ports) {
+        if (devices_.contains(port.device)) {
+            continue;
+        }
+        dataplane::PortOptions options =
+            controlplane::port_options(scenario.config, port, pool_.get());
+        options.rx_queues = options.tx_queues = static_cast<std::uint16_t>(filling_.size());
+        auto opened = dataplane::Port::open(options);
         if (!opened.has_value()) {
             return tl::unexpected(opened.error());
         }
-        ports_.push_back(std::move(*opened));
-    }
-    if (rte_eth_add_rx_callback(ports_[kIngress]->ethdev(), 0, fill_frames, &filling_) == nullptr) {
-        return tl::unexpected(std::string("this DPDK has no rx callbacks"));
+        const dataplane::Port& device = *(devices_[port.device] = std::move(*opened));
+        if (port.device == clocked_device()) {
+            ring_ = std::make_unique<ClockedRing>(device, pool_.get());
+        } else if (port.device != null_device(kIngressPort)) {
+            continue;
+        }
+        for (std::uint16_t queue = 0; queue < options.rx_queues; ++queue) {
+            if (rte_eth_add_rx_callback(device.ethdev(), queue, fill_frames, &filling_[queue]) ==
+                nullptr) {
+                return tl::unexpected(std::string("this DPDK has no rx callbacks"));
+            }
+        }
     }
     return {};
 }
 
-routing::FibEntry Rig::route(std::uint32_t number) const noexcept {
-    const bool sender = number == options_.agents || (options_.many_senders && is_sender(number));
-    routing::FibEntry entry;
-    entry.agent = agent_id(number);
-    entry.version = number + 1;  // as the control thread gives each its own
-    if (!sender && options_.remote) {
-        entry.kind = routing::RouteKind::remote;
-        entry.endpoint.adjacency = 0;
-        entry.router = 0;
-        return entry;
+tl::expected<Tables*, std::string> Rig::tables_for(const Scenario& scenario) {
+    for (const auto& tables : tables_) {
+        if (tables->layout() == scenario.layout) {
+            return tables.get();
+        }
     }
-    entry.endpoint.port = sender ? kIngress : kEgress;
-    const std::uint8_t net = sender ? 0 : 1;
-    entry.endpoint.ip = options_.ipv6 ? ipv6(net, 9) : ipv4(net, 9);
-    entry.endpoint.mac = mac(9);
-    entry.endpoint.udp_port = 5'000;
-    return entry;
-}
-
-tl::expected<void, std::string> Rig::fill_table() {
-    routing::FibOptions table;
-    table.name = "bench";
-    table.capacity = options_.agents + options_.capability_entries() + 1;  // and the sender
-    table.key = routing::KeyHash::random_key();
-    auto made = routing::Fib::create(table, qsbr_);
+    const controlplane::Config& config = scenario.config;
+    auto made = Tables::create(controlplane::fib_options(config, controlplane::plan_memory(config)),
+                               options_.population,
+                               scenario.layout,
+                               qsbr_);
     if (!made.has_value()) {
         return tl::unexpected(made.error());
     }
-    fib_ = std::move(*made);
-    for (std::uint32_t i = 0; i <= options_.agents; ++i) {
-        if (!fib_->set(route(i), 0)) {
-            return tl::unexpected("the table refused agent " + std::to_string(i));
-        }
-        if (options_.identity) {
-            fib_->session_keys().set(fib_->find(agent_id(i))->agent_slot, kRigSession);
-        }
+    return tables_.emplace_back(std::move(*made)).get();
+}
+
+tl::expected<void, std::string> Rig::publish_state(Router& router) {
+    const Scenario& scenario = *router.scenario;
+    const auto policies =
+        controlplane::build_policies(controlplane::policy_source(scenario.config));
+    if (!policies.has_value()) {
+        return tl::unexpected(policies.error().text);
     }
+    std::vector<controlplane::PortStatus> ports;
+    for (const controlplane::PortConfig& port : scenario.config.ports) {
+        ports.push_back(controlplane::status_of(*devices_.at(port.device)));
+        ports.back().mtu = port.mtu;  // another scenario may have opened the device
+    }
+    ports[kIngressPort].partial_checksums = scenario.partial_checksums;
+    router.ingress = ports[kIngressPort].ethdev;
+    router.egress = ports[scenario.layout.egress].ethdev;
+    auto state = std::make_unique<dataplane::ForwardingState>(
+        controlplane::configured_state(scenario.config, ports));
+    dataplane::Adjacency& other_router = state->adjacencies.emplace_back();
+    other_router.used = other_router.resolved = true;
+    other_router.port = scenario.layout.egress;
+    other_router.udp_port = scenario.config.dataplane.udp_port;
+    other_router.ip = host_ip(routing::Family::ipv4, other_router.port, kOtherRouterHost);
+    other_router.mac = host_mac(kOtherRouterHost);
+    state->policies = policies->set;
+    state->prepare();
+    router.forwarding =
+        std::make_unique<routing::Published<dataplane::ForwardingState>>(qsbr_, std::move(state));
     return {};
 }
 
-// Capability c's providers are the next so many agents after those of c - 1, round and round.
-tl::expected<void, std::string> Rig::fill_capabilities() {
-    sets_ = std::make_unique<routing::ProviderSets>(qsbr_, options_.capability_entries());
-    if (options_.addressing == routing::Addressing::agent) {
-        return {};
+tl::expected<void, std::string> Rig::add_router(const Scenario& scenario) {
+    const controlplane::Config& config = scenario.config;
+    const auto tables = tables_for(scenario);
+    if (!tables.has_value()) {
+        return tl::unexpected(tables.error());
     }
-    std::uint64_t next = 0;
-    std::vector<routing::ProviderChange> changes(options_.providers);
-    for (std::uint32_t i = 0; i < options_.capabilities; ++i) {
-        for (routing::ProviderChange& change : changes) {
-            const routing::FibEntry& entry = *fib_->find(agent_id(next++ % options_.agents));
-            change.provider.agent = entry.agent;
-            change.provider.agent_slot = entry.agent_slot;
-        }
-        const std::uint32_t number = sets_->take_number();
-        sets_->publish(number, routing::ProviderSet::make(nullptr, changes));
-        routing::FibEntry entry;
-        entry.agent = routing::capability_key(capability_id(i));
-        entry.kind = routing::RouteKind::capability;
-        entry.set_provider_set(number);
-        if (!fib_->set(entry, 0)) {
-            return tl::unexpected("the table refused capability " + std::to_string(i));
-        }
+    Router& router = routers_.emplace_back();
+    router.scenario = &scenario;
+    router.tables = *tables;
+    if (auto published = publish_state(router); !published.has_value()) {
+        return published;
     }
-    if (!options_.matched_names()) {
-        return {};
+    std::vector<controlplane::DeviceQueues> queues;
+    for (const controlplane::PortConfig& port : config.ports) {
+        queues.push_back(
+            controlplane::device_queues(*devices_.at(port.device), config.dataplane.workers));
+        queues.back().rx_queues = port.queues;
     }
-    return put_matched_names({.agents = options_.agents,
-                              .names = options_.capabilities,
-                              .providers = options_.providers},
-                             *sets_,
-                             *fib_);
-}
-
-std::unique_ptr<const ForwardingState> Rig::state_for(Traffic traffic) const {
-    auto forwarding = std::make_unique<ForwardingState>();
-    for (std::uint8_t i = 0; i < kPorts; ++i) {
-        dataplane::PortView view;
-        view.ethdev = ports_[i]->ethdev();
-        view.up = true;
-        view.wants_keys = traffic >= Traffic::keyed;
-        view.source_check = traffic == Traffic::tagged ? dataplane::SourceCheck::tag
-                                                       : dataplane::SourceCheck::strict;
-        view.rules.mac = mac(1);
-        view.rules.edge = i == kEgress ? !options_.remote : options_.edge;
-        view.role = view.rules.edge ? dataplane::Role::edge : dataplane::Role::fabric;
-        view.rules.ipv4_count = 1;
-        view.rules.ipv4[0] = ipv4(i, 1);
-        view.rules.ipv6_count = 1;
-        view.rules.ipv6[0] = ipv6(i, 1);
-        forwarding->ports.push_back(view);
-    }
-    dataplane::Adjacency router;
-    router.used = router.resolved = true;
-    router.port = kEgress;
-    router.udp_port = routing::kUdpPortDefault;
-    router.ip = ipv4(1, 7);
-    router.mac = mac(7);
-    forwarding->adjacencies.push_back(router);
-    forwarding->fan_out_max = dataplane::ForwardingState::kFanOutMax;
-    forwarding->prepare();
-    return forwarding;
-}
-
-tl::expected<void, std::string> Rig::start() {
-    dataplane::WorkerOptions worker;
-    worker.clock = {rte_rdtsc(), rte_get_tsc_hz() / 1'000};
-    worker.rx = {{kIngress, 0}};
-    worker.tx = {{0, nullptr, true}, {0, nullptr, true}};
-    worker.shed = false;
-    worker.burst = static_cast<std::uint16_t>(options_.burst);
-    worker.pool = pool_.get();
-    worker.conversations = kFlowCacheEntries;
-    for (std::size_t i = 0; i < subjects_.size(); ++i) {
-        Subject& subject = subjects_[i];
-        if (subject.generator == nullptr) {
-            continue;
-        }
-        forwarding_[i] = std::make_unique<routing::Published<ForwardingState>>(
-            qsbr_, state_for(static_cast<Traffic>(i)));
-        routing::ResolverOptions options;
-        options.cycles = cycles_now;
-        auto resolver = routing::Resolver::create(*fib_, options);
+    const dataplane::CoarseClock clock = controlplane::start_clock();
+    GeneratorOptions frames = generator_options(scenario, options_.population);
+    for (unsigned id = 0; id < config.dataplane.workers; ++id) {
+        dataplane::WorkerOptions options = controlplane::worker_options(config);
+        controlplane::assign_queues(options, id, config, queues);
+        options.clock = clock;
+        options.pool = pool_.get();
+        auto resolver = routing::Resolver::create(
+            router.tables->fib(),
+            controlplane::resolver_options(config, controlplane::plan_memory(config)));
         if (resolver == nullptr) {
-            return tl::unexpected(std::string("no memory for a resolver"));
+            return tl::unexpected(std::string("no memory for a route cache"));
         }
-        subject.worker = std::make_unique<Worker>(
-            worker, *forwarding_[i], *fib_, *sets_, qsbr_, std::move(resolver));
+        router.workers.push_back(std::make_unique<dataplane::Worker>(options,
+                                                                     *router.forwarding,
+                                                                     router.tables->fib(),
+                                                                     router.tables->sets(),
+                                                                     qsbr_,
+                                                                     std::move(resolver)));
+        frames.seed = id;
+        router.generators.push_back(std::make_unique<Generator>(frames));
     }
-    qsbr_.online(0);
     return {};
 }
 
-Rig::Turned Rig::forward(std::uint64_t cycles, Traffic traffic) noexcept {
-    const Subject& subject = subjects_[static_cast<std::size_t>(traffic)];
-    const dataplane::Counter& sent = counters(traffic).port[kIngress].sent;
+void Rig::select(std::size_t scenario) noexcept {
+    Router& router = routers_[scenario];
+    if (std::exchange(selected_, &router) == &router) {
+        return;
+    }
+    // The headers of the last scenario may reach into the payloads of this one.
+    clear_frames(pool_.get(), Generator::kWrittenBytesMax);
+    std::ranges::transform(router.generators, filling_.begin(), &std::unique_ptr<Generator>::get);
+    if (router.scenario->config.ports[kIngressPort].wants_tags() ||
+        router.scenario->traffic.has(Purpose::heartbeat)) {
+        router.tables->begin_sessions();
+    }
+}
+
+// A router refuses a heartbeat with an old message id. So the sessions begin anew with each lap of
+// a tape that has heartbeats, while the time does not count.
+Rig::Turned Rig::run_worker(unsigned id, std::uint64_t cycles) noexcept {
+    dataplane::Worker& worker = *selected_->workers[id];
+    Generator& generator = *selected_->generators[id];
+    const bool has_heartbeats = selected_->scenario->traffic.has(Purpose::heartbeat);
+    const auto lap_goes_on = [&generator, has_heartbeats] {
+        return !has_heartbeats ||
+               generator.frames_left() >= kTurnsPerClockRead * dataplane::kBurstMax;
+    };
+    const auto turn = [&worker] { return worker.run_once(rte_rdtsc()); };
+    const dataplane::Counter& sent = worker.counters().port[kIngressPort].sent;
     const std::uint64_t before = sent.read();
-    filling_ = subject.generator.get();
-    Turned turned = turn_for(cycles, [&subject] { return subject.worker->run_once(rte_rdtsc()); });
-    filling_ = subjects_[0].generator.get();
-    turned.frames = sent.read() - before;  // run_once() counts a frame on receive and on send
-    return turned;
+    std::uint64_t spent = 0;
+    qsbr_.online(id);
+    while (spent < cycles) {
+        if (!lap_goes_on()) {
+            generator.rewind();
+            selected_->tables->begin_sessions();
+        }
+        spent += turn_while(cycles - spent, turn, lap_goes_on).cycles;
+    }
+    qsbr_.offline(id);
+    return {sent.read() - before, spent};  // run_once() counts a frame on receive and on send
+}
+
+Rig::Turned Rig::forward(std::uint64_t cycles) noexcept {
+    const auto workers = static_cast<unsigned>(selected_->workers.size());
+    std::vector<Turned> turned(workers);
+    std::function<void(unsigned)> run = [&](unsigned id) { turned[id] = run_worker(id, cycles); };
+    for (unsigned id = 1; id < workers; ++id) {
+        const auto on_lcore = [](void* job) {
+            (*static_cast<std::function<void(unsigned)>*>(job))(rte_lcore_id());
+            return 0;
+        };
+        rte_eal_remote_launch(on_lcore, &run, id);
+    }
+    run(0);
+    rte_eal_mp_wait_lcore();
+    Turned all;
+    for (const Turned& one : turned) {
+        all.frames += one.frames;
+        all.cycles = std::max(all.cycles, one.cycles);
+    }
+    return all;
 }
 
 unsigned Rig::pass_burst() noexcept {
     std::array<rte_mbuf*, dataplane::kBurstMax> frames;
     const std::uint16_t got = rte_eth_rx_burst(
-        ports_[kIngress]->ethdev(), 0, frames.data(), static_cast<std::uint16_t>(options_.burst));
-    const std::uint16_t sent = rte_eth_tx_burst(ports_[kEgress]->ethdev(), 0, frames.data(), got);
+        selected_->ingress, 0, frames.data(), selected_->scenario->config.dataplane.burst);
+    const std::uint16_t sent = rte_eth_tx_burst(selected_->egress, 0, frames.data(), got);
     if (sent < got) {
         rte_pktmbuf_free_bulk(frames.data() + sent, static_cast<unsigned>(got - sent));
     }
@@ -321,27 +359,28 @@ Rig::Turned Rig::pass(std::uint64_t cycles) noexcept {
     return turn_for(cycles, [this] { return pass_burst(); });
 }
 
-double Rig::own_instructions(Traffic traffic) {
+double Rig::own_instructions() {
     constexpr unsigned kFrames = 128;  // enough for a mean, and a second or two to count
-    const unsigned turns = std::max(1U, kFrames / options_.burst);
-    const Subject& subject = subjects_[static_cast<std::size_t>(traffic)];
-    filling_ = subject.generator.get();
+    const unsigned burst = selected_->scenario->config.dataplane.burst;
+    const unsigned turns = std::max(1U, kFrames / burst);
+    dataplane::Worker& worker = *selected_->workers[0];
     // The clock stands still. Stepping is so slow that each burst would else do the work that a
     // worker does once in a millisecond.
     const std::uint64_t now = rte_rdtsc();
-    subject.worker->run_once(now);
-    const std::uint64_t whole = count_instructions([&subject, turns, now] {
+    qsbr_.online(0);
+    worker.run_once(now);
+    const std::uint64_t whole = count_instructions([&worker, turns, now] {
         for (unsigned i = 0; i < turns; ++i) {
-            subject.worker->run_once(now);
+            worker.run_once(now);
         }
     });
+    qsbr_.offline(0);
     const std::uint64_t others = count_instructions([this, turns] {
         for (unsigned i = 0; i < turns; ++i) {
             pass_burst();
         }
     });
-    filling_ = subjects_[0].generator.get();
-    return static_cast<double>(whole - others) / (turns * options_.burst);
+    return static_cast<double>(whole - others) / (turns * burst);
 }
 
 Rig::Turned Rig::generate(std::uint64_t cycles) noexcept {
@@ -350,7 +389,7 @@ Rig::Turned Rig::generate(std::uint64_t cycles) noexcept {
         return {};
     }
     const Turned turned = turn_for(cycles, [this, &frames] {
-        filling_->fill(frames.data(), frames.size());
+        filling_[0]->fill(frames.data(), frames.size());
         return static_cast<unsigned>(frames.size());
     });
     rte_pktmbuf_free_bulk(frames.data(), frames.size());
@@ -358,23 +397,18 @@ Rig::Turned Rig::generate(std::uint64_t cycles) noexcept {
 }
 
 tl::expected<void, std::string> Rig::close() {
-    for (const Subject& subject : subjects_) {
-        if (subject.worker == nullptr) {
-            continue;
-        }
-        subject.worker->drain(rte_rdtsc());
-        const dataplane::PortCounters& in = subject.worker->counters().port[kIngress];
-        if (in.received.read() == 0 || in.received.read() + in.copied.read() != in.sent.read()) {
-            return tl::unexpected("the router received " + std::to_string(in.received.read()) +
-                                  " frames, copied " + std::to_string(in.copied.read()) +
-                                  " and sent " + std::to_string(in.sent.read()));
-        }
-        const dataplane::PortCounters& out = subject.worker->counters().port[kEgress];
-        if (out.queued.read() != out.transmitted.read()) {
-            return tl::unexpected(std::string("the egress port did not take every frame"));
+    for (const Router& router : routers_) {
+        const bool may_shed =
+            router.scenario->config.ports[kIngressPort].device == clocked_device();
+        for (const auto& worker : router.workers) {
+            worker->drain(rte_rdtsc());
+            if (const std::string lost = losses_of(worker->counters(), may_shed); !lost.empty()) {
+                return tl::unexpected(router.scenario->title + ": " + lost);
+            }
         }
     }
-    ports_.clear();
+    ring_.reset();
+    devices_.clear();
     if (!dataplane::pool_full(pool_.get())) {
         return tl::unexpected(std::to_string(dataplane::pool_in_use(pool_.get())) +
                               " mbufs did not come back");

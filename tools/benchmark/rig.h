@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rig: a router without its control thread, in this process: two net_null ports, the tables, and a
-// worker and a frame generator for each kind of traffic. One thread does everything.
+// Rig: routers without their control thread, in this process. Each scenario has its own workers and
+// generators, built from its Config as the router builds them. The scenarios share net_null
+// devices and one pool, and those of one layout share their tables. One scenario runs at a time.
 #pragma once
 
-#include <array>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <tl/expected.hpp>
@@ -16,113 +17,109 @@
 #include "dataplane/worker.h"
 #include "routing/base/published.h"
 #include "routing/base/qsbr_domain.h"
-#include "routing/lookup/fib.h"
+#include "tools/benchmark/clocked_ring.h"
 #include "tools/benchmark/generator.h"
+#include "tools/benchmark/scenario.h"
+#include "tools/benchmark/tables.h"
 
 namespace posthaste::tools {
 
 struct RigOptions {
-    std::uint32_t agents = 1'000'000;
-    unsigned burst = dataplane::kBurstMax;  // frames received at once
-    unsigned payload = 0;
-    bool edge = true;     // ingress is an edge port; otherwise a fabric port
-    bool remote = false;  // the receivers are at another router, and egress is a fabric port
-    bool ipv6 = false;
-    bool many_senders = false;  // see GeneratorOptions
-    bool identity = false;      // also Traffic::keyed and Traffic::tagged
-    // If not `agent`, there are also frames to capabilities, each with this many providers.
-    routing::Addressing addressing = routing::Addressing::agent;
-    routing::Strategy strategy = routing::Strategy::sticky;
-    std::uint32_t capabilities = 1'000;
-    std::uint32_t providers = 1'000;
+    Population population;
+    std::vector<Scenario> scenarios;  // at least one
 
-    // To any provider, there are also frames to names that only patterns match: as many names, with
-    // as many providers.
-    [[nodiscard]] bool matched_names() const noexcept {
-        return addressing == routing::Addressing::capability_any;
-    }
-
-    // Entries in the table for capabilities.
-    [[nodiscard]] std::uint32_t capability_entries() const noexcept {
-        return matched_names() ? 2 * capabilities : capabilities;
-    }
+    // The most that a scenario has. Worker n runs on lcore n.
+    [[nodiscard]] unsigned workers() const;
+    // Memory that EAL needs for the rig.
+    [[nodiscard]] std::uint64_t eal_bytes() const;
 };
 
-// Kinds of frames: to agents; to capabilities offered by name, with an open or a new conversation;
-// to capabilities matched by a pattern. The last ones carry the name. Then frames to
-// agents from a port that demands keys, and from one that demands tags.
-enum class Traffic : std::uint8_t { agents, offered, offered_anew, matched, keyed, tagged };
-inline constexpr std::array kTrafficNames = {
-    "agents", "offered", "offered_anew", "matched", "keyed", "tagged"};
+// The device of an ingress that receives from Rig::ring().
+[[nodiscard]] std::string clocked_device();
+
+// The share of the received frames that the fast path took.
+[[nodiscard]] double fast_path_share(const dataplane::WorkerCounters& counters) noexcept;
 
 class Rig {
   public:
-    static constexpr std::uint16_t kIngress = 0;
-    static constexpr std::uint16_t kEgress = 1;
-
-    // Memory that EAL needs for a rig.
-    [[nodiscard]] static std::uint64_t eal_bytes(const RigOptions& options);
-    [[nodiscard]] static tl::expected<std::unique_ptr<Rig>, std::string> open(
-        const RigOptions& options);
-    ~Rig();
+    [[nodiscard]] static tl::expected<std::unique_ptr<Rig>, std::string> open(RigOptions options);
     Rig(const Rig&) = delete;
     Rig& operator=(const Rig&) = delete;
 
     struct Turned {
         std::uint64_t frames = 0;  // sent
         std::uint64_t cycles = 0;
+
+        [[nodiscard]] double ns_per_frame() const;
     };
 
-    // Runs the whole worker for `cycles` of the TSC.
-    [[nodiscard]] Turned forward(std::uint64_t cycles, Traffic traffic) noexcept;
+    // Chooses the scenario that the following calls run.
+    void select(std::size_t scenario) noexcept;
+    // Runs its workers for `cycles` of the TSC.
+    Turned forward(std::uint64_t cycles) noexcept;
+
+    // Runs them for a part of that time, since other scenarios have used the processor's caches.
+    void warm_up(std::uint64_t cycles) noexcept { forward(cycles / 8); }
+
     // Receives and sends, with nothing in between. The generator writes the headers on receive.
     [[nodiscard]] Turned pass(std::uint64_t cycles) noexcept;
     // Runs only the generator, on the same few mbufs.
     [[nodiscard]] Turned generate(std::uint64_t cycles) noexcept;
-
     // The instructions that the worker executes for each frame, less those of pass().
-    [[nodiscard]] double own_instructions(Traffic traffic);
+    [[nodiscard]] double own_instructions();
 
-    // Checks that every received frame was sent, and that all mbufs are free. Afterwards only the
-    // destructor may be called.
+    // Checks that every received frame was sent, and that all mbufs are free. Frames from ring()
+    // may be shed. Afterwards only the destructor may be called.
     [[nodiscard]] tl::expected<void, std::string> close();
 
-    [[nodiscard]] const dataplane::WorkerCounters& counters(Traffic traffic) const noexcept {
-        return subjects_[static_cast<std::size_t>(traffic)].worker->counters();
+    [[nodiscard]] const std::vector<Scenario>& scenarios() const noexcept {
+        return options_.scenarios;
     }
 
-    [[nodiscard]] unsigned frame_bytes() const noexcept { return filling_->frame_bytes(); }
+    // Of the first worker.
+    [[nodiscard]] const dataplane::WorkerCounters& counters(std::size_t scenario) const noexcept {
+        return routers_[scenario].workers[0]->counters();
+    }
+
+    // Mean of the first scenario.
+    [[nodiscard]] unsigned frame_bytes() const noexcept {
+        return routers_[0].generators[0]->mean_frame_bytes();
+    }
+
+    // Of the selected scenario.
+    [[nodiscard]] std::uint16_t egress_ethdev() const noexcept { return selected_->egress; }
+
+    // Only if the ingress of a scenario has clocked_device().
+    [[nodiscard]] ClockedRing& ring() noexcept { return *ring_; }
 
   private:
-    // Each kind of frames has its own worker, and so its own counters. Null if there are no such
-    // frames.
-    struct Subject {
-        std::unique_ptr<Generator> generator;
-        std::unique_ptr<dataplane::Worker> worker;
+    struct Router {
+        const Scenario* scenario = nullptr;
+        Tables* tables = nullptr;
+        std::uint16_t ingress = 0;  // ethdev numbers
+        std::uint16_t egress = 0;
+        std::unique_ptr<routing::Published<dataplane::ForwardingState>> forwarding;
+        std::vector<std::unique_ptr<Generator>> generators;  // by worker
+        std::vector<std::unique_ptr<dataplane::Worker>> workers;
     };
 
-    explicit Rig(const RigOptions& options);
+    explicit Rig(RigOptions options);
+    tl::expected<void, std::string> open_devices(const Scenario& scenario);
+    tl::expected<Tables*, std::string> tables_for(const Scenario& scenario);
+    tl::expected<void, std::string> add_router(const Scenario& scenario);
+    tl::expected<void, std::string> publish_state(Router& router);
+    Turned run_worker(unsigned id, std::uint64_t cycles) noexcept;
     unsigned pass_burst() noexcept;
-    tl::expected<void, std::string> open_ports();
-    tl::expected<void, std::string> fill_table();
-    tl::expected<void, std::string> fill_capabilities();
-    tl::expected<void, std::string> start();
-    [[nodiscard]] std::unique_ptr<const dataplane::ForwardingState> state_for(
-        Traffic traffic) const;
-    [[nodiscard]] routing::FibEntry route(std::uint32_t number) const noexcept;
 
     RigOptions options_;
-    std::array<Subject, kTrafficNames.size()> subjects_;  // by Traffic
-    Generator* filling_ = nullptr;                        // the generator in use
     routing::QsbrDomain qsbr_;
     dataplane::Mempool pool_;
-    std::vector<std::unique_ptr<dataplane::Port>> ports_;
-    std::unique_ptr<routing::Fib> fib_;
-    std::unique_ptr<routing::ProviderSets> sets_;
-    // By Traffic.
-    std::array<std::unique_ptr<routing::Published<dataplane::ForwardingState>>,
-               kTrafficNames.size()>
-        forwarding_;
+    std::vector<Generator*> filling_;                                  // by receive queue
+    std::map<std::string, std::unique_ptr<dataplane::Port>> devices_;  // by device string
+    std::unique_ptr<ClockedRing> ring_;
+    std::vector<std::unique_ptr<Tables>> tables_;
+    std::vector<Router> routers_;  // by scenario
+    Router* selected_ = nullptr;
 };
 
 }  // namespace posthaste::tools

@@ -133,24 +133,25 @@ std::vector<std::string> words_of(const TestpmdOptions& options) {
     const std::string size = ",size=" + std::to_string(options.frame_bytes);
     const std::string core = std::to_string(options.core);
     const std::string other = std::to_string(options.other_core);
-    std::vector<std::string> words = {options.program,
-                                      "--no-pci",
-                                      "--no-telemetry",
-                                      "--file-prefix",
-                                      "posthaste-bench-testpmd-" + std::to_string(getpid()),
-                                      "--lcores",
-                                      "0@" + other + ",1@" + core,
-                                      "--vdev",
-                                      "net_null0" + size,
-                                      "--vdev",
-                                      "net_null1" + size};
+    std::vector<std::string> words = {
+        options.program,
+        "--no-pci",
+        "--no-telemetry",
+        "--file-prefix",
+        "posthaste-bench-testpmd-" + std::to_string(getpid()),
+        "--lcores",
+        "0@" + other + ",1@" + core + (options.two_cores ? ",2@" + other : ""),
+        "--vdev",
+        "net_null0" + size,
+        "--vdev",
+        "net_null1" + size};
     if (options.hugepages) {
         words.push_back("--in-memory");
     } else {
         words.insert(words.end(), {"--no-huge", "--no-shconf", "-m", "128"});
     }
-    words.insert(words.end(),
-                 {"--", "-i", "--nb-cores=1", "--total-num-mbufs=8191", "--no-lsc-interrupt"});
+    words.insert(words.end(), {"--", "-i", "--total-num-mbufs=8191", "--no-lsc-interrupt"});
+    words.emplace_back(options.two_cores ? "--nb-cores=2" : "--nb-cores=1");
     words.push_back("--burst=" + std::to_string(options.burst));
     if (!options.hugepages) {
         words.emplace_back("--mp-alloc=xbuf");  // buffers side by side, as the router has them

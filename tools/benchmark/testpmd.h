@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Runs dpdk-testpmd for comparison: a child process in one of its forwarding modes, between two
-// net_null ports, with one forwarding core.
+// net_null ports, with one forwarding core, or one for each port.
 //
 // net_null does not write its mbufs, so testpmd first fills them in txonly mode. Then the other
 // modes see IPv4 and UDP headers of the right length.
@@ -23,6 +23,7 @@ struct TestpmdOptions {
     unsigned other_core = 0;  // core of the command line
     unsigned frame_bytes = 106;
     unsigned burst = 64;
+    bool two_cores = false;  // other_core forwards, too
     bool hugepages = false;
     double seconds = 1;
 };
@@ -30,7 +31,7 @@ struct TestpmdOptions {
 // Finds the program in PATH, as a shell does.
 [[nodiscard]] std::optional<std::string> find_program(const std::string& name);
 
-// Frames per second that the core forwards, both directions added.
+// Frames per second that testpmd forwards, both directions added.
 [[nodiscard]] tl::expected<double, std::string> run_testpmd(const TestpmdOptions& options,
                                                             std::string_view mode);
 

@@ -2,6 +2,7 @@
 // posthaste-bench forward as a process, with tiny numbers: what it prints and its exit status.
 #include <gtest/gtest.h>
 
+#include <fstream>
 #include <nlohmann/json.hpp>
 #include <stdexcept>
 #include <string>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "tests/support/bench_program.h"
+#include "tests/support/scratch_directory.h"
 
 namespace posthaste {
 namespace {
@@ -79,6 +81,83 @@ TEST(bench_forward, has_no_matched_names_beside_frames_to_all) {
     EXPECT_EQ(run.out.find("matched"), std::string::npos) << run.out;
 }
 
+// The program itself checks that every frame of every variant was forwarded or answered.
+TEST(bench_forward, forwards_the_mix_of_requests_and_all_its_variants) {
+    const Json report = figures({"--variants"});
+    EXPECT_EQ(report["options"]["traffic"], "requests");
+    for (const char* const name : {"trace",
+                                   "names",
+                                   "fragments",
+                                   "small_mtu",
+                                   "ipv6",
+                                   "two_addresses",
+                                   "vlans",
+                                   "partial_checksums",
+                                   "policy",
+                                   "last_port",
+                                   "tags",
+                                   "some_heartbeats"}) {
+        EXPECT_GT(report["ratios"].at(name + std::string("_rate"))["value"].get<double>(), 0);
+        EXPECT_TRUE(report["rows"].at(name)["fast_path"].is_number()) << name;
+    }
+    EXPECT_EQ(report["ratios"].at("burst_1_time")["goal_is"], "at most");
+    EXPECT_TRUE(report["ratios"].contains("heartbeats_time"));
+    EXPECT_EQ(report["added_settings"]["tags"], Json({"[port port0] source_check = tag"}));
+    EXPECT_LT(report["flow_cache_hits_per_frame"].at("router").get<double>(), 0.001);
+    EXPECT_LT(report["flow_cache_hits_per_frame"].at("tags").get<double>(), 0.001);
+}
+
+TEST(bench_forward, takes_the_settings_of_an_ini_file_and_prints_them) {
+    const support::ScratchDirectory folder;
+    const std::string ini = folder / "bench.ini";
+    std::ofstream(ini) << "[dataplane]\nburst = 8\nshed = no\nudp_port = 4800\n"
+                          "[port card]\ndevice = 0000:01:00.0\nrole = edge\n"
+                          "addresses = 192.0.2.1/24\nvlan = 9\nsource_check = tag\n";
+    const Json report = figures({"--ini", ini});
+    EXPECT_EQ(report["options"]["burst"], 8);
+    const std::string settings = report["settings"].dump();
+    for (const char* const setting :
+         {"[dataplane] shed = no", "[port card] vlan = 9", "[port card] device = net_null0"}) {
+        EXPECT_NE(settings.find(setting), std::string::npos) << setting << " in " << settings;
+    }
+    EXPECT_EQ(settings.find("tx_backlog"), std::string::npos) << settings;
+
+    std::ofstream(ini) << "[dataplane]\nburst = 65\n";
+    const Finished refused = forward_bench({"--ini", ini});
+    EXPECT_EQ(refused.status, 1);
+    EXPECT_NE(refused.err.find("bench.ini:2: [dataplane] burst"), std::string::npos) << refused.err;
+}
+
+TEST(bench_forward, runs_two_workers_with_a_queue_each) {
+    const Finished run = forward_bench({"--traffic", "requests", "--workers", "2", "--json"});
+    if (run.err.find("needs two processors") != std::string::npos) {
+        GTEST_SKIP() << "needs two processors";
+    }
+    ASSERT_EQ(run.status, 0) << run.err;
+    const Json report = Json::parse(run.out);
+    EXPECT_GT(report["ratios"].at("two_workers_gain")["value"].get<double>(), 0);
+    EXPECT_EQ(report["added_settings"]["two_workers"],
+              Json::array({"[dataplane] workers = 2", "[port port0] queues = 2"}));
+}
+
+// Without shedding, an offered frame is delivered, missed, or among the few in the ring.
+TEST(bench_forward, accounts_for_the_frames_that_overload_a_worker) {
+    const support::ScratchDirectory folder;
+    const std::string ini = folder / "bench.ini";
+    std::ofstream(ini) << "[dataplane]\nshed = no\nrx_descriptors = 64\n";
+    const Json report = figures({"--traffic", "requests", "--overload", "--ini", ini});
+    const auto share = [&report](const char* key) {
+        return report["overload"].at(key).get<double>();
+    };
+    const double delivered = 0.3 * share("low_delivered") + 0.6 * share("normal_delivered") +
+                             0.1 * share("high_delivered");
+    EXPECT_NEAR(delivered + share("missed_by_full_ring"), 1, 0.05);
+    EXPECT_EQ(report["ratios"].at("overload_rate")["goal"], 0.9);
+    EXPECT_NEAR(report["ratios"].at("overload_high_share")["value"].get<double>(),
+                share("high_delivered"),
+                0.001);
+}
+
 TEST(bench_forward, prints_a_table_for_people) {
     const Finished run = forward_bench({"--ingress", "fabric", "--payload", "100"});
     ASSERT_EQ(run.status, 0) << run.err;
@@ -123,6 +202,7 @@ TEST(bench_forward, measures_testpmd_beside_where_there_is_one) {
 TEST(bench_forward, refuses_what_it_does_not_know) {
     EXPECT_EQ(forward_bench({"--ingress", "sideways"}).status, 2);
     EXPECT_EQ(forward_bench({"--payload", "1401"}).status, 2);
+    EXPECT_EQ(forward_bench({"--variants", "tags,other"}).status, 2);
     EXPECT_EQ(bench({"--no-such-option"}).status, 2);
     EXPECT_EQ(bench({"--help"}).status, 0);
 }

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The frames that the benchmark sends are valid for the router's parser.
+// The frames that the benchmark sends are valid for the router's parser, and are what they claim.
 #include "tools/benchmark/generator.h"
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <cstring>
+#include <map>
 #include <set>
 
 #include "routing/capability/capability_name.h"
 #include "routing/frame/frame.h"
+#include "routing/identity/tag_hash.h"
 #include "tests/support/frame_builder.h"
 
 using namespace posthaste;
@@ -17,42 +21,58 @@ using routing::Drop;
 namespace {
 
 constexpr std::uint32_t kAgents = 50;
+constexpr std::uint32_t kCapabilities = 20;
+constexpr std::uint32_t kTapeFrames = 3'000;
 
-GeneratorOptions small() {
-    GeneratorOptions made;
-    made.source_mac = test::mac(test::kSenderNumber);
-    made.destination_mac = test::mac(test::kBoxNumber);
-    made.source = test::ipv4(test::kSenderNumber);
-    made.destination = test::ipv4(test::kBoxNumber);
-    made.sender = agent_id(kAgents);
-    made.agents = kAgents;
-    made.targets = 4'096;
-    return made;
+GeneratorOptions small(std::vector<FrameKind> kinds = {FrameKind{}}) {
+    return {.population = {.agents = kAgents, .capabilities = kCapabilities},
+            .traffic = {.kinds = std::move(kinds)},
+            .frames = kTapeFrames};
 }
 
-test::FrameBytes next_of(Generator& generator) {
-    test::FrameBytes frame(generator.frame_bytes(), 0xee);
-    generator.write(frame.data());
-    return frame;
+routing::PortRules rules_for(const Link& link) {
+    routing::PortRules rules;
+    rules.mac = host_mac(kOwnHost);
+    rules.vlan = link.vlan;
+    rules.edge = !link.relayed;
+    rules.partial_checksums = link.partial_checksums;
+    rules.ipv4_count = rules.ipv6_count = 1;
+    rules.ipv4[0] = host_ip(routing::Family::ipv4, kIngressPort, kOwnHost);
+    rules.ipv6[0] = host_ip(routing::Family::ipv6, kIngressPort, kOwnHost);
+    return rules;
 }
 
-routing::AgentId destination_of(const test::FrameBytes& frame, const routing::FrameView& view) {
-    return routing::header_of(frame.data(), view).destination;
+routing::WireHeader header_in(const test::FrameBytes& frame, const Link& link = {}) {
+    routing::WireHeader header;
+    std::memcpy(&header, frame.data() + link.message_at(), sizeof header);
+    return header;
+}
+
+std::vector<FrameKind> one_of_each() {
+    return {{Purpose::message, 0},
+            {Purpose::message, 1},
+            {Purpose::request, 63, Extension::capability_name},
+            {Purpose::reply, 100, Extension::trace_context},
+            {Purpose::reply, 1'356, Extension::fragment},
+            {Purpose::report, 22},
+            kHeartbeatKind};
 }
 
 }  // namespace
 
-TEST(generator, frames_are_sound_whatever_their_size) {
-    for (const unsigned payload : {0U, 1U, 63U, 1'400U}) {
-        GeneratorOptions options = small();
-        options.payload = payload;
+TEST(generator, frames_of_all_kinds_are_sound_on_every_link_and_in_every_lap) {
+    for (unsigned bits = 0; bits < 16; ++bits) {
+        GeneratorOptions options = small((bits & 8) != 0 ? one_of_each() : request_mix(100));
+        options.link = {.family = (bits & 1) != 0 ? routing::Family::ipv6 : routing::Family::ipv4,
+                        .vlan = static_cast<std::uint16_t>(bits & 2),
+                        .tags = (bits & 4) != 0};
+        options.frames = 100;
         Generator generator(options);
-        for (unsigned i = 0; i < 200; ++i) {
-            const test::FrameBytes frame = next_of(generator);
-            const test::Parsed parsed = test::parse(frame);
-            ASSERT_EQ(parsed.drop, Drop::none) << routing::name_of(parsed.drop);
-            ASSERT_EQ(parsed.view.payload_bytes, payload);
-            ASSERT_EQ(test::udp_checksum_field(frame), test::full_udp_checksum(frame));
+        for (unsigned i = 0; i < 350; ++i) {
+            const test::FrameBytes frame = generator.next_frame();
+            const test::Parsed parsed = test::parse(frame, rules_for(options.link));
+            ASSERT_EQ(parsed.drop, Drop::none) << bits << " " << routing::name_of(parsed.drop);
+            ASSERT_EQ(test::udp_checksum_field(frame), test::full_udp_checksum(frame)) << bits;
         }
     }
 }
@@ -65,51 +85,111 @@ TEST(generator, every_agent_and_no_other_is_a_destination) {
     }
     ASSERT_EQ(known.size(), kAgents);
     std::set<routing::AgentId> seen;
-    for (unsigned i = 0; i < 4'096; ++i) {
-        const test::FrameBytes frame = next_of(generator);
-        seen.insert(destination_of(frame, test::parse(frame).view));
+    for (unsigned i = 0; i < kTapeFrames; ++i) {
+        const routing::WireHeader header = header_in(generator.next_frame());
+        seen.insert(header.destination);
+        ASSERT_EQ(header.source, agent_id(kAgents));
     }
     EXPECT_EQ(seen, known);
 }
 
+TEST(generator, the_mix_has_equal_parts_from_all_senders) {
+    GeneratorOptions options = small(request_mix(100));
+    options.population.many_senders = true;
+    Generator generator(options);
+    std::map<std::pair<unsigned, unsigned>, unsigned> counts;  // by addressing and payload
+    std::set<routing::AgentId> senders;
+    for (unsigned i = 0; i < kTapeFrames; ++i) {
+        const routing::WireHeader header = header_in(generator.next_frame());
+        ++counts[{header.addressing(), header.payload_length}];
+        senders.insert(header.source);
+    }
+    ASSERT_EQ(counts.size(), 3U);
+    EXPECT_NEAR((counts[{1, 100}]), 1'000, 100);
+    EXPECT_NEAR((counts[{0, 100}]), 1'000, 100);
+    EXPECT_NEAR((counts[{0, 22}]), 1'000, 100);
+    EXPECT_EQ(senders.size(), kAgents / 2);
+}
+
+TEST(generator, conversations_stay_new_when_the_tape_wraps_and_open_ones_stay_the_same) {
+    const auto conversations_in_three_laps = [](std::uint32_t open) {
+        GeneratorOptions options = small({{Purpose::request}});
+        options.traffic.conversations = open;
+        Generator generator(options);
+        std::set<std::uint64_t> seen;
+        for (unsigned i = 0; i < 3 * kTapeFrames; ++i) {
+            seen.insert(header_in(generator.next_frame()).conversation);
+        }
+        return seen.size();
+    };
+    EXPECT_EQ(conversations_in_three_laps(0), 3 * kTapeFrames);
+    EXPECT_EQ(conversations_in_three_laps(10), 10U);
+}
+
+TEST(generator, heartbeats_have_rising_ids_and_the_tag_of_the_senders_key) {
+    Generator generator(small({kHeartbeatKind}));
+    routing::TagHash hash;
+    for (std::uint64_t id = 1; id < 100; ++id) {
+        test::FrameBytes frame = generator.next_frame();
+        ASSERT_EQ(header_in(frame).destination, routing::kRouterId);
+        ASSERT_EQ(std::uint64_t{header_in(frame).message}, id);
+        const std::span<std::uint8_t> message = std::span(frame).subspan(Link{}.message_at());
+        std::uint64_t tag = 0;
+        std::memcpy(&tag, &message[routing::kAuthTagAt], sizeof tag);
+        std::fill_n(&message[routing::kAuthTagAt], sizeof tag, 0);
+        hash.begin(kSendersKey.bytes);
+        hash.add(message);
+        ASSERT_EQ(hash.end(), tag);
+    }
+}
+
 TEST(generator, a_relayed_frame_is_one_for_a_fabric_port) {
     GeneratorOptions options = small();
-    options.relayed = true;
-    Generator generator(options);
-    const test::FrameBytes frame = next_of(generator);
-    EXPECT_EQ(test::parse(frame, test::fabric_rules()).drop, Drop::none);
-    EXPECT_EQ(test::parse(frame).drop, Drop::bad_flags);
+    options.link.relayed = true;
+    const test::FrameBytes frame = Generator(options).next_frame();
+    EXPECT_EQ(test::parse(frame, rules_for(options.link)).drop, Drop::none);
+    EXPECT_EQ(test::parse(frame, rules_for({})).drop, Drop::bad_flags);
+}
+
+TEST(generator, a_partial_checksum_passes_only_a_port_that_expects_it) {
+    GeneratorOptions options = small(request_mix(100));
+    options.link.partial_checksums = true;
+    const test::FrameBytes frame = Generator(options).next_frame();
+    EXPECT_EQ(test::parse(frame, rules_for(options.link)).drop, Drop::none);
+    EXPECT_EQ(test::parse(frame, rules_for({})).drop, Drop::bad_checksum);
 }
 
 TEST(generator, a_frame_says_the_name_that_a_pattern_matches) {
-    GeneratorOptions options = small();
-    options.addressing = routing::Addressing::capability_any;
-    options.offered = routing::OfferKind::glob;
-    options.payload = 5;
+    GeneratorOptions options = small({{Purpose::request, 5, Extension::capability_name}});
+    options.traffic.offered = routing::OfferKind::glob;
     Generator generator(options);
     std::set<std::string> said;
     for (unsigned i = 0; i < 1'000; ++i) {
-        const test::FrameBytes frame = next_of(generator);
-        const test::Parsed parsed = test::parse(frame);
-        ASSERT_EQ(parsed.drop, Drop::none) << routing::name_of(parsed.drop);
-        ASSERT_EQ(parsed.view.payload_bytes, 5U);
-        ASSERT_EQ(test::udp_checksum_field(frame), test::full_udp_checksum(frame));
-        const std::span<const std::uint8_t> bytes(frame);
-        routing::TlvReader tlvs(bytes.subspan(Generator::kHeadBytes, Generator::kNameTlvBytes));
+        const test::FrameBytes frame = generator.next_frame();
+        const routing::WireHeader header = header_in(frame);
+        routing::TlvReader tlvs(std::span(frame).subspan(Link{}.message_at() + sizeof header,
+                                                         header.header_bytes() - sizeof header));
         ASSERT_TRUE(tlvs.next());
         ASSERT_EQ(tlvs.type(), static_cast<std::uint8_t>(routing::Tlv::capability_name));
         const std::string name(tlvs.value().begin(), tlvs.value().end());
         ASSERT_FALSE(tlvs.next());
         ASSERT_TRUE(tlvs.ok());
-        ASSERT_EQ(routing::capability_id(name), destination_of(frame, parsed.view));
+        ASSERT_EQ(routing::capability_id(name), header.destination);
         said.insert(name);
     }
-    EXPECT_EQ(said.size(), kAgents);
-    EXPECT_TRUE(said.contains(capability_name(kAgents - 1, options.offered)));
+    EXPECT_EQ(said.size(), kCapabilities);
+    EXPECT_TRUE(said.contains(capability_name(kCapabilities - 1, routing::OfferKind::glob)));
 }
 
-TEST(generator, targets_are_enough_for_the_agents_and_bounded) {
-    EXPECT_EQ(targets_for(1), 1U << 20);
-    EXPECT_EQ(targets_for(1'000'000), 2'000'000U);
-    EXPECT_EQ(targets_for(50'000'000), 1U << 24);
+TEST(generator, the_tape_is_enough_for_the_agents_and_bounded) {
+    EXPECT_EQ(tape_frames_for(1), 1U << 20);
+    EXPECT_EQ(tape_frames_for(1'000'000), 2'000'000U);
+    EXPECT_EQ(tape_frames_for(50'000'000), 1U << 24);
+}
+
+TEST(population, ids_are_uuids_of_version_4) {
+    for (std::uint32_t number = 0; number < 1'000; ++number) {
+        ASSERT_EQ(agent_id(number).bytes[6] >> 4, 4);
+        ASSERT_EQ(agent_id(number).bytes[8] >> 6, 2);
+    }
 }

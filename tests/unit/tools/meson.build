@@ -34,6 +34,7 @@ test(
   executable(
     'unit-benchmark',
     [
+      'forward_plan_test.cpp',
       'generator_test.cpp',
       'testpmd_test.cpp',
     ],

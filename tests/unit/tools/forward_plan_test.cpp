@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// From the options of the forwarding benchmark to its scenarios and their settings.
+#include "tools/benchmark/forward_plan.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "tools/benchmark/clocked_ring.h"
+#include "tools/benchmark/variants.h"
+
+namespace posthaste::tools {
+namespace {
+
+using Words = std::vector<std::string>;
+
+Words keys_in(const ForwardPlan& plan) {
+    Words keys;
+    for (const Scenario& scenario : plan.rig.scenarios) {
+        keys.push_back(scenario.key);
+    }
+    return keys;
+}
+
+TEST(forward_plan, starts_from_the_defaults_of_the_router) {
+    const ForwardPlan plan = plan_forward({.traffic = "requests", .hugepages = true}).value();
+    ASSERT_EQ(keys_in(plan), Words{"router"});
+    Words settings = settings_of(plan.rig.scenarios[0].config);
+    std::erase_if(settings, [](const std::string& line) {
+        return line.find("] device = ") != line.npos || line.find("] addresses = ") != line.npos ||
+               line.find("] mac = ") != line.npos;
+    });
+    EXPECT_EQ(settings, Words{"[agents] agents_max = 1000001"});
+    EXPECT_EQ(plan.rig.population.senders(), 500'000U);
+    EXPECT_EQ(plan.rig.population.capabilities, 1'000U);
+    EXPECT_EQ(plan.rig.population.providers, 100U);
+    EXPECT_EQ(plan.options.payload, 100U);
+}
+
+TEST(forward_plan, every_scenario_has_a_configuration_that_a_router_accepts) {
+    const ForwardPlan plan =
+        plan_forward({.variants = {"all"}, .workers = 2, .identity = true, .overload = true})
+            .value();
+    EXPECT_EQ(plan.rig.scenarios.size(), 1 + 2 + all_variants().size() + 1 + 2);
+    for (const Scenario& scenario : plan.rig.scenarios) {
+        const auto read = controlplane::parse_config(print_config(scenario.config), scenario.key);
+        EXPECT_TRUE(read.has_value()) << read.error().text;
+    }
+}
+
+TEST(forward_plan, a_variant_brings_the_scenario_that_it_is_compared_with) {
+    const ForwardPlan plan = plan_forward({.variants = {"fragments", "burst_1"}}).value();
+    EXPECT_EQ(keys_in(plan), (Words{"router", "long", "fragments", "burst_1"}));
+    ASSERT_EQ(plan.comparisons.size(), 2U);
+    EXPECT_EQ(plan.comparisons[0].upper, "long") << "a ratio of rates";
+    EXPECT_EQ(plan.comparisons[0].lower, "fragments");
+    EXPECT_EQ(plan.comparisons[1].upper, "burst_1") << "a ratio of times";
+    EXPECT_TRUE(plan.comparisons[1].at_most);
+}
+
+TEST(forward_plan, refuses_options_that_do_not_go_together) {
+    EXPECT_FALSE(plan_forward({.traffic = "requests", .address = "all"}).has_value());
+    EXPECT_FALSE(plan_forward({.variants = {"tags"}, .ingress = "fabric"}).has_value());
+}
+
+TEST(ring_fill, rises_with_the_clock_and_misses_what_does_not_fit) {
+    RingFill ring(100);
+    ring.offer(0.5, 1'000);
+    EXPECT_EQ(ring.advance(1'001), 0U);
+    EXPECT_EQ(ring.advance(1'120), 60U);
+    ring.take(50);
+    EXPECT_EQ(ring.advance(1'300), 100U);
+    EXPECT_EQ(ring.missed(), 0U);
+    EXPECT_EQ(ring.advance(1'340), 100U);
+    EXPECT_EQ(ring.offered(), 170U);
+    EXPECT_EQ(ring.missed(), 20U);
+    ring.offer(0, 2'000);
+    EXPECT_EQ(ring.advance(9'000), 0U);
+}
+
+}  // namespace
+}  // namespace posthaste::tools

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Measures a worker that is offered twice the frames that it can take, with mixed priorities.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <vector>
+
+#include "tools/benchmark/report.h"
+#include "tools/benchmark/rig.h"
+#include "tools/benchmark/scenario.h"
+
+namespace posthaste::tools {
+
+// The frames of `base` with low, normal and high priority. In the first scenario they come from a
+// port that always has some, and nothing is shed. In the second they come from the clocked ring.
+[[nodiscard]] std::array<Scenario, 2> overload_scenarios(const Scenario& base);
+
+class OverloadRun {
+  public:
+    // `first`: the place of overload_scenarios() among those of the rig.
+    OverloadRun(Rig& rig, std::size_t first, std::uint64_t cycles) noexcept
+        : rig_(rig), first_(first), cycles_(cycles) {}
+
+    // One repetition each; nanoseconds per delivered frame. overloaded() offers twice the rate of
+    // the last highest().
+    [[nodiscard]] double highest();
+    [[nodiscard]] double overloaded();
+
+    // The ratios, and the fate of the offered frames. The report must have both rows.
+    void add_results(Report& report) const;
+
+  private:
+    using ByPriority = std::array<std::uint64_t, 16>;
+
+    Rig::Turned forward_counting(ByPriority& delivered);
+
+    Rig& rig_;
+    std::size_t first_;
+    std::uint64_t cycles_;
+    double highest_per_cycle_ = 0;
+    // Shares of the offered frames, for each repetition.
+    std::array<std::vector<double>, 3> delivered_;  // low, normal, high
+    std::vector<double> missed_;
+};
+
+}  // namespace posthaste::tools

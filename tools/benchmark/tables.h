@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Tables: the Fib and the provider sets of a population in one layout, as the control thread would
+// have filled them.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "routing/base/qsbr_domain.h"
+#include "routing/capability/provider_sets.h"
+#include "routing/lookup/fib.h"
+#include "tools/benchmark/population.h"
+
+namespace posthaste::tools {
+
+class Tables {
+  public:
+    [[nodiscard]] static tl::expected<std::unique_ptr<Tables>, std::string> create(
+        const routing::FibOptions& options,
+        const Population& population,
+        const Layout& layout,
+        routing::QsbrDomain& qsbr);
+
+    // Gives every sender kSendersKey, in a new session: its message ids may begin again.
+    void begin_sessions() noexcept;
+
+    [[nodiscard]] const Layout& layout() const noexcept { return layout_; }
+
+    [[nodiscard]] routing::Fib& fib() noexcept { return *fib_; }
+
+    [[nodiscard]] const routing::ProviderSets& sets() const noexcept { return sets_; }
+
+  private:
+    Tables(std::unique_ptr<routing::Fib> fib,
+           const Population& population,
+           const Layout& layout,
+           routing::QsbrDomain& qsbr);
+    tl::expected<void, std::string> add_agents();
+    tl::expected<void, std::string> add_capabilities();
+
+    Population population_;
+    Layout layout_;
+    std::unique_ptr<routing::Fib> fib_;
+    routing::ProviderSets sets_;
+    std::vector<std::uint32_t> sender_slots_;
+};
+
+}  // namespace posthaste::tools

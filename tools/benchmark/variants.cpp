@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/benchmark/variants.h"
+
+#include <array>
+
+namespace posthaste::tools {
+
+namespace {
+
+constexpr unsigned kFragmentBytes = 1'356;  // as the client libraries divide a message
+constexpr double kLikePlain = 0.85;
+
+void with_trace_context(Scenario& scenario) {
+    for (FrameKind& kind : scenario.traffic.kinds) {
+        kind.extension =
+            kind.purpose == Purpose::report ? Extension::none : Extension::trace_context;
+    }
+}
+
+void requests_alone(Scenario& scenario) {
+    std::erase_if(scenario.traffic.kinds,
+                  [](const FrameKind& kind) { return kind.purpose != Purpose::request; });
+}
+
+void requests_with_names(Scenario& scenario) {
+    requests_alone(scenario);
+    scenario.traffic.kinds[0].extension = Extension::capability_name;
+}
+
+void long_messages(Scenario& scenario) {
+    scenario.traffic.kinds = {{Purpose::reply, kFragmentBytes}};
+}
+
+void long_fragments(Scenario& scenario) {
+    scenario.traffic.kinds = {{Purpose::reply, kFragmentBytes, Extension::fragment}};
+}
+
+// The last port, which is added if the router has only ingress and egress.
+controlplane::PortConfig& idle_port(Scenario& scenario) {
+    auto& ports = scenario.config.ports;
+    return ports.size() > 2 ? ports.back() : add_idle_port(scenario.config);
+}
+
+void small_mtu_elsewhere(Scenario& scenario) {
+    long_messages(scenario);
+    idle_port(scenario).mtu = 1'280;
+}
+
+void policy_elsewhere(Scenario& scenario) {
+    controlplane::PolicyConfig policy;
+    policy.name = "elsewhere";
+    policy.expression = "password *[:=]";
+    policy.ports = {idle_port(scenario).name};
+    scenario.config.content_policies.push_back(policy);
+}
+
+void over_ipv6(Scenario& scenario) {
+    scenario.layout.family = routing::Family::ipv6;
+}
+
+void two_addresses(Scenario& scenario) {
+    constexpr unsigned kOtherNetwork = 99;
+    const routing::Family family = scenario.layout.family;
+    scenario.config.ports[scenario.layout.egress].addresses.push_back(
+        {host_ip(family, kOtherNetwork, kOwnHost),
+         static_cast<std::uint8_t>(family == routing::Family::ipv4 ? 24 : 64)});
+}
+
+void in_vlans(Scenario& scenario) {
+    scenario.config.ports[kIngressPort].vlan = 5;
+    scenario.config.ports[scenario.layout.egress].vlan = 6;
+}
+
+void like_veth(Scenario& scenario) {
+    scenario.partial_checksums = true;
+}
+
+void all_ports(Scenario& scenario) {
+    while (scenario.config.ports.size() < controlplane::kPortsMax) {
+        add_idle_port(scenario.config);
+    }
+}
+
+void egress_on_last_port(Scenario& scenario) {
+    all_ports(scenario);
+    scenario.config.ports.back().role = scenario.config.ports[scenario.layout.egress].role;
+    scenario.layout.egress = controlplane::kPortsMax - 1;
+}
+
+void with_tags(Scenario& scenario) {
+    scenario.config.ports[kIngressPort].source_check = dataplane::SourceCheck::tag;
+}
+
+void some_heartbeats(Scenario& scenario) {
+    for (FrameKind& kind : scenario.traffic.kinds) {
+        kind.weight = 11;  // one frame in 34 is a heartbeat
+    }
+    scenario.traffic.kinds.push_back(kHeartbeatKind);
+}
+
+void heartbeats_alone(Scenario& scenario) {
+    scenario.traffic.kinds = {kHeartbeatKind};
+}
+
+void bursts_of_one(Scenario& scenario) {
+    scenario.config.dataplane.burst = 1;
+}
+
+constexpr std::array<Variant, 17> kVariants = {{
+    {"trace", "with trace context", with_trace_context, kPlainKey, kLikePlain},
+    {"requests", "requests alone", requests_alone, ""},
+    {"names", "requests with names", requests_with_names, "requests", kLikePlain},
+    {"long", "messages of 1356 bytes", long_messages, ""},
+    {"fragments", "fragments of 1356 bytes", long_fragments, "long", kLikePlain},
+    {"small_mtu", "1356 bytes, MTU 1280 on idle port", small_mtu_elsewhere, "long"},
+    {"ipv6", "IPv6", over_ipv6, kPlainKey, kLikePlain},
+    {"two_addresses", "egress with two addresses", two_addresses, kPlainKey, kLikePlain},
+    {"vlans", "VLANs", in_vlans},
+    {"partial_checksums", "partial checksums", like_veth},
+    {"policy", "a policy on another port", policy_elsewhere, kPlainKey, kLikePlain},
+    {"ports", "32 ports", all_ports},
+    {"last_port", "egress on the 32nd port", egress_on_last_port, "ports"},
+    {"tags", "tags", with_tags, kPlainKey, 0.65},
+    {"some_heartbeats", "3 % heartbeats", some_heartbeats},
+    {"heartbeats", "heartbeats with a tag, alone", heartbeats_alone, kPlainKey, 0, true},
+    {"burst_1", "bursts of 1", bursts_of_one, kPlainKey, 3, true},
+}};
+
+}  // namespace
+
+std::span<const Variant> all_variants() {
+    return kVariants;
+}
+
+Scenario scenario_of(const Variant& variant, const Scenario& plain) {
+    Scenario scenario = plain;
+    scenario.key = variant.name;
+    scenario.title = variant.title;
+    variant.change(scenario);
+    return scenario;
+}
+
+}  // namespace posthaste::tools
