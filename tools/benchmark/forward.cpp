@@ -12,6 +12,7 @@
 #include "tools/benchmark/forward_plan.h"
 #include "tools/benchmark/forward_run.h"
 #include "tools/benchmark/machine.h"
+#include "tools/benchmark/replay_files.h"
 #include "tools/benchmark/report.h"
 #include "tools/benchmark/rig.h"
 #include "tools/benchmark/variants.h"
@@ -21,16 +22,27 @@ namespace posthaste::tools {
 namespace {
 
 nlohmann::ordered_json options_of(const ForwardOptions& options) {
-    return {{"agents", options.agents},          {"ingress", options.ingress},
-            {"egress", options.egress},          {"ip", options.ip},
-            {"senders", options.senders},        {"burst", *options.burst},
-            {"payload_bytes", *options.payload}, {"core", options.core},
-            {"hugepages", options.hugepages},    {"repeat", options.repeat},
-            {"seconds", *options.seconds},       {"address", options.address},
-            {"strategy", options.strategy},      {"capabilities", options.capabilities},
-            {"providers", options.providers},    {"ini", options.ini},
-            {"traffic", options.traffic},        {"variants", options.variants},
-            {"workers", options.workers},        {"overload", options.overload}};
+    return {{"agents", options.agents},
+            {"ingress", options.ingress},
+            {"egress", options.egress},
+            {"ip", options.ip},
+            {"senders", options.senders},
+            {"burst", *options.burst},
+            {"payload_bytes", *options.payload},
+            {"core", options.core},
+            {"hugepages", options.hugepages},
+            {"repeat", options.repeat},
+            {"seconds", *options.seconds},
+            {"address", options.address},
+            {"strategy", options.strategy},
+            {"capabilities", options.capabilities},
+            {"providers", options.providers},
+            {"ini", options.ini},
+            {"traffic", options.traffic},
+            {"variants", options.variants},
+            {"workers", options.workers},
+            {"overload", options.overload},
+            {"replay_frames", options.replay_frames}};
 }
 
 std::string heading_of(const ForwardOptions& options) {
@@ -154,6 +166,13 @@ void add_forward(CLI::App& app, ForwardOptions& options) {
         options.providers,
         "agents that have each; 0: 1000 for any, 16 for all, 100 for requests")
         ->check(CLI::Range(0U, 1'000'000U));
+    add("--record",
+        options.record,
+        "only write a capture of the traffic and a store of its agents into this folder, and print "
+        "the options")
+        ->check(CLI::ExistingDirectory);
+    add("--replay-frames", options.replay_frames, "frames in that capture")
+        ->check(CLI::Range(64U, 8'000'000U));
     add("--core", options.core, "processor to run on");
     command->add_flag("--hugepages",
                       options.hugepages,
@@ -167,6 +186,13 @@ tl::expected<std::string, std::string> run_forward(const ForwardOptions& given) 
         return tl::unexpected(plan.error());
     }
     const ForwardOptions& options = plan->options;
+    if (!options.record.empty()) {
+        return write_replay_files(options.record,
+                                  plan->rig.population,
+                                  plan->rig.scenarios[0].traffic,
+                                  options.replay_frames)
+            .map([&options] { return options_of(options).dump(2) + "\n"; });
+    }
     const unsigned other_core = other_processor(options.core);  // before EAL pins this thread
     if (options.workers == 2 && other_core == options.core) {
         return tl::unexpected(std::string("--workers 2 needs two processors"));

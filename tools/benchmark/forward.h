@@ -34,6 +34,9 @@ struct ForwardOptions {
     std::string strategy = "sticky";
     std::uint32_t capabilities = 1'000;
     std::uint32_t providers = 0;  // of each; 0: 1 000 for any, 16 for all, 100 for requests
+    std::string record;           // a folder: write the files for a replay instead of measuring
+    // Six times the entries of the flow cache. It has then forgotten a request when that returns.
+    std::uint32_t replay_frames = 786'432;
     bool identity = false;
     bool hugepages = false;
     bool overload = false;

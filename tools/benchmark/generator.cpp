@@ -52,7 +52,7 @@ void Generator::write_as(unsigned count, Place place) noexcept {
     const std::uint64_t lap = (lap_ | std::uint64_t{lap_ ^ 0xffffU} << 16) << 32;
     next_ += count;
     for (unsigned i = 0; i < count; ++i) {
-        __builtin_prefetch(items + i + kItemsAhead, 0, 0);
+        __builtin_prefetch(items + i + kItemsAhead);
         const Item item = items[i];
         const Form& form = forms[item.form];
         std::uint8_t* const frame = place(i, form.head.frame_bytes);
@@ -64,7 +64,7 @@ void Generator::write_as(unsigned count, Place place) noexcept {
                         FrameHead::kTlvBytesMax);
             put_raw(frame + form.digits_at, digits[item.destination]);
             if (tags != nullptr) {
-                __builtin_prefetch(tags + i + kItemsAhead, 0, 0);
+                __builtin_prefetch(tags + i + kItemsAhead);
                 put_raw(frame + form.tag_at, tags[i]);
             }
         }

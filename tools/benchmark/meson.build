@@ -29,6 +29,7 @@ benchmark_lib = static_library(
     'pages.cpp',
     'policy_bench.cpp',
     'population.cpp',
+    'replay_files.cpp',
     'report.cpp',
     'rig.cpp',
     'scenario.cpp',

@@ -167,8 +167,9 @@ TEST(generator, a_frame_says_the_name_that_a_pattern_matches) {
     for (unsigned i = 0; i < 1'000; ++i) {
         const test::FrameBytes frame = generator.next_frame();
         const routing::WireHeader header = header_in(frame);
-        routing::TlvReader tlvs(std::span(frame).subspan(Link{}.message_at() + sizeof header,
-                                                         header.header_bytes() - sizeof header));
+        const std::span<const std::uint8_t> bytes(frame);
+        routing::TlvReader tlvs(bytes.subspan(Link{}.message_at() + sizeof header,
+                                              header.header_bytes() - sizeof header));
         ASSERT_TRUE(tlvs.next());
         ASSERT_EQ(tlvs.type(), static_cast<std::uint8_t>(routing::Tlv::capability_name));
         const std::string name(tlvs.value().begin(), tlvs.value().end());

@@ -1,0 +1,100 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""Runs `posthaste-bench forward`. With `--traffic requests`, it then runs the program posthaste
+itself on a capture of that traffic, in turn with dpdk-testpmd."""
+import argparse
+import json
+import os
+import pathlib
+import subprocess
+import sys
+from typing import Any
+
+from lab.findings import Findings
+from lab.heartbeat_bench import measure_heartbeats
+from lab.laboratory import Laboratory
+from lab.namespaces import run
+from lab.replay_bench import ReplayOptions, measure_replay
+from testing import earlier_release
+
+
+def parser_of_own_options() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="tools/bench forward", description=__doc__,
+                                     add_help=False, allow_abbrev=False)
+    parser.add_argument("--build", default="build-release", help="build folder (%(default)s)")
+    parser.add_argument("--no-replay", action="store_true", help="do not run the program itself")
+    parser.add_argument("--earlier", nargs="?", const="", metavar="BUILD",
+                        help=f"also run the release {earlier_release.RELEASE[:7]}, or the program "
+                        "of this build folder: on the capture, and as root on heartbeats with tags")
+    parser.add_argument("--heartbeat-agents", type=int, default=16_384, metavar="N",
+                        help="agents with keys, for --earlier (%(default)s)")
+    return parser
+
+
+def peek(words: list[str]) -> argparse.Namespace:
+    """The options of posthaste-bench that concern this program, too."""
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+    parser.add_argument("-h", "--help", action="store_true")
+    parser.add_argument("--json", action="store_true")
+    parser.add_argument("--traffic")
+    parser.add_argument("--testpmd", default="dpdk-testpmd")
+    return parser.parse_known_args(words)[0]
+
+
+def measure_program(bench: list[str], own: argparse.Namespace, testpmd: str) -> Findings:
+    builds = {"posthaste": pathlib.Path(own.build)}
+    if own.earlier:
+        builds["earlier"] = pathlib.Path(own.earlier)
+    elif own.earlier is not None:
+        builds["earlier"] = earlier_release.build_of()
+    findings = Findings()
+    with Laboratory(own.build) as lab:
+        print("forward: writing a capture and a store", file=sys.stderr)
+        given = json.loads(run(*bench, "--record", lab.folder).stdout)
+        others = sorted(os.sched_getaffinity(0) - {given["core"]})
+        options = ReplayOptions(
+            builds=builds, testpmd=testpmd, ini=given["ini"], agents=given["agents"],
+            frames=given["replay_frames"], repeat=given["repeat"], seconds=given["seconds"],
+            core=given["core"], other_core=others[0] if others else given["core"],
+            earlier_name=own.earlier or earlier_release.RELEASE[:7])
+        measure_replay(lab, options, findings)
+    if "earlier" in builds and os.geteuid() != 0:
+        findings.notes.append("heartbeats are left out: their veth pairs need root")
+    elif "earlier" in builds:
+        with Laboratory(own.build) as lab:
+            measure_heartbeats(lab, options, own.heartbeat_agents, findings)
+    return findings
+
+
+def main() -> int:
+    parser = parser_of_own_options()
+    own, words = parser.parse_known_args()
+    known = peek(words)
+    bench = [str(pathlib.Path(own.build) / "tools/benchmark/posthaste-bench"), "forward", *words]
+    replays = known.traffic == "requests" and not own.no_replay
+    if own.earlier is not None and not replays:
+        parser.error("--earlier needs --traffic requests, without --no-replay")
+    if known.help:
+        print(parser.format_help(), flush=True)
+    if known.help or not replays:
+        os.execv(bench[0], bench)
+    done = subprocess.run(bench, stdout=subprocess.PIPE if known.json else None, check=False)
+    if done.returncode != 0:
+        return done.returncode
+    try:
+        findings = measure_program(bench, own, known.testpmd)
+    except (RuntimeError, OSError, AssertionError, earlier_release.MissingCommit,
+            earlier_release.BuildFailure) as error:
+        print(f"forward: {error}", file=sys.stderr)
+        return 1
+    if known.json:
+        report: dict[str, Any] = json.loads(done.stdout)
+        findings.add_to(report)
+        print(json.dumps(report, indent=2))
+    else:
+        print(findings.table(), end="")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,67 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Rows and ratios of a benchmark, in the forms in which posthaste-bench prints its own."""
+import dataclasses
+import statistics
+from collections.abc import Iterable
+from typing import Any
+
+
+@dataclasses.dataclass
+class Row:
+    title: str
+    ns: list[float] = dataclasses.field(default_factory=list)  # of a frame, for each repetition
+    fast_path: float | None = None
+
+
+@dataclasses.dataclass
+class Ratio:
+    title: str
+    value: float
+    goal: float | None = None
+    at_most: bool = False
+
+    def aim(self) -> dict[str, Any]:
+        if self.goal is None:
+            return {}
+        return {"goal": self.goal, "goal_is": "at most" if self.at_most else "at least",
+                "reached": self.value <= self.goal if self.at_most else self.value >= self.goal}
+
+
+def median_ratio(upper: Iterable[float], lower: Iterable[float]) -> float:
+    """The median of the ratios of each repetition."""
+    return statistics.median(above / below for above, below in zip(upper, lower))
+
+
+class Findings:
+    def __init__(self) -> None:
+        self.rows: dict[str, Row] = {}
+        self.ratios: dict[str, Ratio] = {}
+        self.notes: list[str] = []
+
+    def table(self) -> str:
+        lines = ["the program itself, 4 KiB pages"]
+        for row in self.rows.values():
+            cost = statistics.median(row.ns)
+            share = "" if row.fast_path is None else f"  fast path {100 * row.fast_path:.0f} %"
+            lines.append(f"  {row.title:34} {cost:8.2f} ns/frame {1e3 / cost:8.2f} Mframes/s   "
+                         f"({min(row.ns):.2f} to {max(row.ns):.2f} ns){share}")
+        lines += ["ratios"] if self.ratios else []
+        for ratio in self.ratios.values():
+            line = f"  {ratio.title:58} {ratio.value:6.2f}"
+            if aim := ratio.aim():
+                line += f"  goal: {aim['goal_is']} {aim['goal']:.2f}"
+                line += "" if aim["reached"] else "  (missed)"
+            lines.append(line)
+        return "".join(f"{line}\n" for line in (*lines, *self.notes))
+
+    def add_to(self, report: dict[str, Any]) -> None:
+        """Adds them to a JSON report of posthaste-bench."""
+        for key, row in self.rows.items():
+            cost = statistics.median(row.ns)
+            figures = {"ns_per_frame": cost, "mframes_per_s": 1e3 / cost, "ns_least": min(row.ns),
+                       "ns_most": max(row.ns), "fast_path": row.fast_path}
+            report["rows"][key] = {name: round(value, 3) for name, value in figures.items()
+                                   if value is not None}
+        for key, ratio in self.ratios.items():
+            report["ratios"][key] = {"value": round(ratio.value, 3), **ratio.aim()}
+        report["notes"] += self.notes

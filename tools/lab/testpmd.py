@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""dpdk-testpmd between two devices, with one forwarding core. It forwards only while it is asked
+for a rate."""
+import os
+import pty
+import re
+import select
+import subprocess
+import time
+
+from lab.laboratory import Laboratory
+from lab.namespaces import wait_until
+
+PROMPT = b"testpmd> "
+PATIENCE_SECONDS = 120.0
+MBUF_BYTES = 2_600  # with its header, and its place in rings
+
+
+def let_pass(seconds: float) -> None:
+    end = time.monotonic() + seconds
+    wait_until(lambda: time.monotonic() >= end, seconds + 1, pause=seconds / 4)
+
+
+class Testpmd:
+    """Ends with the laboratory. `cores`: of its command line, and the forwarding one."""
+
+    def __init__(self, lab: Laboratory, program: str, devices: list[str], mbufs: int,
+                 cores: tuple[int, int]) -> None:
+        self.output, terminal = pty.openpty()  # it prints to a terminal without buffering
+        self.process = subprocess.Popen(
+            [program, "--no-pci", "--no-telemetry", "--no-huge", "--no-shconf",
+             "-m", str(256 + mbufs * MBUF_BYTES // 2**20), "--file-prefix", lab.prefix,
+             "--lcores", f"0@{cores[0]},1@{cores[1]}", *(f"--vdev={each}" for each in devices),
+             "--", "-i", "--nb-cores=1", "--burst=64", f"--total-num-mbufs={mbufs}",
+             "--no-lsc-interrupt", "--no-flush-rx", "--no-mlockall", "--mp-alloc=xbuf"],
+            stdin=subprocess.PIPE, stdout=terminal, stderr=terminal, bufsize=0)
+        os.close(terminal)
+        lab.processes.append(self.process)
+        lab.closing.append(self)
+        self.until_prompt()
+
+    def close(self) -> None:
+        assert self.process.stdin is not None
+        self.process.stdin.close()
+        os.close(self.output)
+
+    def until_prompt(self) -> str:
+        text = b""
+        while PROMPT not in text:
+            ready = select.select([self.output], [], [], PATIENCE_SECONDS)[0]
+            try:
+                more = os.read(self.output, 4096) if ready else b""
+            except OSError:  # the process has ended
+                more = b""
+            if not more:
+                raise RuntimeError("dpdk-testpmd does not answer; it said last: "
+                                   + text[-300:].decode(errors="replace"))
+            text += more
+        return text.decode(errors="replace")
+
+    def command(self, line: str) -> str:
+        assert self.process.stdin is not None
+        self.process.stdin.write(f"{line}\n".encode())
+        return self.until_prompt()
+
+    def ns_per_frame(self, mode: str, seconds: float) -> float:
+        """Of the frames that the first device receives."""
+        self.command(f"set fwd {mode}")
+        self.command("start")
+        let_pass(seconds / 8)
+        self.command("show port stats 0")
+        let_pass(seconds)
+        shown = self.command("show port stats 0")  # the rate since the last time
+        self.command("stop")
+        found = re.search(r"Rx-pps:\s*([1-9]\d*)", shown)
+        if found is None:
+            raise RuntimeError(f"dpdk-testpmd told no rate: {shown}")
+        return 1e9 / int(found[1])
