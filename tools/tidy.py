@@ -52,7 +52,7 @@ DPDK_HEADERS = (
 SET_UP = ("dataplane/ports/", "dataplane/burst/forwarding_state.h")
 # Constructors here allocate what the lcore uses later, once.
 CONSTRUCTS = {"counters.h", "fan_out.cpp", "idle_wait.h", "name_check.cpp", "recording.h",
-              "tx_backlog.h", "worker.h", "worker.cpp"}
+              "rx_backlog.cpp", "tx_backlog.h", "worker.h", "worker.cpp"}
 
 BANNED_EVERYWHERE = (
     (r"\b(TO[D]O|FIX[M]E|X[X]X|HA[C]K)\b", "unfinished work"),

@@ -182,14 +182,15 @@ class SipGroup {
 
     // Adds a word to the messages that are long enough.
     POSTHASTE_INLINED void add_where_left(std::uint32_t at) noexcept {
-        Four words[kVectors] = {};
+        Four words[kVectors];
         SipState<kIsa> before[kVectors];
         for (unsigned v = 0; v < kVectors; ++v) {
             const Item* const* const four = items_ + v * kWidth;
-            const auto word = [at](const Item* item) {
-                return word_at(item->message + std::min(at, item->bytes - 8));
-            };
-            words[v] = Four{word(four[0]), word(four[1]), word(four[2]), word(four[3])};
+            std::array<std::uint64_t, kWidth> word;
+            for (unsigned i = 0; i < kWidth; ++i) {
+                word[i] = word_at(four[i]->message + std::min(at, four[i]->bytes - 8));
+            }
+            words[v] = __builtin_shufflevector(Two{word[0], word[1]}, Two{word[2], word[3]}, 0, 1, 2, 3);
             before[v] = state_[v];
         }
         add(words);
@@ -206,7 +207,7 @@ class SipGroup {
     }
 
     POSTHASTE_INLINED unsigned end() noexcept {
-        Four words[kVectors] = {};
+        Four words[kVectors];
         for (unsigned v = 0; v < kVectors; ++v) {
             const Item* const* const four = items_ + v * kWidth;
             words[v] = Four{

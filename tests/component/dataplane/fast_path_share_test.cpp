@@ -54,7 +54,9 @@ const Way kWays[] = {
     {"tagged", [](Scene& s) {
         add_tag(s.spec);
         s.state.ports[kEdge].source_check = SourceCheck::tag; }},
-    {"heartbeat", [](Scene& s) { s.spec = control_spec(routing::Type::heartbeat); add_tag(s.spec); }},
+    {"heartbeat", [](Scene& s) {
+        s.spec = control_spec(routing::Type::heartbeat);
+        add_tag(s.spec); }},
     {"first of a conversation", [](Scene& s) { s.spec = to_capability("a", To::any, 77); }},
     {"with a known name", [](Scene& s) { s.spec = named(to_capability("a"), "a"); }},
     {"to the least loaded", [](Scene& s) {

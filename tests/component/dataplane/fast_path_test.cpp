@@ -8,6 +8,7 @@
 #include <rte_mbuf.h>
 
 #include <random>
+#include <set>
 
 #include "dataplane/trace/recording.h"
 #include "tests/component/dataplane/fast_path_frames.h"
@@ -19,7 +20,7 @@ using namespace posthaste::test;
 
 namespace {
 
-constexpr std::uint32_t kRounds = 3'000;
+constexpr std::uint32_t kRounds = 300'000;
 constexpr std::uint32_t kNeighbours = 30;  // agents 30 .. 59 on kEdge, besides those of small_world
 
 class Draw {
@@ -35,6 +36,10 @@ class Draw {
     // For what is rare in a calm round, of which there are many.
     bool odd(std::uint32_t count) { return one_in(calm_ ? 40 * count : count); }
 
+    // The fast path answers its heartbeats before the stages answer theirs. So a burst has one of each
+    // agent.
+    bool is_first_heartbeat(const routing::AgentId& of) { return beating_.insert(of).second; }
+
     // Rises from round to round, but for a few.
     std::uint64_t next_message() { return odd(8) ? 0 : message_ += below(2); }
 
@@ -46,6 +51,7 @@ class Draw {
   private:
     std::mt19937_64 random_;
     std::uint64_t message_;
+    std::set<routing::AgentId> beating_;
     bool calm_ = !one_in(3);
 };
 
@@ -66,6 +72,9 @@ std::uint32_t any_agent(Draw& draw) {
 struct Ingress {
     std::uint16_t index;
     const PortView& port;
+    // The fast path takes its slots of a nearly full backlog before the copies of a multicast frame do,
+    // the stages after them.
+    bool may_multicast;
 };
 
 // `sender`: null if nobody is registered under its number.
@@ -100,12 +109,12 @@ FrameSpec any_outer_headers(Draw& draw, const Ingress& ingress, const routing::F
     return spec;
 }
 
-void address_to_capability(Draw& draw, FrameSpec& spec) {
+void address_to_capability(Draw& draw, bool may_multicast, FrameSpec& spec) {
     const char* const name = draw.of({"a", "a", "a", "b", "nobody"});
     spec.destination = routing::capability_id(name);
     spec.destination.bytes[8] ^= draw.odd(4) ? 0x40 : 0;  // then it is no capability's id
     spec.addressing_strategy = draw.of<std::uint8_t>({1, 1, 1, 1, 1, 0x11, 0x21, 0x31});
-    spec.addressing_strategy = draw.one_in(20) ? 2 : spec.addressing_strategy;
+    spec.addressing_strategy = may_multicast && draw.one_in(10) ? 2 : spec.addressing_strategy;
     while (draw.one_in(4)) {
         spec = named(spec, draw.odd(6) ? "b" : name);
     }
@@ -131,8 +140,8 @@ FrameSpec any_spec(Draw& draw,
         spec.tlvs = {200, static_cast<std::uint8_t>(draw.odd(4) ? 99 : 2), 1, 1};
     }
     if (draw.one_in(4)) {
-        address_to_capability(draw, spec);
-    } else if (draw.one_in(8)) {
+        address_to_capability(draw, ingress.may_multicast, spec);
+    } else if (draw.one_in(4) && draw.is_first_heartbeat(spec.source)) {
         spec.type = routing::Type::heartbeat;
         spec.destination = draw.odd(8) ? spec.destination : routing::kRouterId;
         spec.payload = {35, 6, 0, static_cast<std::uint8_t>(draw.below(200)), 0, 0, 0, 1};  // load
@@ -339,6 +348,10 @@ class TwoRouters {
         }
     }
 
+    [[nodiscard]] bool backlogs_are_short() {
+        return std::ranges::all_of(fast.worker().counters().port, [](const PortCounters& port) { return port.backlog.read() < kBurstMax / 2; });
+    }
+
     void expect_alike(bool empty_wires) {
         for (std::uint16_t port = 0; port < kPortCount && empty_wires; ++port) {
             EXPECT_EQ(fast.leave(port), staged.leave(port)) << "port " << port;
@@ -395,6 +408,8 @@ TEST(fast_path, gives_what_the_stages_give) {
         SCOPED_TRACE("round " + std::to_string(round));
         Draw draw(round);
         ForwardingState state = any_state(draw);
+        const std::uint16_t ingress = draw.of({kEdge, kEdge, kEdge, kFabric, kIpv4Only, kTagged});
+        state.ports[ingress].up = true;  // else the frames of several rounds would make one burst
         if (round % 4 == 0) {  // a trace takes the first frames from the fast path
             state.recordings.push_back(std::make_shared<Recording>(
                 RecordingOptions{.count = 1 + round % 7, .slots = 8, .through_stages = true}));
@@ -413,14 +428,13 @@ TEST(fast_path, gives_what_the_stages_give) {
         if (draw.one_in(8)) {
             routers.let_expire(draw.one_in(3) ? 0 : now_ms + draw.below(100));
         }
-        const std::uint16_t ingress = draw.of({kEdge, kEdge, kEdge, kFabric, kIpv4Only, kTagged});
         std::vector<Arrival> burst(1 + draw.below(draw.one_in(3) ? 4 : kBurstMax));
         std::uint32_t sender = kSender;
         for (Arrival& arrival : burst) {
             sender = draw.one_in(4) ? kNeighbours + draw.below(30) : sender;
             sender = draw.odd(4) ? any_agent(draw) : sender;
             arrival = any_arrival(draw,
-                                  {ingress, state.ports[ingress]},
+                                  {ingress, state.ports[ingress], routers.backlogs_are_short()},
                                   routers.fast.fib().find(agent(sender)),
                                   static_cast<std::size_t>(&arrival - burst.data()));
         }
