@@ -22,6 +22,7 @@ constexpr std::size_t kDestinationAt = offsetof(routing::WireHeader, destination
 constexpr std::size_t kSourceAt = offsetof(routing::WireHeader, source);
 constexpr std::size_t kConversationAt = offsetof(routing::WireHeader, conversation);
 constexpr std::size_t kMessageIdAt = offsetof(routing::WireHeader, message);
+constexpr std::size_t kPlainMessageAt = Link{}.message_at();
 constexpr std::uint32_t kToRouter = 1;  // in destinations_
 constexpr std::uint32_t kToCapabilities = 2;
 constexpr std::size_t kItemsAhead = 64;  // the tape is larger than any cache
@@ -29,6 +30,15 @@ constexpr std::size_t kItemsAhead = 64;  // the tape is larger than any cache
 template <typename T>
 void put_raw(std::uint8_t* at, const T& value) noexcept {
     std::memcpy(at, &value, sizeof value);
+}
+
+// The ids of the first two members of an item.
+__m128i id_to(__m128i item) noexcept {
+    return id_of_seed(_mm_shuffle_epi32(item, 0x00));
+}
+
+__m128i id_from(__m128i item) noexcept {
+    return id_of_seed(_mm_shuffle_epi32(item, 0x55));
 }
 
 }  // namespace
@@ -51,9 +61,10 @@ void Generator::write_as(unsigned count, Place place) noexcept {
     // The lap and its complement add up to nothing in a checksum.
     const std::uint64_t lap = (lap_ | std::uint64_t{lap_ ^ 0xffffU} << 16) << 32;
     next_ += count;
-    for (unsigned i = 0; i < count; ++i) {
+    for (std::size_t i = 0; i < count; ++i) {
         __builtin_prefetch(items + i + kItemsAhead);
         const Item item = items[i];
+        const __m128i seeds = _mm_loadu_si128(reinterpret_cast<const __m128i*>(items + i));
         const Form& form = forms[item.form];
         std::uint8_t* const frame = place(i, form.head.frame_bytes);
         std::uint8_t* const message = frame + at;
@@ -72,10 +83,33 @@ void Generator::write_as(unsigned count, Place place) noexcept {
         std::memcpy(&destination, destinations + item.destination, sizeof destination);
         put_raw(message - sizeof item.checksum, item.checksum);
         put_raw(message + kDestinationAt,
-                _mm_or_si128(destination, _mm_and_si128(id_of_seed(item.to), form.agent_mask)));
-        put_raw(message + kSourceAt, id_of_seed(item.from));
+                _mm_or_si128(destination, _mm_and_si128(id_to(seeds), form.agent_mask)));
+        put_raw(message + kSourceAt, id_from(seeds));
         put_raw(message + kConversationAt, item.to | (lap & form.lap_mask));
         put_raw(message + kMessageIdAt, __builtin_bswap64(first_id + i));
+    }
+}
+
+template <typename Place>
+void Generator::write_plain(unsigned count, Place place) noexcept {
+    const Item* const items = tape_.data() + next_;
+    const auto* const head = reinterpret_cast<const __m128i*>(forms_[0].head.bytes.data());
+    const __m128i outer[] = {head[0], head[1], head[2], head[3]};  // they stay in registers
+    const std::uint16_t bytes = forms_[0].head.frame_bytes;
+    next_ += count;
+#pragma GCC unroll 2
+    for (std::size_t i = 0; i < count; ++i) {
+        __builtin_prefetch(items + i + kItemsAhead);
+        const __m128i seeds = _mm_loadu_si128(reinterpret_cast<const __m128i*>(items + i));
+        const std::uint16_t checksum = items[i].checksum;
+        std::uint8_t* const frame = place(i, bytes);
+        for (std::size_t part = 0; part < std::size(outer); ++part) {
+            put_raw(frame + part * sizeof(__m128i), outer[part]);
+        }
+        std::uint8_t* const message = frame + kPlainMessageAt;
+        put_raw(message - sizeof checksum, checksum);
+        put_raw(message + kDestinationAt, id_to(seeds));
+        put_raw(message + kSourceAt, id_from(seeds));
     }
 }
 
@@ -86,7 +120,9 @@ void Generator::write(unsigned count, Place place) noexcept {
     if (frames_left() < count) {
         rewind();
     }
-    if (has_tlvs_) {
+    if (is_plain_) {
+        write_plain(count, place);
+    } else if (has_tlvs_) {
         write_as<kLong, true>(count, place);
     } else if (message_at_ + kDestinationAt > kShort) {
         write_as<kLong, false>(count, place);
@@ -107,6 +143,8 @@ Generator::Generator(const GeneratorOptions& options)
     }
     tape_.resize(options.frames != 0 ? options.frames : tape_frames_for(options.population.agents));
     add_forms(options);
+    is_plain_ = forms_.size() == 1 && options.traffic.has(Purpose::message) && !has_tlvs_ &&
+                message_at_ == kPlainMessageAt;
     draw(options);
     seal(options.link);
 }
@@ -176,7 +214,7 @@ void Generator::seal(const Link& link) {
     routing::TagHash hash;
     for (std::size_t i = 0; i < tape_.size(); ++i) {
         const FrameHead& head = forms_[tape_[i].form].head;
-        write(1, [&frame](unsigned, unsigned) { return frame.data(); });
+        write(1, [&frame](std::size_t, unsigned) { return frame.data(); });
         if (head.tag_at != 0) {
             hash.begin(kSendersKey.bytes);
             hash.add(message.first(head.frame_bytes - message_at_));
@@ -200,7 +238,7 @@ void Generator::rewind() noexcept {
 }
 
 void Generator::fill(rte_mbuf** frames, std::uint16_t count) noexcept {
-    write(count, [frames](unsigned i, std::uint16_t bytes) {
+    write(count, [frames](std::size_t i, std::uint16_t bytes) {
         rte_mbuf* const frame = frames[i];
         frame->pkt_len = bytes;
         frame->data_len = bytes;
@@ -211,7 +249,7 @@ void Generator::fill(rte_mbuf** frames, std::uint16_t count) noexcept {
 std::vector<std::uint8_t> Generator::next_frame() {
     std::vector<std::uint8_t> frame(kWrittenBytesMax);
     std::size_t length = 0;
-    write(1, [&frame, &length](unsigned, unsigned bytes) {
+    write(1, [&frame, &length](std::size_t, unsigned bytes) {
         length = bytes;
         return frame.data();
     });

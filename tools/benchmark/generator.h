@@ -72,6 +72,10 @@ class Generator {
     // `place(i, bytes)` returns the buffer for the i-th frame, which has so many bytes.
     template <std::size_t kOuterBytes, bool kHasTlvs, typename Place>
     void write_as(unsigned count, Place place) noexcept;
+    // Only messages of one kind, over IPv4, without VLAN and TLVs. They are compared with testpmd,
+    // which writes nothing, so this has the fewest stores. Conversation and message id stay 0.
+    template <typename Place>
+    void write_plain(unsigned count, Place place) noexcept;
     template <typename Place>
     void write(unsigned count, Place place) noexcept;
 
@@ -86,6 +90,7 @@ class Generator {
     unsigned message_at_;
     unsigned mean_frame_bytes_ = 0;
     bool has_tlvs_ = false;
+    bool is_plain_ = false;
 };
 
 }  // namespace posthaste::tools

@@ -16,8 +16,8 @@ std::uint32_t agent_seed(std::uint32_t number) noexcept {
 }
 
 routing::AgentId agent_id(std::uint64_t number) noexcept {
-    return std::bit_cast<routing::AgentId>(
-        id_of_seed(agent_seed(static_cast<std::uint32_t>(number))));
+    const std::uint32_t seed = agent_seed(static_cast<std::uint32_t>(number));
+    return std::bit_cast<routing::AgentId>(id_of_seed(_mm_set1_epi32(static_cast<int>(seed))));
 }
 
 std::string capability_name(std::uint64_t number, routing::OfferKind offered) {

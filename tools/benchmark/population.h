@@ -18,12 +18,13 @@ namespace posthaste::tools {
 // The 32 bits from which the id of an agent follows. Each number has another seed.
 [[nodiscard]] std::uint32_t agent_seed(std::uint32_t number) noexcept;
 
-// A UUID of version 4. It takes so few instructions that a generator need only store the seed.
-[[nodiscard]] inline __m128i id_of_seed(std::uint32_t seed) noexcept {
+// A UUID of version 4, from a seed in all four words. It takes so few instructions that a generator
+// need only store the seed.
+[[nodiscard]] inline __m128i id_of_seed(__m128i seed) noexcept {
     const __m128i factors = _mm_setr_epi32(1, 0x2c1b3c6d, 0x297a2d39, 0x7feb352d);
     const __m128i random_bits = _mm_setr_epi32(-1, ~0x00f00000, ~0xc0, -1);
     const __m128i version_and_variant = _mm_setr_epi32(0, 0x00400000, 0x80, 0);
-    const __m128i words = _mm_mullo_epi32(_mm_set1_epi32(static_cast<int>(seed)), factors);
+    const __m128i words = _mm_mullo_epi32(seed, factors);
     return _mm_or_si128(_mm_and_si128(words, random_bits), version_and_variant);
 }
 

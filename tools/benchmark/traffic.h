@@ -60,7 +60,7 @@ struct Link {
     bool partial_checksums = false;  // as Linux leaves them on a veth
 
     // Where the Posthaste header begins.
-    [[nodiscard]] unsigned message_at() const noexcept {
+    [[nodiscard]] constexpr unsigned message_at() const noexcept {
         return 14 + (vlan != 0 ? 4 : 0) + (family == routing::Family::ipv6 ? 40 : 20) + 8;
     }
 };

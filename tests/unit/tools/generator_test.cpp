@@ -77,6 +77,19 @@ TEST(generator, frames_of_all_kinds_are_sound_on_every_link_and_in_every_lap) {
     }
 }
 
+TEST(generator, messages_of_one_kind_are_sound_whatever_their_size) {
+    for (const unsigned payload : {0U, 1U, 63U, 1'400U}) {
+        Generator generator(small({{Purpose::message, payload}}));
+        for (unsigned i = 0; i < 200; ++i) {
+            const test::FrameBytes frame = generator.next_frame();
+            const test::Parsed parsed = test::parse(frame, rules_for({}));
+            ASSERT_EQ(parsed.drop, Drop::none) << routing::name_of(parsed.drop);
+            ASSERT_EQ(parsed.view.payload_bytes, payload);
+            ASSERT_EQ(test::udp_checksum_field(frame), test::full_udp_checksum(frame));
+        }
+    }
+}
+
 TEST(generator, every_agent_and_no_other_is_a_destination) {
     Generator generator(small());
     std::set<routing::AgentId> known;
