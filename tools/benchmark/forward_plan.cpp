@@ -41,7 +41,8 @@ Scenario plain_scenario(const ForwardOptions& options, controlplane::Config conf
     const auto role = [](const std::string& word) {
         return word == "edge" ? dataplane::Role::edge : dataplane::Role::fabric;
     };
-    Scenario plain{std::string(kPlainKey), "whole router", std::move(config)};
+    Scenario plain{
+        .key = std::string(kPlainKey), .title = "whole router", .config = std::move(config)};
     plain.layout.family = options.ip == 6 ? routing::Family::ipv6 : routing::Family::ipv4;
     plain.layout.remote = options.egress == "fabric";
     plain.config.eal.hugepages = options.hugepages;
@@ -163,7 +164,7 @@ void add_two_workers(ForwardPlan& plan) {
 }  // namespace
 
 tl::expected<ForwardPlan, std::string> plan_forward(const ForwardOptions& given) {
-    ForwardPlan plan{with_defaults(given)};
+    ForwardPlan plan{.options = with_defaults(given)};
     ForwardOptions& options = plan.options;
     if (options.has_requests() && options.address != "agent") {
         return tl::unexpected(std::string("--address goes with --traffic messages only"));

@@ -96,6 +96,7 @@ double OverloadRun::overloaded() {
     const Rig::Turned turned = forward_counting(delivered);
     const auto offered =
         static_cast<double>(std::max<std::uint64_t>(ring.offered() - before.offered(), 1));
+    offered_.push_back(offered);
     missed_.push_back(static_cast<double>(ring.missed() - before.missed()) / offered);
     for (std::size_t i = 0; i < kPriorityParts.size(); ++i) {
         const PriorityPart& part = kPriorityParts[i];
@@ -125,6 +126,7 @@ void OverloadRun::add_results(Report& report) const {
         add(std::string(kPriorityParts[i].name) + "_delivered", delivered_[i]);
     }
     add("missed_by_full_ring", missed_);
+    report.more["overload"]["offered_frames"] = median(offered_);
     report.notes.push_back(note);
 }
 

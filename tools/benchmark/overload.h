@@ -39,6 +39,7 @@ class OverloadRun {
     std::size_t first_;
     std::uint64_t cycles_;
     double highest_per_cycle_ = 0;
+    std::vector<double> offered_;  // frames, for each repetition
     // Shares of the offered frames, for each repetition.
     std::array<std::vector<double>, 3> delivered_;  // low, normal, high
     std::vector<double> missed_;

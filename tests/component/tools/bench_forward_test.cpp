@@ -151,7 +151,9 @@ TEST(bench_forward, accounts_for_the_frames_that_overload_a_worker) {
     };
     const double delivered = 0.3 * share("low_delivered") + 0.6 * share("normal_delivered") +
                              0.1 * share("high_delivered");
-    EXPECT_NEAR(delivered + share("missed_by_full_ring"), 1, 0.05);
+    EXPECT_NEAR(delivered + share("missed_by_full_ring"),
+                1,
+                65 / report["overload"].at("offered_frames").get<double>());
     EXPECT_EQ(report["ratios"].at("overload_rate")["goal"], 0.9);
     EXPECT_NEAR(report["ratios"].at("overload_high_share")["value"].get<double>(),
                 share("high_delivered"),
