@@ -63,6 +63,7 @@ tl::expected<void, std::string> put_matched_names(const Population& population,
         for (std::uint32_t provider = 0; provider < population.providers; ++provider) {
             routing::OfferChange change{.number = *offer};
             change.provider.agent = agent_id(population.provider(i, provider));
+            change.provider.router = fib.find(change.provider.agent)->router;
             index.apply(change, 0);
         }
         index.publish_all(0, kTableVersion);

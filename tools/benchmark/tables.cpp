@@ -57,6 +57,7 @@ tl::expected<void, std::string> Tables::add_capabilities() {
                 *fib_->find(agent_id(population_.provider(capability, i)));
             changes[i].provider.agent = agent.agent;
             changes[i].provider.agent_slot = agent.agent_slot;
+            changes[i].provider.router = agent.router;
         }
         const std::uint32_t number = sets_.take_number();
         sets_.publish(number, routing::ProviderSet::make(nullptr, changes));

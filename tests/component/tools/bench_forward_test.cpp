@@ -73,6 +73,10 @@ TEST(bench_forward, delivers_frames_to_names_offered_and_to_names_that_patterns_
     }
 }
 
+TEST(bench_forward, delivers_frames_to_providers_at_another_router) {
+    EXPECT_TRUE(figures_to_any({"--egress", "fabric"})["rows"].contains("capability_matched"));
+}
+
 TEST(bench_forward, has_no_matched_names_beside_frames_to_all) {
     const Finished run =
         forward_bench({"--address", "all", "--capabilities", "20", "--providers", "4"});
