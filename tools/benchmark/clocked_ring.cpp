@@ -17,8 +17,6 @@ ClockedRing::ClockedRing(const dataplane::Port& device, rte_mempool* pool)
       drivers_(std::make_unique<struct rte_eth_fp_ops>(rte_eth_fp_ops[ethdev_])) {
     struct rte_eth_fp_ops& functions = rte_eth_fp_ops[ethdev_];
     functions.rx_pkt_burst = receive;
-    functions.rx_queue_count = count;
-    functions.rx_descriptor_status = descriptor_status;
     functions.rxq.data = queues_.data();
 }
 
@@ -39,13 +37,6 @@ std::uint16_t ClockedRing::receive(void* self, rte_mbuf** frames, std::uint16_t 
     }
     ring.fill_.take(got);
     return static_cast<std::uint16_t>(got);
-}
-
-int ClockedRing::descriptor_status(void* self, std::uint16_t offset) {
-    if (offset >= static_cast<ClockedRing*>(self)->fill_.capacity()) {
-        return -EINVAL;
-    }
-    return offset < count(self) ? RTE_ETH_RX_DESC_DONE : RTE_ETH_RX_DESC_AVAIL;
 }
 
 }  // namespace posthaste::tools

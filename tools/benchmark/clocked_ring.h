@@ -72,7 +72,6 @@ class ClockedRing {
   private:
     static std::uint16_t receive(void* self, rte_mbuf** frames, std::uint16_t wanted);
     static std::uint32_t count(void* self);
-    static int descriptor_status(void* self, std::uint16_t offset);
 
     RingFill fill_;
     rte_mempool* pool_;

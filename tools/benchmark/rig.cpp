@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "controlplane/policy/policy_rules.h"
+#include "controlplane/workers/fast_path_totals.h"
 #include "controlplane/workers/port_options.h"
 #include "controlplane/workers/port_views.h"
 #include "controlplane/workers/worker_options.h"
@@ -129,10 +130,9 @@ std::string clocked_device() {
 }
 
 double fast_path_share(const dataplane::WorkerCounters& counters) noexcept {
-    const auto frames = [&counters](dataplane::Stage stage) {
-        return static_cast<double>(counters.stage[static_cast<std::size_t>(stage)].frames.read());
-    };
-    return 1 - frames(dataplane::Stage::parse) / std::max(frames(dataplane::Stage::receive), 1.0);
+    controlplane::FastPathTotals totals;
+    totals.add(counters.fast_path[kIngressPort], std::mem_fn(&dataplane::Counter::read));
+    return totals.share().value_or(0);
 }
 
 double Rig::Turned::ns_per_frame() const {
@@ -257,6 +257,9 @@ tl::expected<void, std::string> Rig::add_router(const Scenario& scenario) {
         queues.push_back(
             controlplane::device_queues(*devices_.at(port.device), config.dataplane.workers));
         queues.back().rx_queues = port.queues;
+        if (port.device == clocked_device()) {
+            queues.back().rx_ring_frames = ring_->fill().capacity();
+        }
     }
     const dataplane::CoarseClock clock = controlplane::start_clock();
     GeneratorOptions frames = generator_options(scenario, options_.population);

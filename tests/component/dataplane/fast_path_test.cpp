@@ -68,6 +68,10 @@ std::uint32_t any_agent(Draw& draw) {
                             : kNeighbours + draw.below(32);
 }
 
+bool is_provider(const routing::AgentId& id) {
+    return id == agent(kReceiver) || id == agent(kReceiverIpv6) || id == agent(kNeighbours) || id == agent(kNeighbours + 1);
+}
+
 // What a burst is drawn for.
 struct Ingress {
     std::uint16_t index;
@@ -144,7 +148,9 @@ FrameSpec any_spec(Draw& draw,
     } else if (draw.one_in(4) && draw.is_first_heartbeat(spec.source)) {
         spec.type = routing::Type::heartbeat;
         spec.destination = draw.odd(8) ? spec.destination : routing::kRouterId;
-        spec.payload = {35, 6, 0, static_cast<std::uint8_t>(draw.below(200)), 0, 0, 0, 1};  // load
+        // No choice depends on the load, which may come before or after it in the stages.
+        const auto load = static_cast<std::uint8_t>(is_provider(spec.source) ? 0 : draw.below(200));
+        spec.payload = {static_cast<std::uint8_t>(routing::Tlv::load), 6, 0, load, 0, 0, 0, 0};
     }
     if (draw.odd(25)) {
         spec.source = draw.of({spec.destination, routing::kRouterId, routing::AgentId{}});
