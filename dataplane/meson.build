@@ -8,9 +8,11 @@ pipeline_lib = static_library(
   [
     'burst/forwarding_state.cpp',
     'burst/prepared_port.cpp',
+    'fast_path/checksums.cpp',
     'fast_path/egress.cpp',
     'fast_path/fast_path.cpp',
     'fast_path/headers.cpp',
+    'fast_path/heartbeats.cpp',
     'fast_path/providers.cpp',
     'fast_path/senders.cpp',
     'idle_wait.cpp',

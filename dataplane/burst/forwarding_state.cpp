@@ -10,7 +10,7 @@ void ForwardingState::prepare() {
     CHECK(ports.size() <= 64);
     prepared.clear();
     prepared.reserve(ports.size());
-    open_ports = direct_ports = edge_ports = 0;
+    open_ports = direct_ports = direct_ipv6_ports = edge_ports = 0;
     for (std::size_t i = 0; i < ports.size(); ++i) {
         const auto has_policy = [&](routing::PolicyDirection direction) {
             return policies != nullptr && policies->at(direction, i) != 0;
@@ -21,6 +21,7 @@ void ForwardingState::prepare() {
         const std::uint64_t bit = std::uint64_t{1} << i;
         open_ports |= ports[i].up && !port.has_egress_policy ? bit : 0;
         direct_ports |= port.vlan_tag == 0 && port.has_one_ipv4_source ? bit : 0;
+        direct_ipv6_ports |= port.vlan_tag == 0 && ports[i].rules.ipv6_count == 1 ? bit : 0;
         edge_ports |= ports[i].role == Role::edge ? bit : 0;
     }
 }

@@ -103,6 +103,7 @@ struct ForwardingState {
     std::vector<PreparedPort> prepared;  // by port
     std::uint64_t open_ports = 0;    // up, and without a policy for frames that leave; a bit each
     std::uint64_t direct_ports = 0;  // untagged, and with one IPv4 source address
+    std::uint64_t direct_ipv6_ports = 0;  // untagged, and with one IPv6 address
     std::uint64_t edge_ports = 0;
 
     // Call it before publishing.

@@ -124,4 +124,11 @@ class LaneMask {
     return LaneMask(bits);
 }
 
+// Those of `lanes`, which is not empty, that have the same value as the first.
+template <typename T>
+[[nodiscard]] LaneMask like_first(LaneMask lanes, const std::array<T, kBurstMax>& values) noexcept {
+    return std::has_single_bit(lanes.bits()) ? lanes
+                                             : lanes & lanes_with(values, values[*lanes.begin()]);
+}
+
 }  // namespace posthaste::dataplane

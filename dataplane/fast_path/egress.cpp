@@ -18,6 +18,15 @@ std::uint64_t ipv4_addresses(const std::uint8_t* message) noexcept {
            routing::outer::load<std::uint32_t>(message - 12);
 }
 
+std::uint64_t ipv6_addresses(const std::uint8_t* message) noexcept {
+    namespace outer = routing::outer;
+    return outer::halves(
+        outer::add_words(outer::add_words(outer::load<std::uint64_t>(message - 40),
+                                          outer::load<std::uint64_t>(message - 32)),
+                         outer::add_words(outer::load<std::uint64_t>(message - 24),
+                                          outer::load<std::uint64_t>(message - 16))));
+}
+
 // The common case. A local variable, since the compiler must assume that writing a frame changes
 // members.
 struct DirectWay {
@@ -74,16 +83,8 @@ bool Egress::refuse(unsigned lane, SlowReason why) noexcept {
 }
 
 std::uint64_t Egress::old_addresses(unsigned lane) const noexcept {
-    namespace outer = routing::outer;
     const std::uint8_t* const message = burst_.message[lane];
-    if (!fast_.ipv6.has(lane)) {
-        return ipv4_addresses(message);
-    }
-    return outer::halves(
-        outer::add_words(outer::add_words(outer::load<std::uint64_t>(message - 40),
-                                          outer::load<std::uint64_t>(message - 32)),
-                         outer::add_words(outer::load<std::uint64_t>(message - 24),
-                                          outer::load<std::uint64_t>(message - 16))));
+    return fast_.ipv6.has(lane) ? ipv6_addresses(message) : ipv4_addresses(message);
 }
 
 // Whether the message may leave by this port. If not, it is left to the stages.
@@ -218,8 +219,42 @@ bool Egress::by_next_hop(unsigned lane) noexcept {
     return done;
 }
 
+// The common case of frames over IPv6, whose outer headers keep their length. Returns the other
+// lanes.
+POSTHASTE_AVX2_AES LaneMask Egress::within_ipv6(LaneMask lanes) noexcept {
+    const FastBurst& fast = fast_;
+    Burst& burst = burst_;
+    const routing::Fib& fib = fast.tables.fib;
+    const PreparedPort* const ports = ports_;
+    const std::uint64_t direct = open_ & fast.forwarding.direct_ipv6_ports;
+    LaneMask others;
+    for (const unsigned lane : lanes) {
+        const NextHop& hop = burst.dst_nexthop[lane];
+        const routing::Endpoint* const host =
+            hop.is_host() ? &fib.host_of(hop, fast.entry[lane]) : nullptr;
+        if (host == nullptr || host->ip.family != routing::Family::ipv6 ||
+            host->adjacency != routing::kNoAdjacency || host->port >= 64 ||
+            (direct >> host->port & 1) == 0 || fast.bytes[lane] > ports[host->port].ipv6_bytes_max)
+            [[unlikely]] {
+            others.set(lane);
+            continue;
+        }
+        std::uint8_t* const message = burst.message[lane];
+        burst.egress[lane] = host->port;
+        ports[host->port].own_ipv6[0].write(
+            message, host->mac, host->ip, hop.udp_port(), ipv6_addresses(message));
+    }
+    return others;
+}
+
 POSTHASTE_AVX2_AES LaneMask Egress::by_any_way(LaneMask lanes) noexcept {
     for (const unsigned lane : lanes) {
+        if (const NextHop& hop = burst_.dst_nexthop[lane]; hop.is_host()) {
+            routing::prefetch_line(&fast_.tables.fib.host_of(hop, fast_.entry[lane]));
+        }
+    }
+    const LaneMask ipv6 = fast_.port.rules.vlan == 0 ? lanes & fast_.ipv6 : LaneMask();
+    for (const unsigned lane : ipv6.any() ? (lanes - ipv6) | within_ipv6(ipv6) : lanes) {
         static_cast<void>(by_next_hop(lane));
     }
     return lanes & fast_.open;
@@ -242,22 +277,18 @@ POSTHASTE_AVX2_AES LaneMask Egress::to_agents(LaneMask lanes) noexcept {
     const DirectWay direct{fast_, burst_, ports_, (lanes & fast_.ipv6).any() ? 0 : direct_};
     FastBurst& fast = direct.fast;
     LaneMask others;
-    LaneMask unknown;
-    for (const unsigned lane : lanes) {
-        routing::RouteLine::Copy route;
-        const auto& header =
-            *reinterpret_cast<const routing::WireHeader*>(direct.burst.message[lane]);
-        if (!find_route(fast.destination_line[lane], header.destination, route)) [[unlikely]] {
-            unknown.set(lane);
-        } else if (!direct.take(lane, route.where(), route.addresses)) {
+    const auto destination = [&direct](unsigned lane) -> const routing::AgentId& {
+        return reinterpret_cast<const routing::WireHeader*>(direct.burst.message[lane])
+            ->destination;
+    };
+    const auto send = [&](unsigned lane, const routing::RouteLine::Copy& route) POSTHASTE_LAMBDA {
+        if (!direct.take(lane, route.where(), route.addresses)) [[unlikely]] {
             direct.burst.dst_nexthop[lane] = route.hop();
             fast.entry[lane] = route.number();
             others.set(lane);
-            if (route.where() == NextHop::kHost) {
-                routing::prefetch_line(&fast.tables.fib.host_of(route.hop(), route.number()));
-            }
         }
-    }
+    };
+    const LaneMask unknown = for_each_route(lanes, fast.destination_line, destination, send);
     fast.leave(unknown, SlowReason::destination);
     const LaneMask done = (lanes - unknown - others) | (others.any() ? by_any_way(others) : others);
     fast.ids_found += done.count();

@@ -34,6 +34,7 @@ class Egress {
     };
 
     [[nodiscard]] POSTHASTE_AVX2_AES LaneMask by_any_way(LaneMask lanes) noexcept;
+    [[nodiscard]] POSTHASTE_AVX2_AES LaneMask within_ipv6(LaneMask lanes) noexcept;
     [[nodiscard]] POSTHASTE_IN_LOOP bool by_next_hop(unsigned lane) noexcept;
     [[nodiscard]] POSTHASTE_IN_LOOP bool by_way(unsigned lane, const Way& way) noexcept;
     [[nodiscard]] POSTHASTE_IN_LOOP bool over_ipv4(unsigned lane,

@@ -16,6 +16,7 @@
 
 // For the parts of a loop over lanes.
 #define POSTHASTE_IN_LOOP [[gnu::always_inline]] POSTHASTE_AVX2_AES inline
+#define POSTHASTE_LAMBDA __attribute__((always_inline)) POSTHASTE_AVX2_AES
 
 namespace posthaste::dataplane {
 
@@ -40,23 +41,6 @@ struct FastBurst {
         return *reinterpret_cast<const routing::WireHeader*>(burst.message[lane]);
     }
 
-    // Fills in the lane's FrameView, for a stage that the fast path calls.
-    void set_view(unsigned lane) const noexcept {
-        namespace outer = routing::outer;
-        const auto at = static_cast<std::uint16_t>(burst.frame[lane]->data_len - bytes[lane]);
-        const bool over_ipv6 = ipv6.has(lane);
-        const auto l4 = static_cast<std::uint16_t>(at - outer::kUdpBytes);
-        burst.view[lane] = {.kind = heartbeats.has(lane) ? routing::FrameKind::heartbeat
-                                                         : routing::FrameKind::message,
-                            .family = over_ipv6 ? routing::Family::ipv6 : routing::Family::ipv4,
-                            .l3 = static_cast<std::uint16_t>(
-                                l4 - (over_ipv6 ? outer::kIpv6Bytes : outer::kIpv4Bytes)),
-                            .l4 = l4,
-                            .message = at,
-                            .header_bytes = static_cast<std::uint16_t>(header(lane).header_bytes()),
-                            .payload_bytes = header(lane).payload_length};
-    }
-
     Burst& burst;
     const CapabilityTables& tables;
     const ForwardingState& forwarding;
@@ -76,13 +60,16 @@ struct FastBurst {
     // address and source IP address.
     LaneMask runs;
     std::array<std::uint16_t, kBurstMax> bytes;  // of the message, with its header
-    // The first lines of the ids in the route table, prefetched. That of the sender is set for
-    // `runs`, if the port checks sources.
+    // The first lines of ids in the route table, prefetched. That of the sender is set for `runs`,
+    // if the port checks sources. Later steps set that of the destination.
     std::array<const routing::RouteLine*, kBurstMax> destination_line;
     std::array<const routing::RouteLine*, kBurstMax> sender_line;
 
     // --- set by check_senders(), for `runs` ---
     std::array<std::uint32_t, kBurstMax> sender_entry;  // number of the Fib entry
+
+    // --- set by verify_tags() ---
+    std::array<std::uint32_t, kBurstMax> sender_slot;
 
     // Number of the Fib entry that burst.dst_nexthop belongs to.
     std::array<std::uint32_t, kBurstMax> entry;
@@ -108,19 +95,34 @@ class HomeLines {
     routing::RouteTable::Homes homes_;
 };
 
-// False: the id is in no line of the route table. The stages ask rte_hash then.
-[[nodiscard]] POSTHASTE_IN_LOOP bool find_route(const routing::RouteLine* home,
-                                                const routing::AgentId& id,
-                                                routing::RouteLine::Copy& route) noexcept {
-    if (home->find_here(id, route)) [[likely]] {
-        return true;
+// Looks up an id for each lane, whose home line is in `lines`. Calls `use(lane, route)` for those
+// that it finds, and returns the others. The stages ask rte_hash for these.
+template <typename IdOf, typename Use>
+[[nodiscard]] POSTHASTE_IN_LOOP LaneMask
+for_each_route(LaneMask lanes,
+               const std::array<const routing::RouteLine*, kBurstMax>& lines,
+               const IdOf& id_of,
+               const Use& use) noexcept {
+    LaneMask away;
+    for (const unsigned lane : lanes) {
+        routing::RouteLine::Copy route;
+        if (lines[lane]->find_here(id_of(lane), route)) [[likely]] {
+            use(lane, route);
+        } else {
+            routing::prefetch_line(routing::RouteTable::beside(lines[lane]));
+            away.set(lane);
+        }
     }
-    routing::RouteLine::Copy far;  // so that `route` can stay in registers
-    if (!routing::RouteTable::find_beyond(home, id, far)) {
-        return false;
+    LaneMask unknown;
+    for (const unsigned lane : away) {
+        routing::RouteLine::Copy route;
+        if (routing::RouteTable::find_beyond(lines[lane], id_of(lane), route)) {
+            use(lane, route);
+        } else {
+            unknown.set(lane);
+        }
     }
-    route = far;
-    return true;
+    return unknown;
 }
 
 }  // namespace posthaste::dataplane

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/fast_path/fast_path.h"
 
+#include "dataplane/fast_path/checksums.h"
 #include "dataplane/fast_path/egress.h"
 #include "dataplane/fast_path/fast_burst.h"
 #include "dataplane/fast_path/headers.h"
+#include "dataplane/fast_path/heartbeats.h"
 #include "dataplane/fast_path/providers.h"
 #include "dataplane/fast_path/senders.h"
-#include "dataplane/stages/heartbeat.h"
 
 namespace posthaste::dataplane {
 
@@ -37,6 +38,7 @@ void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
     if (const LaneMask anycast = fast.anycast & fast.open; anycast.any()) {
         providers.prefetch(anycast);
     }
+    verify_checksums(fast);
     check_senders(fast);
     if (const LaneMask tagged = fast.port.wants_tags() ? fast.open : fast.open & fast.heartbeats;
         tagged.any()) {
@@ -44,16 +46,11 @@ void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
     }
 
     const std::uint64_t with_room = ports_with_room(burst.received.count());
-    if ((with_room >> burst.ingress & 1) == 0) [[unlikely]] {
-        fast.leave(fast.heartbeats & fast.open, SlowReason::egress);
-    }
-    // Before providers are chosen, since a heartbeat may report a load.
-    if (const LaneMask heartbeats = fast.heartbeats & fast.open; heartbeats.any()) {
-        for (const unsigned lane : heartbeats) {
-            fast.set_view(lane);
-        }
-        burst.heartbeats = heartbeats;
-        heartbeat(burst, tables.forwarding, fib_, tx_);
+    LaneMask heartbeats = fast.heartbeats & fast.open;
+    if (heartbeats.any()) {
+        // Before providers are chosen, since a heartbeat may report a load.
+        heartbeats =
+            answer_heartbeats(fast, heartbeats, (with_room >> burst.ingress & 1) != 0, fib_);
     }
     Egress egress(fast, with_room);
     LaneMask messages;
@@ -65,15 +62,16 @@ void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
     }
 
     burst.messages = messages;
-    burst.fast = burst.finished |= messages;
-    burst.live = burst.live - messages;
+    burst.heartbeats = heartbeats;
+    burst.fast = burst.finished = messages | heartbeats;
+    burst.live = burst.live - burst.fast;
     if (burst.fast.any()) {
         resolver_.count_found(fast.ids_found);
         resolver_.counters().local.add(messages.count() - egress.remote_count());
         resolver_.counters().remote.add(egress.remote_count());
     }
     if (burst.fast != burst.received) {
-        for (const unsigned lane : messages) {
+        for (const unsigned lane : burst.fast) {
             tx_[burst.egress[lane]].reserve(1);
         }
     }

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One loop checks a frame and prefetches its routes. With a loop of prefetches alone, the CPU would
-// wait for its few line fill buffers, and do nothing else meanwhile.
 #include "dataplane/fast_path/headers.h"
 
 #include <bit>
 
-#include "dataplane/fast_path/checksums.h"
 #include "dataplane/stages/segments.h"
 #include "routing/frame/reading.h"
 
@@ -15,7 +12,6 @@ namespace {
 
 namespace outer = routing::outer;
 using outer::load;
-using outer::load_be16;
 using routing::Family;
 using routing::kHeaderBytesMin;
 using routing::load_128;
@@ -53,8 +49,7 @@ class HeaderCheck {
         : rules_(fast.port.rules),
           port_(fast.forwarding.prepared[fast.burst.ingress]),
           pattern_(kIpv4 ? port_.ipv4_pattern : port_.ipv6_pattern),
-          tag_(rules_.vlan != 0 ? outer::kTagBytes : 0),
-          verifies_(rules_.verify_checksum) {}
+          tag_(rules_.vlan != 0 ? outer::kTagBytes : 0) {}
 
     // Returns the lanes that it accepts.
     POSTHASTE_IN_LOOP LaneMask run(FastBurst& fast, LaneMask lanes, Kinds& kinds) const noexcept {
@@ -65,38 +60,39 @@ class HeaderCheck {
             fast.port.role == Role::edge && fast.port.source_check != SourceCheck::off;
         const HomeLines lines(fast.index);
         Burst& burst = fast.burst;
+        __m256i last_host = _mm256_set1_epi8(-1);  // no host: a group address
+        __m256i last_sender = _mm256_setzero_si256();
         LaneMask refused;
         LaneMask runs;
-        __m256i last_host = _mm256_set1_epi8(-1);  // no host: a group address
-        __m128i last_sender = _mm_setzero_si128();
-        std::uint64_t last_ipv6_end = 0;
         for (const unsigned lane : lanes) {
             const rte_mbuf& buffer = *burst.frame[lane];
             std::uint8_t* const message = bytes_of(burst.frame[lane]) + tag() + kOuter;
-            const std::uint32_t bytes = buffer.data_len - tag() - kOuter;
             const __m256i host = load_256(message - kOuter);
-            const __m128i destination = load_128(message + offsetof(WireHeader, destination));
-            const __m128i sender = load_128(message + offsetof(WireHeader, source));
-            if (!matches(host, message) || buffer.nb_segs != 1 || !has_lengths(message, bytes) ||
-                routing::same_128(destination, sender) || !sums_hold(buffer, message, bytes))
+            if (!matches(host, message) || !has_lengths(buffer, message)) [[unlikely]] {
+                refused.set(lane);
+                continue;
+            }
+            burst.message[lane] = message;
+            fast.bytes[lane] = static_cast<std::uint16_t>(buffer.data_len - tag() - kOuter);
+            kinds[lane] = load<std::uint32_t>(message + offsetof(WireHeader, version_length));
+            burst.performative[lane] = message[offsetof(WireHeader, performative)];
+            const __m128i id = load_128(message + offsetof(WireHeader, source));
+            if (routing::same_128(id, load_128(message + offsetof(WireHeader, destination))))
                 [[unlikely]] {
                 refused.set(lane);
                 continue;
             }
-            fast.destination_line[lane] = lines.fetch(destination);
-            burst.message[lane] = message;
-            burst.performative[lane] = message[offsetof(WireHeader, performative)];
-            fast.bytes[lane] = static_cast<std::uint16_t>(bytes);
-            kinds[lane] = load<std::uint32_t>(message + offsetof(WireHeader, version_length));
-            const std::uint64_t ipv6_end = kIpv4 ? 0 : load<std::uint64_t>(message - 32);
-            if (!routing::same_128(sender, last_sender) || ipv6_end != last_ipv6_end ||
-                _mm256_testz_si256(_mm256_xor_si256(host, last_host), source_mask) == 0) {
+            const __m256i sender =
+                kIpv4 ? _mm256_zextsi128_si256(id) : _mm256_set_m128i(load_128(message - 40), id);
+            const __m256i other =
+                _mm256_or_si256(_mm256_xor_si256(sender, last_sender),
+                                _mm256_and_si256(_mm256_xor_si256(host, last_host), source_mask));
+            last_sender = sender;
+            last_host = host;
+            if (_mm256_testz_si256(other, other) == 0) {
                 runs.set(lane);
-                last_sender = sender;
-                last_host = host;
-                last_ipv6_end = ipv6_end;
-                if (finds_senders) {
-                    fast.sender_line[lane] = lines.fetch(sender);
+                if (finds_senders) [[likely]] {
+                    fast.sender_line[lane] = lines.fetch(id);
                 }
             }
         }
@@ -111,14 +107,17 @@ class HeaderCheck {
                                                  const std::uint8_t* message) const noexcept {
         constexpr std::size_t kSecond = routing::HeaderPattern::kVectorBytes;
         const __m256i second = load_256(message - routing::HeaderPattern::kSecondBefore);
-        const __m256i wrong = _mm256_or_si256(
-            _mm256_xor_si256(_mm256_and_si256(first, load_256(pattern_.mask())),
-                             load_256(pattern_.expected())),
-            _mm256_xor_si256(_mm256_and_si256(second, load_256(pattern_.mask() + kSecond)),
-                             load_256(pattern_.expected() + kSecond)));
-        return _mm256_testz_si256(wrong, wrong) != 0 &&
-               message[offsetof(WireHeader, hop_limit)] != 0 &&
-               (kByPattern || is_for_port(message));
+        const std::uint8_t* const expected = pattern_.expected();
+        const __m256i wrong =
+            _mm256_or_si256(_mm256_and_si256(_mm256_xor_si256(first, load_256(expected)),
+                                             load_256(pattern_.mask())),
+                            _mm256_and_si256(_mm256_xor_si256(second, load_256(expected + kSecond)),
+                                             load_256(pattern_.mask() + kSecond)));
+        if (_mm256_testz_si256(wrong, wrong) == 0 || message[offsetof(WireHeader, hop_limit)] == 0)
+            [[unlikely]] {
+            return false;
+        }
+        return kByPattern || is_for_port(message);
     }
 
     [[nodiscard]] POSTHASTE_IN_LOOP bool is_for_port(const std::uint8_t* message) const noexcept {
@@ -137,80 +136,42 @@ class HeaderCheck {
         }
     }
 
-    // Whether the IP, UDP and message headers all say that the message has these bytes. The length
-    // of the message header itself is checked in sort_by_kind().
-    [[nodiscard]] static bool has_lengths(const std::uint8_t* message,
-                                          std::uint32_t bytes) noexcept {
-        const std::uint8_t* const ip = message - kOuter + outer::kEthernetBytes;
-        const std::uint32_t udp = bytes + outer::kUdpBytes;
-        const std::uint32_t header = (message[offsetof(WireHeader, version_length)] & 0x0fU) * 16;
-        return load_be16(message + offsetof(WireHeader, payload_length)) + header == bytes &&
-               load_be16(message - outer::kUdpBytes + outer::kUdpLength) == udp &&
-               (kIpv4 ? load_be16(ip + 2) == udp + outer::kIpv4Bytes : load_be16(ip + 4) == udp);
-    }
-
-    // Of the pseudo header, but for the last eight bytes of the addresses.
-    [[nodiscard]] static std::uint64_t pseudo_start(const std::uint8_t* message) noexcept {
-        std::uint64_t sum = load<std::uint16_t>(message - outer::kUdpBytes + outer::kUdpLength) +
-                            (std::uint64_t{outer::kProtocolUdp} << 8);
-        if constexpr (!kIpv4) {
-            sum +=
-                outer::halves(outer::add_words(outer::add_words(load<std::uint64_t>(message - 40),
-                                                                load<std::uint64_t>(message - 32)),
-                                               load<std::uint64_t>(message - 24)));
-        }
-        return sum;
-    }
-
-    [[nodiscard]] bool is_partial(const std::uint8_t* message) const noexcept {
-        return rules_.partial_checksums &&
-               outer::fold(pseudo_start(message) +
-                           outer::halves(load<std::uint64_t>(message - 16))) ==
-                   load<std::uint16_t>(message - 2);
-    }
-
-    [[nodiscard]] POSTHASTE_IN_LOOP bool sums_hold(const rte_mbuf& buffer,
-                                                   std::uint8_t* message,
-                                                   std::uint32_t bytes) const noexcept {
-        if (kIpv4 && !sums_up(ipv4_header_sum(message - kOuter + outer::kEthernetBytes)))
-            [[unlikely]] {
-            return false;
-        }
-        const auto checksum = load<std::uint16_t>(message - 2);
-        if (checksum == 0) [[unlikely]] {
-            return kIpv4;
-        }
-        if ((buffer.ol_flags & RTE_MBUF_F_RX_L4_CKSUM_MASK) != 0 || !verifies_) {
-            const routing::ChecksumHint hint = hint_of(buffer);
-            if (hint != routing::ChecksumHint::unknown) {
-                return hint == routing::ChecksumHint::good || !verifies_;
-            }
-            if (!verifies_ && !is_partial(message)) {
-                return true;
-            }
-        }
-        std::uint64_t sum = pseudo_start(message);
-        if (bytes > kHeaderBytesMin) {
-            sum += payload_sum(message + kHeaderBytesMin, bytes - kHeaderBytesMin);
-        }
-        sum = add_headers(message, sum);
-        if (sums_up(sum)) [[likely]] {
-            return true;
-        }
-        if (!is_partial(message) || bytes < kHeaderBytesMin) {
-            return false;
-        }
-        // The partial checksum was summed as well, and is taken out again.
-        outer::store(message - 2,
-                     outer::udp_checksum_of(outer::add_words(sum, checksum ^ 0xffffU)));
-        return true;
+    // Whether the IP, UDP and message headers all end with the one segment of the frame.
+    // check_tlvs() refuses a message header that is too short.
+    [[nodiscard]] POSTHASTE_IN_LOOP bool has_lengths(const rte_mbuf& buffer,
+                                                     const std::uint8_t* message) const noexcept {
+        constexpr int kIp =
+            outer::kEthernetBytes + (kIpv4 ? 0 : outer::kIpv6Bytes);  // where it counts from
+        const std::uint8_t* const ip_length =
+            message - kOuter + outer::kEthernetBytes + (kIpv4 ? 2 : 4);
+        // From the UDP length on, with the IP length instead of the UDP checksum.
+        const __m128i fields =
+            _mm_insert_epi16(load_128(message - 4), load<std::int16_t>(ip_length), 1);
+        // The UDP length, the IP length, and the payload length plus 16 times the byte that has
+        // version and header length.
+        const __m128i lengths = _mm_madd_epi16(
+            _mm_shuffle_epi8(
+                fields, _mm_setr_epi8(1, 0, -1, -1, 3, 2, -1, -1, 15, 14, 6, -1, -1, -1, -1, -1)),
+            _mm_setr_epi16(1, 0, 1, 0, 1, 16, 0, 0));
+        const __m128i ends = _mm_add_epi16(
+            lengths,
+            _mm_add_epi16(_mm_setr_epi32(kOuter - outer::kUdpBytes,
+                                         kIp,
+                                         static_cast<int>(kOuter) - routing::kVersion * 256,
+                                         0),
+                          _mm_set1_epi16(static_cast<short>(tag()))));
+        const __m128i wrong =
+            _mm_xor_si128(ends, _mm_set1_epi16(static_cast<short>(buffer.data_len)));
+        return __builtin_expect(
+            _mm_testz_si128(wrong, _mm_setr_epi32(0xffff, 0xffff, 0xffff, 0)) != 0 &&
+                buffer.nb_segs == 1,
+            true);
     }
 
     const routing::PortRules& rules_;
     const PreparedPort& port_;
     const routing::HeaderPattern& pattern_;
     std::uint32_t tag_;  // bytes of the VLAN tag
-    bool verifies_;
 };
 
 template <Family kFamily, bool kByPattern>
@@ -218,17 +179,6 @@ template <Family kFamily, bool kByPattern>
                                                              LaneMask lanes,
                                                              Kinds& kinds) noexcept {
     return HeaderCheck<kFamily, kByPattern>(fast).run(fast, lanes, kinds);
-}
-
-// The lanes with the ethertype of IPv6.
-LaneMask over_ipv6(const FastBurst& fast) noexcept {
-    const std::uint32_t at = outer::kEthertype + (fast.port.rules.vlan != 0 ? outer::kTagBytes : 0);
-    std::uint64_t lanes = 0;
-    for (const unsigned lane : fast.open) {
-        const bool is = load_be16(bytes_of(fast.burst.frame[lane]) + at) == outer::kEthertypeIpv6;
-        lanes |= std::uint64_t{is} << lane;
-    }
-    return LaneMask(lanes);
 }
 
 // A bit for each of eight kinds that has `value` in the bits of `mask`.
@@ -306,19 +256,24 @@ POSTHASTE_AVX2_AES void check_headers(FastBurst& fast) noexcept {
     const routing::PortRules& rules = fast.port.rules;
     Kinds kinds;
     LaneMask accepted;
-    if (rules.ipv6_count > 0) {
-        fast.ipv6 = over_ipv6(fast);
-        if (fast.ipv6.any()) {
-            accepted = accept_headers<Family::ipv6, false>(fast, fast.ipv6, kinds);
-        }
+    if (rules.ipv4_count > 0) {
+        accepted = fast.forwarding.prepared[fast.burst.ingress].ipv4_pattern.has_addresses()
+                       ? accept_headers<Family::ipv4, true>(fast, fast.open, kinds)
+                       : accept_headers<Family::ipv4, false>(fast, fast.open, kinds);
     }
-    if (const LaneMask rest = fast.open - fast.ipv6; rest.any() && rules.ipv4_count > 0) {
-        accepted |= fast.forwarding.prepared[fast.burst.ingress].ipv4_pattern.has_addresses()
-                        ? accept_headers<Family::ipv4, true>(fast, rest, kinds)
-                        : accept_headers<Family::ipv4, false>(fast, rest, kinds);
+    if (accepted != fast.open && rules.ipv6_count > 0) {
+        fast.ipv6 = accept_headers<Family::ipv6, false>(fast, fast.open - accepted, kinds);
+        accepted |= fast.ipv6;
     }
     fast.leave(fast.open - accepted, SlowReason::headers);
-    for (const unsigned lane : sort_by_kind(fast, kinds)) {
+    const LaneMask with_tlvs = sort_by_kind(fast, kinds);
+    for (const unsigned lane : with_tlvs& fast.anycast) {
+        if (fast.burst.message[lane][kHeaderBytesMin] ==
+            static_cast<std::uint8_t>(routing::Tlv::capability_name)) {
+            fast.tables.names.prefetch(fast.header(lane).destination);
+        }
+    }
+    for (const unsigned lane : with_tlvs) {
         check_tlvs(fast, lane);
     }
 }

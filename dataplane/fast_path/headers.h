@@ -7,10 +7,10 @@
 
 namespace posthaste::dataplane {
 
-// Leaves all other lanes to the stages, sorts these by kind, and prefetches the lines of their ids
-// in the route table. Completes partial checksums. check_senders() has the checks of the source.
+// Leaves all other lanes to the stages, sorts these by kind, and prefetches the routes of their
+// senders. Checksums and sources are checked by later steps.
 //
-// It may read the first 258 bytes of a buffer, whatever the length of the frame.
+// The steps may read the first 258 bytes of a buffer, whatever the length of the frame.
 POSTHASTE_AVX2_AES void check_headers(FastBurst& fast) noexcept;
 
 }  // namespace posthaste::dataplane

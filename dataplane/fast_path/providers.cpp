@@ -22,6 +22,20 @@ using routing::RingPoint;
                         _mm_slli_epi64(variant_bit, 2));
 }
 
+// What parse() would have made of a message.
+routing::FrameView view_of(const FastBurst& fast, unsigned lane) noexcept {
+    namespace outer = routing::outer;
+    const auto at = static_cast<std::uint16_t>(fast.burst.frame[lane]->data_len - fast.bytes[lane]);
+    const bool ipv6 = fast.ipv6.has(lane);
+    const auto l4 = static_cast<std::uint16_t>(at - outer::kUdpBytes);
+    return {.family = ipv6 ? routing::Family::ipv6 : routing::Family::ipv4,
+            .l3 = static_cast<std::uint16_t>(l4 - (ipv6 ? outer::kIpv6Bytes : outer::kIpv4Bytes)),
+            .l4 = l4,
+            .message = at,
+            .header_bytes = static_cast<std::uint16_t>(fast.header(lane).header_bytes()),
+            .payload_bytes = fast.header(lane).payload_length};
+}
+
 }  // namespace
 
 POSTHASTE_AVX2_AES void Providers::prefetch(LaneMask lanes) noexcept {
@@ -43,46 +57,45 @@ POSTHASTE_AVX2_AES LaneMask Providers::find_capabilities(LaneMask lanes) noexcep
         fast_.destination_line[lane] =
             lines.fetch(key_of_capability(fast_.header(lane).destination));
     }
-    LaneMask unknown;
-    for (const unsigned lane : lanes) {
-        const routing::AgentId& id = fast_.header(lane).destination;
-        routing::AgentId key;
-        _mm_storeu_si128(reinterpret_cast<__m128i*>(&key), key_of_capability(id));
-        routing::RouteLine::Copy route;
-        if (!routing::is_capability_id(id) || !find_route(fast_.destination_line[lane], key, route))
-            [[unlikely]] {
-            unknown.set(lane);
-            continue;
+    LaneMask unusable;
+    const auto key = [this](unsigned lane) POSTHASTE_LAMBDA {
+        return std::bit_cast<routing::AgentId>(key_of_capability(fast_.header(lane).destination));
+    };
+    const routing::ProviderSets& sets = tables_.sets;
+    const auto find_set = [&](unsigned lane,
+                              const routing::RouteLine::Copy& route) POSTHASTE_LAMBDA {
+        const routing::NextHop hop = route.hop();
+        capability_[lane] = hop;
+        if (!routing::is_capability_id(fast_.header(lane).destination) || !hop.is_capability() ||
+            hop.provider_set() == 0 || !hop.fresh(now_ms)) [[unlikely]] {
+            unusable.set(lane);
+            return;
         }
-        const routing::NextHop& hop = capability_[lane] = route.hop();
-        if (!hop.is_capability() || hop.provider_set() == 0 || !hop.fresh(now_ms)) [[unlikely]] {
-            unknown.set(lane);
-            continue;
+        set_version_[lane] = sets.set_version(hop.provider_set());
+        const ProviderSet* const set = sets.read(hop.provider_set());
+        set_[lane] = set;
+        routing::prefetch_line(set);
+    };
+    const LaneMask known = lanes - for_each_route(lanes, fast_.destination_line, key, find_set);
+    for (const unsigned lane : (known - unusable) & fast_.sticky) {
+        const ProviderSet* const set = set_[lane];
+        if (set != nullptr && set->ring(local_only_).count() != 0 && capability_[lane].lasts())
+            [[likely]] {
+            ring_line_[lane] = set->ring(local_only_).home_line(flows_.key[lane]);
+            routing::prefetch_line(ring_line_[lane]);
+            routing::prefetch_line(ring_line_[lane] + routing::ProviderRing::kPlaces);
+            on_ring_.set(lane);
         }
-        set_version_[lane] = tables_.sets.set_version(hop.provider_set());
-        set_[lane] = tables_.sets.read(hop.provider_set());
-        routing::prefetch_line(set_[lane]);
     }
-    for (const unsigned lane : (lanes - unknown) & fast_.sticky) {
-        if (set_[lane] != nullptr) [[likely]] {
-            set_[lane]->prefetch(flows_.key[lane], local_only_);
-        }
-    }
-    return lanes - unknown;
+    return known - unusable;
 }
 
 // Finds the provider that a sticky choice tries first.
 POSTHASTE_AVX2_AES LaneMask Providers::find_nearest(LaneMask lanes) noexcept {
-    LaneMask left;
     LaneMask unsure;
     for (const unsigned lane : lanes) {
         const ProviderSet* const set = set_[lane];
-        if (set == nullptr || set->ring(local_only_).count() == 0 || !capability_[lane].lasts())
-            [[unlikely]] {
-            left.set(lane);
-            continue;
-        }
-        const RingPoint* const home = set->ring(local_only_).home_line(flows_.key[lane]);
+        const RingPoint* const home = ring_line_[lane];
         const std::uint32_t number = routing::nearest_avx2(home, flows_.key[lane]);
         if (number == RingPoint::kEnd) [[unlikely]] {
             unsure.set(lane);
@@ -96,7 +109,7 @@ POSTHASTE_AVX2_AES LaneMask Providers::find_nearest(LaneMask lanes) noexcept {
         provider_[lane] = set_[lane]->providers().data() +
                           set_[lane]->prefetch_choice(flows_.key[lane], local_only_);
     }
-    return lanes - left;
+    return lanes;
 }
 
 // Checks that the provider may get a conversation that begins.
@@ -119,26 +132,25 @@ POSTHASTE_AVX2_AES LaneMask Providers::ask_providers(LaneMask lanes) noexcept {
 POSTHASTE_AVX2_AES LaneMask Providers::find_routes(LaneMask lanes) noexcept {
     const routing::Fib& fib = tables_.fib;
     LaneMask left;
-    for (const unsigned lane : lanes) {
-        const Provider& provider = *provider_[lane];
-        routing::RouteLine::Copy route;
-        if (!find_route(fast_.destination_line[lane], provider.agent, route)) [[unlikely]] {
-            left.set(lane);
-            continue;
-        }
-        const routing::NextHop& hop = fast_.burst.dst_nexthop[lane] = route.hop();
+    Burst& burst = fast_.burst;
+    const auto id = [this](unsigned lane) -> const routing::AgentId& {
+        return provider_[lane]->agent;
+    };
+    const auto take = [&](unsigned lane, const routing::RouteLine::Copy& route) POSTHASTE_LAMBDA {
+        const routing::NextHop& hop = burst.dst_nexthop[lane] = route.hop();
         fast_.entry[lane] = route.number();
         entry_version_[lane] = fib.version_near(route.number());
         // The set may be older than the route.
-        const bool usable = provider.local() ? hop.is_local() || hop.is_host()
-                                             : hop.is_remote() && hop.fresh(fast_.burst.now_ms) &&
-                                                   !fib.routers().out(hop.router());
+        const bool usable = provider_[lane]->local() ? route.where() <= routing::NextHop::kHost
+                                                     : hop.is_remote() && hop.fresh(burst.now_ms) &&
+                                                           !fib.routers().out(hop.router());
         if (!usable || !route.is_current()) [[unlikely]] {
             left.set(lane);
         }
-    }
+    };
+    const LaneMask unknown = for_each_route(lanes, fast_.destination_line, id, take);
     // An index that was replaced does not see later changes, so the versions might be too new.
-    return &fib.index() == &fast_.index ? lanes - left : LaneMask();
+    return &fib.index() == &fast_.index ? lanes - unknown - left : LaneMask();
 }
 
 POSTHASTE_AVX2_AES void Providers::remember(LaneMask lanes) noexcept {
@@ -175,7 +187,7 @@ POSTHASTE_AVX2_AES LaneMask Providers::follow_conversations(LaneMask lanes) noex
 LaneMask Providers::forward_by_stage(LaneMask lanes, Egress& egress) noexcept {
     Burst& burst = fast_.burst;
     for (const unsigned lane : lanes) {
-        fast_.set_view(lane);
+        burst.view[lane] = view_of(fast_, lane);
         burst.dst_nexthop[lane] = capability_[lane];
     }
     const LaneMask others = burst.live - lanes;
@@ -206,7 +218,7 @@ POSTHASTE_AVX2_AES LaneMask Providers::forward(LaneMask lanes, Egress& egress) n
         fast_.leave(fresh - known, SlowReason::destination);
         fresh = fresh & known;
         fast_.ids_found += fresh.count();
-        nearest = find_routes(ask_providers(find_nearest(fresh & fast_.sticky)));
+        nearest = find_routes(ask_providers(find_nearest(fresh & on_ring_)));
     }
     LaneMask done = egress.to_next_hops(followed | nearest);
     remember(nearest & done);

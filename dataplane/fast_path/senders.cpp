@@ -15,6 +15,7 @@ class SenderCheck {
   public:
     explicit SenderCheck(FastBurst& fast) noexcept
         : fast_(fast),
+          messages_(fast.burst.message.data()),
           frame_before_(kOuter + (fast.port.rules.vlan != 0 ? routing::outer::kTagBytes : 0)),
           ingress_(fast.burst.ingress),
           inlined_port_(ingress_ <= routing::NextHop::kPortMax ? ingress_ : ~0U) {}
@@ -32,24 +33,22 @@ class SenderCheck {
                 }
             }
         } else {
-            const bool strict = check != SourceCheck::port;
-            for (const unsigned lane : runs) {
-                if (!is_from_host(lane) || !is_registered(lane, strict)) [[unlikely]] {
-                    failed |= run_of(lane, runs);
-                }
+            const LaneMask strangers = not_registered(runs, check != SourceCheck::port);
+            for (const unsigned lane : strangers) {
+                failed |= run_of(lane, runs);
             }
-            fast_.ids_found += (runs - failed).count();
+            fast_.ids_found += (runs - strangers).count();
         }
         // Heartbeats are checked strictly on every port.
-        if (check == SourceCheck::off || check == SourceCheck::port) {
-            for (const unsigned lane : fast_.heartbeats& lanes) {
+        const LaneMask heartbeats = fast_.heartbeats & lanes;
+        if (heartbeats.any() && (check == SourceCheck::off || check == SourceCheck::port)) {
+            const HomeLines lines(fast_.index);
+            for (const unsigned lane : heartbeats) {
                 fast_.sender_line[lane] =
-                    HomeLines(fast_.index).fetch(routing::load_128(&fast_.header(lane).source));
-                fast_.runs.set(lane);
-                if (!is_registered(lane, true)) {
-                    failed.set(lane);
-                }
+                    lines.fetch(routing::load_128(&fast_.header(lane).source));
             }
+            fast_.runs |= heartbeats;
+            failed |= not_registered(heartbeats, true);
         }
         return failed & lanes;
     }
@@ -64,7 +63,7 @@ class SenderCheck {
     }
 
     [[nodiscard]] const std::uint8_t* ip_header(unsigned lane) const noexcept {
-        return fast_.burst.message[lane] - kOuter + routing::outer::kEthernetBytes;
+        return messages_[lane] - kOuter + routing::outer::kEthernetBytes;
     }
 
     [[nodiscard]] bool is_from_host(unsigned lane) const noexcept {
@@ -81,17 +80,30 @@ class SenderCheck {
                !routing::same_128(id, routing::load_128(&routing::kRouterId));
     }
 
-    // Whether the sender is registered at this port and, if `strict`, at the frame's source
-    // addresses.
-    [[nodiscard]] POSTHASTE_IN_LOOP bool is_registered(unsigned lane, bool strict) const noexcept {
+    // The lanes whose sender is not registered at this port or, if `strict`, at other addresses.
+    [[nodiscard, gnu::noinline]] POSTHASTE_AVX2_AES LaneMask
+    not_registered(LaneMask lanes, bool strict) const noexcept {
+        const SenderCheck self = *this;  // in registers
+        LaneMask elsewhere;
+        const auto source = [&self](unsigned lane) -> const routing::AgentId& {
+            return reinterpret_cast<const routing::WireHeader*>(self.messages_[lane])->source;
+        };
+        const auto check = [&](unsigned lane,
+                               const routing::RouteLine::Copy& route) POSTHASTE_LAMBDA {
+            self.fast_.sender_entry[lane] = route.number();
+            if (!self.is_from_host(lane) || !self.comes_by(lane, route, strict)) [[unlikely]] {
+                elsewhere.set(lane);
+            }
+        };
+        const LaneMask unknown = for_each_route(lanes, fast_.sender_line, source, check);
+        return unknown | elsewhere;
+    }
+
+    [[nodiscard]] POSTHASTE_IN_LOOP bool comes_by(unsigned lane,
+                                                  const routing::RouteLine::Copy& route,
+                                                  bool strict) const noexcept {
         namespace outer = routing::outer;
-        routing::RouteLine::Copy route;
-        if (!find_route(fast_.sender_line[lane], fast_.header(lane).source, route)) [[unlikely]] {
-            return false;
-        }
-        fast_.sender_entry[lane] = route.number();
-        const std::uint8_t* const mac =
-            fast_.burst.message[lane] - frame_before_ + outer::kMacSource;
+        const std::uint8_t* const mac = messages_[lane] - frame_before_ + outer::kMacSource;
         if (route.where() == inlined_port_) [[likely]] {
             // The IPv4 and the MAC address, as a next hop has them.
             const __m128i seen =
@@ -114,6 +126,7 @@ class SenderCheck {
     }
 
     FastBurst& fast_;
+    std::uint8_t* const* messages_;
     std::uint32_t frame_before_;  // bytes before the message header
     std::uint32_t ingress_;
     std::uint32_t inlined_port_;  // NextHop::where() of the port, if it has one
@@ -122,7 +135,10 @@ class SenderCheck {
 }  // namespace
 
 POSTHASTE_AVX2_AES void check_senders(FastBurst& fast) noexcept {
-    LaneMask failed = SenderCheck<routing::Family::ipv4>(fast).run(fast.burst.live - fast.ipv6);
+    LaneMask failed;
+    if (const LaneMask ipv4 = fast.burst.live - fast.ipv6; ipv4.any()) {
+        failed = SenderCheck<routing::Family::ipv4>(fast).run(ipv4);
+    }
     if (fast.ipv6.any()) {
         failed |= SenderCheck<routing::Family::ipv6>(fast).run(fast.ipv6);
     }
@@ -133,21 +149,25 @@ POSTHASTE_AVX2_AES void check_senders(FastBurst& fast) noexcept {
 POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,
                                     LaneMask lanes,
                                     routing::TagBatch& batch) noexcept {
-    Burst& burst = fast.burst;
+    const Burst& burst = fast.burst;
     const routing::Fib& fib = fast.tables.fib;
-    for (const unsigned lane : lanes) {
+    const routing::SessionKeys& keys = fib.session_keys();
+    for (const unsigned lane : lanes - fast.runs) {
         const LaneMask runs = fast.ipv6.has(lane) ? fast.runs & fast.ipv6 : fast.runs - fast.ipv6;
-        const int run = std::bit_width(runs.bits() << (63 - lane) >> (63 - lane)) - 1;
-        burst.src_route[lane] = fib.entry(fast.sender_entry[run]);
-        routing::prefetch_line(burst.src_route[lane]);
+        const int run = std::bit_width((runs & LaneMask::first(lane)).bits()) - 1;
+        fast.sender_entry[lane] = fast.sender_entry[run];
     }
     for (const unsigned lane : lanes) {
-        fib.session_keys().prefetch(burst.src_route[lane]->agent_slot);
+        routing::prefetch_line(&fib.slot_of_entry(fast.sender_entry[lane]));
+    }
+    for (const unsigned lane : lanes) {
+        fast.sender_slot[lane] = fib.slot_of_entry(fast.sender_entry[lane]);
+        keys.prefetch(fast.sender_slot[lane]);
     }
     LaneMask untagged;
     LaneMask tagged;
     for (const unsigned lane : lanes) {
-        const routing::SessionKey key = fib.session_keys().get(burst.src_route[lane]->agent_slot);
+        const routing::SessionKey key = keys.get(fast.sender_slot[lane]);
         const TagDemand demand =
             tag_demand(fast.header(lane), key, fast.port.wants_keys, fast.forwarding.rules_version);
         if (demand == TagDemand::verify) [[likely]] {
@@ -158,7 +178,7 @@ POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,
         }
     }
     for (const unsigned lane : lanes& fast.heartbeats) {
-        fib.prefetch_lease(burst.src_route[lane]->agent_slot);
+        fib.prefetch_lease(fast.sender_slot[lane]);
     }
     fast.leave(lanes - untagged - LaneMask(batch.verify(tagged.bits())), SlowReason::sender);
 }

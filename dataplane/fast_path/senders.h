@@ -12,7 +12,7 @@ namespace posthaste::dataplane {
 POSTHASTE_AVX2_AES void check_senders(FastBurst& fast) noexcept;
 
 // Verifies the tags of `lanes`, which are heartbeats or come from a port that wants tags. Sets
-// their burst.src_route.
+// their sender_slot.
 POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,
                                     LaneMask lanes,
                                     routing::TagBatch& batch) noexcept;

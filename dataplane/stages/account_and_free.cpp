@@ -14,7 +14,7 @@ template <typename T, typename Count>
 void count_values(LaneMask lanes, const std::array<T, kBurstMax>& values, Count&& count) noexcept {
     while (lanes.any()) {
         const T value = values[*lanes.begin()];
-        const LaneMask same = lanes & lanes_with(values, value);
+        const LaneMask same = like_first(lanes, values);
         count(value, same.count());
         lanes = lanes - same;
     }

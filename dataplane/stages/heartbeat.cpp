@@ -17,15 +17,10 @@ constexpr std::array<std::uint8_t, 3> kDraining = {
     static_cast<std::uint8_t>(routing::AgentState::draining)};
 
 // Stores the load in the heartbeat. If it has none or a malformed one, the last value stays.
-void read_load(std::span<const std::uint8_t> frame,
-               const routing::FrameView& view,
+void read_load(std::span<const std::uint8_t> payload,
                routing::LoadTable& loads,
                std::uint32_t agent_slot) noexcept {
-    if (view.payload_bytes == 0 || routing::frame_end(view) > frame.size()) [[likely]] {
-        return;  // the second case: several segments, which no heartbeat needs
-    }
-    routing::TlvReader tlvs(
-        frame.subspan(std::size_t{view.message} + view.header_bytes, view.payload_bytes));
+    routing::TlvReader tlvs(payload);
     std::span<const std::uint8_t> told;
     while (tlvs.next()) {
         if (tlvs.type() == static_cast<std::uint8_t>(routing::Tlv::load)) {
@@ -40,6 +35,17 @@ void read_load(std::span<const std::uint8_t> frame,
 
 }  // namespace
 
+void renew_lease(routing::Fib& fib,
+                 std::uint32_t agent_slot,
+                 const routing::WireHeader& header,
+                 std::span<const std::uint8_t> payload,
+                 std::uint32_t now_ms) noexcept {
+    if (fib.session_keys().advance(agent_slot, header.message)) {
+        fib.touch(agent_slot, now_ms);
+        read_load(payload, fib.loads(), agent_slot);
+    }
+}
+
 void heartbeat(Burst& burst,
                const ForwardingState& forwarding,
                routing::Fib& fib,
@@ -49,11 +55,15 @@ void heartbeat(Burst& burst,
     for (const unsigned lane : burst.live& burst.heartbeats) {
         const routing::FrameView& view = burst.view[lane];
         DCHECK(burst.src_route[lane] != nullptr);
-        const routing::FibEntry& sender = *burst.src_route[lane];
-        if (fib.session_keys().advance(sender.agent_slot, header_in(burst, lane).message)) {
-            fib.touch(sender, burst.now_ms);
-            read_load(first_segment(burst.frame[lane]), view, fib.loads(), sender.agent_slot);
-        }
+        const std::span frame = first_segment(burst.frame[lane]);
+        // The load is not read from several segments, which no heartbeat needs.
+        const std::size_t payload =
+            routing::frame_end(view) <= frame.size() ? view.payload_bytes : 0;
+        renew_lease(fib,
+                    burst.src_route[lane]->agent_slot,
+                    header_in(burst, lane),
+                    frame.subspan(std::size_t{view.message} + view.header_bytes, payload),
+                    burst.now_ms);
         answer_request(burst, lane, routing::Type::ack, tx[burst.ingress], state);
     }
 }

@@ -12,6 +12,13 @@
 
 namespace posthaste::dataplane {
 
+// Records a heartbeat and the load in its payload, unless it repeats the last one.
+void renew_lease(routing::Fib& fib,
+                 std::uint32_t agent_slot,
+                 const routing::WireHeader& header,
+                 std::span<const std::uint8_t> payload,
+                 std::uint32_t now_ms) noexcept;
+
 // Heartbeats become `finished`. If the backlog is full they are dropped as tx_full, but the lease
 // is renewed. Runs after source_check(). `tx` is indexed by port.
 void heartbeat(Burst& burst,

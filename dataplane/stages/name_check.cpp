@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "routing/base/mix.h"
+#include "routing/base/prefetch.h"
 
 namespace posthaste::dataplane {
 
@@ -28,6 +29,15 @@ std::size_t NameCheck::victim(std::size_t set) noexcept {
         }
     }
     return tags_[set].next++ % kWays;
+}
+
+void NameCheck::prefetch(const routing::AgentId& id) const noexcept {
+    const auto [set, tag] = place_of(id);
+    std::size_t found = 0;
+    for (std::size_t way = 1; way < kWays; ++way) {
+        found = tags_[set].of[way] == tag ? way : found;
+    }
+    routing::prefetch_line(&lines_[set * kWays + found]);
 }
 
 bool NameCheck::knows(const routing::AgentId& id,

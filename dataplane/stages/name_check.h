@@ -41,6 +41,9 @@ class NameCheck {
     [[nodiscard]] bool knows(const routing::AgentId& id,
                              std::span<const std::uint8_t> name) const noexcept;
 
+    // Prefetches what these two read.
+    void prefetch(const routing::AgentId& id) const noexcept;
+
     // How many names were not cached and had to be hashed.
     [[nodiscard]] std::uint64_t hashed() const noexcept { return hashed_; }
 

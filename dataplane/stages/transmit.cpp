@@ -97,7 +97,7 @@ void transmit(Burst& burst, std::span<TxBacklog> tx) noexcept {
     // Usually all frames go to one port.
     for (LaneMask left = burst.finished; left.any();) {
         const std::uint16_t egress = burst.egress[*left.begin()];
-        const LaneMask same = left & lanes_with(burst.egress, egress);
+        const LaneMask same = like_first(left, burst.egress);
         TxBacklog::Row row(tx[egress]);
         if (const unsigned count = same.count(); same == LaneMask::first(count)) [[likely]] {
             const std::span frames = std::span(burst.frame).first(count);

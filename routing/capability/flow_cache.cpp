@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "routing/base/advise_hugepages.h"
 #include "routing/base/check.h"
 
 namespace posthaste::routing {
@@ -23,7 +24,10 @@ FlowCache::FlowCache(std::size_t entries, std::uint64_t seed)
       seed_(seed),
       factor_(mix(seed + kMixStep) | 1) {
     CHECK(sets_count_ <= kSetsMax);
-    sets_ = std::make_unique<Set[]>(sets_count_);
+    // The kernel chooses the size of a page when it is first written.
+    sets_.reset(static_cast<Set*>(::operator new (memory_bytes(), std::align_val_t{alignof(Set)})));
+    advise_hugepages(sets_.get(), memory_bytes());
+    std::uninitialized_default_construct_n(sets_.get(), sets_count_);
 }
 
 unsigned FlowCache::put_first(Set& set, unsigned from) noexcept {
@@ -58,17 +62,12 @@ unsigned FlowCache::keep_in(Set& set,
     if (place == kPlaces || set.agent_slot[place] == kNone) {
         ++stats_.kept;
         stats_.displaced += set.agent_slot[kPlaces - 1] != kNone ? 1 : 0;
-        unsigned at = kEntrance;
-        if (set.agent_slot[kEntrance] == kNone) [[unlikely]] {
-            at = static_cast<unsigned>(std::ranges::find(set.agent_slot, kNone) -
-                                       set.agent_slot.begin());
-            ++stats_.held;
-        } else {
-            stats_.held += set.agent_slot[kPlaces - 1] == kNone ? 1 : 0;
-            set.tag[kPlaces - 1] = set.tag[kEntrance];
-            set.way[kPlaces - 1] = set.way[kEntrance];
-            set.agent_slot[kPlaces - 1] = set.agent_slot[kEntrance];
+        stats_.held += set.agent_slot[kPlaces - 1] == kNone ? 1 : 0;
+        if (set.agent_slot[kEntrance] != kNone) [[likely]] {
+            return enter(set, tag, agent_slot);
         }
+        const auto at = static_cast<unsigned>(std::ranges::find(set.agent_slot, kNone) -
+                                              set.agent_slot.begin());
         set.tag[at] = tag;
         set.way[at].clear();
         set.agent_slot[at] = agent_slot;

@@ -20,6 +20,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <new>
+#include <utility>
 
 #include "routing/base/mix.h"
 #include "routing/base/prefetch.h"
@@ -142,7 +144,15 @@ class FlowCache {
     void store(std::uint64_t hash, std::uint32_t agent_slot, const Entry& way) noexcept {
         const auto tag = static_cast<std::uint32_t>(hash);
         Set& set = set_of(hash);
-        set.way[keep_in(set, place_of(set, tag), tag, agent_slot)].write(way);
+        unsigned place = place_of(set, tag);
+        if (place == kPlaces && set.agent_slot[kPlaces - 1] != kNone) [[likely]] {
+            ++stats_.kept;
+            ++stats_.displaced;
+            place = enter(set, tag, agent_slot);
+        } else {
+            place = keep_in(set, place, tag, agent_slot);
+        }
+        set.way[place].write(way);
     }
 
     // Counts `count` results of recall() that were still valid as hits.
@@ -169,6 +179,12 @@ class FlowCache {
 
     static_assert(sizeof(PackedEntry) == 24 && sizeof(Set) == 128);
 
+    struct FreeSets {
+        void operator()(Set* sets) const noexcept {
+            ::operator delete (sets, std::align_val_t{alignof(Set)});
+        }
+    };
+
     [[nodiscard]] Set& set_of(std::uint64_t hash) const noexcept {
         return sets_[hash >> 32 & (sets_count_ - 1)];
     }
@@ -182,6 +198,16 @@ class FlowCache {
         return static_cast<unsigned>(std::countr_zero(static_cast<unsigned>(mask) | 1U << kPlaces));
     }
 
+    // Puts a conversation at kEntrance, without an entry, and the one there at the last place.
+    // Returns kEntrance.
+    static unsigned enter(Set& set, std::uint32_t tag, std::uint32_t agent_slot) noexcept {
+        set.tag[kPlaces - 1] = std::exchange(set.tag[kEntrance], tag);
+        set.way[kPlaces - 1] = set.way[kEntrance];
+        set.way[kEntrance].clear();
+        set.agent_slot[kPlaces - 1] = std::exchange(set.agent_slot[kEntrance], agent_slot);
+        return kEntrance;
+    }
+
     // Moves the entry at `from` to the first place, and those before it back by one. Returns 0.
     static unsigned put_first(Set& set, unsigned from) noexcept;
     // Returns the new place.
@@ -193,7 +219,7 @@ class FlowCache {
     std::size_t sets_count_;
     std::uint64_t seed_;
     std::uint64_t factor_;  // odd, derived from the seed
-    std::unique_ptr<Set[]> sets_;
+    std::unique_ptr<Set[], FreeSets> sets_;
     FlowCacheStats stats_;
 };
 

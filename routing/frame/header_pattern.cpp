@@ -37,6 +37,8 @@ HeaderPattern::HeaderPattern(const PortRules& rules, Family family) noexcept
     expect_bits(kMessage + offsetof(WireHeader, version_length), 0xf0, kVersion << 4U);
     static_assert(kStrategyMax == 3 && kAddressingMax < 4);
     expect_bits(kMessage + offsetof(WireHeader, addressing_strategy), 0xcc, 0);
+    // A payload below 32 KiB, so that lengths can be added in 16 bits.
+    expect_bits(kMessage + offsetof(WireHeader, payload_length), 0x80, 0);
     constexpr std::size_t kLowFlags = kMessage + offsetof(WireHeader, flags) + 1;
     if (rules.edge) {
         expect_bits(kLowFlags, flag::relayed | flag::redirected, 0);

@@ -3,6 +3,8 @@
 
 #include <sys/mman.h>
 
+#include "routing/base/advise_hugepages.h"
+
 namespace posthaste::routing {
 
 SessionKeys::~SessionKeys() {
@@ -16,6 +18,9 @@ bool SessionKeys::allocate(std::uint32_t slots) noexcept {
     void* const memory =
         mmap(nullptr, bytes_, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     slots_ = memory == MAP_FAILED ? nullptr : static_cast<Slot*>(memory);
+    if (slots_ != nullptr) {
+        advise_hugepages(slots_, bytes_);
+    }
     return slots_ != nullptr;
 }
 

@@ -39,8 +39,8 @@ std::size_t heap_allocated() {
     return bytes;
 }
 
-// Per entry: time of the last heartbeat, entry number, load.
-constexpr std::size_t kSlotArrays = 3;
+// Per entry: time of the last heartbeat, entry number, agent slot, load.
+constexpr std::size_t kSlotArrays = 4;
 
 // Overhead of DPDK's heap per allocation.
 constexpr std::size_t kPieceBytes = 128;
@@ -106,6 +106,7 @@ bool Fib::allocate() {
         name, sizeof(FibEntry) * entry_count_, alignof(FibEntry), options_.socket));
     last_heard_ = allocate_slots();
     slot_entry_ = allocate_slots();
+    entry_slot_ = allocate_slots();
     load_slots_ = allocate_slots();
     const std::uint32_t stripes = change_stripes_for(entry_count_);
     change_counts_ = static_cast<std::atomic<std::uint32_t>*>(
@@ -114,7 +115,7 @@ bool Fib::allocate() {
                            RTE_CACHE_LINE_SIZE,
                            options_.socket));
     if (entries_ == nullptr || last_heard_ == nullptr || slot_entry_ == nullptr ||
-        load_slots_ == nullptr || change_counts_ == nullptr ||
+        entry_slot_ == nullptr || load_slots_ == nullptr || change_counts_ == nullptr ||
         !session_keys_.allocate(entry_count_)) {
         rte_errno = ENOMEM;
         return false;
@@ -156,6 +157,7 @@ Fib::~Fib() {
     owned_index_.reset();
     rte_free(change_counts_);
     rte_free(load_slots_);
+    rte_free(entry_slot_);
     rte_free(slot_entry_);
     rte_free(last_heard_);
     rte_free(entries_);
@@ -177,7 +179,7 @@ const FibEntry* Fib::put(const FibEntry& entry, std::uint32_t last_heard_ms) {
     const std::uint32_t agent_slot = old != nullptr ? old->agent_slot : free_slots_.back();
     FibEntry& slot = entries_[index];
     slot = entry;
-    slot.agent_slot = agent_slot;
+    slot.agent_slot = entry_slot_[index] = agent_slot;
     slot.host_place = slot.is_attached() && !fits_next_hop(slot.endpoint)
                           ? hosts_.acquire(slot.endpoint)
                           : HostTable::kNoPlace;
@@ -370,8 +372,8 @@ void Fib::lookup(std::span<const AgentId* const> agents, const FibEntry** found)
     }
 }
 
-void Fib::touch(const FibEntry& entry, std::uint32_t now_ms) noexcept {
-    std::atomic_ref<std::uint32_t> heard(last_heard_[entry.agent_slot]);
+void Fib::touch(std::uint32_t agent_slot, std::uint32_t now_ms) noexcept {
+    std::atomic_ref<std::uint32_t> heard(last_heard_[agent_slot]);
     if (heard.load(std::memory_order_relaxed) != now_ms) {
         heard.store(now_ms, std::memory_order_relaxed);
     }

@@ -9,8 +9,8 @@
 // from the entries, so that a heartbeat writes to no cache line that lookups read. An agent keeps
 // its slot when its entry is replaced, so no heartbeat is lost.
 //
-// All memory is allocated in create(): about 288 bytes a route (index 209, of which the RouteTable
-// takes 128; entry 64; agent slots 12; the rest free lists). A change of the hash key needs a
+// All memory is allocated in create(): about 292 bytes a route (index 209, of which the RouteTable
+// takes 128; entry 64; agent slots 16; the rest free lists). A change of the hash key needs a
 // second index meanwhile.
 #pragma once
 
@@ -301,6 +301,11 @@ class Fib {
                                .load(std::memory_order_acquire));
     }
 
+    // The agent slot of an entry, which is not read for it: sixteen of these share a cache line.
+    [[nodiscard]] const std::uint32_t& slot_of_entry(std::uint32_t number) const noexcept {
+        return entry_slot_[number - 1];
+    }
+
     void prefetch_slot(std::uint32_t agent_slot) const noexcept {
         prefetch_line(slot_entry_ + agent_slot);
     }
@@ -327,7 +332,12 @@ class Fib {
     void lookup(std::span<const AgentId* const> agents, const FibEntry** found) const noexcept;
     // Records a heartbeat. The last writer wins. Times are milliseconds of the program's monotonic
     // clock.
-    void touch(const FibEntry& entry, std::uint32_t now_ms) noexcept;
+    void touch(std::uint32_t agent_slot, std::uint32_t now_ms) noexcept;
+
+    void touch(const FibEntry& entry, std::uint32_t now_ms) noexcept {
+        touch(entry.agent_slot, now_ms);
+    }
+
     [[nodiscard]] std::uint32_t last_heard_ms(const FibEntry& entry) const noexcept;
 
   private:
@@ -372,6 +382,7 @@ class Fib {
     std::uint32_t* last_heard_ = nullptr;  // lease slots, atomic access
     std::uint32_t* slot_entry_ =
         nullptr;  // by agent slot: number of its entry, 0: none; atomic access
+    std::uint32_t* entry_slot_ = nullptr;  // by entry: its agent slot
     std::uint32_t* load_slots_ = nullptr;  // memory of loads_
     // memory of changes_ and capability_changes_
     std::atomic<std::uint32_t>* change_counts_ = nullptr;

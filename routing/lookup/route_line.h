@@ -160,7 +160,10 @@ struct alignas(64) RouteLine {
         copy.addresses = _mm_loadu_si128(reinterpret_cast<const __m128i*>(&hop[slot]));
         std::atomic_signal_fence(std::memory_order_acquire);  // as in copy_hop()
         // Bits 3 and 12: both halves of one slot match.
-        return (0x1008U >> halves & 1) != 0 && copy.number() != kNone && copy.is_current();
+        if ((0x1008U >> halves & 1) == 0 || copy.number() == kNone) [[unlikely]] {
+            return false;
+        }
+        return __builtin_expect(copy.is_current(), true);
     }
 
   private:

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/fast_path/heartbeats.h"
+
+#include <bit>
+
+#include "dataplane/fast_path/sums.h"
+#include "dataplane/stages/heartbeat.h"
+#include "dataplane/stages/segments.h"
+
+namespace posthaste::dataplane {
+
+namespace {
+
+constexpr std::uint32_t kAckUdpBytes = routing::outer::kUdpBytes + routing::kHeaderBytesMin;
+
+// Swaps the IP addresses. Returns their sum, but for the last eight bytes.
+std::uint64_t turn_ip_header(std::uint8_t* message, bool ipv6) noexcept {
+    namespace outer = routing::outer;
+    std::uint8_t* const udp = message - outer::kUdpBytes;
+    if (!ipv6) {
+        const auto addresses = outer::load<std::array<std::uint8_t, 8>>(udp - 8);
+        outer::write_ipv4(udp - outer::kIpv4Bytes, &addresses[4], &addresses[0], kAckUdpBytes);
+        return 0;
+    }
+    const auto addresses = outer::load<std::array<std::uint8_t, 32>>(udp - 32);
+    outer::write_ipv6(udp - outer::kIpv6Bytes, &addresses[16], &addresses[0], kAckUdpBytes);
+    return outer::memory_sum(udp - 32, 24);
+}
+
+// Writes the same bytes as answer_in_place().
+void write_ack(std::uint8_t* frame, std::uint8_t* message, bool ipv6) noexcept {
+    namespace outer = routing::outer;
+    using routing::WireHeader;
+    const auto sender = outer::load<routing::Mac>(frame + outer::kMacSource);
+    outer::store(frame + outer::kMacSource, outer::load<routing::Mac>(frame));
+    outer::store(frame, sender);
+    const std::uint64_t addresses = turn_ip_header(message, ipv6);
+
+    // From the magic to the hop limit.
+    constexpr std::uint64_t kStart = __builtin_bswap64(
+        std::uint64_t{routing::kMagic} << 48 |
+        std::uint64_t{routing::kVersion << 4 | routing::kHeaderBytesMin / 16} << 40 |
+        std::uint64_t(routing::Type::ack) << 32 | std::uint64_t(routing::Type::heartbeat) << 24 |
+        routing::kHopLimitDefault);
+    const std::uint64_t priority = message[offsetof(WireHeader, priority)] & 0xf0U;
+    outer::store(message, kStart | priority << 8 * offsetof(WireHeader, priority));
+    outer::store(message + offsetof(WireHeader, flags),
+                 std::uint64_t{0});  // payload length, lifetime
+    outer::store(message + offsetof(WireHeader, destination),
+                 routing::load_128(message + offsetof(WireHeader, source)));
+    outer::store(message + offsetof(WireHeader, source), routing::kRouterId);
+
+    std::uint8_t* const udp = message - outer::kUdpBytes;
+    const std::uint64_t length = __builtin_bswap16(kAckUdpBytes);
+    outer::store(udp, std::rotl(outer::load<std::uint32_t>(udp), 16) | length << 32);
+    const std::uint64_t sum =
+        add_headers(message, addresses + outer::pseudo_tail_sum(kAckUdpBytes));
+    outer::store(udp + outer::kUdpChecksum, outer::udp_checksum_of(sum));
+}
+
+}  // namespace
+
+LaneMask answer_heartbeats(FastBurst& fast,
+                           LaneMask lanes,
+                           bool has_room,
+                           routing::Fib& fib) noexcept {
+    if (!has_room || fast.forwarding.draining) [[unlikely]] {  // then acks say so in a TLV
+        fast.leave(lanes, has_room ? SlowReason::unavailable : SlowReason::egress);
+        return {};
+    }
+    Burst& burst = fast.burst;
+    // In a loop of its own: its locked instruction would wait for the stores of each ack.
+    for (const unsigned lane : lanes) {
+        const routing::WireHeader& header = fast.header(lane);
+        const std::span payload(burst.message[lane] + header.header_bytes(),
+                                std::size_t{header.payload_length});
+        renew_lease(fib, fast.sender_slot[lane], header, payload, burst.now_ms);
+    }
+    for (const unsigned lane : lanes) {
+        rte_mbuf* const frame = burst.frame[lane];
+        write_ack(bytes_of(frame), burst.message[lane], fast.ipv6.has(lane));
+        shorten(burst, lane, frame->data_len - fast.bytes[lane] + routing::kHeaderBytesMin);
+        burst.egress[lane] = burst.ingress;
+    }
+    return lanes;
+}
+
+}  // namespace posthaste::dataplane
