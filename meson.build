@@ -57,7 +57,8 @@ root = include_directories('.')
 sanitized = get_option('b_sanitize') != 'none'
 lcore_optimization = 'optimization=' + (sanitized ? '1' : '3')
 # DPDK's -march=corei7 tunes for a CPU on which unaligned vectors are best moved in halves.
-lcore_tuning = '-mtune=haswell'
+# Vectors of 512 bits lower the clock of some CPUs.
+lcore_tuning = ['-mtune=haswell', '-mprefer-vector-width=256']
 # What never has a frame in hand compiles in four fifths of the time with less of it.
 optimized = get_option('optimization') in ['2', '3']
 control_optimization = optimized ? ['optimization=1'] : []

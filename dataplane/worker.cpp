@@ -215,8 +215,7 @@ unsigned Worker::serve_backlog(const ForwardingState& forwarding, std::size_t qu
         take_burst(forwarding, rx.port, std::span(surplus).first(count), &Worker::drop_surplus);
         shed_budget_.spend(rte_rdtsc());
         total += count;
-        // A few frames arrive during each round. They are shed together in the next turn.
-        sheds = backlog.size() > rx.frames / 2 || count == kBurstMax;
+        sheds = count == kBurstMax;  // else the queue is empty, and the rest can wait for a turn
     }
     const std::span oldest = backlog.take_oldest(options_.burst);
     take_burst(forwarding, rx.port, oldest, &Worker::forward);

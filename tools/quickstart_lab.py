@@ -143,6 +143,13 @@ def measure_requests(network: TwoRouters, count: int) -> Measured:
     return result
 
 
+def say_fast_path_share(network: TwoRouters) -> None:
+    ports = network.west.command("show", "fast-path")["ports"]
+    taken, messages = (sum(port[key] for port in ports) for key in ("taken", "messages"))
+    say(f"the fast path took {taken / max(messages, 1):.1%} of the library's {messages} frames "
+        "(posthastectl show fast-path)")
+
+
 def print_table(rows: list[list[str]]) -> None:
     head = ["flow", "sent", "delivered", "errors", "p50 us", "p90 us", "p99 us", "max us",
             "answers/s"]
@@ -172,6 +179,7 @@ def send_and_judge(network: TwoRouters, count: int) -> bool:
     """Runs the flows, prints the table; True where everything arrived and adds up."""
     say(f"sending {count} requests to {CAPABILITY} with the client library ...")
     requests = measure_requests(network, count)  # first: the routers have counted nothing else yet
+    say_fast_path_share(network)
     agents = {}
     for host in network.HOSTS:
         agents[host] = network.registered(host, v6=host.startswith("b"), capabilities=["demo/echo"])

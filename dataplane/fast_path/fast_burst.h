@@ -41,6 +41,11 @@ struct FastBurst {
         return *reinterpret_cast<const routing::WireHeader*>(burst.message[lane]);
     }
 
+    // The open lanes whose sender's key must be looked at.
+    [[nodiscard]] LaneMask with_tags() const noexcept {
+        return port.wants_tags() ? open : open & heartbeats;
+    }
+
     Burst& burst;
     const CapabilityTables& tables;
     const ForwardingState& forwarding;

@@ -40,8 +40,7 @@ void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
     }
     verify_checksums(fast);
     check_senders(fast);
-    if (const LaneMask tagged = fast.port.wants_tags() ? fast.open : fast.open & fast.heartbeats;
-        tagged.any()) {
+    if (const LaneMask tagged = fast.with_tags(); tagged.any()) {
         verify_tags(fast, tagged, tags_);
     }
 

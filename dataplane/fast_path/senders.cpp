@@ -84,6 +84,7 @@ class SenderCheck {
     [[nodiscard, gnu::noinline]] POSTHASTE_AVX2_AES LaneMask
     not_registered(LaneMask lanes, bool strict) const noexcept {
         const SenderCheck self = *this;  // in registers
+        const LaneMask with_tags = fast_.with_tags();
         LaneMask elsewhere;
         const auto source = [&self](unsigned lane) -> const routing::AgentId& {
             return reinterpret_cast<const routing::WireHeader*>(self.messages_[lane])->source;
@@ -91,6 +92,9 @@ class SenderCheck {
         const auto check = [&](unsigned lane,
                                const routing::RouteLine::Copy& route) POSTHASTE_LAMBDA {
             self.fast_.sender_entry[lane] = route.number();
+            if (with_tags.has(lane)) {
+                routing::prefetch_line(&self.fast_.tables.fib.slot_of_entry(route.number()));
+            }
             if (!self.is_from_host(lane) || !self.comes_by(lane, route, strict)) [[unlikely]] {
                 elsewhere.set(lane);
             }
@@ -156,9 +160,6 @@ POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,
         const LaneMask runs = fast.ipv6.has(lane) ? fast.runs & fast.ipv6 : fast.runs - fast.ipv6;
         const int run = std::bit_width((runs & LaneMask::first(lane)).bits()) - 1;
         fast.sender_entry[lane] = fast.sender_entry[run];
-    }
-    for (const unsigned lane : lanes) {
-        routing::prefetch_line(&fib.slot_of_entry(fast.sender_entry[lane]));
     }
     for (const unsigned lane : lanes) {
         fast.sender_slot[lane] = fib.slot_of_entry(fast.sender_entry[lane]);

@@ -8,6 +8,12 @@
 
 namespace posthaste::dataplane {
 
+namespace {
+
+constexpr unsigned kGoes = 0x80;  // marks the class of a frame that take_surplus() takes
+
+}  // namespace
+
 // The slots hold the most frames twice, so that they are seldom moved to the front.
 RxBacklog::RxBacklog(std::uint32_t ring_frames)
     : half_(ring_frames / 2),
@@ -62,31 +68,37 @@ unsigned RxBacklog::take_surplus(std::span<rte_mbuf*, kBurstMax> taken) noexcept
         return 0;
     }
     classify();
-    const auto present =
-        std::ranges::find_if(of_class_, [](std::uint32_t count) { return count != 0; });
-    const auto lowest = static_cast<ShedClass>(present - of_class_.begin());
-    if (lowest == ShedClass::kept) {
-        return 0;
+    // How many of each class must go, and the first of them.
+    ByClass quota{};
+    unsigned count = 0;
+    for (std::size_t of = 0; of < static_cast<std::size_t>(ShedClass::kept); ++of) {
+        quota[of] = std::min(of_class_[of], std::min(size() - half_, kBurstMax) - count);
+        of_class_[of] -= quota[of];
+        count += quota[of];
     }
-    const unsigned count = std::min({*present, size() - half_, kBurstMax});
+    // No branch depends on a frame's class, since the CPU could not predict it.
     std::uint32_t from = tail_;
     for (unsigned found = 0; found < count;) {
-        found += classes_[--from] == lowest ? 1 : 0;
+        ShedClass& of = classes_[--from];
+        std::uint32_t& left = quota[static_cast<std::size_t>(of)];
+        const unsigned goes = left != 0 ? 1 : 0;
+        of = static_cast<ShedClass>(static_cast<unsigned>(of) | goes * kGoes);
+        left -= goes;
+        found += goes;
     }
-    // Each frame is written to both places, since the CPU could not predict a branch.
     std::array<rte_mbuf*, kBurstMax + 1> victims;
     unsigned victim = 0;
     std::uint32_t kept = from;
     for (; from < tail_; ++from) {
         const ShedClass of = classes_[from];
+        const unsigned goes = static_cast<unsigned>(of) / kGoes;
         victims[victim] = frames_[kept] = frames_[from];
         classes_[kept] = of;
-        victim += of == lowest ? 1 : 0;
-        kept += of == lowest ? 0 : 1;
+        victim += goes;
+        kept += 1 - goes;
     }
     std::copy_n(victims.begin(), count, taken.begin());
     classified_ = tail_ = kept;
-    *present -= count;
     return count;
 }
 

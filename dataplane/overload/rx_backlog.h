@@ -40,11 +40,13 @@ class alignas(64) RxBacklog {
 
     // Takes the oldest frames. They are valid until the next call of read_ahead().
     [[nodiscard]] std::span<rte_mbuf* const> take_oldest(unsigned most) noexcept;
-    // Takes messages of the surplus: the newest ones of the lowest class that there is. Returns
+    // Takes messages of the surplus: the newest ones of the lowest classes. Returns
     // their number, which is 0 if there is no surplus, or if all frames are to be kept.
     [[nodiscard]] unsigned take_surplus(std::span<rte_mbuf*, kBurstMax> taken) noexcept;
 
   private:
+    using ByClass = std::array<std::uint32_t, static_cast<std::size_t>(ShedClass::kept) + 1>;
+
     void classify() noexcept;
 
     std::uint32_t half_;
@@ -54,7 +56,7 @@ class alignas(64) RxBacklog {
     std::uint32_t head_ = 0;
     std::uint32_t classified_ = 0;  // frames from head_ up to here have a class
     std::uint32_t tail_ = 0;
-    std::array<std::uint32_t, static_cast<std::size_t>(ShedClass::kept) + 1> of_class_{};
+    ByClass of_class_{};
     std::unique_ptr<rte_mbuf*[]> frames_;
     std::unique_ptr<ShedClass[]> classes_;
 };

@@ -54,7 +54,9 @@ void shed(Burst& burst, const PortView& port, routing::TokenBucket errors) noexc
         view = {};
         burst.reason[lane] = routing::Drop::shed;
         burst.slow_reason[lane] = SlowReason::shed;
-        if (!wants_error(*apparent_message(*frame))) {
+        // A peer that shares the buffer may have changed it.
+        const routing::WireHeader* const header = apparent_message(*frame);
+        if (header == nullptr || !wants_error(*header)) {
             continue;
         }
         may_answer = may_answer && errors.take(burst.now_ms);

@@ -11,8 +11,8 @@ namespace posthaste::dataplane {
 
 class ShedBudget {
   public:
-    static constexpr std::int64_t kShare = 4;  // one part in so many
-    static constexpr std::int64_t kSavedMs = 20;
+    static constexpr std::int64_t kShare = 16;    // one part in so many
+    static constexpr std::int64_t kSavedMs = 20;  // of shedding, for short floods
 
     explicit ShedBudget(std::uint64_t cycles_per_ms) noexcept
         : most_(static_cast<std::int64_t>(cycles_per_ms) * kSavedMs * kShare) {}
@@ -26,7 +26,8 @@ class ShedBudget {
 
     // Shedding has gone on from the last call of allows() until now.
     void spend(std::uint64_t tsc) noexcept {
-        left_ = std::max(left_ - static_cast<std::int64_t>(tsc - last_tsc_) * kShare, -most_);
+        // A worker that lost its CPU meanwhile has not spent that time.
+        left_ -= std::min(static_cast<std::int64_t>(tsc - last_tsc_) * kShare, most_ / 64);
     }
 
   private:

@@ -190,7 +190,8 @@ class SipGroup {
             for (unsigned i = 0; i < kWidth; ++i) {
                 word[i] = word_at(four[i]->message + std::min(at, four[i]->bytes - 8));
             }
-            words[v] = __builtin_shufflevector(Two{word[0], word[1]}, Two{word[2], word[3]}, 0, 1, 2, 3);
+            words[v] =
+                __builtin_shufflevector(Two{word[0], word[1]}, Two{word[2], word[3]}, 0, 1, 2, 3);
             before[v] = state_[v];
         }
         add(words);
@@ -243,7 +244,6 @@ POSTHASTE_AVX2 unsigned verify_avx2(const Item* const* items, unsigned count) no
     return verify_group<Isa::avx2>(items, count);
 }
 
-// With vectors of 256 bits, since wider ones lower the clock of some CPUs.
 __attribute__((target("avx2,bmi,bmi2,avx512f,avx512vl"))) unsigned verify_avx512(
     const Item* const* items, unsigned count) noexcept {
     return verify_group<Isa::avx512>(items, count);

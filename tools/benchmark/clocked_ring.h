@@ -57,9 +57,10 @@ class RingFill {
     std::uint64_t missed_ = 0;
 };
 
-// Takes the place of the receive functions of a started device, as long as it lives. It answers
-// rte_eth_rx_burst(), rte_eth_rx_queue_count() and rte_eth_rx_descriptor_status() by the TSC. The
-// mbufs are empty; an rx callback writes the frames. Only one queue may be polled.
+// Takes the place of the receive function of a started device, as long as it lives. As with a card,
+// each place of the ring holds a buffer, which is replaced when its frame is received. So a buffer
+// has left the processor's first cache before it is used again. The mbufs are empty; an rx callback
+// writes the frames. Only one queue may be polled.
 class ClockedRing {
   public:
     ClockedRing(const dataplane::Port& device, rte_mempool* pool);
@@ -67,14 +68,18 @@ class ClockedRing {
     ClockedRing(const ClockedRing&) = delete;
     ClockedRing& operator=(const ClockedRing&) = delete;
 
-    [[nodiscard]] RingFill& fill() noexcept { return fill_; }
+    // As RingFill::offer(). With a rate of 0 it gives its buffers back.
+    void offer(double frames_per_cycle);
+
+    [[nodiscard]] const RingFill& fill() const noexcept { return fill_; }
 
   private:
     static std::uint16_t receive(void* self, rte_mbuf** frames, std::uint16_t wanted);
-    static std::uint32_t count(void* self);
 
     RingFill fill_;
     rte_mempool* pool_;
+    std::vector<rte_mbuf*> buffers_;  // by place; empty while the ring is idle
+    std::size_t next_ = 0;
     std::uint16_t ethdev_;
     std::vector<void*> queues_;  // the argument of the functions, by queue
     std::unique_ptr<struct rte_eth_fp_ops> drivers_;

@@ -42,6 +42,7 @@ nlohmann::ordered_json options_of(const ForwardOptions& options) {
             {"variants", options.variants},
             {"workers", options.workers},
             {"overload", options.overload},
+            {"one_priority", options.one_priority},
             {"replay_frames", options.replay_frames}};
 }
 
@@ -104,6 +105,10 @@ void add_scenario_options(CLI::App& command, ForwardOptions& options) {
                     "2: also measure two workers on two cores, and testpmd on two")
         ->capture_default_str()
         ->check(CLI::Range(1U, 2U));
+    command.add_flag(
+        "--one-priority",
+        options.one_priority,
+        "with --overload: all messages have normal priority, as those of the client libraries");
     command.add_flag("--overload",
                      options.overload,
                      "also offer twice the load that the worker can take, with mixed priorities");

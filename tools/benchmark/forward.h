@@ -40,6 +40,7 @@ struct ForwardOptions {
     bool identity = false;
     bool hugepages = false;
     bool overload = false;
+    bool one_priority = false;
     bool json = false;
 
     [[nodiscard]] bool has_requests() const { return traffic == "requests" || !variants.empty(); }

@@ -193,7 +193,8 @@ tl::expected<ForwardPlan, std::string> plan_forward(const ForwardOptions& given)
         add_two_workers(plan);
     }
     if (options.overload) {
-        for (Scenario& scenario : overload_scenarios(plan.rig.scenarios[0])) {
+        for (Scenario& scenario :
+             overload_scenarios(plan.rig.scenarios[0], !options.one_priority)) {
             plan.rig.scenarios.push_back(std::move(scenario));
         }
     }

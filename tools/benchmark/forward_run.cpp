@@ -73,7 +73,7 @@ void ForwardRun::add_scenarios() {
     }
     if (options_.overload) {
         const std::size_t first = scenarios.size() - 2;
-        overload_.emplace(rig_, first, cycles_);
+        overload_.emplace(rig_, first, cycles_, !options_.one_priority);
         contestants_[first].repetition = [this] { return overload_->highest(); };
         contestants_[first + 1].repetition = [this] { return overload_->overloaded(); };
     }

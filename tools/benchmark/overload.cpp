@@ -47,23 +47,23 @@ std::uint16_t count_priorities(std::uint16_t /*port*/,
 
 }  // namespace
 
-std::array<Scenario, 2> overload_scenarios(const Scenario& base) {
+std::array<Scenario, 2> overload_scenarios(const Scenario& base, bool mixed) {
     Scenario highest = base;
     highest.traffic.kinds.clear();
     for (const PriorityPart& part : kPriorityParts) {
         for (FrameKind kind : base.traffic.kinds) {
-            kind.priority = part.priority;
+            kind.priority = mixed ? part.priority : kind.priority;
             kind.weight *= part.tenths;
             highest.traffic.kinds.push_back(kind);
         }
     }
+    highest.config.ports[kIngressPort].device = clocked_device();
     Scenario overloaded = highest;
     highest.key = "priorities";
-    highest.title = "mixed priorities, highest rate";
+    highest.title = "from a ring, highest rate";
     highest.config.dataplane.shed = false;
     overloaded.key = "overload";
     overloaded.title = "twice that offered, delivered";
-    overloaded.config.ports[kIngressPort].device = clocked_device();
     return {highest, overloaded};
 }
 
@@ -79,17 +79,19 @@ Rig::Turned OverloadRun::forward_counting(ByPriority& delivered) {
 
 double OverloadRun::highest() {
     rig_.select(first_);
+    rig_.ring().offer(1);  // a frame in each cycle
     rig_.warm_up(cycles_);
     ByPriority delivered{};  // counted here too, so that both rows have this cost
     const Rig::Turned turned = forward_counting(delivered);
+    rig_.ring().offer(0);
     highest_per_cycle_ = static_cast<double>(turned.frames) / static_cast<double>(turned.cycles);
     return turned.ns_per_frame();
 }
 
 double OverloadRun::overloaded() {
     rig_.select(first_ + 1);
-    RingFill& ring = rig_.ring().fill();
-    ring.offer(kOfferedLoad * highest_per_cycle_, rte_rdtsc());
+    const RingFill& ring = rig_.ring().fill();
+    rig_.ring().offer(kOfferedLoad * highest_per_cycle_);
     rig_.warm_up(cycles_);
     const RingFill before = ring;
     ByPriority delivered{};
@@ -103,7 +105,8 @@ double OverloadRun::overloaded() {
         delivered_[i].push_back(static_cast<double>(delivered[part.priority]) /
                                 (offered * part.tenths / 10));
     }
-    ring.offer(0, rte_rdtsc());
+    rig_.ring().offer(0);
+    rig_.run_until_idle();  // the next scenario clears all buffers
     return turned.ns_per_frame();
 }
 
@@ -112,9 +115,11 @@ void OverloadRun::add_results(Report& report) const {
                              "twice the load: rate delivered, to the highest rate",
                              median_ratio(*report.row("priorities"), *report.row("overload")),
                              0.9});
-    report.ratios.push_back({"overload_high_share",
-                             "twice the load: share of the high priority delivered",
-                             median(delivered_.back())});
+    if (mixed_) {
+        report.ratios.push_back({"overload_high_share",
+                                 "twice the load: share of the high priority delivered",
+                                 median(delivered_.back())});
+    }
     std::string note = "twice the load, share of the offered frames:";
     const auto add = [&report, &note](const std::string& key, const std::vector<double>& shares) {
         std::array<char, 64> text;
@@ -122,7 +127,7 @@ void OverloadRun::add_results(Report& report) const {
         note += text.data();
         report.more["overload"][key] = median(shares);
     };
-    for (std::size_t i = 0; i < kPriorityParts.size(); ++i) {
+    for (std::size_t i = 0; mixed_ && i < kPriorityParts.size(); ++i) {
         add(std::string(kPriorityParts[i].name) + "_delivered", delivered_[i]);
     }
     add("missed_by_full_ring", missed_);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Measures a worker that is offered twice the frames that it can take, with mixed priorities.
+// Measures a worker that is offered twice the frames that it can take.
 #pragma once
 
 #include <array>
@@ -12,15 +12,15 @@
 
 namespace posthaste::tools {
 
-// The frames of `base` with low, normal and high priority. In the first scenario they come from a
-// port that always has some, and nothing is shed. In the second they come from the clocked ring.
-[[nodiscard]] std::array<Scenario, 2> overload_scenarios(const Scenario& base);
+// The frames of `base` from the clocked ring; if `mixed`, with low, normal and high priority. In
+// the first scenario the ring is always full, and nothing is shed.
+[[nodiscard]] std::array<Scenario, 2> overload_scenarios(const Scenario& base, bool mixed);
 
 class OverloadRun {
   public:
     // `first`: the place of overload_scenarios() among those of the rig.
-    OverloadRun(Rig& rig, std::size_t first, std::uint64_t cycles) noexcept
-        : rig_(rig), first_(first), cycles_(cycles) {}
+    OverloadRun(Rig& rig, std::size_t first, std::uint64_t cycles, bool mixed) noexcept
+        : rig_(rig), first_(first), cycles_(cycles), mixed_(mixed) {}
 
     // One repetition each; nanoseconds per delivered frame. overloaded() offers twice the rate of
     // the last highest().
@@ -38,6 +38,7 @@ class OverloadRun {
     Rig& rig_;
     std::size_t first_;
     std::uint64_t cycles_;
+    bool mixed_;
     double highest_per_cycle_ = 0;
     std::vector<double> offered_;  // frames, for each repetition
     // Shares of the offered frames, for each repetition.

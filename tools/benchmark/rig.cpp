@@ -347,6 +347,13 @@ Rig::Turned Rig::forward(std::uint64_t cycles) noexcept {
     return all;
 }
 
+void Rig::run_until_idle() noexcept {
+    qsbr_.online(0);
+    while (selected_->workers[0]->run_once(rte_rdtsc()) > 0) {
+    }
+    qsbr_.offline(0);
+}
+
 unsigned Rig::pass_burst() noexcept {
     std::array<rte_mbuf*, dataplane::kBurstMax> frames;
     const std::uint16_t got = rte_eth_rx_burst(

@@ -61,6 +61,8 @@ class Rig {
     // Runs them for a part of that time, since other scenarios have used the processor's caches.
     void warm_up(std::uint64_t cycles) noexcept { forward(cycles / 8); }
 
+    // Runs the first worker until it has no frames left. Its ingress must run empty.
+    void run_until_idle() noexcept;
     // Receives and sends, with nothing in between. The generator writes the headers on receive.
     [[nodiscard]] Turned pass(std::uint64_t cycles) noexcept;
     // Runs only the generator, on the same few mbufs.

@@ -90,6 +90,7 @@ class MeasuredRouter(Router):
             raise RuntimeError(f"{self.binary} dropped frames: {drops}\n{self.log_text()}")
 
     def fast_path_share(self) -> float:
+        """From the sample of `show stages`, which an earlier release has, too."""
         frames = {row["stage"]: row["frames"] for row in self.command("show", "stages")}
         return float(1 - frames["parse"] / max(frames["receive"], 1))
 

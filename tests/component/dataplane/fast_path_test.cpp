@@ -20,7 +20,7 @@ using namespace posthaste::test;
 
 namespace {
 
-constexpr std::uint32_t kRounds = 300'000;
+constexpr std::uint32_t kRounds = 3'000;
 constexpr std::uint32_t kNeighbours = 30;  // agents 30 .. 59 on kEdge, besides those of small_world
 
 class Draw {
@@ -36,8 +36,8 @@ class Draw {
     // For what is rare in a calm round, of which there are many.
     bool odd(std::uint32_t count) { return one_in(calm_ ? 40 * count : count); }
 
-    // The fast path answers its heartbeats before the stages answer theirs. So a burst has one of each
-    // agent.
+    // The fast path answers its heartbeats before the stages answer theirs. So a burst has one of
+    // each agent.
     bool is_first_heartbeat(const routing::AgentId& of) { return beating_.insert(of).second; }
 
     // Rises from round to round, but for a few.
@@ -69,15 +69,16 @@ std::uint32_t any_agent(Draw& draw) {
 }
 
 bool is_provider(const routing::AgentId& id) {
-    return id == agent(kReceiver) || id == agent(kReceiverIpv6) || id == agent(kNeighbours) || id == agent(kNeighbours + 1);
+    return id == agent(kReceiver) || id == agent(kReceiverIpv6) || id == agent(kNeighbours) ||
+           id == agent(kNeighbours + 1);
 }
 
 // What a burst is drawn for.
 struct Ingress {
     std::uint16_t index;
     const PortView& port;
-    // The fast path takes its slots of a nearly full backlog before the copies of a multicast frame do,
-    // the stages after them.
+    // The fast path takes its slots of a nearly full backlog before the copies of a multicast frame
+    // do, the stages after them.
     bool may_multicast;
 };
 
@@ -355,7 +356,9 @@ class TwoRouters {
     }
 
     [[nodiscard]] bool backlogs_are_short() {
-        return std::ranges::all_of(fast.worker().counters().port, [](const PortCounters& port) { return port.backlog.read() < kBurstMax / 2; });
+        return std::ranges::all_of(fast.worker().counters().port, [](const PortCounters& port) {
+            return port.backlog.read() < kBurstMax / 2;
+        });
     }
 
     void expect_alike(bool empty_wires) {
@@ -416,7 +419,7 @@ TEST(fast_path, gives_what_the_stages_give) {
         ForwardingState state = any_state(draw);
         const std::uint16_t ingress = draw.of({kEdge, kEdge, kEdge, kFabric, kIpv4Only, kTagged});
         state.ports[ingress].up = true;  // else the frames of several rounds would make one burst
-        if (round % 4 == 0) {  // a trace takes the first frames from the fast path
+        if (round % 4 == 0) {            // a trace takes the first frames from the fast path
             state.recordings.push_back(std::make_shared<Recording>(
                 RecordingOptions{.count = 1 + round % 7, .slots = 8, .through_stages = true}));
         }

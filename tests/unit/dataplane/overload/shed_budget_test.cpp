@@ -23,10 +23,10 @@ TEST(shed_budget, an_endless_flood_leaves_most_of_the_time_for_forwarding) {
         static_cast<double>(shedding) / (10'000 * kCyclesPerMs), 1.0 / ShedBudget::kShare, 0.01);
 }
 
-TEST(shed_budget, a_pause_of_the_worker_stops_shedding_for_a_short_time_only) {
+TEST(shed_budget, a_pause_of_the_worker_does_not_stop_shedding) {
     ShedBudget budget(1'000);
     ASSERT_TRUE(budget.allows(1'000'000));
     budget.spend(4'000'000);
     static_cast<void>(budget.allows(4'000'000));
-    EXPECT_TRUE(budget.allows(4'001'000));
+    EXPECT_TRUE(budget.allows(4'000'001));
 }
