@@ -79,7 +79,7 @@ MemoryEstimate estimate_memory(const MemoryDemand& demand) noexcept {
     // Free lists of entries and agent slots, a bit per entry in use, a byte per line of the table.
     constexpr std::uint64_t kLineBytes = 64;
     constexpr std::uint64_t kObjectBytes = 2'048;  // the objects themselves
-    estimate.lists = kObjectBytes + 2 * malloc_bytes(places * sizeof(std::uint32_t)) +
+    estimate.lists = kObjectBytes + 3 * malloc_bytes(places * sizeof(std::uint32_t)) +
                      malloc_bytes(places / 8) + malloc_bytes(estimate.table / kLineBytes) +
                      HostTable::planned_bytes(capacity);
     estimate.access = malloc_bytes(AccessLog::planned_bytes(static_cast<std::uint32_t>(places)));

@@ -8,8 +8,10 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <cstdlib>
 #include <numeric>
 
+#include "routing/base/advise_hugepages.h"
 #include "routing/base/check.h"
 
 namespace posthaste::routing {
@@ -39,8 +41,8 @@ std::size_t heap_allocated() {
     return bytes;
 }
 
-// Per entry: time of the last heartbeat, entry number, agent slot, load.
-constexpr std::size_t kSlotArrays = 4;
+// Per entry: time of the last heartbeat, entry number, load.
+constexpr std::size_t kSlotArrays = 3;
 
 // Overhead of DPDK's heap per allocation.
 constexpr std::size_t kPieceBytes = 128;
@@ -106,7 +108,11 @@ bool Fib::allocate() {
         name, sizeof(FibEntry) * entry_count_, alignof(FibEntry), options_.socket));
     last_heard_ = allocate_slots();
     slot_entry_ = allocate_slots();
-    entry_slot_ = allocate_slots();
+    // Not in DPDK's heap, so that a `memory_mb` that was enough for earlier releases still is.
+    entry_slot_ = static_cast<std::uint32_t*>(std::calloc(entry_count_, sizeof *entry_slot_));
+    if (entry_slot_ != nullptr) {
+        advise_hugepages(entry_slot_, entry_count_ * sizeof *entry_slot_);
+    }
     load_slots_ = allocate_slots();
     const std::uint32_t stripes = change_stripes_for(entry_count_);
     change_counts_ = static_cast<std::atomic<std::uint32_t>*>(
@@ -157,7 +163,7 @@ Fib::~Fib() {
     owned_index_.reset();
     rte_free(change_counts_);
     rte_free(load_slots_);
-    rte_free(entry_slot_);
+    std::free(entry_slot_);
     rte_free(slot_entry_);
     rte_free(last_heard_);
     rte_free(entries_);
@@ -331,7 +337,7 @@ std::size_t Fib::rekey_heap_bytes(std::uint32_t capacity,
 }
 
 std::size_t Fib::memory_bytes() const noexcept {
-    const std::size_t lists = free_entries_.capacity() + free_slots_.capacity();
+    const std::size_t lists = free_entries_.capacity() + free_slots_.capacity() + entry_count_;
     return sizeof *this + heap_bytes_ + lists * sizeof(std::uint32_t) +
            retired_.size() * sizeof(Retired) + current_.capacity() / 8 +
            HostTable::planned_bytes(capacity_);
