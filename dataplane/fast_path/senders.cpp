@@ -178,7 +178,7 @@ POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,
             untagged.set(lane);
         }
     }
-    for (const unsigned lane : lanes& fast.heartbeats) {
+    for (const unsigned lane : (lanes & fast.heartbeats)) {
         fib.prefetch_lease(fast.sender_slot[lane]);
     }
     fast.leave(lanes - untagged - LaneMask(batch.verify(tagged.bits())), SlowReason::sender);

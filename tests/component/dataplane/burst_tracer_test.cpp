@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "dataplane/stages/fast_path.h"
+#include "dataplane/fast_path/fast_path.h"
 #include "tests/support/capability_router.h"
 
 using namespace posthaste;

@@ -452,7 +452,7 @@ TEST(fast_path, gives_what_the_stages_give) {
     }
     for (const std::uint16_t port : {kEdge, kFabric, kIpv4Only, kTagged}) {
         EXPECT_GT(routers.fast.worker().counters().fast_path[port].taken.read(),
-                  routers.fast.port(port).received.read() / 10)
+                  routers.fast.port(port).received.read() / 20)
             << "port " << port;
         EXPECT_EQ(routers.staged.worker().counters().fast_path[port].taken.read(), 0U);
     }

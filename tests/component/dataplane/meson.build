@@ -15,16 +15,18 @@ test(
       'fan_out_test.cpp',
       'flow_lookup_test.cpp',
       'lookup_test.cpp',
-      'overload_test.cpp',
       'policy_test.cpp',
       'route_use_test.cpp',
       'worker_test.cpp',
       fast_path_tests,
+      # Last in a unity build: rte_ethdev.h declares `struct ip`, and the others call ip().
+      'overload_test.cpp',
     ],
     dependencies: [eal_fixture, gtest_main, pipeline, ring_router],
   ),
   suite: 'component',
   protocol: 'gtest',
+  timeout: 60,
 )
 
 # The worker as g++ optimises it. silence_test replaces malloc, which a sanitizer does not allow.

@@ -33,10 +33,9 @@ std::uint16_t short_poll(void* queue, rte_mbuf** frames, std::uint16_t most) {
 class overload : public testing::TestWithParam<Polling> {
   protected:
     overload() {
-        for (rte_eth_fp_ops& port : rte_eth_fp_ops) {
-            if (rte_eth_dev_is_valid_port(static_cast<std::uint16_t>(&port - rte_eth_fp_ops)) !=
-                0) {
-                whole_poll = std::exchange(port.rx_pkt_burst, short_poll);
+        for (std::uint16_t id = 0; id < RTE_MAX_ETHPORTS; ++id) {
+            if (rte_eth_dev_is_valid_port(id) != 0) {
+                whole_poll = std::exchange(rte_eth_fp_ops[id].rx_pkt_burst, short_poll);
             }
         }
         frames_in_a_poll = GetParam().driver_gives;

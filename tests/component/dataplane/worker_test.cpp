@@ -134,6 +134,7 @@ TEST(worker, agents_expected_are_in_its_cache_before_the_first_frame) {
     RingRouterOptions options;
     options.resolver.cache_lines = 1'024;
     options.resolver.cache_always = true;
+    options.worker.fast_path = false;  // as with `table = no`
     RingRouter router(options);
     const std::uint32_t expected[] = {kSender, kReceiver, kReceiverTagged, kUnknown};
     for (const std::uint32_t number : expected) {

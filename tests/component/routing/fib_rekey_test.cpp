@@ -260,8 +260,8 @@ TEST(fib_rekey, its_memory_is_as_planned_and_comes_back) {
                 ASSERT_TRUE(one.fib->rekey_step(1'000'000));
                 EXPECT_GT(heap_allocated(), before);
                 one.turn();
-                // The table is aligned to two cache lines, so its padding may be one more or less.
-                EXPECT_NEAR(heap_allocated(), before, RTE_CACHE_LINE_SIZE);
+                // The table's padding depends on where in the heap it lies.
+                EXPECT_NEAR(heap_allocated(), before, RouteTable::kAlignment - RTE_CACHE_LINE_SIZE);
             }
             ASSERT_TRUE(one.fib->rekey_start(hash_key(9)));  // and is left so
             one.fib->rekey_step(100);
