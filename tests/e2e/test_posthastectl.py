@@ -15,9 +15,8 @@ import pytest
 from lab.laboratory import program
 from lab.namespaces import run, wait_until
 
-SHOWS = ["ports", "lcores", "stages", "fast-path", "drops", "agents",
-         "routers", "routes", "neighbours",
-         "lookup", "memory", "config", "policies", "version"]
+SHOWS = ["ports", "lcores", "stages", "fast-path", "drops", "agents", "routers", "routes",
+         "neighbours", "lookup", "memory", "config", "policies", "version"]
 GOLDEN = pathlib.Path(__file__).resolve().parent.parent / "golden"
 PORT_KEYS = {"name", "device", "role", "addresses", "mac", "mtu", "up", "link", "received", "sent",
              "punted", "dropped", "transmitted"}
@@ -69,7 +68,7 @@ def test_answers_have_the_keys_and_types_that_are_promised(network, ctl):
                  ("help",), ("tree",)]
     found = []
     for words in commands:
-        name = "_".join(word for word in words if isinstance(word, str) and "-" not in word)
+        name = "_".join(word for word in words if isinstance(word, str) and word.count("-") < 4)
         shape = json.loads((GOLDEN / f"admin_{name}.json").read_text(encoding="utf-8"))
         found += differences(as_json(ctl("--json", *words)), shape, name)
     assert not found, "\n".join(found)

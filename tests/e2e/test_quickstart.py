@@ -30,7 +30,8 @@ def test_what_is_kept_can_be_looked_at_and_stopped(build):
 
 
 def test_requests_of_the_client_library_get_their_replies(build: pathlib.Path) -> None:
-    done = run("/usr/bin/python3", TOOL, "--build", build, "--count", 20)
-    assert re.search(r"library: request and reply +20 +20 +0 ", done.stdout), done.stdout
+    # So many that the first frames do not count: they wait for a name or a next hop.
+    done = run("/usr/bin/python3", TOOL, "--build", build, "--count", 500)
+    assert re.search(r"library: request and reply +500 +500 +0 ", done.stdout), done.stdout
     share = re.search(r"the fast path took ([\d.]+)%", done.stdout)
     assert share and float(share.group(1)) >= 90, done.stdout
