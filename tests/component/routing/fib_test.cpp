@@ -313,10 +313,10 @@ TEST(fib, several_live_side_by_side_and_give_their_memory_back) {
         ASSERT_TRUE(two->set(entry_with(1, 2), 0));
         EXPECT_EQ(one->find(numbered_id(1))->version, 1U);
         EXPECT_EQ(two->find(numbered_id(1))->version, 2U);
-        // But for what a table's alignment to 128 bytes leaves.
+        // But for what a table's alignment leaves.
         EXPECT_NEAR(static_cast<double>(one->memory_bytes()),
                     static_cast<double>(two->memory_bytes()),
-                    128);
+                    RouteTable::kAlignment);
     }
 }
 
