@@ -316,7 +316,7 @@ TEST(fib, several_live_side_by_side_and_give_their_memory_back) {
         // But for what a table's alignment leaves.
         EXPECT_NEAR(static_cast<double>(one->memory_bytes()),
                     static_cast<double>(two->memory_bytes()),
-                    RouteTable::kAlignment);
+                    posthaste::routing::RouteTable::kAlignment);
     }
 }
 
