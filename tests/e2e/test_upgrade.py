@@ -12,7 +12,7 @@ from lab.namespaces import wait_until
 
 ROUTERS = 3
 NAME = "vision/ocr"
-CONVERSATIONS = 40
+CONVERSATIONS = 60  # of each sender; the chance that a provider gets none is below 1e-6
 
 
 def providers_seen(router):
@@ -25,8 +25,10 @@ def check_delivery(cluster, senders, providers):
     for number in senders:
         wait_until(lambda: providers_seen(cluster.routers[number]) == expected, 20.0,
                    f"r{number} knows all providers")
+    # The sender is no part of the hash, so equal numbers would be one conversation.
     sent = [(sender.id, sender.call(NAME, b"page", conversation=conversation).message)
-            for sender in senders.values() for conversation in range(CONVERSATIONS)]
+            for number, sender in senders.items()
+            for conversation in range(number * CONVERSATIONS, (number + 1) * CONVERSATIONS)]
     received = {agent.id: [] for agent in providers}
 
     def all_came():
