@@ -3,10 +3,10 @@
 // controlplane/command_table.cpp includes this file.
 #pragma once
 
-#include "controlplane/admin/command_tree.h"
 #include "controlplane/admin/event_stream.h"
 #include "controlplane/cluster/cluster_commands.h"
 #include "controlplane/cluster/cluster_text.h"
+#include "controlplane/command/command_tree.h"
 #include "controlplane/config/endpoint_text.h"
 #include "controlplane/operations.h"
 

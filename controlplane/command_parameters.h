@@ -4,7 +4,7 @@
 
 #include <array>
 
-#include "controlplane/admin/command_tree.h"
+#include "controlplane/command/command_tree.h"
 
 namespace posthaste::controlplane {
 

@@ -2,7 +2,7 @@
 // The table of all commands. Each row calls a function of Operations.
 #pragma once
 
-#include "controlplane/admin/command_tree.h"
+#include "controlplane/command/command_tree.h"
 
 namespace posthaste::controlplane {
 

@@ -9,9 +9,9 @@
 #include <string_view>
 #include <utility>
 
+#include "controlplane/core/punted_frame.h"
 #include "controlplane/forwarding_state_builder.h"
 #include "controlplane/process/log.h"
-#include "controlplane/punted_frame.h"
 #include "routing/capability/capability_name.h"
 #include "routing/frame/frame.h"
 

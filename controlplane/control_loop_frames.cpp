@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "controlplane/control_loop.h"
-#include "controlplane/punted_frame.h"
+#include "controlplane/core/punted_frame.h"
 #include "dataplane/trace/burst_tracer.h"
 #include "routing/frame/frame.h"
 

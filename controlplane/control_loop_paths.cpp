@@ -6,8 +6,8 @@
 #include <string>
 
 #include "controlplane/control_loop.h"
+#include "controlplane/core/punted_frame.h"
 #include "controlplane/process/log.h"
-#include "controlplane/punted_frame.h"
 #include "routing/frame/path_test.h"
 
 namespace posthaste::controlplane {

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "controlplane/control_loop.h"
+#include "controlplane/ports/port_options.h"
 #include "controlplane/process/log.h"
-#include "controlplane/workers/port_options.h"
 
 namespace posthaste::controlplane {
 

@@ -13,7 +13,7 @@
 
 #include <cstdlib>
 #include "controlplane/command_table.h"
-#include "controlplane/conservation.h"
+#include "controlplane/core/conservation.h"
 #include "controlplane/process/log.h"
 
 namespace posthaste::controlplane {

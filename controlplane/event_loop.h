@@ -15,7 +15,7 @@
 #include <vector>
 #include "controlplane/admin/admin_socket.h"
 #include "controlplane/control_loop.h"
-#include "controlplane/http_service.h"
+#include "controlplane/monitoring/http_service.h"
 #include "controlplane/operations.h"
 #include "controlplane/options.h"
 #include "controlplane/process/drain.h"

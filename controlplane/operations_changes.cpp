@@ -8,14 +8,14 @@
 #include <optional>
 #include <utility>
 
-#include "controlplane/agents/places.h"
+#include "controlplane/agents/port_removal.h"
 #include "controlplane/command/outcome.h"
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/operations.h"
-#include "controlplane/port_removal.h"
+#include "controlplane/ports/port_options.h"
 #include "controlplane/process/log.h"
+#include "controlplane/routes/places.h"
 #include "controlplane/store/settled_answer.h"
-#include "controlplane/workers/port_options.h"
 
 namespace posthaste::controlplane {
 
@@ -136,7 +136,7 @@ Reply Operations::answer_when_stored(const AgentId& agent, Json answer) {
 }
 
 Reply Operations::add_agent(const AgentAddition& addition) {
-    const std::uint16_t port = router_.port_index(addition.port);
+    const std::uint16_t port = port_index(router_.config, addition.port);
     if (port == kNoPort) {
         return {refuse(code::not_found, "no port " + addition.port)};
     }
@@ -209,8 +209,8 @@ Reply Operations::remove_agents(const std::string& port) {
         return {
             refuse(code::refused, std::string(router_.saved->refusal()) + "; nothing was changed")};
     }
-    return {.ongoing =
-                std::make_unique<PortRemoval>(router_, control_loop_, router_.port_index(port))};
+    return {.ongoing = std::make_unique<PortRemoval>(
+                router_, control_loop_, port_index(router_.config, port))};
 }
 
 Reply Operations::set_state(const AgentId& agent, routing::AgentState state) {

@@ -7,10 +7,10 @@
 #include <array>
 #include <utility>
 
-#include "controlplane/admin/lookup_report.h"
 #include "controlplane/memory/process_memory.h"
 #include "controlplane/operations.h"
 #include "controlplane/process/eal.h"
+#include "controlplane/routes/lookup_report.h"
 #include "dataplane/ports/pool.h"
 #include "routing/base/malloc_bytes.h"
 #include "routing/memory_estimate.h"

@@ -52,7 +52,7 @@ class RouterFilter {
           all_(page.router.empty() && page.port.empty()),
           only_(page.router.empty() ? std::nullopt : router.router_table->find_router(page.router)),
           any_router_(page.router.empty()),
-          port_(page.port.empty() ? kNoPort : router.port_index(page.port)),
+          port_(page.port.empty() ? kNoPort : port_index(router.config, page.port)),
           any_port_(page.port.empty()) {}
 
     [[nodiscard]] bool selects(std::uint16_t router) const {

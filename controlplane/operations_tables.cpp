@@ -77,7 +77,7 @@ Json Operations::agent_row(const routing::AgentRecord& record) const {
 Outcome Operations::show_agents(const Page& page) {
     std::uint16_t only = kNoPort;
     if (!page.port.empty()) {
-        only = router_.port_index(page.port);
+        only = port_index(router_.config, page.port);
         if (only == kNoPort) {
             return refuse(code::not_found, "no port " + page.port);
         }

@@ -13,11 +13,11 @@
 #include "controlplane/config/queue_owners.h"
 #include "controlplane/forwarding_state_builder.h"
 #include "controlplane/memory/process_memory.h"
+#include "controlplane/ports/port_options.h"
 #include "controlplane/process/eal.h"
 #include "controlplane/process/log.h"
 #include "controlplane/routes/warm_list.h"
 #include "controlplane/store/kept_sessions.h"
-#include "controlplane/workers/port_options.h"
 #include "controlplane/workers/port_views.h"
 #include "controlplane/workers/worker_options.h"
 
@@ -402,12 +402,6 @@ std::uint64_t Router::wall_ahead_ms() const noexcept {
             return ahead_ms;
         }
     }
-}
-
-std::uint16_t Router::port_index(const std::string& name) const noexcept {
-    const auto at = std::ranges::find(config.ports, name, &PortConfig::name);
-    return at == config.ports.end() ? kNoPort
-                                    : static_cast<std::uint16_t>(at - config.ports.begin());
 }
 
 }  // namespace posthaste::controlplane

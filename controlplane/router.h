@@ -18,20 +18,21 @@
 #include "controlplane/agents/capabilities.h"
 #include "controlplane/agents/patterns.h"
 #include "controlplane/agents/registrar.h"
-#include "controlplane/checksum_alarm.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_routes.h"
 #include "controlplane/command/event_log.h"
 #include "controlplane/config/config.h"
 #include "controlplane/config/memory_plan.h"
-#include "controlplane/control_counters.h"
-#include "controlplane/live_fib.h"
+#include "controlplane/config/port_addresses.h"
+#include "controlplane/core/control_counters.h"
 #include "controlplane/memory/memory_guard.h"
 #include "controlplane/memory/table_alarm.h"
 #include "controlplane/neighbours/neighbours.h"
 #include "controlplane/policy/policies.h"
+#include "controlplane/ports/checksum_alarm.h"
 #include "controlplane/process/builder.h"
 #include "controlplane/routes/fib_maintenance.h"
+#include "controlplane/routes/live_fib.h"
 #include "controlplane/routes/path_tests.h"
 #include "controlplane/routes/route_waits.h"
 #include "controlplane/routes/router_table.h"
@@ -126,8 +127,6 @@ class Router {
     // Reads the heartbeats that workers have recorded.
     [[nodiscard]] routing::Rib::LastHeard last_heard() const;
 
-    [[nodiscard]] std::uint16_t port_index(const std::string& name) const noexcept;
-
     Config config;
     std::vector<unsigned> cpus;  // first the control thread's, then the workers'
     dataplane::CoarseClock clock;
@@ -195,8 +194,6 @@ class Router {
     bool running_ = false;
     std::uint64_t static_agents_heap_ = 0;  // heap used by static agents
 };
-
-inline constexpr std::uint16_t kNoPort = 0xffff;
 
 // How the edge ports share this many places or events per second.
 [[nodiscard]] routing::ShareLimits share_limits(const Config& config, std::uint64_t places);

@@ -2,9 +2,9 @@
 // Router: opens the devices of the configured ports, and closes them.
 #include <utility>
 
+#include "controlplane/ports/port_options.h"
 #include "controlplane/process/log.h"
 #include "controlplane/router.h"
-#include "controlplane/workers/port_options.h"
 
 namespace posthaste::controlplane {
 

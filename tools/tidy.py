@@ -42,7 +42,7 @@ DPDK_HEADERS = (
     ("controlplane/control_loop", r"rte_mbuf\.h"),
     ("controlplane/operations_lookup.cpp", r"rte_(cycles|mempool)\.h"),
     ("controlplane/operations_show.cpp", r"rte_(ethdev|lcore|version)\.h"),
-    ("controlplane/punted_frame.cpp", r"rte_mbuf\.h"),
+    ("controlplane/core/punted_frame.cpp", r"rte_mbuf\.h"),
     ("controlplane/memory/process_memory.cpp", r"rte_(lcore|malloc)\.h"),
     ("tools/benchmark/", r"rte_\w+\.h"),
     ("tests/", r"rte_\w+\.h"),

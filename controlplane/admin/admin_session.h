@@ -13,8 +13,8 @@
 #include <string>
 #include <string_view>
 
-#include "controlplane/admin/command_arguments.h"
 #include "controlplane/command/caller.h"
+#include "controlplane/command/command_arguments.h"
 #include "controlplane/command/streaming_reply.h"
 
 namespace posthaste::controlplane {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "controlplane/admin/command_tree.h"
+#include "controlplane/command/command_tree.h"
 
 namespace posthaste::controlplane {
 

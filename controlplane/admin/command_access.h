@@ -2,7 +2,7 @@
 // Which commands change nothing, and which of those monitoring may use. Pure.
 #pragma once
 
-#include "controlplane/admin/command_tree.h"
+#include "controlplane/command/command_tree.h"
 
 namespace posthaste::controlplane {
 

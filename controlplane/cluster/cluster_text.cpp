@@ -17,11 +17,6 @@ constexpr std::size_t kMappedAt = gossip::membership::kMappedPrefixBytes;
 
 }  // namespace
 
-std::string text_of(const IpAddress& address, std::uint16_t port) {
-    const std::string host = address.to_text();
-    return (address.family == Family::ipv6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
-}
-
 IpAddress ip_of(const SocketAddress& address) {
     IpAddress ip;
     if (gossip::membership::is_ipv4(address)) {
@@ -48,15 +43,6 @@ SocketAddress socket_address(const IpAddress& address, std::uint16_t port) {
         socket.ip = address.bytes;
     }
     return socket;
-}
-
-std::string hex_text(std::uint64_t number) {
-    static constexpr std::string_view kDigits = "0123456789abcdef";
-    std::string text(16, '0');
-    for (std::size_t i = text.size(); i-- > 0; number >>= 4) {
-        text[i] = kDigits[number & 0xf];
-    }
-    return text;
 }
 
 }  // namespace posthaste::controlplane

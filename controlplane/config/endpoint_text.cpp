@@ -55,4 +55,19 @@ std::optional<EndpointText> host_endpoint_from_text(std::string_view text) noexc
     return endpoint && endpoint->address.is_unicast_host() ? endpoint : std::nullopt;
 }
 
+std::string text_of(const routing::IpAddress& address, std::uint16_t port) {
+    const std::string host = address.to_text();
+    return (address.family == routing::Family::ipv6 ? "[" + host + "]" : host) + ":" +
+           std::to_string(port);
+}
+
+std::string hex_text(std::uint64_t number) {
+    static constexpr std::string_view kDigits = "0123456789abcdef";
+    std::string text(16, '0');
+    for (std::size_t i = text.size(); i-- > 0; number >>= 4) {
+        text[i] = kDigits[number & 0xf];
+    }
+    return text;
+}
+
 }  // namespace posthaste::controlplane

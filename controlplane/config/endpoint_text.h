@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reads addresses with or without a port. All other code uses these functions.
+// Addresses with ports, and 64-bit ids, from and to text. All other code uses these functions.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "routing/base/address.h"
@@ -19,5 +20,10 @@ struct EndpointText {
 [[nodiscard]] std::optional<EndpointText> endpoint_from_text(std::string_view text) noexcept;
 // The same, but only for a unicast host address.
 [[nodiscard]] std::optional<EndpointText> host_endpoint_from_text(std::string_view text) noexcept;
+
+// "10.9.0.1:7946", "[2001:db8::1]:7946"
+[[nodiscard]] std::string text_of(const routing::IpAddress& address, std::uint16_t port);
+// 16 hexadecimal digits.
+[[nodiscard]] std::string hex_text(std::uint64_t number);
 
 }  // namespace posthaste::controlplane

@@ -60,4 +60,14 @@ std::string prefixes_text(const PortConfig& port) {
     return text;
 }
 
+routing::Mac virtual_router_mac(std::uint8_t id) noexcept {
+    return {{0x00, 0x00, 0x5e, 0x00, 0x01, id}};
+}
+
+std::uint16_t port_index(const Config& config, const std::string& name) noexcept {
+    const auto at = std::ranges::find(config.ports, name, &PortConfig::name);
+    return at == config.ports.end() ? kNoPort
+                                    : static_cast<std::uint16_t>(at - config.ports.begin());
+}
+
 }  // namespace posthaste::controlplane

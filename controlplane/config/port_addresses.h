@@ -11,6 +11,11 @@
 
 namespace posthaste::controlplane {
 
+inline constexpr routing::Mac kVrrpGroupMac = {{0x01, 0x00, 0x5e, 0x00, 0x00, 0x12}};
+inline constexpr std::uint16_t kNoPort = 0xffff;
+
+// kNoPort: no port has that name.
+[[nodiscard]] std::uint16_t port_index(const Config& config, const std::string& name) noexcept;
 [[nodiscard]] bool is_link_local(const routing::IpAddress& address);
 [[nodiscard]] bool has_family(const PortConfig& port, routing::Family family);
 [[nodiscard]] bool is_on_link(const PortConfig& port, const routing::IpAddress& address);
@@ -22,6 +27,8 @@ namespace posthaste::controlplane {
                                            const routing::IpAddress& address);
 // The VRID of the port's shared address, which must be set. 0: none can be derived from it.
 [[nodiscard]] std::uint8_t virtual_router_id(const PortConfig& port);
+// 00-00-5E-00-01-{VRID}
+[[nodiscard]] routing::Mac virtual_router_mac(std::uint8_t id) noexcept;
 // "10.0.0.1/24, 2001:db8::1/64"
 [[nodiscard]] std::string prefixes_text(const PortConfig& port);
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "controlplane/admin/command_arguments.h"
+#include "controlplane/command/command_arguments.h"
 #include "controlplane/command/outcome.h"
 #include "controlplane/monitoring/http_server.h"
 

@@ -19,7 +19,6 @@ monitoring_lib = static_library(
     'http_server.cpp',
     'metric_table.cpp',
     'open_metrics.cpp',
-    'rates.cpp',
     page_files,
   ],
   dependencies: [cluster, controlplane, microhttpd],

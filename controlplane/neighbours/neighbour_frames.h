@@ -16,6 +16,7 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "controlplane/ports/multicast.h"
 #include "routing/base/address.h"
 #include "routing/frame/drop.h"
 
@@ -62,12 +63,6 @@ struct LinkSide {
 using FrameBytes = std::vector<std::uint8_t>;
 
 inline constexpr routing::Mac kBroadcastMac = {{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}};
-
-[[nodiscard]] routing::IpAddress solicited_node_address(const routing::IpAddress& ip) noexcept;
-[[nodiscard]] routing::Mac multicast_mac(const routing::IpAddress& group) noexcept;
-// Multicast MAC addresses of the solicited-node groups of these addresses. Empty without IPv6.
-[[nodiscard]] std::vector<routing::Mac> discovery_groups(
-    const std::vector<routing::Prefix>& addresses);
 
 // Asks for the MAC address of `target`: by ARP for IPv4, by a solicitation for IPv6. The request
 // is broadcast or multicast, or a unicast probe to `known`. Both addresses have the same family.

@@ -50,9 +50,6 @@ inline constexpr std::uint8_t kOptionTargetLink = 2;
 inline constexpr std::uint8_t kFlagSolicited = 0x40;
 inline constexpr std::uint8_t kFlagOverride = 0x20;
 
-inline constexpr routing::IpAddress kAllNodes = {
-    {0xff, 0x02, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}, routing::Family::ipv6};
-
 [[nodiscard]] inline bool is_zero(const routing::IpAddress& ip) noexcept {
     return std::ranges::all_of(ip.bytes, [](std::uint8_t byte) { return byte == 0; });
 }

@@ -48,10 +48,6 @@ std::uint64_t pseudo_sum(const IpAddress& source, const IpAddress& to, std::size
 
 }  // namespace
 
-Mac virtual_router_mac(std::uint8_t id) noexcept {
-    return {{0x00, 0x00, 0x5e, 0x00, 0x01, id}};
-}
-
 FrameBytes make_advertisement(const LinkSide& link, const Advertisement& content) {
     const std::size_t bytes = kVrrpBytes + 4 * content.addresses.size();
     FrameBuilder frame(link, kVrrpGroupMac, kTypeIpv4, kIpv4BytesMin + bytes);

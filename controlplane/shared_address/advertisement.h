@@ -10,6 +10,7 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "controlplane/config/port_addresses.h"
 #include "controlplane/neighbours/neighbour_frames.h"
 #include "routing/base/address.h"
 
@@ -24,11 +25,6 @@ struct Advertisement {
 
     friend bool operator==(const Advertisement&, const Advertisement&) = default;
 };
-
-inline constexpr routing::Mac kVrrpGroupMac = {{0x01, 0x00, 0x5e, 0x00, 0x00, 0x12}};
-
-// 00-00-5E-00-01-{VRID}
-[[nodiscard]] routing::Mac virtual_router_mac(std::uint8_t id) noexcept;
 
 // `link.mac` should be virtual_router_mac(), so that switches learn where it is.
 [[nodiscard]] FrameBytes make_advertisement(const LinkSide& link, const Advertisement& content);

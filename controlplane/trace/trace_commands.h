@@ -5,7 +5,7 @@
 
 #include <array>
 
-#include "controlplane/admin/command_tree.h"
+#include "controlplane/command/command_tree.h"
 #include "controlplane/trace/tracing.h"
 
 namespace posthaste::controlplane {

@@ -107,4 +107,8 @@ routing::FibOptions fib_options(const Config& config, const MemoryPlan& plan) {
     return options;
 }
 
+dataplane::PoolOptions frame_pool_options(const MemoryPlan& plan) {
+    return {.name = "frames", .mbufs = plan.frame_mbufs, .mtu = plan.mtu};
+}
+
 }  // namespace posthaste::controlplane

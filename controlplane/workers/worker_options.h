@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The options of a Worker, its Resolver and the Fib, from a configuration.
+// The options of a Worker, its Resolver, the Fib and the pool of frames, from a configuration.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,7 @@
 #include "controlplane/config/config.h"
 #include "controlplane/config/memory_plan.h"
 #include "dataplane/burst/coarse_clock.h"
+#include "dataplane/ports/pool.h"
 #include "dataplane/ports/port.h"
 #include "dataplane/worker.h"
 #include "routing/lookup/fib.h"
@@ -25,6 +26,8 @@ struct DeviceQueues {
 };
 
 [[nodiscard]] DeviceQueues device_queues(const dataplane::Port& port, unsigned workers);
+
+[[nodiscard]] dataplane::PoolOptions frame_pool_options(const MemoryPlan& plan);
 
 // A clock that begins now. Needs EAL.
 [[nodiscard]] dataplane::CoarseClock start_clock();

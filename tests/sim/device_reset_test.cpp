@@ -9,8 +9,8 @@
 #include <cstdint>
 #include <memory>
 
-#include "controlplane/conservation.h"
 #include "controlplane/control_loop.h"
+#include "controlplane/core/conservation.h"
 #include "controlplane/router.h"
 #include "tests/support/eal_fixture.h"
 #include "tests/support/eventually.h"

@@ -10,7 +10,7 @@
 #include <filesystem>
 #include "controlplane/cluster/keyring_file.h"
 #include "controlplane/command_table.h"
-#include "controlplane/conservation.h"
+#include "controlplane/core/conservation.h"
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/policy/policy_rules.h"
 #include "tests/support/eventually.h"

@@ -13,8 +13,8 @@
 #include <utility>
 
 #include "controlplane/policy/policy_rules.h"
+#include "controlplane/ports/port_options.h"
 #include "controlplane/workers/fast_path_totals.h"
-#include "controlplane/workers/port_options.h"
 #include "controlplane/workers/port_views.h"
 #include "controlplane/workers/worker_options.h"
 #include "tools/benchmark/instructions.h"

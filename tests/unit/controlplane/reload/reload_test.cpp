@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Goal: a reload applies everything or nothing, and its answer says which.
 // Method: a real builder thread and real files; the router is a list of what it was given.
-#include "controlplane/reload.h"
+#include "controlplane/reload/reload.h"
 
 #include <gtest/gtest.h>
 

@@ -1,17 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/workers/port_options.h"
+#include "controlplane/ports/port_options.h"
 
 #include <algorithm>
 
 #include "controlplane/config/port_addresses.h"
-#include "controlplane/neighbours/neighbour_frames.h"
-#include "controlplane/shared_address/advertisement.h"
+#include "controlplane/ports/multicast.h"
 
 namespace posthaste::controlplane {
-
-dataplane::PoolOptions frame_pool_options(const MemoryPlan& plan) {
-    return {.name = "frames", .mbufs = plan.frame_mbufs, .mtu = plan.mtu};
-}
 
 dataplane::PortOptions port_options(const Config& config,
                                     const PortConfig& port,

@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The options of a Port and of the pool of frames, from a configuration.
+// The options of a Port, from a configuration.
 #pragma once
 
 #include <vector>
 
 #include "controlplane/config/config.h"
-#include "controlplane/config/memory_plan.h"
-#include "dataplane/ports/pool.h"
 #include "dataplane/ports/port.h"
 
 namespace posthaste::controlplane {
-
-[[nodiscard]] dataplane::PoolOptions frame_pool_options(const MemoryPlan& plan);
 
 [[nodiscard]] dataplane::PortOptions port_options(const Config& config,
                                                   const PortConfig& port,

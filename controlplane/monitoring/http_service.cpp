@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/http_service.h"
+#include "controlplane/monitoring/http_service.h"
 
 #include <utility>
 

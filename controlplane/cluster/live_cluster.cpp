@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Operations: commands about the cluster and the store.
-#include "controlplane/live_cluster.h"
+#include "controlplane/cluster/live_cluster.h"
 
 #include "controlplane/operations.h"
 

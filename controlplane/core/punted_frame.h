@@ -7,7 +7,7 @@
 #include <span>
 #include <string_view>
 
-#include "controlplane/neighbours/hold_queue.h"
+#include "controlplane/core/held_frame.h"
 #include "routing/frame/frame.h"
 
 struct rte_mbuf;

@@ -7,7 +7,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "controlplane/control_counters.h"
+#include "controlplane/core/control_counters.h"
 #include "dataplane/ports/port.h"
 #include "routing/base/counter.h"
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/live_fib.h"
+#include "controlplane/routes/live_fib.h"
 
 #include <optional>
 #include <utility>
 
-#include "controlplane/admin/change_event.h"
 #include "controlplane/router.h"
+#include "controlplane/routes/change_event.h"
 
 namespace posthaste::controlplane {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/punted_frame.h"
+#include "controlplane/core/punted_frame.h"
 
 #include <rte_mbuf.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/agents/places.h"
+#include "controlplane/routes/places.h"
 
 #include <unordered_set>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/reload.h"
+#include "controlplane/reload/reload.h"
 
 #include <utility>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/conservation.h"
+#include "controlplane/core/conservation.h"
 
 #include <algorithm>
 

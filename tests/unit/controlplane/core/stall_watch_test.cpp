@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/monitoring/stall_watch.h"
+#include "controlplane/core/stall_watch.h"
 
 #include <gtest/gtest.h>
 

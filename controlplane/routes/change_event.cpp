@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/admin/change_event.h"
+#include "controlplane/routes/change_event.h"
 
-#include "controlplane/cluster/cluster_text.h"
+#include "controlplane/config/endpoint_text.h"
 
 namespace posthaste::controlplane {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/admin/command_arguments.h"
+#include "controlplane/command/command_arguments.h"
 
 #include <algorithm>
 #include <charconv>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Goal: a port on which nobody can register says why, once. Method: sums as the counters have them.
-#include "controlplane/checksum_alarm.h"
+#include "controlplane/ports/checksum_alarm.h"
 
 #include <gtest/gtest.h>
 

@@ -11,7 +11,7 @@
 #include <tl/expected.hpp>
 #include <vector>
 
-#include "controlplane/admin/command_arguments.h"
+#include "controlplane/command/command_arguments.h"
 #include "controlplane/command/outcome.h"
 #include "controlplane/command/streaming_reply.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/admin/lookup_report.h"
+#include "controlplane/routes/lookup_report.h"
 
 #include <algorithm>
 #include <numeric>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/monitoring/rates.h"
+#include "controlplane/ports/rates.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/port_removal.h"
+#include "controlplane/agents/port_removal.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/admin/change_event.h"
+#include "controlplane/routes/change_event.h"
 
 #include <gtest/gtest.h>
 

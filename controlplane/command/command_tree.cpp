@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/admin/command_tree.h"
+#include "controlplane/command/command_tree.h"
 
 #include <algorithm>
 #include <cctype>
