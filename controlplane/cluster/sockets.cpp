@@ -3,7 +3,6 @@
 
 #include <netinet/tcp.h>
 #include <sys/random.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <cstdlib>
@@ -49,13 +48,6 @@ tl::unexpected<std::string> failure(const SocketAddress& address, const char* wh
 }
 
 }  // namespace
-
-void Descriptor::reset() noexcept {
-    if (fd_ >= 0) {
-        ::close(fd_);
-        fd_ = -1;
-    }
-}
 
 tl::expected<SocketAddress, std::string> seed_address(std::string_view text,
                                                       std::uint16_t port_default) {

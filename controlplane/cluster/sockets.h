@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "controlplane/cluster/cluster_text.h"
+#include "controlplane/files/descriptor.h"
 #include "gossip/membership/options.h"
 #include "routing/base/address.h"
 
@@ -24,34 +25,6 @@ inline constexpr unsigned kDeadPeerMs = 15'000;
 // Limits for one listener or stream in a turn, so that the others are served too.
 inline constexpr unsigned kAcceptsPerTurn = 16;
 inline constexpr unsigned kReadsPerTurn = 8;
-
-class Descriptor {
-  public:
-    Descriptor() = default;
-
-    explicit Descriptor(int fd) noexcept : fd_(fd) {}
-
-    ~Descriptor() { reset(); }
-
-    Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-
-    Descriptor& operator=(Descriptor&& other) noexcept {
-        if (this != &other) {
-            reset();
-            fd_ = std::exchange(other.fd_, -1);
-        }
-        return *this;
-    }
-
-    [[nodiscard]] int get() const noexcept { return fd_; }
-
-    [[nodiscard]] bool is_open() const noexcept { return fd_ >= 0; }
-
-  private:
-    void reset() noexcept;
-
-    int fd_ = -1;
-};
 
 // ADDRESS, ADDRESS:PORT, [ADDRESS]:PORT; the error is one sentence.
 [[nodiscard]] tl::expected<SocketAddress, std::string> seed_address(std::string_view text,

@@ -13,31 +13,13 @@
 #include <mutex>
 
 #include "controlplane/config/ini_scan.h"
+#include "controlplane/files/descriptor.h"
 
 namespace posthaste::controlplane {
 
 namespace {
 
 constexpr std::size_t kPieceEntries = 256;
-
-class Descriptor {
-  public:
-    explicit Descriptor(int number) : number_(number) {}
-
-    ~Descriptor() {
-        if (number_ >= 0) {
-            close(number_);
-        }
-    }
-
-    Descriptor(const Descriptor&) = delete;
-    Descriptor& operator=(const Descriptor&) = delete;
-
-    [[nodiscard]] int number() const { return number_; }
-
-  private:
-    int number_;
-};
 
 struct FreeDictionary {
     void operator()(dictionary* loaded) const { iniparser_freedict(loaded); }
@@ -62,10 +44,10 @@ bool write_all(int file, std::string_view text) {
 
 Dictionary load(std::string_view text) {
     const Descriptor file(memfd_create("posthaste-ini", MFD_CLOEXEC));
-    if (file.number() < 0 || !write_all(file.number(), text)) {
+    if (!file.is_open() || !write_all(file.get(), text)) {
         return nullptr;
     }
-    const std::string path = "/proc/self/fd/" + std::to_string(file.number());
+    const std::string path = "/proc/self/fd/" + std::to_string(file.get());
     return Dictionary(iniparser_load(path.c_str()));
 }
 

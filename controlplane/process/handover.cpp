@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "controlplane/command/protocol.h"
+#include "controlplane/files/descriptor.h"
 #include "dataplane/ports/vdev.h"
 
 namespace posthaste::controlplane {
@@ -21,21 +22,6 @@ namespace {
 
 constexpr std::string_view kRequest = "{\"command\":[\"handover\"]}\n";
 constexpr timeval kAnswerMax{.tv_sec = 10, .tv_usec = 0};
-
-class Socket {
-  public:
-    Socket() : fd_(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)) {}
-
-    ~Socket() { ::close(fd_); }
-
-    Socket(const Socket&) = delete;
-    Socket& operator=(const Socket&) = delete;
-
-    [[nodiscard]] int fd() const noexcept { return fd_; }
-
-  private:
-    int fd_;
-};
 
 // One line; empty if the router has closed the connection, as it does when it ends.
 std::string read_line(int fd) {
@@ -75,14 +61,14 @@ tl::expected<void, std::string> ask_to_hand_over(const std::string& admin_socket
         return failed("the path is too long");
     }
     std::ranges::copy(admin_socket, address.sun_path);
-    const Socket socket;
-    setsockopt(socket.fd(), SOL_SOCKET, SO_RCVTIMEO, &kAnswerMax, sizeof kAnswerMax);
-    if (::connect(socket.fd(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
-        ::send(socket.fd(), kRequest.data(), kRequest.size(), MSG_NOSIGNAL) !=
+    const Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &kAnswerMax, sizeof kAnswerMax);
+    if (::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
+        ::send(socket.get(), kRequest.data(), kRequest.size(), MSG_NOSIGNAL) !=
             static_cast<ssize_t>(kRequest.size())) {
         return failed(std::strerror(errno));
     }
-    const std::string line = read_line(socket.fd());
+    const std::string line = read_line(socket.get());
     const Json answer = Json::parse(line, nullptr, false);
     if (!line.empty() && (!answer.is_object() || !answer.value("ok", false))) {
         return failed("its release does not know the command; stop it, then start this one");
