@@ -36,6 +36,14 @@ version_lib = static_library(
 )
 version = declare_dependency(link_with: version_lib, include_directories: root)
 
+# A library of its own, so that posthastectl can use it without DPDK.
+files_lib = static_library(
+  'files',
+  'files/write.cpp',
+  include_directories: root,
+  override_options: control_optimization,
+)
+
 controlplane_lib = static_library(
   'controlplane',
   [
@@ -164,10 +172,11 @@ controlplane_lib = static_library(
     threads,
     worker_setup,
   ],
+  link_with: files_lib,
   override_options: control_optimization,
 )
 controlplane = declare_dependency(
-  link_with: [controlplane_lib, version_lib],
+  link_with: [controlplane_lib, files_lib, version_lib],
   dependencies: [iniparser, nlohmann_json, threads, worker_setup],
 )
 

@@ -23,6 +23,7 @@ ctl_lib = static_library(
   ],
   include_directories: root,
   dependencies: [libedit, nlohmann_json],
+  link_with: files_lib,
   override_options: control_optimization,
 )
 ctl = declare_dependency(

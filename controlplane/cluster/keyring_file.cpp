@@ -2,17 +2,15 @@
 #include "controlplane/cluster/keyring_file.h"
 
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstdio>
 #include <cstring>
 
-#include "controlplane/cluster/sockets.h"
 #include "controlplane/config/private_file.h"
 #include "controlplane/config/saved_text.h"
+#include "controlplane/files/descriptor.h"
+#include "controlplane/files/write.h"
 #include "gossip/seal/keyring.h"
 
 namespace posthaste::controlplane {
@@ -22,8 +20,13 @@ namespace {
 constexpr std::string_view kFirstLine =
     "# Keys of the cluster, the primary first. Rewritten when keys change.\n";
 
-std::string failure(const std::string& path, const char* what) {
-    return "keyring " + path + ": " + what + ": " + std::strerror(errno);
+std::string failure(const ReplaceError& failed) {
+    using Step = ReplaceError::Step;
+    const char* const what = failed.step == Step::create  ? "create"
+                             : failed.step == Step::write ? "write"
+                                                          : "replace";
+    return "keyring " + failed.path + ": cannot " + what +
+           " the file: " + std::strerror(failed.error);
 }
 
 std::string_view trimmed(std::string_view text) {
@@ -33,17 +36,6 @@ std::string_view trimmed(std::string_view text) {
         return {};
     }
     return text.substr(first, text.find_last_not_of(kBlank) - first + 1);
-}
-
-bool write_all(int fd, std::string_view text) {
-    while (!text.empty()) {
-        const ssize_t put = ::write(fd, text.data(), text.size());
-        if (put < 0 && errno != EINTR) {
-            return false;
-        }
-        text.remove_prefix(put < 0 ? 0 : static_cast<std::size_t>(put));
-    }
-    return ::fsync(fd) == 0;
 }
 
 // Syncs the directory, so that the new name of the file is on disk too.
@@ -111,24 +103,8 @@ tl::expected<void, std::string> write_keyring(const std::string& path,
     for (const std::string& key : keys) {
         text += gossip::seal::key_text(key) + "\n";
     }
-    const std::string fresh = path + ".new";
-    ::unlink(fresh.c_str());  // left by an interrupted write
-    {
-        const Descriptor file(
-            ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
-        if (!file.is_open()) {
-            return tl::unexpected(failure(fresh, "cannot create the file"));
-        }
-        if (!write_all(file.get(), text)) {
-            std::string why = failure(fresh, "cannot write the file");
-            ::unlink(fresh.c_str());
-            return tl::unexpected(std::move(why));
-        }
-    }
-    if (::rename(fresh.c_str(), path.c_str()) != 0) {
-        std::string why = failure(path, "cannot replace the file");
-        ::unlink(fresh.c_str());
-        return tl::unexpected(std::move(why));
+    if (const auto replaced = replace_file(path, text); !replaced) {
+        return tl::unexpected(failure(replaced.error()));
     }
     sync_folder(path);
     return {};

@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <iniparser/iniparser.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <memory>
@@ -14,6 +13,7 @@
 
 #include "controlplane/config/ini_scan.h"
 #include "controlplane/files/descriptor.h"
+#include "controlplane/files/write.h"
 
 namespace posthaste::controlplane {
 
@@ -29,17 +29,6 @@ using Dictionary = std::unique_ptr<dictionary, FreeDictionary>;
 
 int keep_quiet(const char* /*format*/, ...) {
     return 0;
-}
-
-bool write_all(int file, std::string_view text) {
-    while (!text.empty()) {
-        const ssize_t written = write(file, text.data(), text.size());
-        if (written <= 0) {
-            return false;
-        }
-        text.remove_prefix(static_cast<std::size_t>(written));
-    }
-    return true;
 }
 
 Dictionary load(std::string_view text) {

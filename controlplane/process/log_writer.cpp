@@ -1,30 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/process/log_writer.h"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <csignal>
 #include <utility>
 
+#include "controlplane/files/write.h"
+
 namespace posthaste::controlplane {
-
-namespace {
-
-// If writing fails, the rest of the text is dropped: there is no other place to report it.
-void write_out(int fd, std::string_view text) {
-    while (!text.empty()) {
-        const ssize_t written = ::write(fd, text.data(), text.size());
-        if (written >= 0) {
-            text.remove_prefix(static_cast<std::size_t>(written));
-        } else if (errno != EINTR) {
-            return;
-        }
-    }
-}
-
-}  // namespace
 
 LogWriter::LogWriter(int fd) : fd_(fd) {
     // The thread handles no signals. SIGPIPE would end the process when the reader of a pipe ends.
@@ -80,7 +63,8 @@ void LogWriter::run() {
         const std::string text = std::exchange(waiting_, {});
         writing_ = true;
         lock.unlock();
-        write_out(fd_, text);
+        // If writing fails, the rest of the text is dropped: there is no other place to report it.
+        static_cast<void>(write_all(fd_, text));
         lock.lock();
         writing_ = false;
         changed_.notify_all();

@@ -7,8 +7,10 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
+
+#include "controlplane/files/descriptor.h"
+#include "controlplane/files/write.h"
 
 namespace posthaste::controlplane {
 
@@ -19,60 +21,29 @@ using routing::AgentId;
 constexpr std::string_view kFirstLine = "posthaste warm 1";
 constexpr std::size_t kBytesMax = kWarmMax * 37 + 64;
 
-class File {
-  public:
-    File(const std::string& path, int flags) : fd_(::open(path.c_str(), flags | O_CLOEXEC, 0600)) {}
+bool is_regular(const Descriptor& file) {
+    struct stat about {};
 
-    ~File() {
-        if (fd_ >= 0) {
-            ::close(fd_);
+    return fstat(file.get(), &about) == 0 && S_ISREG(about.st_mode);
+}
+
+// Reads up to kBytesMax + 1 bytes, so that a file that is too long is noticed. False: an error.
+bool read_all(const Descriptor& file, std::string& text) {
+    text.resize(kBytesMax + 1);
+    std::size_t length = 0;
+    while (length < text.size()) {
+        const ssize_t got = ::read(file.get(), text.data() + length, text.size() - length);
+        if (got < 0 && errno == EINTR) {
+            continue;
         }
-    }
-
-    File(const File&) = delete;
-    File& operator=(const File&) = delete;
-
-    [[nodiscard]] bool is_open() const noexcept { return fd_ >= 0; }
-
-    [[nodiscard]] bool is_regular() const noexcept {
-        struct stat about {};
-
-        return fstat(fd_, &about) == 0 && S_ISREG(about.st_mode);
-    }
-
-    // Reads up to kBytesMax + 1 bytes, so that a file that is too long is noticed. False: an
-    // error.
-    [[nodiscard]] bool read_all(std::string& text) const {
-        text.resize(kBytesMax + 1);
-        std::size_t length = 0;
-        while (length < text.size()) {
-            const ssize_t got = ::read(fd_, text.data() + length, text.size() - length);
-            if (got < 0 && errno == EINTR) {
-                continue;
-            }
-            if (got <= 0) {
-                text.resize(length);
-                return got == 0;
-            }
-            length += static_cast<std::size_t>(got);
+        if (got <= 0) {
+            text.resize(length);
+            return got == 0;
         }
-        return true;
+        length += static_cast<std::size_t>(got);
     }
-
-    [[nodiscard]] bool write_all(std::string_view text) const {
-        while (!text.empty()) {
-            const ssize_t put = ::write(fd_, text.data(), text.size());
-            if (put < 0 && errno != EINTR) {
-                return false;
-            }
-            text.remove_prefix(put < 0 ? 0 : static_cast<std::size_t>(put));
-        }
-        return fsync(fd_) == 0;
-    }
-
-  private:
-    int fd_;
-};
+    return true;
+}
 
 // Takes the next line, without its newline. False: no complete line is left.
 bool take_line(std::string_view& text, std::string_view& line) {
@@ -85,8 +56,8 @@ bool take_line(std::string_view& text, std::string_view& line) {
     return true;
 }
 
-std::string failure(const char* what, const std::string& path) {
-    return std::string("cannot ") + what + " '" + path + "': " + std::strerror(errno);
+std::string failure(const char* what, const std::string& path, int error) {
+    return std::string("cannot ") + what + " '" + path + "': " + std::strerror(error);
 }
 
 }  // namespace
@@ -118,13 +89,13 @@ tl::expected<std::vector<AgentId>, std::string> parse_warm_list(std::string_view
 
 tl::expected<std::vector<AgentId>, std::string> read_warm_list(const std::string& path) {
     // O_NONBLOCK: opening a pipe would otherwise wait for a writer.
-    const File file(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+    const Descriptor file(::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
     if (!file.is_open() && errno == ENOENT) {
         return std::vector<AgentId>{};
     }
     std::string text;
-    if (!file.is_open() || !file.is_regular() || !file.read_all(text)) {
-        return tl::unexpected(failure("read", path));
+    if (!file.is_open() || !is_regular(file) || !read_all(file, text)) {
+        return tl::unexpected(failure("read", path, errno));
     }
     auto agents = parse_warm_list(text);
     if (!agents.has_value()) {
@@ -142,15 +113,10 @@ tl::expected<void, std::string> write_warm_list(const std::string& path,
         text += agent.to_text() + '\n';
     }
     text += "end " + std::to_string(agents.size()) + '\n';
-    const std::string fresh = path + ".new";
-    {
-        const File file(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW);
-        if (!file.is_open() || !file.is_regular() || !file.write_all(text)) {
-            return tl::unexpected(failure("write", fresh));
-        }
-    }
-    if (std::rename(fresh.c_str(), path.c_str()) != 0) {
-        return tl::unexpected(failure("replace", path));
+    if (const auto replaced = replace_file(path, text); !replaced) {
+        const ReplaceError& failed = replaced.error();
+        const char* const what = failed.step == ReplaceError::Step::rename ? "replace" : "write";
+        return tl::unexpected(failure(what, failed.path, failed.error));
     }
     return {};
 }

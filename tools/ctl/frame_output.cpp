@@ -8,6 +8,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "controlplane/files/write.h"
+
 namespace posthaste::tools {
 
 namespace {
@@ -39,13 +41,9 @@ FrameOutput::~FrameOutput() {
 }
 
 void FrameOutput::write(std::string_view bytes) {
-    while (error_ == 0 && !bytes.empty()) {
-        const ssize_t written = ::write(fd_, bytes.data(), bytes.size());
-        if (written < 0) {
-            error_ = errno;
-        } else {
-            bytes.remove_prefix(static_cast<std::size_t>(written));
-        }
+    // A signal must end the command also while the reader of a pipe does not read.
+    if (error_ == 0 && !controlplane::write_all(fd_, bytes, controlplane::OnSignal::fail)) {
+        error_ = errno;
     }
 }
 

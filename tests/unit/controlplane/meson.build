@@ -63,6 +63,7 @@ test(
       'agents/share_reports_test.cpp',
       'ports/checksum_alarm_test.cpp',
       'config/memory_plan_test.cpp',
+      'files/write_test.cpp',
       'memory/hugepages_test.cpp',
       'memory/machine_memory_test.cpp',
       'memory/memory_caps_test.cpp',
