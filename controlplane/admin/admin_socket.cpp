@@ -11,6 +11,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 namespace posthaste::controlplane {
 
@@ -36,8 +37,8 @@ sockaddr_un address_of(const std::string& path) {
     return address;
 }
 
-int new_socket() {
-    return ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+Descriptor new_socket() {
+    return Descriptor(::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 }
 
 bool connect_to(int fd, const std::string& path) {
@@ -58,8 +59,8 @@ Caller caller_of(int fd) {
 
 }  // namespace
 
-AdminSocket::Connection::Connection(int descriptor, const Execute& execute)
-    : fd(descriptor), session(execute, caller_of(descriptor)) {}
+AdminSocket::Connection::Connection(Descriptor descriptor, const Execute& execute)
+    : socket(std::move(descriptor)), session(execute, caller_of(socket.get())) {}
 
 AdminSocket::AdminSocket(AdminSocketOptions options, Execute execute)
     : options_(std::move(options)),
@@ -79,12 +80,6 @@ AdminSocket::~AdminSocket() {
     for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
         close(slot);
     }
-    if (listen_fd_ >= 0) {
-        ::close(listen_fd_);
-    }
-    if (epoll_fd_ >= 0) {
-        ::close(epoll_fd_);
-    }
 
     struct stat found {};
 
@@ -96,7 +91,7 @@ AdminSocket::~AdminSocket() {
 
 void AdminSocket::poll(std::uint64_t now_ms) {
     std::array<epoll_event, kEventsPerTurn> events;
-    const int ready = ::epoll_wait(epoll_fd_, events.data(), kEventsPerTurn, 0);
+    const int ready = ::epoll_wait(epoll_.get(), events.data(), kEventsPerTurn, 0);
     bool callers = false;
     for (int i = 0; i < ready; ++i) {
         const std::uint64_t key = events[static_cast<std::size_t>(i)].data.u64;
@@ -143,15 +138,15 @@ tl::expected<void, std::string> AdminSocket::listen() {
     if (auto removed = remove_dead_socket(); !removed) {
         return removed;
     }
-    epoll_fd_ = ::epoll_create1(EPOLL_CLOEXEC);
-    listen_fd_ = new_socket();
-    if (epoll_fd_ < 0 || listen_fd_ < 0) {
+    epoll_ = Descriptor(::epoll_create1(EPOLL_CLOEXEC));
+    listener_ = new_socket();
+    if (!epoll_.is_open() || !listener_.is_open()) {
         return tl::unexpected(failure(path, "cannot be created", errno));
     }
     // Mode 0600 until chmod, so that no other user can connect in between.
     const sockaddr_un address = address_of(path);
-    if (::fchmod(listen_fd_, 0600) != 0 ||
-        ::bind(listen_fd_, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
+    if (::fchmod(listener_.get(), 0600) != 0 ||
+        ::bind(listener_.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
         return tl::unexpected(failure(path, "cannot be created", errno));
     }
 
@@ -161,13 +156,13 @@ tl::expected<void, std::string> AdminSocket::listen() {
         device_ = made.st_dev;
         inode_ = made.st_ino;
     }
-    if (::chmod(path.c_str(), options_.mode) != 0 || ::listen(listen_fd_, SOMAXCONN) != 0) {
+    if (::chmod(path.c_str(), options_.mode) != 0 || ::listen(listener_.get(), SOMAXCONN) != 0) {
         return tl::unexpected(failure(path, "cannot set the mode or listen", errno));
     }
     epoll_event event{};
     event.events = EPOLLIN;
     event.data.u64 = kListenerKey;
-    if (::epoll_ctl(epoll_fd_, EPOLL_CTL_ADD, listen_fd_, &event) != 0) {
+    if (::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, listener_.get(), &event) != 0) {
         return tl::unexpected(failure(path, "cannot be added to epoll", errno));
     }
     listening_ = true;
@@ -186,17 +181,17 @@ tl::expected<void, std::string> AdminSocket::remove_dead_socket() const {
     if (!S_ISSOCK(found.st_mode)) {
         return tl::unexpected("admin socket " + path + ": the path exists and is not a socket");
     }
-    const int fd = new_socket();
-    if (fd < 0) {
+    const Descriptor probe = new_socket();
+    if (!probe.is_open()) {
         return tl::unexpected(failure(path, "cannot be probed", errno));
     }
     // EAGAIN: a process listens, but its queue is full.
-    const bool connected = connect_to(fd, path);
+    const bool connected = connect_to(probe.get(), path);
     const bool dead = !connected && errno == ECONNREFUSED;
     ucred peer{};
     socklen_t size = sizeof peer;
-    const bool known = connected && ::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0;
-    ::close(fd);
+    const bool known =
+        connected && ::getsockopt(probe.get(), SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0;
     if (!dead) {
         return tl::unexpected("admin socket " + path + ": in use" +
                               (known ? " by process " + std::to_string(peer.pid) : ""));
@@ -209,9 +204,9 @@ tl::expected<void, std::string> AdminSocket::remove_dead_socket() const {
 
 void AdminSocket::accept_all(std::uint64_t now_ms) {
     for (unsigned i = 0; i < kOperatorsPerTurn; ++i) {
-        const int fd = ::accept4(listen_fd_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        const int fd = ::accept4(listener_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0) {
-            admit(fd, now_ms);
+            admit(Descriptor(fd), now_ms);
         } else if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS) {
             set_listening(false);
             resume_ms_ = now_ms + kAcceptPauseMs;
@@ -237,7 +232,7 @@ void AdminSocket::make_room() {
     }
 }
 
-void AdminSocket::admit(int fd, std::uint64_t now_ms) {
+void AdminSocket::admit(Descriptor socket, std::uint64_t now_ms) {
     if (count_ == slots_.size()) {
         make_room();
     }
@@ -249,17 +244,15 @@ void AdminSocket::admit(int fd, std::uint64_t now_ms) {
              {"error",
               {{"code", code::busy}, {"message", "too many connections to the admin socket"}}}});
         // The buffer of a new socket is empty and takes the message. If not, closing is enough.
-        (void)::send(fd, refusal.data(), refusal.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-        ::close(fd);
+        (void)::send(socket.get(), refusal.data(), refusal.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
         return;
     }
     epoll_event event{};
     event.data.u64 = static_cast<std::uint64_t>(free - slots_.begin());
-    if (::epoll_ctl(epoll_fd_, EPOLL_CTL_ADD, fd, &event) != 0) {
-        ::close(fd);
+    if (::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, socket.get(), &event) != 0) {
         return;
     }
-    *free = std::make_unique<Connection>(fd, execute_);
+    *free = std::make_unique<Connection>(std::move(socket), execute_);
     (*free)->progress_ms = now_ms;
     ++count_;
     watch(event.data.u64);
@@ -302,7 +295,7 @@ bool AdminSocket::receive(Connection& connection) {
     std::array<char, 16 * 1024> buffer;
     while (connection.session.room() > 0) {
         const std::size_t room = std::min(connection.session.room(), buffer.size());
-        const ssize_t got = ::recv(connection.fd, buffer.data(), room, MSG_DONTWAIT);
+        const ssize_t got = ::recv(connection.socket.get(), buffer.data(), room, MSG_DONTWAIT);
         if (got < 0) {
             return errno == EAGAIN || errno == EINTR;
         }
@@ -318,8 +311,8 @@ bool AdminSocket::receive(Connection& connection) {
 bool AdminSocket::send(Connection& connection, std::uint64_t now_ms) {
     while (!connection.session.output().empty()) {
         const std::string_view output = connection.session.output();
-        const ssize_t gone =
-            ::send(connection.fd, output.data(), output.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+        const ssize_t gone = ::send(
+            connection.socket.get(), output.data(), output.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
         if (gone < 0) {
             return errno == EAGAIN || errno == EINTR;
         }
@@ -340,13 +333,12 @@ void AdminSocket::watch(std::size_t slot) {
     event.data.u64 = slot;
     if (event.events != connection.interest) {
         connection.interest = event.events;
-        (void)::epoll_ctl(epoll_fd_, EPOLL_CTL_MOD, connection.fd, &event);
+        (void)::epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, connection.socket.get(), &event);
     }
 }
 
 void AdminSocket::close(std::size_t slot) {
     if (slots_[slot]) {
-        ::close(slots_[slot]->fd);
         slots_[slot].reset();
         --count_;
     }
@@ -356,7 +348,7 @@ void AdminSocket::set_listening(bool on) {
     epoll_event event{};
     event.events = on ? std::uint32_t{EPOLLIN} : 0U;
     event.data.u64 = kListenerKey;
-    listening_ = ::epoll_ctl(epoll_fd_, EPOLL_CTL_MOD, listen_fd_, &event) == 0 && on;
+    listening_ = ::epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, listener_.get(), &event) == 0 && on;
 }
 
 }  // namespace posthaste::controlplane

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "controlplane/admin/admin_session.h"
+#include "controlplane/files/descriptor.h"
 
 namespace posthaste::controlplane {
 
@@ -38,7 +39,7 @@ class AdminSocket {
     AdminSocket(const AdminSocket&) = delete;
     AdminSocket& operator=(const AdminSocket&) = delete;
 
-    [[nodiscard]] int epoll_fd() const noexcept { return epoll_fd_; }
+    [[nodiscard]] int epoll_fd() const noexcept { return epoll_.get(); }
 
     // Serves connections that are ready, a bounded share of the work. Call it when epoll_fd() is
     // readable, every turn while has_ongoing(), and at least once a second for the time limits.
@@ -51,9 +52,9 @@ class AdminSocket {
 
   private:
     struct Connection {
-        Connection(int descriptor, const Execute& execute);
+        Connection(Descriptor descriptor, const Execute& execute);
 
-        int fd;
+        Descriptor socket;
         AdminSession session;
         std::uint64_t progress_ms = 0;  // when output last moved, or began to wait
         std::uint32_t interest = 0;     // epoll events it is registered for
@@ -64,7 +65,7 @@ class AdminSocket {
     [[nodiscard]] tl::expected<void, std::string> remove_dead_socket() const;
     void accept_all(std::uint64_t now_ms);
     void make_room();
-    void admit(int fd, std::uint64_t now_ms);
+    void admit(Descriptor socket, std::uint64_t now_ms);
     void hang_up(std::size_t slot);
     void serve(std::size_t slot, std::uint64_t now_ms);
     [[nodiscard]] bool receive(Connection& connection);
@@ -75,8 +76,8 @@ class AdminSocket {
 
     AdminSocketOptions options_;
     Execute execute_;
-    int epoll_fd_ = -1;
-    int listen_fd_ = -1;
+    Descriptor epoll_;
+    Descriptor listener_;
     dev_t device_ = 0;  // device and inode of the socket file
     ino_t inode_ = 0;
     bool listening_ = false;

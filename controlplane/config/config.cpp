@@ -16,6 +16,7 @@
 #include "controlplane/config/ini_scan.h"
 #include "controlplane/config/near_word.h"
 #include "controlplane/config/saved_text.h"
+#include "controlplane/files/descriptor.h"
 #include "routing/frame/message.h"
 
 namespace posthaste::controlplane {
@@ -252,25 +253,22 @@ class ConfigReader {
 };
 
 tl::expected<std::string, std::string> read_file(const std::string& path) {
-    const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    if (file < 0) {
+    const Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    if (!file.is_open()) {
         return tl::unexpected(std::string(std::strerror(errno)));
     }
     std::string text;
     std::array<char, 65'536> part;
     for (;;) {
-        const ssize_t count = read(file, part.data(), part.size());
+        const ssize_t count = read(file.get(), part.data(), part.size());
         if (count < 0 && errno == EINTR) {
             continue;
         }
         if (count < 0) {
-            const std::string why = std::strerror(errno);
-            close(file);
-            return tl::unexpected(why);
+            return tl::unexpected(std::string(std::strerror(errno)));
         }
         text.append(part.data(), static_cast<std::size_t>(count));
         if (count == 0 || text.size() > kConfigFileBytesMax) {
-            close(file);
             return text;
         }
     }

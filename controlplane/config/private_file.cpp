@@ -8,6 +8,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "controlplane/files/descriptor.h"
+
 namespace posthaste::controlplane {
 
 namespace {
@@ -47,13 +49,11 @@ tl::expected<std::string, std::string> read_if_private(int fd) {
 
 tl::expected<std::string, std::string> read_private_file(const std::string& path) {
     // O_NONBLOCK: opening a pipe would otherwise wait for a writer.
-    const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0) {
+    const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+    if (!file.is_open()) {
         return unreadable_file();
     }
-    auto text = read_if_private(fd);
-    ::close(fd);
-    return text;
+    return read_if_private(file.get());
 }
 
 }  // namespace posthaste::controlplane

@@ -16,6 +16,7 @@
 #include "controlplane/config/config.h"
 #include "controlplane/config/config_findings.h"
 #include "controlplane/config/saved_text.h"
+#include "controlplane/files/descriptor.h"
 #include "routing/base/text.h"
 #include "routing/capability/capability_name.h"
 
@@ -32,8 +33,8 @@ std::string at_line(std::string_view path, std::size_t line) {
 
 // Reads a regular file only. A pipe or device could block the thread for ever.
 tl::expected<std::string, std::string> read_rules_file(const std::string& path) {
-    const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (file < 0) {
+    const Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+    if (!file.is_open()) {
         return tl::unexpected(std::string(std::strerror(errno)));
     }
 
@@ -41,14 +42,14 @@ tl::expected<std::string, std::string> read_rules_file(const std::string& path) 
 
     std::string text;
     std::string why;
-    if (fstat(file, &about) != 0) {
+    if (fstat(file.get(), &about) != 0) {
         why = std::strerror(errno);
     } else if (!S_ISREG(about.st_mode)) {
         why = "not a regular file";
     }
     std::array<char, 65'536> part;
     while (why.empty()) {
-        const ssize_t count = read(file, part.data(), part.size());
+        const ssize_t count = read(file.get(), part.data(), part.size());
         if (count == 0) {
             break;
         }
@@ -61,7 +62,6 @@ tl::expected<std::string, std::string> read_rules_file(const std::string& path) 
             why = "longer than " + std::to_string(kRulesFileBytesMax) + " bytes";
         }
     }
-    close(file);
     if (!why.empty()) {
         return tl::unexpected(std::move(why));
     }

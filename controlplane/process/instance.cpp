@@ -100,18 +100,20 @@ tl::expected<std::unique_ptr<Instance>, std::string> Instance::claim(
     }
     std::unique_ptr<Instance> instance{new Instance};
     const std::string path = (run_dir / (name + ".lock")).string();
-    instance->fd_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
-    if (instance->fd_ < 0) {
+    instance->lock_file_ =
+        Descriptor(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644));
+    const int fd = instance->lock_file_.get();
+    if (fd < 0) {
         return tl::unexpected("cannot open the lock file '" + path + "': " + why(errno));
     }
-    if (!lock(instance->fd_, patience)) {
+    if (!lock(fd, patience)) {
         if (errno != EWOULDBLOCK) {
             return tl::unexpected("cannot lock '" + path + "': " + why(errno));
         }
-        return tl::unexpected("'" + name + "' is already running, pid " + read_pid(instance->fd_) +
+        return tl::unexpected("'" + name + "' is already running, pid " + read_pid(fd) +
                               " (it holds '" + path + "')");
     }
-    if (!write_pid(instance->fd_)) {
+    if (!write_pid(fd)) {
         return tl::unexpected("cannot write the pid to '" + path + "': " + why(errno));
     }
     if (auto cleared = clear_socket(admin_socket); !cleared) {
@@ -122,12 +124,6 @@ tl::expected<std::unique_ptr<Instance>, std::string> Instance::claim(
 
 bool Instance::is_claimed(const fs::path& run_dir, const std::string& name) {
     return is_locked(run_dir / (name + ".lock"));
-}
-
-Instance::~Instance() {
-    if (fd_ >= 0) {
-        ::close(fd_);  // this releases the lock
-    }
 }
 
 }  // namespace posthaste::controlplane

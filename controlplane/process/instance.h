@@ -12,6 +12,8 @@
 #include <string>
 #include <tl/expected.hpp>
 
+#include "controlplane/files/descriptor.h"
+
 namespace posthaste::controlplane {
 
 class Instance {
@@ -26,15 +28,12 @@ class Instance {
     // Whether a process runs under that name now. Changes nothing.
     [[nodiscard]] static bool is_claimed(const std::filesystem::path& run_dir,
                                          const std::string& name);
-    // Releases the lock. The lock file stays: if it were removed, two processes could lock two
-    // different files of the same name.
-    ~Instance();
-    Instance(const Instance&) = delete;
-    Instance& operator=(const Instance&) = delete;
 
   private:
     Instance() = default;
-    int fd_ = -1;
+    // Closing it releases the lock. The lock file stays: if it were removed, two processes could
+    // lock two different files of the same name.
+    Descriptor lock_file_;
 };
 
 }  // namespace posthaste::controlplane

@@ -32,24 +32,19 @@ ServiceNotifier::ServiceNotifier() {
         address_.sun_path[0] = '\0';  // the abstract namespace
     }
     address_bytes_ = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size());
-    fd_ = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    socket_ = Descriptor(::socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     const std::uint64_t watched = number_in_environment("WATCHDOG_PID");
     if (watched == 0 || watched == static_cast<std::uint64_t>(getpid())) {
         feed_interval_ms_ = number_in_environment("WATCHDOG_USEC") / 1'000 / 4;
     }
 }
 
-ServiceNotifier::~ServiceNotifier() {
-    if (fd_ >= 0) {
-        ::close(fd_);
-    }
-}
-
 // False: try again later.
 bool ServiceNotifier::send(const std::string& state) const {
     const auto* const to = reinterpret_cast<const sockaddr*>(&address_);
-    return fd_ < 0 ||
-           ::sendto(fd_, state.data(), state.size(), MSG_NOSIGNAL, to, address_bytes_) >= 0 ||
+    return !socket_.is_open() ||
+           ::sendto(socket_.get(), state.data(), state.size(), MSG_NOSIGNAL, to, address_bytes_) >=
+               0 ||
            errno != EAGAIN;
 }
 

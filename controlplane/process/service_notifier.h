@@ -11,14 +11,13 @@
 #include <cstdint>
 #include <string>
 
+#include "controlplane/files/descriptor.h"
+
 namespace posthaste::controlplane {
 
 class ServiceNotifier {
   public:
     ServiceNotifier();
-    ~ServiceNotifier();
-    ServiceNotifier(const ServiceNotifier&) = delete;
-    ServiceNotifier& operator=(const ServiceNotifier&) = delete;
 
     // `state` is one or more lines such as "READY=1". If the queue is full, turn() sends it later.
     void notify(const std::string& state);
@@ -28,7 +27,7 @@ class ServiceNotifier {
   private:
     [[nodiscard]] bool send(const std::string& state) const;
 
-    int fd_ = -1;
+    Descriptor socket_;
     sockaddr_un address_{};
     socklen_t address_bytes_ = 0;
     std::string unsent_;

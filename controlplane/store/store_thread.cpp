@@ -60,11 +60,7 @@ std::shared_ptr<StoreThread> StoreThread::start(const StoreOptions& options) {
 }
 
 StoreThread::StoreThread(const StoreOptions& options)
-    : options_(options), event_fd_(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {}
-
-StoreThread::~StoreThread() {
-    close(event_fd_);
-}
+    : options_(options), event_(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {}
 
 // False: neither is it done, nor has the disk answered for so long.
 template <typename Done>
@@ -284,7 +280,7 @@ bool StoreThread::make_ready(Lock& lock) {
     }
     if (trouble_ != 0) {
         note({});
-        static_cast<void>(eventfd_write(event_fd_, 1));
+        static_cast<void>(eventfd_write(event_.get(), 1));
     }
     return true;
 }
@@ -322,7 +318,7 @@ tl::expected<void, std::string> StoreThread::read_agents(Lock& lock) {
         changed_.notify_all();
         if (late_) {
             has_late_.store(true, std::memory_order_release);
-            static_cast<void>(eventfd_write(event_fd_, 1));
+            static_cast<void>(eventfd_write(event_.get(), 1));
         }
     }
     // The check takes half as long as the reading. The control thread has batches to take
@@ -374,7 +370,7 @@ bool StoreThread::write(Lock& lock) {
         ++errors;
     }
     // This fails only if the counter would overflow. The reader is awake then.
-    static_cast<void>(eventfd_write(event_fd_, 1));
+    static_cast<void>(eventfd_write(event_.get(), 1));
     return done.has_value();
 }
 

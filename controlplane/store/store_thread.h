@@ -16,6 +16,7 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "controlplane/files/descriptor.h"
 #include "controlplane/store/store_file.h"
 
 namespace posthaste::controlplane {
@@ -35,7 +36,6 @@ class StoreThread {
 
     [[nodiscard]] static std::shared_ptr<StoreThread> start(const StoreOptions& options);
     explicit StoreThread(const StoreOptions& options);
-    ~StoreThread();
     StoreThread(const StoreThread&) = delete;
     StoreThread& operator=(const StoreThread&) = delete;
 
@@ -59,7 +59,7 @@ class StoreThread {
     // present failure().
     [[nodiscard]] std::uint32_t trouble() const noexcept;
 
-    [[nodiscard]] int event_fd() const noexcept { return event_fd_; }
+    [[nodiscard]] int event_fd() const noexcept { return event_.get(); }
 
     // Written by the thread.
     std::atomic<std::uint64_t> counter{1};
@@ -91,7 +91,7 @@ class StoreThread {
     void note(const std::string& failure);
 
     const StoreOptions options_;
-    const int event_fd_;
+    const Descriptor event_;
 
     // The thread's own.
     std::unique_ptr<StoreFile> file_;
