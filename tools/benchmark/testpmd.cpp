@@ -12,10 +12,13 @@
 #include <cstdlib>
 #include <vector>
 
+#include "controlplane/files/descriptor.h"
+
 namespace posthaste::tools {
 
 namespace {
 
+using controlplane::Descriptor;
 using SteadyClock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
@@ -30,11 +33,14 @@ class Session {
   public:
     explicit Session(std::vector<std::string> words) {
         int in[2];
-        out_ = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC);
-        if (out_ < 0 || grantpt(out_) != 0 || unlockpt(out_) != 0 || pipe2(in, O_CLOEXEC) != 0) {
+        out_ = Descriptor(posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC));
+        if (!out_.is_open() || grantpt(out_.get()) != 0 || unlockpt(out_.get()) != 0 ||
+            pipe2(in, O_CLOEXEC) != 0) {
             return;
         }
-        const int terminal = ::open(ptsname(out_), O_RDWR | O_NOCTTY | O_CLOEXEC);
+        const Descriptor child_in(in[0]);
+        in_ = Descriptor(in[1]);
+        const Descriptor terminal(::open(ptsname(out_.get()), O_RDWR | O_NOCTTY | O_CLOEXEC));
         std::vector<char*> argv;
         for (std::string& word : words) {
             argv.push_back(word.data());
@@ -42,15 +48,12 @@ class Session {
         argv.push_back(nullptr);
         pid_ = fork();
         if (pid_ == 0) {
-            dup2(in[0], STDIN_FILENO);
-            dup2(terminal, STDOUT_FILENO);
-            dup2(terminal, STDERR_FILENO);
+            dup2(child_in.get(), STDIN_FILENO);
+            dup2(terminal.get(), STDOUT_FILENO);
+            dup2(terminal.get(), STDERR_FILENO);
             execv(argv[0], argv.data());
             _exit(127);
         }
-        ::close(in[0]);
-        ::close(terminal);
-        in_ = in[1];
     }
 
     ~Session() {
@@ -58,8 +61,6 @@ class Session {
             ::kill(pid_, SIGKILL);
             waitpid(pid_, nullptr, 0);
         }
-        ::close(in_);
-        ::close(out_);
     }
 
     Session(const Session&) = delete;
@@ -91,14 +92,14 @@ class Session {
     // Sends a command and waits for the next prompt.
     bool command(const std::string& words) {
         const std::string line = words + "\n";
-        return ::write(in_, line.data(), line.size()) == static_cast<ssize_t>(line.size()) &&
+        return ::write(in_.get(), line.data(), line.size()) == static_cast<ssize_t>(line.size()) &&
                read_until(kPrompt);
     }
 
     // Lets testpmd end by itself, so that it removes its files and hugepages.
     void quit() {
         constexpr std::string_view kQuit = "quit\n";
-        if (::write(in_, kQuit.data(), kQuit.size()) > 0) {
+        if (::write(in_.get(), kQuit.data(), kQuit.size()) > 0) {
             const auto deadline = SteadyClock::now() + kPatience;
             while (read_some(deadline)) {
             }
@@ -110,20 +111,20 @@ class Session {
   private:
     bool read_some(SteadyClock::time_point deadline) {
         const auto left = std::chrono::ceil<milliseconds>(deadline - SteadyClock::now());
-        pollfd at{out_, POLLIN, 0};
+        pollfd at{out_.get(), POLLIN, 0};
         if (left.count() <= 0 || ::poll(&at, 1, static_cast<int>(left.count())) <= 0) {
             return false;
         }
         char text[4096];
-        const ssize_t got = ::read(out_, text, sizeof text);
+        const ssize_t got = ::read(out_.get(), text, sizeof text);
         ended_ = got <= 0;
         output_.append(text, ended_ ? 0 : static_cast<std::size_t>(got));
         return !ended_;
     }
 
     pid_t pid_ = -1;
-    int in_ = -1;
-    int out_ = -1;
+    Descriptor in_;
+    Descriptor out_;
     std::string output_;
     std::size_t seen_ = 0;
     bool ended_ = false;

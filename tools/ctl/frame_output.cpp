@@ -26,15 +26,14 @@ FrameOutput::FrameOutput(std::string path) : path_(std::move(path)) {
         action.sa_flags = kSignals[i] == SIGPIPE ? 0 : static_cast<int>(SA_RESETHAND);
         ::sigaction(kSignals[i], &action, &saved_[i]);
     }
-    fd_ = path_ == "-" ? ::dup(STDOUT_FILENO)
-                       : ::open(path_.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    error_ = fd_ < 0 ? errno : 0;
+    file_ = controlplane::Descriptor(
+        path_ == "-" ? ::dup(STDOUT_FILENO)
+                     : ::open(path_.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+    error_ = file_.is_open() ? 0 : errno;
 }
 
 FrameOutput::~FrameOutput() {
-    if (fd_ >= 0) {
-        ::close(fd_);
-    }
+    file_.reset();
     for (std::size_t i = 0; i < kSignals.size(); ++i) {
         ::sigaction(kSignals[i], &saved_[i], nullptr);
     }
@@ -42,13 +41,13 @@ FrameOutput::~FrameOutput() {
 
 void FrameOutput::write(std::string_view bytes) {
     // A signal must end the command also while the reader of a pipe does not read.
-    if (error_ == 0 && !controlplane::write_all(fd_, bytes, controlplane::OnSignal::fail)) {
+    if (error_ == 0 && !controlplane::write_all(file_.get(), bytes, controlplane::OnSignal::fail)) {
         error_ = errno;
     }
 }
 
 bool FrameOutput::wants_more() const {
-    pollfd state{fd_, 0, 0};  // reports only errors and hang-ups
+    pollfd state{file_.get(), 0, 0};  // reports only errors and hang-ups
     return output_interrupted == 0 && error_ == 0 && ::poll(&state, 1, 0) == 0;
 }
 

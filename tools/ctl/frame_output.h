@@ -10,6 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include "controlplane/files/descriptor.h"
+
 namespace posthaste::tools {
 
 class FrameOutput {
@@ -30,7 +32,7 @@ class FrameOutput {
     static constexpr std::array kSignals = {SIGINT, SIGTERM, SIGPIPE};
 
     std::string path_;
-    int fd_ = -1;
+    controlplane::Descriptor file_;
     int error_ = 0;
     std::array<struct sigaction, kSignals.size()> saved_{};
 };

@@ -6,7 +6,6 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <sys/un.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -44,18 +43,14 @@ std::string advice_for(int error) {
 
 }  // namespace
 
-RouterClient::~RouterClient() {
-    disconnect();
-}
-
 tl::expected<Json, std::string> RouterClient::ask(const std::vector<std::string>& words,
                                                   std::optional<int> patience_ms) {
     waits_ms_ = patience_ms.value_or(timeout_ms_);
     const long deadline_ms = waits_ms_ < 0 ? kNever : now_ms() + waits_ms_;
-    if (fd_ >= 0 && is_stale()) {
+    if (socket_.is_open() && is_stale()) {
         disconnect();
     }
-    if (fd_ < 0) {
+    if (!socket_.is_open()) {
         if (auto connected = connect(); !connected) {
             return tl::unexpected(std::move(connected.error()));
         }
@@ -102,11 +97,13 @@ tl::expected<void, std::string> RouterClient::connect() {
                               std::to_string(sizeof address.sun_path - 1) + " bytes");
     }
     std::copy(path_.begin(), path_.end(), std::begin(address.sun_path));
-    fd_ = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    socket_ = controlplane::Descriptor(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
     const timeval limit{timeout_ms_ / 1'000, (timeout_ms_ % 1'000) * 1'000};
-    if (fd_ < 0 || ::setsockopt(fd_, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) != 0 ||
-        ::connect(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
-        ::fcntl(fd_, F_SETFL, O_NONBLOCK) != 0) {
+    if (!socket_.is_open() ||
+        ::setsockopt(socket_.get(), SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) != 0 ||
+        ::connect(socket_.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) !=
+            0 ||
+        ::fcntl(socket_.get(), F_SETFL, O_NONBLOCK) != 0) {
         const int error = errno;
         disconnect();
         return tl::unexpected(prefix + advice_for(error));
@@ -116,7 +113,7 @@ tl::expected<void, std::string> RouterClient::connect() {
 
 tl::expected<void, std::string> RouterClient::send(std::string_view line, long deadline_ms) {
     while (!line.empty()) {
-        const ssize_t gone = ::send(fd_, line.data(), line.size(), MSG_NOSIGNAL);
+        const ssize_t gone = ::send(socket_.get(), line.data(), line.size(), MSG_NOSIGNAL);
         if (gone >= 0) {
             line.remove_prefix(static_cast<std::size_t>(gone));
         } else if (errno == EAGAIN) {
@@ -144,7 +141,7 @@ tl::expected<std::string, std::string> RouterClient::receive(long deadline_ms) {
         if (scanned > controlplane::kAnswerBytesMax) {
             return tl::unexpected(path_ + " returned an invalid answer");
         }
-        const ssize_t got = ::recv(fd_, buffer.data(), buffer.size(), 0);
+        const ssize_t got = ::recv(socket_.get(), buffer.data(), buffer.size(), 0);
         if (got > 0) {
             input_.append(buffer.data(), static_cast<std::size_t>(got));
         } else if (got < 0 && errno == EAGAIN) {
@@ -160,7 +157,7 @@ tl::expected<std::string, std::string> RouterClient::receive(long deadline_ms) {
 
 tl::expected<void, std::string> RouterClient::wait(short events, long deadline_ms) const {
     for (;;) {
-        pollfd wanted{fd_, events, 0};
+        pollfd wanted{socket_.get(), events, 0};
         const long left_ms = deadline_ms == kNever ? kNever : std::max(0L, deadline_ms - now_ms());
         const int ready = ::poll(&wanted, 1, static_cast<int>(left_ms));
         if (ready > 0) {
@@ -179,15 +176,12 @@ tl::expected<void, std::string> RouterClient::wait(short events, long deadline_m
 
 // The router sends nothing without a request, so readable data means that it closed the connection.
 bool RouterClient::is_stale() const {
-    pollfd state{fd_, POLLIN, 0};
+    pollfd state{socket_.get(), POLLIN, 0};
     return ::poll(&state, 1, 0) != 0;
 }
 
 void RouterClient::disconnect() {
-    if (fd_ >= 0) {
-        ::close(fd_);
-    }
-    fd_ = -1;
+    socket_.reset();
     input_.clear();
 }
 

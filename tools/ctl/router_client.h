@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "controlplane/command/protocol.h"
+#include "controlplane/files/descriptor.h"
 
 namespace posthaste::tools {
 
@@ -21,10 +22,6 @@ class RouterClient {
   public:
     RouterClient(std::string path, int timeout_ms)
         : path_(std::move(path)), timeout_ms_(timeout_ms) {}
-
-    ~RouterClient();
-    RouterClient(const RouterClient&) = delete;
-    RouterClient& operator=(const RouterClient&) = delete;
 
     // Sends a command and returns the answer, also if it reports an error. Returns an error text
     // only if there is no valid answer: the router cannot be reached, the time limit passed, or the
@@ -47,7 +44,7 @@ class RouterClient {
     std::string path_;
     int timeout_ms_;
     int waits_ms_ = 0;  // time limit of the current request
-    int fd_ = -1;
+    controlplane::Descriptor socket_;
     std::string input_;
 };
 

@@ -19,20 +19,20 @@
 #include <map>
 #include <span>
 
+#include "controlplane/files/descriptor.h"
+
 namespace posthaste::tools::doctor {
 namespace {
 
 bool ask_ethtool(const std::string& interface, void* question) {
-    const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    if (fd < 0) {
+    const controlplane::Descriptor asker(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    if (!asker.is_open()) {
         return false;
     }
     ifreq request{};
     interface.copy(request.ifr_name, IFNAMSIZ - 1);
     request.ifr_data = static_cast<char*>(question);
-    const bool is_answered = ioctl(fd, SIOCETHTOOL, &request) == 0;
-    close(fd);
-    return is_answered;
+    return ioctl(asker.get(), SIOCETHTOOL, &request) == 0;
 }
 
 // Memory for a struct of ethtool that ends in an array of `bytes`.

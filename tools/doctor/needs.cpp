@@ -15,6 +15,7 @@
 #include "controlplane/config/config.h"
 #include "controlplane/config/ini_scan.h"
 #include "controlplane/config/saved_text.h"
+#include "controlplane/files/descriptor.h"
 #include "controlplane/process/file_locks.h"
 #include "tools/doctor/system_text.h"
 
@@ -115,8 +116,8 @@ struct RouterCheck {
 };
 
 RouterCheck run_router_check(const std::string& path) {
-    const int output = memfd_create("check", MFD_CLOEXEC);
-    if (output < 0) {
+    const controlplane::Descriptor output(memfd_create("check", MFD_CLOEXEC));
+    if (!output.is_open()) {
         return {};
     }
     Words words = {
@@ -128,17 +129,16 @@ RouterCheck run_router_check(const std::string& path) {
     arguments.push_back(nullptr);
     posix_spawn_file_actions_t actions;
     posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO);
+    posix_spawn_file_actions_adddup2(&actions, output.get(), STDOUT_FILENO);
+    posix_spawn_file_actions_adddup2(&actions, output.get(), STDERR_FILENO);
     RouterCheck check;
     pid_t child = 0;
     int status = 0;
     if (posix_spawnp(&child, arguments[0], &actions, nullptr, arguments.data(), environ) == 0 &&
         waitpid(child, &status, 0) == child && WIFEXITED(status)) {
-        check = {WEXITSTATUS(status), file_text("/proc/self/fd/" + std::to_string(output))};
+        check = {WEXITSTATUS(status), file_text("/proc/self/fd/" + std::to_string(output.get()))};
     }
     posix_spawn_file_actions_destroy(&actions);
-    close(output);
     return check;
 }
 
