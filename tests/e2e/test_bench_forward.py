@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import sys
 
-SCRIPT = pathlib.Path(__file__).resolve().parents[2] / "tools" / "bench_forward.py"
+SCRIPT = pathlib.Path(__file__).resolve().parents[2] / "tools/benchmark/bench_forward.py"
 TINY = ("--agents", "2000", "--capabilities", "10", "--replay-frames", "2048", "--repeat", "1",
         "--seconds", "0.05")
 

@@ -5,11 +5,11 @@ import pathlib
 import subprocess
 import sys
 
-TOOLS = pathlib.Path(__file__).resolve().parents[2] / "tools"
+BENCHMARK = pathlib.Path(__file__).resolve().parents[2] / "tools/benchmark"
 
 
 def bench(build, *words, program="bench_requests.py", **options):
-    return subprocess.run([sys.executable, TOOLS / program, "--build", build, *words],
+    return subprocess.run([sys.executable, BENCHMARK / program, "--build", build, *words],
                           capture_output=True, text=True, timeout=120, check=False, **options)
 
 

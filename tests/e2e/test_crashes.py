@@ -6,7 +6,7 @@ import uuid
 
 import pytest
 
-from bench_requests import NUMBER, digits
+from benchmark.bench_requests import NUMBER, digits
 from lab.laboratory import TwoRouters, client
 
 PROVIDERS, KILLED = 10, 5

@@ -10,12 +10,13 @@ import subprocess
 import sys
 from typing import Any
 
-from lab.findings import Findings
-from lab.heartbeat_bench import measure_heartbeats
-from lab.laboratory import Laboratory
-from lab.namespaces import run
-from lab.replay_bench import ReplayOptions, measure_replay
-from testing import earlier_release
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from lab.findings import Findings  # noqa: E402
+from lab.heartbeat_bench import measure_heartbeats  # noqa: E402
+from lab.laboratory import Laboratory  # noqa: E402
+from lab.namespaces import run  # noqa: E402
+from lab.replay_bench import ReplayOptions, measure_replay  # noqa: E402
+from testing import earlier_release  # noqa: E402
 
 
 def parser_of_own_options() -> argparse.ArgumentParser:

@@ -14,9 +14,10 @@ import statistics
 import sys
 import uuid
 
-from lab.keyed import HELLO, Prover, write_secrets
-from lab.laboratory import Laboratory, client, port
-from lab.namespaces import link
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from lab.keyed import HELLO, Prover, write_secrets  # noqa: E402
+from lab.laboratory import Laboratory, client, port  # noqa: E402
+from lab.namespaces import link  # noqa: E402
 
 MODES = ("open", "token", "key")
 BATCH = 200  # fits the rings of the port, and the socket

@@ -7,14 +7,16 @@ frames. The watchers share the core of the control thread. Needs root for a name
 """
 import argparse
 import os
+import pathlib
 import statistics
 import sys
 import time
 
-from lab.laboratory import Laboratory, program
-from lab.namespaces import run, wait_until
-from lab.replay import replay_sections
-from lab.router import Router
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from lab.laboratory import Laboratory, program  # noqa: E402
+from lab.namespaces import run, wait_until  # noqa: E402
+from lab.replay import replay_sections  # noqa: E402
+from lab.router import Router  # noqa: E402
 
 SCRAPES = 10
 PAGE = ("/check", *(f"/show/{what}" for what in (

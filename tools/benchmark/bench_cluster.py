@@ -19,7 +19,7 @@ import uuid
 from collections.abc import Callable
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from lab.laboratory import Laboratory, port  # noqa: E402  (its folder is no package)
 from lab.namespaces import wait_until  # noqa: E402
 from lab.replay import Section, replay_sections  # noqa: E402

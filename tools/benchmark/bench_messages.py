@@ -14,11 +14,13 @@ import statistics
 import subprocess
 import sys
 
-from bench_requests import connect_to_nats, make_hosts, nats_is_there, start_nats
-from lab.laboratory import Laboratory, port
-from lab.namespaces import Namespace
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.bench_requests import (connect_to_nats, make_hosts, nats_is_there,  # noqa: E402
+                                      start_nats)
+from lab.laboratory import Laboratory, port  # noqa: E402
+from lab.namespaces import Namespace  # noqa: E402
 
-TOOLS = pathlib.Path(__file__).resolve().parent
+TOOLS = pathlib.Path(__file__).resolve().parents[1]
 ROUTERS = ("10.7.1.1", "10.7.2.1")  # as the hosts see the router
 NATS = ("10.8.1.1", "10.8.2.1")
 WAIT_SECONDS = 60

@@ -21,7 +21,7 @@ import sys
 import uuid
 from typing import NamedTuple
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from lab.laboratory import Laboratory, client, port  # noqa: E402  (its folder is no package)
 from lab.namespaces import Namespace, link, wait_until  # noqa: E402
 
