@@ -7,7 +7,7 @@ import pytest
 
 from lab.namespaces import run
 
-TOOL = pathlib.Path(__file__).resolve().parents[2] / "tools/quickstart_lab.py"
+TOOL = pathlib.Path(__file__).resolve().parents[2] / "tools/lab/quickstart_lab.py"
 STATE = pathlib.Path("/run/posthaste-quickstart.json")
 
 

@@ -41,7 +41,7 @@ def as_root() -> list[str] | None:
     if os.geteuid() == 0:
         return []
     ways = [["sudo", "-n"], ["unshare", "--user", "--map-root-user", "--net", "--mount",
-                             str(ROOT / "tools/in_namespace")]]
+                             str(ROOT / "tools/lab/in_namespace")]]
     for way in ways:
         if shutil.which(way[0]) and subprocess.run([*way, "true"], capture_output=True,
                                                    check=False).returncode == 0:

@@ -11,6 +11,7 @@ from __future__ import annotations
 import argparse
 import concurrent.futures
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -18,11 +19,12 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
-from testing.builds import ADDRESS, OPTIMIZED, THREAD
-from testing.one import run_one
-from testing.report import ROOT, Cases, Report, Skip, junit
-from testing.suites import (PYTEST, build_earlier_release, fuzz_targets, run_appliance, run_fuzzer,
-                            run_pytest, run_suites, skip_pytest)
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from testing.builds import ADDRESS, OPTIMIZED, THREAD  # noqa: E402
+from testing.one import run_one  # noqa: E402
+from testing.report import ROOT, Cases, Report, Skip, junit  # noqa: E402
+from testing.suites import (PYTEST, build_earlier_release, fuzz_targets,  # noqa: E402
+                            run_appliance, run_fuzzer, run_pytest, run_suites, skip_pytest)
 
 FUZZ_SECONDS = 20
 END_TO_END = ("-n", "3", "--dist", "loadgroup", "tests/e2e", "tests/scapy")

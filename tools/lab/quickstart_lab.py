@@ -16,7 +16,7 @@ import time
 import uuid
 from collections.abc import Iterator
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from lab.laboratory import ROOT, Laboratory, TwoRouters, client, program  # noqa: E402
 from lab.namespaces import run, wait_until  # noqa: E402
 import posthaste.blocking  # noqa: E402  (lab.laboratory has put its folder on the path)
