@@ -1,0 +1,1 @@
+benchmark/bench_forward.py
