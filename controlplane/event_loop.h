@@ -2,8 +2,8 @@
 // EventLoop: runs the control thread from the start of the workers to the shutdown.
 //
 // It waits at most a few milliseconds for signals, operators and workers, and then runs a
-// ControlLoop cycle. SIGTERM and SIGINT drain the router (process/drain.h); a second one ends it at
-// once. SIGHUP reloads.
+// cycle of the Router. SIGTERM and SIGINT drain the router (process/drain.h); a second one ends it
+// at once. SIGHUP reloads.
 #pragma once
 
 #include <cstdint>
@@ -11,17 +11,17 @@
 #include <optional>
 #include <string>
 #include <tl/expected.hpp>
-
 #include <vector>
+
+#include "controlplane/admin/admin_module.h"
 #include "controlplane/admin/admin_socket.h"
-#include "controlplane/control_loop.h"
+#include "controlplane/core/workers.h"
+#include "controlplane/files/descriptor.h"
 #include "controlplane/monitoring/http_service.h"
-#include "controlplane/operations.h"
 #include "controlplane/options.h"
 #include "controlplane/process/drain.h"
 #include "controlplane/process/service_notifier.h"
 #include "controlplane/router.h"
-#include "controlplane/table_watch.h"
 
 namespace posthaste::controlplane {
 
@@ -30,18 +30,17 @@ namespace posthaste::controlplane {
 class SignalSource {
   public:
     SignalSource();
-    ~SignalSource();
-    SignalSource(const SignalSource&) = delete;
-    SignalSource& operator=(const SignalSource&) = delete;
 
-    [[nodiscard]] int fd() const noexcept { return fd_; }
+    [[nodiscard]] int fd() const noexcept { return fd_.get(); }
 
     // The number of the next pending signal; nullopt: there is none.
     [[nodiscard]] std::optional<int> next() const noexcept;
 
   private:
-    int fd_ = -1;
+    Descriptor fd_;
 };
+
+class ClusterModule;
 
 class EventLoop {
   public:
@@ -50,7 +49,6 @@ class EventLoop {
         const SignalSource& signals,
         const Options& options,
         const std::string& socket);
-    ~EventLoop();
     EventLoop(const EventLoop&) = delete;
     EventLoop& operator=(const EventLoop&) = delete;
 
@@ -63,9 +61,6 @@ class EventLoop {
                                                               bool read_only);
     void wait(bool busy);
     void watch_pauses(std::uint64_t passed_ms, std::uint64_t now_ms);
-    void watch_checksums();
-    void watch_store();
-    void watch_memory();
     void serve_signals();
     void begin_drain(const std::string& why);
     [[nodiscard]] Drain::Seen seen_now(std::uint64_t now_ms) const;
@@ -76,13 +71,14 @@ class EventLoop {
 
     Router& router_;
     const SignalSource& signals_;
-    ControlLoop control_loop_;
-    Operations operations_;
+    routing::Rib& rib_;
+    Workers& workers_;
+    AdminModule& admin_;
+    ClusterModule* cluster_;                             // null: this router is in none
     std::vector<std::unique_ptr<AdminSocket>> sockets_;  // for operators, and for monitoring
     std::optional<HttpService> http_;
     ServiceNotifier service_;
-    int epoll_fd_ = -1;
-    TableWatch tables_;
+    Descriptor epoll_;
     std::optional<std::uint32_t> exit_when_idle_ms_;
     std::uint64_t received_ = 0;        // at the last check
     std::uint64_t received_at_ms_ = 0;  // when it last changed

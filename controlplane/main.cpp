@@ -8,7 +8,6 @@
 #include <memory>
 #include <utility>
 
-#include "controlplane/command_table.h"
 #include "controlplane/event_loop.h"
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/monitoring/open_metrics.h"
@@ -19,6 +18,7 @@
 #include "controlplane/process/instance.h"
 #include "controlplane/process/log.h"
 #include "controlplane/router.h"
+#include "controlplane/router_catalog.h"
 #include "controlplane/start_check.h"
 
 // jemalloc reads this at its start. Lcores read provider sets and flow caches on the heap at
@@ -89,18 +89,21 @@ int run(const Options& options, const Config& config, const SignalSource& signal
         }
         return claim(kHandoverMax);
     };
-    const auto router = Router::open(config, (*eal)->cpus(), take_over);
+    const auto router = Router::open({.config = config,
+                                      .policies = std::move(*policies),
+                                      .cpus = (*eal)->cpus(),
+                                      .log_level = options.log_level,
+                                      .take_over = take_over});
     if (!router.has_value()) {
         return refuse_start(router.error());
     }
-    (*router)->policies.start(std::move(*policies));
     auto loop = EventLoop::open(**router, signals, options, socket);
     if (!loop.has_value()) {
         return refuse_start(loop.error());
     }
     const int code = (*loop)->run();
     // A new process may take over while this one frees its memory.
-    (*router)->close_outside();
+    (*router)->release();
     instance.reset();
     return code;
 }
@@ -120,7 +123,7 @@ int main(int argc, char** argv) {
         return say({0, to_line(describe_commands(commands(), none)), {}});
     }
     if (options->action == Action::print_metrics) {
-        return say({0, to_line(describe_metrics(metrics())), {}});
+        return say({0, to_line(describe_metrics(catalog().metrics())), {}});
     }
     if (options->action == Action::check) {
         return say(check_file(*options));

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/admin/change_log.h"
 
-#include "controlplane/admin/command_access.h"
-
 namespace posthaste::controlplane {
 
 namespace {
@@ -18,7 +16,7 @@ void add_values(const Parameter& parameter, const Arguments& arguments, std::str
 std::optional<std::string> change_line(const Command& command,
                                        const Arguments& arguments,
                                        const Reply& reply) {
-    if (changes_nothing(command)) {
+    if (command.access != Access::change) {
         return std::nullopt;
     }
     std::string text = arguments.caller.name + ": " + std::string(command.path);

@@ -18,16 +18,16 @@ constexpr std::size_t kAgentsPerTurn = 256;
 }  // namespace
 
 std::optional<StreamingReply::Answer> PortRemoval::next() {
-    const bool late = router_.now_ms() >= until_ms_;
+    const bool late = parts_.clock.now_ms() >= until_ms_;
     // While the store has too many changes to write, it refuses more.
-    const bool may_change = router_.saved == nullptr || router_.saved->refusal().empty();
+    const bool may_change = parts_.store.refusal().empty();
     if (!looked_at_all_ && !late) {
         if (may_change) {
             remove_some();
         }
         return std::nullopt;
     }
-    const bool settled = router_.saved == nullptr || router_.saved->is_settled(ticket_);
+    const bool settled = parts_.store.is_settled(ticket_);
     if (!settled && !late) {
         return std::nullopt;
     }
@@ -35,7 +35,7 @@ std::optional<StreamingReply::Answer> PortRemoval::next() {
 }
 
 void PortRemoval::remove_some() {
-    const routing::Rib::Agents& agents = router_.rib.agents();
+    const routing::Rib::Agents& agents = parts_.rib.agents();
     if (std::exchange(buckets_, agents.bucket_count()) != agents.bucket_count()) {
         bucket_ = 0;  // new agents have made the table larger
     }
@@ -50,28 +50,25 @@ void PortRemoval::remove_some() {
         }
     }
     looked_at_all_ = bucket_ == buckets_;
-    const std::uint64_t now_ms = router_.now_ms();
+    const std::uint64_t now_ms = parts_.clock.now_ms();
     for (const routing::AgentId& agent : found) {
-        removed_ += router_.router_table->remove_agent(agent, now_ms).has_value() ? 1 : 0;
-        router_.patterns->supersede(agent, nullptr, PatternValidator::kAll);
+        removed_ += parts_.router_table.remove_agent(agent, now_ms).has_value() ? 1 : 0;
+        parts_.patterns.supersede(agent, nullptr, PatternValidator::kAll);
     }
     if (found.empty()) {
         return;
     }
-    control_loop_.publish(now_ms);
-    if (router_.saved != nullptr) {
-        router_.saved->turn();
-        ticket_ = std::max(ticket_, router_.saved->awaited(found.back()));
-    }
+    parts_.publisher.publish(now_ms);
+    ticket_ = std::max(ticket_, parts_.store.ticket_of(found.back()));
 }
 
 StreamingReply::Answer PortRemoval::answer(bool finished) const {
-    const std::string& port = router_.config.ports[port_].name;
+    const std::string& port = parts_.config.ports[port_].name;
     log_notice("port " + port + ": " + std::to_string(removed_) + " agents removed by an operator");
     return {Json{{"agent", nullptr},
                  {"port", port},
                  {"removed", removed_},
-                 {"left", router_.rib.agents_on_port(port_)},
+                 {"left", parts_.rib.agents_on_port(port_)},
                  {"outcome", finished ? "removed" : "unfinished"}}};
 }
 

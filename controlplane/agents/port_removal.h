@@ -8,9 +8,8 @@
 #include <cstdint>
 #include <optional>
 
+#include "controlplane/agents/agent_commands.h"
 #include "controlplane/command/streaming_reply.h"
-#include "controlplane/control_loop.h"
-#include "controlplane/router.h"
 
 namespace posthaste::controlplane {
 
@@ -18,14 +17,10 @@ class PortRemoval final : public StreamingReply {
   public:
     static constexpr std::uint64_t kTimeMaxMs = 4'000;  // clients wait 5 s, unless told otherwise
 
-    // Both must outlive the object.
-    PortRemoval(Router& router, ControlLoop& control_loop, std::uint16_t port)
-        : router_(router),
-          control_loop_(control_loop),
-          port_(port),
-          until_ms_(router.now_ms() + kTimeMaxMs) {}
+    PortRemoval(const AgentCommands::Parts& parts, std::uint16_t port)
+        : parts_(parts), port_(port), until_ms_(parts.clock.now_ms() + kTimeMaxMs) {}
 
-    // The answer of Operations::remove_agents().
+    // The answer of AgentCommands::remove_agents().
     [[nodiscard]] std::optional<Answer> next() override;
 
     [[nodiscard]] bool is_endless() const override { return false; }
@@ -34,8 +29,7 @@ class PortRemoval final : public StreamingReply {
     void remove_some();
     [[nodiscard]] Answer answer(bool finished) const;
 
-    Router& router_;
-    ControlLoop& control_loop_;
+    AgentCommands::Parts parts_;
     std::uint16_t port_;
     std::uint64_t until_ms_;
     std::size_t buckets_ = 0;  // of the table of agents

@@ -2,7 +2,7 @@
 // ClusterCommands: the operator's commands about the cluster. They read from a ClusterSource.
 // Control thread only.
 //
-// controlplane/operations.h explains the form of the answers. This class also records
+// controlplane/core/module_interface.h explains the form of the answers. This class also records
 // events of the cluster in the EventLog. Limits: kQuestionsMax questions about keys at a time,
 // each for kKeysWaitMs. A call visits at most all routers and members.
 #pragma once

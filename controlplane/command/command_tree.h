@@ -17,7 +17,7 @@
 
 namespace posthaste::controlplane {
 
-class Operations;  // of the running router; this folder does not use it
+class Module;  // of the running router; this folder does not use it
 
 enum class Need : std::uint8_t { required, optional, repeated /* and optional */ };
 
@@ -28,17 +28,24 @@ struct Parameter {
     std::string_view help;
 };
 
+enum class Access : std::uint8_t {
+    monitor,  // changes nothing, and shows neither keys nor the content of frames
+    read,     // changes nothing, but needs the admin socket
+    change,   // needs the admin socket, and is logged
+};
+
 struct Command {
-    std::string_view path;                  // words joined by one space
+    using Run = Reply (*)(Module&, const Arguments&);
+
+    std::string_view path;  // words joined by one space
+    Access access;
     std::span<const Parameter> parameters;  // by position; a repeated one comes last
     std::span<const Parameter> options;     // --name VALUE, --name=VALUE, or --name for a flag
     std::string_view help;                  // one sentence
-    Outcome (*run)(Operations&, const Arguments&);
-    // Used instead of `run` by a command that takes time or has several answers.
-    Reply (*begin)(Operations&, const Arguments&) = nullptr;
+    Run run;                                // gets the module that has the command
 };
 
-using Commands = std::span<const Command>;  // sorted by path
+using Commands = std::span<const Command>;  // the functions below need them sorted by path
 
 // The existing ports, routers or policies, for errors and completion.
 using Names = std::function<std::vector<std::string>(ValueKind)>;

@@ -22,9 +22,12 @@ std::string Conservation::to_text() const {
            "; mbufs out " + std::to_string(mbufs_out);
 }
 
-Conservation check_conservation(const Router& router) {
+Conservation check_conservation(const Config& config,
+                                const Workers& workers,
+                                const FrameIo& io,
+                                const Pools& pools) {
     Conservation law;
-    for (const auto& worker : router.workers) {
+    for (const auto& worker : workers) {
         for (const dataplane::PortCounters& port : worker->counters().port) {
             law.received += port.received.read();
             law.resubmitted += port.resubmitted.read();
@@ -34,16 +37,16 @@ Conservation check_conservation(const Router& router) {
             law.dropped += port.dropped.read();
         }
     }
-    for (const ControlPortCounters& port : router.counters.port) {
+    for (const ControlPortCounters& port : io.counters()) {
         law.consumed += port.consumed;
         law.control_resubmitted += port.resubmitted;
         law.control_dropped += port.dropped;
     }
-    law.mbufs_out = dataplane::pool_in_use(router.control_pool.get());
-    if (std::ranges::none_of(router.config.ports, [](const PortConfig& port) {
+    law.mbufs_out = dataplane::pool_in_use(pools.control.get());
+    if (std::ranges::none_of(config.ports, [](const PortConfig& port) {
             return dataplane::traits_of(port.device).keeps_buffers;
         })) {
-        law.mbufs_out += dataplane::pool_in_use(router.frame_pool.get());
+        law.mbufs_out += dataplane::pool_in_use(pools.frames.get());
     }
     return law;
 }

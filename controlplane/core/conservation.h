@@ -9,7 +9,10 @@
 #include <cstdint>
 #include <string>
 
-#include "controlplane/router.h"
+#include "controlplane/config/config.h"
+#include "controlplane/core/frame_io.h"
+#include "controlplane/core/pools.h"
+#include "controlplane/core/workers.h"
 
 namespace posthaste::controlplane {
 
@@ -31,6 +34,9 @@ struct Conservation {
     [[nodiscard]] std::string to_text() const;
 };
 
-[[nodiscard]] Conservation check_conservation(const Router& router);
+[[nodiscard]] Conservation check_conservation(const Config& config,
+                                              const Workers& workers,
+                                              const FrameIo& io,
+                                              const Pools& pools);
 
 }  // namespace posthaste::controlplane

@@ -7,7 +7,6 @@
 
 #include <array>
 #include <cstdint>
-#include <vector>
 
 #include "routing/frame/drop.h"
 
@@ -21,12 +20,6 @@ struct ControlPortCounters {
     std::uint64_t originated = 0;  // frames made by the control thread, by egress port
     std::uint64_t originate_failed = 0;
     std::array<std::uint64_t, routing::kDropCount> drops{};
-};
-
-struct ControlCounters {
-    explicit ControlCounters(std::size_t ports) : port(ports) {}
-
-    std::vector<ControlPortCounters> port;
 };
 
 }  // namespace posthaste::controlplane

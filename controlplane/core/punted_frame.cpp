@@ -13,12 +13,22 @@ std::span<std::uint8_t> first_segment(rte_mbuf* frame) {
     return {rte_pktmbuf_mtod(frame, std::uint8_t*), rte_pktmbuf_data_len(frame)};
 }
 
+std::uint32_t frame_length(const rte_mbuf* frame) {
+    return rte_pktmbuf_pkt_len(frame);
+}
+
 void note_worker(rte_mbuf* frame, unsigned worker) {
     frame->hash.usr = worker;
 }
 
 unsigned worker_of(const rte_mbuf* frame) {
     return frame->hash.usr;
+}
+
+HeldFrame held_frame(rte_mbuf* frame, std::uint16_t ingress, std::uint64_t now_ms) {
+    return {.handle = reinterpret_cast<std::uintptr_t>(frame),
+            .ingress = ingress,
+            .held_at_ms = now_ms};
 }
 
 rte_mbuf* mbuf_of(const HeldFrame& held) {

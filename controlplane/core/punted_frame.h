@@ -15,12 +15,16 @@ struct rte_mbuf;
 namespace posthaste::controlplane {
 
 [[nodiscard]] std::span<std::uint8_t> first_segment(rte_mbuf* frame);
+// Of all segments.
+[[nodiscard]] std::uint32_t frame_length(const rte_mbuf* frame);
 
 // Stores in the mbuf which worker punted the frame. The frame returns to that worker, so that
 // the frames of a conversation stay in order.
 void note_worker(rte_mbuf* frame, unsigned worker);
 [[nodiscard]] unsigned worker_of(const rte_mbuf* frame);
 
+// A punted frame that waits from now on.
+[[nodiscard]] HeldFrame held_frame(rte_mbuf* frame, std::uint16_t ingress, std::uint64_t now_ms);
 [[nodiscard]] rte_mbuf* mbuf_of(const HeldFrame& held);
 
 // The header of a frame that the lcore has parsed; null if it is invalid, which should not

@@ -89,6 +89,11 @@ class Ownership {
 
     [[nodiscard]] IdHolders holders_of(const routing::AgentId& agent) const;
 
+    // Of a holder in IdHolders::elsewhere.
+    [[nodiscard]] std::string router_name(const RemoteHolder& holder) const {
+        return cluster_->router_name(holder.router);
+    }
+
     // True: the agent may have the id. False: the request waits. `proven` is the key whose
     // signature was verified, or none.
     [[nodiscard]] tl::expected<bool, routing::RibError> admit(const ControlRequest& request,

@@ -2,12 +2,13 @@
 // Judges the state of a router, for `posthastectl check` and the status page. Pure.
 #pragma once
 
-#include "controlplane/command/protocol.h"
+#include <span>
+
+#include "controlplane/core/module_interface.h"
 
 namespace posthaste::controlplane {
 
-// `snapshot` is that of Operations::snapshot(), `rates` the answer of `show rates`. Returns the
-// answer of Operations::check().
-[[nodiscard]] Json judge_health(const Json& snapshot, const Json& rates);
+// `snapshot` is that of MonitoringModule::snapshot(). Returns the answer of `check`.
+[[nodiscard]] Json judge_health(std::span<const HealthCheck> checks, const Json& snapshot);
 
 }  // namespace posthaste::controlplane

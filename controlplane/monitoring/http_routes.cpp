@@ -79,7 +79,7 @@ HttpResponse route_request(const HttpBackend& backend, const HttpRequest& reques
             return no_answer();
         }
         return {200,
-                to_open_metrics(metrics(), snapshot->value()),
+                to_open_metrics(backend.metrics, snapshot->value()),
                 "application/openmetrics-text; version=1.0.0; charset=utf-8"};
     }
     if (path == "/check") {

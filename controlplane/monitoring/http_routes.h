@@ -4,11 +4,13 @@
 
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "controlplane/command/command_arguments.h"
 #include "controlplane/command/outcome.h"
+#include "controlplane/core/metric.h"
 #include "controlplane/monitoring/http_server.h"
 
 namespace posthaste::controlplane {
@@ -19,6 +21,7 @@ struct HttpBackend {
     std::function<std::optional<Outcome>()> snapshot;
     std::function<std::optional<Outcome>()> liveness;
     std::function<std::optional<Outcome>()> readiness;
+    std::span<const Metric> metrics;  // of the snapshot
     bool on_loopback = true;
 };
 

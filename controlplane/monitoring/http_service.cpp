@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "controlplane/command_table.h"
 #include "controlplane/config/endpoint_text.h"
 #include "controlplane/process/log.h"
 
@@ -25,23 +24,27 @@ std::optional<SocketAddress> http_address(const HttpConfig& config) {
     return socket_address(local->address, local->port.value_or(HttpConfig::kPort));
 }
 
-HttpService::HttpService(Router& router, Operations& operations)
-    : address_(http_address(router.config.http)),
-      is_default_(router.config.http == HttpConfig{}),
-      calls_([&router] { router.wake_control.wake(); }) {
-    const auto question = [this, &operations](Outcome (Operations::*answer)()) {
-        return [this, &operations, answer] {
-            return calls_.call([&operations, answer] { return (operations.*answer)(); });
+HttpService::HttpService(const HttpConfig& config,
+                         AdminModule& admin,
+                         MonitoringModule& monitoring,
+                         dataplane::WakeEvent& wake)
+    : address_(http_address(config)),
+      is_default_(config == HttpConfig{}),
+      calls_([&wake] { wake.wake(); }) {
+    const auto question = [this, &monitoring](Outcome (MonitoringModule::*answer)()) {
+        return [this, &monitoring, answer] {
+            return calls_.call([&monitoring, answer] { return (monitoring.*answer)(); });
         };
     };
-    backend_.snapshot = question(&Operations::snapshot);
-    backend_.liveness = question(&Operations::liveness);
-    backend_.readiness = question(&Operations::readiness);
-    backend_.command = [this, &operations](const auto& words, const auto& named) {
-        return calls_.call([&operations, words, named] {
-            return execute(operations, words, named, {.read_only = true}).outcome;
+    backend_.snapshot = question(&MonitoringModule::snapshot);
+    backend_.liveness = question(&MonitoringModule::liveness);
+    backend_.readiness = question(&MonitoringModule::readiness);
+    backend_.command = [this, &admin](const auto& words, const auto& named) {
+        return calls_.call([&admin, words, named] {
+            return admin.execute(words, named, {.read_only = true}).outcome;
         });
     };
+    backend_.metrics = monitoring.metrics();
     backend_.on_loopback = address_ && is_loopback_address(ip_of(*address_));
 }
 

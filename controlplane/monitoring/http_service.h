@@ -9,9 +9,11 @@
 #include <memory>
 #include <optional>
 
+#include "controlplane/admin/admin_module.h"
 #include "controlplane/monitoring/control_calls.h"
 #include "controlplane/monitoring/http_routes.h"
-#include "controlplane/operations.h"
+#include "controlplane/monitoring/monitoring_module.h"
+#include "dataplane/wake_event.h"
 
 namespace posthaste::controlplane {
 
@@ -20,7 +22,11 @@ namespace posthaste::controlplane {
 
 class HttpService {
   public:
-    HttpService(Router& router, Operations& operations);
+    // `wake` wakes the control thread. All but `config` must outlive the object.
+    HttpService(const HttpConfig& config,
+                AdminModule& admin,
+                MonitoringModule& monitoring,
+                dataplane::WakeEvent& wake);
 
     ~HttpService() { calls_.close(); }
 

@@ -17,7 +17,6 @@ monitoring_lib = static_library(
     'health.cpp',
     'http_routes.cpp',
     'http_server.cpp',
-    'metric_table.cpp',
     'open_metrics.cpp',
     page_files,
   ],

@@ -5,7 +5,8 @@
 #include <span>
 #include <string>
 
-#include "controlplane/monitoring/metric_table.h"
+#include "controlplane/command/protocol.h"
+#include "controlplane/core/metric.h"
 
 namespace posthaste::controlplane {
 

@@ -83,18 +83,6 @@ void log_ready(const BuiltPolicies& built) {
 
 }  // namespace
 
-void Policies::start(BuiltPolicies built) {
-    running_ = std::move(built);
-    const std::size_t rules = running_.set == nullptr ? 0 : running_.set->rule_count();
-    const std::size_t policies = running_.set == nullptr ? 0 : running_.set->policies().size();
-    carried_hits_.assign(rules, 0);
-    carried_sums_.assign(policies, {});
-    if (running_.set != nullptr) {
-        log_ready(running_);
-    }
-    changed_ = true;
-}
-
 void Policies::replace(const BuiltPolicies& built) {
     if (built.set != running_.set) {
         install(built);

@@ -18,8 +18,6 @@ namespace posthaste::controlplane {
 
 class Policies {
   public:
-    // Sets the first policies. Call it before any lcore reads them.
-    void start(BuiltPolicies built);
     // Replaces the policies, unless `built` is running(). They apply from the next
     // ForwardingState on.
     void replace(const BuiltPolicies& built);

@@ -39,7 +39,7 @@ class Rates {
 
     void add(RateSample sample);
 
-    // The answer of Operations::show_rates(), from the latest sample that is at least `seconds`
+    // The answer of PortCommands::show_rates(), from the latest sample that is at least `seconds`
     // old, or else from the first one. `names` are those of the ports.
     [[nodiscard]] Json until(const RateSample& now,
                              unsigned seconds,

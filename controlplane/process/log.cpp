@@ -238,6 +238,12 @@ void set_log_level(LogLevel level) {
     log.lines.set_level(level);
 }
 
+LogLevel log_level() {
+    ProcessLog& log = process_log();
+    const std::scoped_lock lock(log.mutex);
+    return log.lines.level();
+}
+
 std::vector<LogEntry> recent_log(std::size_t count) {
     ProcessLog& log = process_log();
     const std::scoped_lock lock(log.mutex);

@@ -60,6 +60,8 @@ class LogLines {
 
     void set_level(LogLevel level) { level_ = level; }
 
+    [[nodiscard]] LogLevel level() const { return level_; }
+
     // The last lines that were written, oldest first.
     [[nodiscard]] std::vector<LogEntry> recent(std::size_t count) const;
 
@@ -92,6 +94,7 @@ class LogLines {
 [[nodiscard]] LogStyle log_style_of_stderr();
 
 void set_log_level(LogLevel level);
+[[nodiscard]] LogLevel log_level();
 [[nodiscard]] std::vector<LogEntry> recent_log(std::size_t count);
 
 void log_error(std::string_view text);

@@ -51,6 +51,11 @@ FibMaintenance::FibMaintenance(routing::Fib& fib,
       rekeying_(fib),
       handed_(lcores_.size()) {}
 
+void FibMaintenance::set_lcores(std::vector<LcoreRings> lcores) {
+    lcores_ = std::move(lcores);
+    handed_.assign(lcores_.size(), 0);
+}
+
 void FibMaintenance::turn(std::uint64_t now_ms) {
     take_wanted(now_ms);
     find_misrouted();

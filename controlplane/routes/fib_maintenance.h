@@ -42,6 +42,9 @@ class FibMaintenance {
                    std::vector<LcoreRings> lcores,
                    const routing::DiscoveryOptions& discovery = {});
 
+    // For lcores that did not exist when the object was made. They get all expected agents.
+    void set_lcores(std::vector<LcoreRings> lcores);
+
     // One cycle.
     void turn(std::uint64_t now_ms);
 

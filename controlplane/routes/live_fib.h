@@ -3,23 +3,34 @@
 // FibMaintenance.
 #pragma once
 
+#include <cstdint>
+
+#include "controlplane/command/event_log.h"
+#include "controlplane/config/config.h"
+#include "controlplane/core/control_clock.h"
+#include "controlplane/routes/fib_maintenance.h"
 #include "routing/rib/real_fib.h"
 
 namespace posthaste::controlplane {
 
-class Router;
-
 class LiveFib final : public routing::RealFib {
   public:
-    // `router` must outlive the object, and have its Fib.
-    explicit LiveFib(Router& router);
+    struct Parts {
+        const Config& config;
+        const ControlClock& clock;
+        routing::Fib& fib;
+        EventLog& events;
+        FibMaintenance& fib_maintenance;
+    };
+
+    explicit LiveFib(const Parts& parts) : RealFib(parts.fib), parts_(parts) {}
 
     [[nodiscard]] const routing::FibEntry* set(const routing::FibEntry& entry,
                                                std::uint32_t last_heard_ms) override;
     void remove(const routing::AgentId& agent) override;
 
   private:
-    Router& router_;
+    Parts parts_;
 };
 
 }  // namespace posthaste::controlplane

@@ -25,6 +25,18 @@ VirtualRouterOptions options_of(const PortConfig& port) {
 
 }  // namespace
 
+void accept_served(routing::PortRules& rules, const ServedAddress& served) {
+    const routing::PortRules own = rules;
+    rules.shared_mac = served.mac;
+    rules.ipv4_count = 0;
+    rules.ipv4[rules.ipv4_count++] = served.ip;  // first: most frames are for it
+    for (std::size_t i = 0; i < own.ipv4_count; ++i) {
+        if (own.ipv4[i] != served.ip && rules.ipv4_count < routing::kPortAddressesMax) {
+            rules.ipv4[rules.ipv4_count++] = own.ipv4[i];
+        }
+    }
+}
+
 SharedAddresses::SharedAddresses(std::span<const PortConfig> ports, std::uint32_t adopt_ms)
     : adopt_ms_(adopt_ms) {
     for (const PortConfig& port : ports) {

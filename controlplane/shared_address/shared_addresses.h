@@ -14,6 +14,7 @@
 #include "controlplane/shared_address/advertisement.h"
 #include "controlplane/shared_address/virtual_router.h"
 #include "routing/frame/drop.h"
+#include "routing/frame/frame.h"
 
 namespace posthaste::controlplane {
 
@@ -24,7 +25,7 @@ struct SharedAddressCounters {
     std::uint64_t times_served = 0;
 };
 
-// What the control loop has to do for one port, in this order.
+// What the module has to do for one port, in this order.
 struct SharedAddressOrder {
     std::uint16_t port = 0;
     bool server_changed = false;  // tell operators which router serves the address now
@@ -33,6 +34,9 @@ struct SharedAddressOrder {
     bool announce = false;        // announce the MAC address of the shared address
 };
 
+// Makes a port accept frames for the address that it serves.
+void accept_served(routing::PortRules& rules, const ServedAddress& served);
+
 class SharedAddresses {
   public:
     // The ports are down. `adopt_ms`: see adopts_agents().
@@ -40,6 +44,10 @@ class SharedAddresses {
 
     // For a reload. The shared addresses and their ids stay as they are.
     void set_config(std::span<const PortConfig> ports);
+
+    // For later changes of the master.
+    void set_adopt_ms(std::uint32_t adopt_ms) noexcept { adopt_ms_ = adopt_ms; }
+
     void set_port_up(std::uint16_t port, bool up, std::uint64_t now_ms);
     // The router shuts down: gives up all addresses for good.
     void leave();

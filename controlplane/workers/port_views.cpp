@@ -10,7 +10,6 @@ namespace {
 dataplane::PortView view_of(const PortConfig& config,
                             const DataplaneConfig& dataplane,
                             const PortStatus& status) {
-    const std::optional<ServedAddress>& served = status.served;
     dataplane::PortView view;
     view.role = config.role;
     view.source_check = config.source_check;
@@ -19,7 +18,6 @@ dataplane::PortView view_of(const PortConfig& config,
     view.error_rate = error_share(config, dataplane.workers);
     view.mtu = status.mtu;
     view.up = status.up;
-    view.adopts_agents = status.adopts_agents;
     routing::PortRules& rules = view.rules;
     rules.mac = status.mac;
     rules.vlan = config.vlan;
@@ -28,15 +26,8 @@ dataplane::PortView view_of(const PortConfig& config,
     rules.verify_checksum = config.verify_checksum;
     rules.partial_checksums = status.partial_checksums;
     rules.shared_ip = config.shared_address.value_or(routing::IpAddress{});
-    if (served) {
-        rules.shared_mac = served->mac;
-        rules.ipv4[rules.ipv4_count++] = served->ip;  // first: most frames are for it
-    }
     for (const routing::Prefix& prefix : config.addresses) {
         const routing::IpAddress& ip = prefix.address;
-        if (served && ip == served->ip) {
-            continue;
-        }
         if (ip.family == routing::Family::ipv4 && rules.ipv4_count < routing::kPortAddressesMax) {
             rules.ipv4[rules.ipv4_count++] = ip;
         } else if (ip.family == routing::Family::ipv6 &&

@@ -3,11 +3,9 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <span>
 
 #include "controlplane/config/config.h"
-#include "controlplane/neighbours/neighbours.h"
 #include "dataplane/burst/forwarding_state.h"
 #include "dataplane/ports/port.h"
 
@@ -19,9 +17,7 @@ struct PortStatus {
     routing::Mac mac;
     std::uint16_t mtu = 0;
     bool partial_checksums = false;
-    bool up = true;                         // workers may poll the port and send on it
-    std::optional<ServedAddress> served{};  // its shared address, while this router serves it
-    bool adopts_agents = false;             // see PortView
+    bool up = true;  // workers may poll the port and send on it
 };
 
 // What the device tells now. The other members have their defaults.

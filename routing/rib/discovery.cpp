@@ -9,11 +9,17 @@ namespace posthaste::routing {
 
 Discovery::Discovery(const DiscoveryOptions& options, const KeyHash::Key& key)
     : options_(options),
-      rate_({.places = options.requests_per_second,
-             .users = options.sharing.users,
-             .reserve_percent = options.sharing.reserve_percent}),
       waiting_(options.in_flight_max, key),
-      nowhere_(options.in_flight_max, key) {}
+      nowhere_(options.in_flight_max, key) {
+    share(options.sharing);
+}
+
+void Discovery::share(const ShareLimits& sharing) {
+    options_.sharing = sharing;
+    rate_ = SharedRate({.places = options_.requests_per_second,
+                        .users = sharing.users,
+                        .reserve_percent = sharing.reserve_percent});
+}
 
 bool Discovery::want(const AgentId& agent, std::uint64_t now_ms, std::size_t user) {
     advance(now_ms);

@@ -48,6 +48,9 @@ class Discovery {
     Discovery(const Discovery&) = delete;
     Discovery& operator=(const Discovery&) = delete;
 
+    // Changes DiscoveryOptions::sharing.
+    void share(const ShareLimits& sharing);
+
     // True: a request will be sent; it is in the next take_requests(). `user`: number of the port
     // that has a message for the agent.
     bool want(const AgentId& agent, std::uint64_t now_ms, std::size_t user = 0);

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "controlplane/admin/admin_session.h"
-#include "controlplane/command_table.h"
+#include "controlplane/router_catalog.h"
 #include "routing/base/check.h"
 #include "tests/support/test_commands.h"
 

@@ -7,13 +7,12 @@
 
 #include <atomic>
 #include <cstdint>
-#include <memory>
 
-#include "controlplane/control_loop.h"
-#include "controlplane/core/conservation.h"
-#include "controlplane/router.h"
+#include "controlplane/core/workers.h"
+#include "controlplane/ports/ports.h"
 #include "tests/support/eal_fixture.h"
 #include "tests/support/eventually.h"
+#include "tests/support/live_router.h"
 
 namespace {
 
@@ -65,48 +64,30 @@ const bool kArguments =
 
 class device_reset : public testing::Test {
   protected:
-    void SetUp() override {
-        auto opened = Router::open(two_ports(), {0, 0});
-        ASSERT_TRUE(opened.has_value()) << opened.error();
-        router_ = std::move(*opened);
-        control_loop_ = std::make_unique<ControlLoop>(*router_);
-        router_->start_workers();
-    }
-
-    // Every frame is accounted for, and every buffer is back.
-    void TearDown() override {
-        router_->stop_workers();
-        control_loop_->drop_everything();
-        router_->close_ports();
-        const Conservation law = check_conservation(*router_);
-        EXPECT_TRUE(law.holds()) << law.to_text();
-    }
-
     template <typename Condition>
     bool work_until(Condition condition) {
         return support::eventually([&] {
-            static_cast<void>(control_loop_->do_work(router_->now_ms()));
+            router_.turn();
             ++cycles;
             return condition();
         });
     }
 
     [[nodiscard]] std::uint64_t received(std::size_t port) const {
-        return router_->workers[0]->counters().port[port].received.read();
+        return router_.module<Workers>()[0].counters().port[port].received.read();
     }
 
     [[nodiscard]] std::uint64_t tx_discarded(std::size_t port) const {
-        return router_->workers[0]->counters().port[port].tx_discarded.read();
+        return router_.module<Workers>()[0].counters().port[port].tx_discarded.read();
     }
 
     // What the driver's thread does.
     void ask_for_reset(std::size_t port) {
-        dataplane::set_device_state(router_->ports[port].device->ethdev(),
+        dataplane::set_device_state(router_.module<Ports>()[port].device->ethdev(),
                                     dataplane::DeviceState::needs_reset);
     }
 
-    std::unique_ptr<Router> router_;
-    std::unique_ptr<ControlLoop> control_loop_;
+    test::LiveRouter router_{two_ports()};
 };
 
 TEST_F(device_reset, keeps_workers_off_the_device_and_puts_it_to_use_again) {
@@ -114,12 +95,12 @@ TEST_F(device_reset, keeps_workers_off_the_device_and_puts_it_to_use_again) {
     resets = 0;
     cycles_a_reset = 50;
     ask_for_reset(0);
-    ASSERT_TRUE(work_until([&] { return !router_->ports[0].up; }));
+    ASSERT_TRUE(work_until([&] { return !router_.module<Ports>()[0].up; }));
     const std::uint64_t other = received(1);
     // The reset begins when the worker has discarded what was injected before the pause.
     ASSERT_TRUE(work_until([&] { return resets == 1; }));
     const std::uint64_t discarded = tx_discarded(0);
-    ASSERT_TRUE(work_until([&] { return router_->ports[0].up; }));
+    ASSERT_TRUE(work_until([&] { return router_.module<Ports>()[0].up; }));
     EXPECT_EQ(resets, 1U);
     EXPECT_EQ(polled_in_reset, 0U);
     EXPECT_GT(received(1), other) << "the other port waits";

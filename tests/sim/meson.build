@@ -58,7 +58,7 @@ test(
   executable(
     'device_reset_test',
     'device_reset_test.cpp',
-    dependencies: [eal_fixture, gtest_main, router],
+    dependencies: [eal_fixture, gtest_main, live_router],
   ),
   suite: 'sim',
   protocol: 'gtest',

@@ -4,15 +4,16 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
-#include <filesystem>
+#include "controlplane/admin/admin_module.h"
+#include "controlplane/cluster/cluster_module.h"
 #include "controlplane/cluster/keyring_file.h"
-#include "controlplane/command_table.h"
-#include "controlplane/core/conservation.h"
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/policy/policy_rules.h"
+#include "controlplane/router.h"
 #include "tests/support/eventually.h"
 #include "tests/support/frame_builder.h"
 #include "tests/support/numbered_id.h"
@@ -117,13 +118,6 @@ void replace_all(std::string& text, const std::string& from, const std::string& 
     }
 }
 
-// An address that no other test process uses. An ini file may not have it.
-std::string loopback_of_process() {
-    const auto pid = static_cast<unsigned>(getpid());
-    return "127." + std::to_string(1 + pid / 65'536 % 250) + '.' + std::to_string(pid / 256 % 256) +
-           '.' + std::to_string(1 + pid % 256 % 254);
-}
-
 void write_capture(const std::string& path, const std::vector<FrameBytes>& frames) {
     std::ofstream file(path, std::ios::binary);
     const auto put = [&file](std::initializer_list<std::uint32_t> words) {
@@ -163,7 +157,7 @@ FrameBytes arp_request() {
 
 controlplane::ClusterConfig cluster_config(const std::string& keyring) {
     controlplane::ClusterConfig config;
-    config.address = routing::IpAddress::from_text(loopback_of_process());
+    config.address = LiveRouter::loopback_of_process();
     config.name = "lab";
     config.profile = controlplane::ClusterProfile::fast;
     config.keyring = keyring;
@@ -194,6 +188,18 @@ std::unique_ptr<Cluster> open_peer(const controlplane::ClusterConfig& config,
 }
 
 }  // namespace
+
+routing::IpAddress LiveRouter::loopback_of_process() {
+    const auto pid = static_cast<unsigned>(getpid());
+    return *routing::IpAddress::from_text("127." + std::to_string(1 + pid / 65'536 % 250) + '.' +
+                                          std::to_string(pid / 256 % 256) + '.' +
+                                          std::to_string(1 + pid % 256 % 254));
+}
+
+LiveRouter::LiveRouter(controlplane::Config config) {
+    config.system.run_dir = directory_.path().string();
+    open(config);
+}
 
 LiveRouter::LiveRouter(Kind kind) {
     const bool in_cluster = kind == Kind::in_cluster;
@@ -230,10 +236,11 @@ LiveRouter::LiveRouter(Kind kind) {
     }
     open(*config);
     if (in_cluster) {
-        peer_ = open_peer(config->cluster, {key}, router_->now_ms());
+        peer_ = open_peer(config->cluster, {key}, router_->clock().now_ms());
         EXPECT_TRUE(turn_until([&] {
-            return router_->received() > frames.size() &&
-                   router_->fib->find(support::numbered_id(kPeersAgent)) != nullptr;
+            return module<controlplane::Workers>().received() > frames.size() &&
+                   module<controlplane::Tables>().fib().find(support::numbered_id(kPeersAgent)) !=
+                       nullptr;
         }));
     }
 }
@@ -241,52 +248,48 @@ LiveRouter::LiveRouter(Kind kind) {
 void LiveRouter::open(const controlplane::Config& config) {
     auto policies = controlplane::build_policies(controlplane::policy_source(config));
     ASSERT_TRUE(policies.has_value()) << policies.error().text;
-    auto opened = controlplane::Router::open(config, {0, 0});
+    auto opened =
+        controlplane::Router::open({.config = config, .policies = *policies, .cpus = {0, 0}});
     ASSERT_TRUE(opened.has_value()) << opened.error();
     router_ = std::move(*opened);
-    router_->policies.start(std::move(*policies));
-    control_loop_ = std::make_unique<controlplane::ControlLoop>(*router_);
-    operations_ =
-        std::make_unique<controlplane::Operations>(*router_, *control_loop_, std::nullopt);
-    ASSERT_TRUE(control_loop_->load_agents(router_->now_ms()));
-    turn();
-    turn();
-    router_->start_workers();
+    ASSERT_TRUE(router_->start());
+}
+
+const controlplane::Modules& LiveRouter::modules() const {
+    return router_->modules();
+}
+
+std::uint64_t LiveRouter::now_ms() const {
+    return router_->clock().now_ms();
 }
 
 LiveRouter::~LiveRouter() {
     if (router_ != nullptr) {
-        router_->stop_workers();
-        control_loop_->drop_everything();
-        router_->close_ports();
-        const controlplane::Conservation law = check_conservation(*router_);
+        const controlplane::Conservation law = router_->stop();
         EXPECT_TRUE(law.holds()) << law.to_text();
     }
 }
 
 void LiveRouter::turn() {
-    const std::uint64_t now_ms = router_->now_ms();
-    static_cast<void>(control_loop_->do_work(now_ms));
-    if (router_->cluster != nullptr) {
-        static_cast<void>(router_->cluster->turn(now_ms));
-    }
+    const std::uint64_t now_ms = router_->clock().now_ms();
+    router_->cycle(now_ms);
     if (peer_ != nullptr) {
         static_cast<void>(peer_->turn(now_ms));
     }
     if (changes_ > 0) {
-        for (Cluster* const cluster : {router_->cluster.get(), peer_.get()}) {
+        for (Cluster* const cluster :
+             {&module<controlplane::ClusterModule>().cluster(), peer_.get()}) {
             static_cast<void>(cluster->routes().own().attach(
                 support::numbered_id(++changes_), {}, cluster->claims_ms(now_ms)));
         }
     }
-    operations_->follow_cluster();
-    if (router_->events.watchers() > 0) {
-        router_->events.note({.kind = controlplane::NotedKind::agent_attached,
-                              .at_ms = 1'700'000'000'000,
-                              .agent = agent(1),
-                              .name = "edge0",
-                              .detail = "10.0.0.9:4747"});
-        router_->events.note(
+    if (router_->events().watchers() > 0) {
+        router_->events().note({.kind = controlplane::NotedKind::agent_attached,
+                                .at_ms = 1'700'000'000'000,
+                                .agent = agent(1),
+                                .name = "edge0",
+                                .detail = "10.0.0.9:4747"});
+        router_->events().note(
             {.kind = controlplane::NotedKind::generations_spent, .at_ms = 1'700'000'000'000});
     }
 }
@@ -313,7 +316,7 @@ controlplane::Outcome LiveRouter::answer(const std::string& line) {
         words.push_back(word);
     }
     turn();
-    controlplane::Reply reply = execute(*operations_, words, {}, {});
+    controlplane::Reply reply = module<controlplane::AdminModule>().execute(words, {}, {});
     if (reply.ongoing == nullptr) {
         return reply.outcome;
     }

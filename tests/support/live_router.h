@@ -11,10 +11,14 @@
 #include <memory>
 #include <string>
 
-#include "controlplane/control_loop.h"
-#include "controlplane/operations.h"
-#include "controlplane/router.h"
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/command/streaming_reply.h"
+#include "controlplane/core/modules.h"
 #include "tests/support/scratch_directory.h"
+
+namespace posthaste::controlplane {
+class Router;
+}
 
 namespace posthaste::test {
 
@@ -26,6 +30,8 @@ class LiveRouter {
 
     // Returns when the frames were received and the peer is connected.
     explicit LiveRouter(Kind kind);
+    // A router with this configuration and no peer. It keeps its files in a scratch directory.
+    explicit LiveRouter(controlplane::Config config);
     // Every frame is accounted for, and every buffer is back.
     ~LiveRouter();
     LiveRouter(const LiveRouter&) = delete;
@@ -44,21 +50,26 @@ class LiveRouter {
     // know the same.
     void keep_changing() { changes_ = kPeersAgent; }
 
-    [[nodiscard]] controlplane::Router& router() { return *router_; }
+    template <typename Module>
+    [[nodiscard]] Module& module() const {
+        return *modules().find<Module>();
+    }
 
-    [[nodiscard]] controlplane::Operations& operations() { return *operations_; }
+    [[nodiscard]] std::uint64_t now_ms() const;
+
+    // An address for its cluster that no other test process uses. An ini file may not have it.
+    [[nodiscard]] static routing::IpAddress loopback_of_process();
 
     // The first answer, however long it takes.
     [[nodiscard]] controlplane::Outcome answer(const std::string& line);
 
   private:
     void open(const controlplane::Config& config);
+    [[nodiscard]] const controlplane::Modules& modules() const;
 
     support::ScratchDirectory directory_;
     std::string ini_ = directory_ / "west-1.ini";
     std::unique_ptr<controlplane::Router> router_;
-    std::unique_ptr<controlplane::ControlLoop> control_loop_;
-    std::unique_ptr<controlplane::Operations> operations_;
     std::unique_ptr<controlplane::Cluster> peer_;
     std::atomic<std::uint32_t> changes_ = 0;  // turn() may be called by another thread
 };

@@ -13,7 +13,9 @@
 #include <map>
 #include <string>
 
-#include "controlplane/command_table.h"
+#include "controlplane/cluster/cluster_module.h"
+#include "controlplane/router_catalog.h"
+#include "controlplane/routes/lookup_module.h"
 #include "tests/support/eal_fixture.h"
 #include "tests/support/json_shape.h"
 #include "tests/support/live_router.h"
@@ -91,7 +93,6 @@ constexpr const char* kInCluster[] = {
     "check",
     "show log",
     "show metrics",
-    "show rates --seconds 60",
     "clear counters",
     "events --count 1",
     "events --count 1 --topic routes",
@@ -115,6 +116,7 @@ constexpr const char* kInCluster[] = {
     "cluster force-leave west-2 --prune",
 };
 constexpr const char* kAlone[] = {
+    "show rates --seconds 60",
     "show rekey",
     "rekey",
     "show lcores",
@@ -152,19 +154,19 @@ void add_answer(Shapes& shapes, LiveRouter& router, const std::string& line) {
 // Damage in the copy of the peer's claims, two claims for an agent, an agent that moved too often,
 // a name that two members have, and bytes that are no message.
 void make_trouble(LiveRouter& router) {
-    controlplane::Cluster& cluster = *router.router().cluster;
+    controlplane::Cluster& cluster = router.module<ClusterModule>().cluster();
     gossip::claims::RoutePlane& routes = cluster.routes();
     const gossip::claims::RouterId peer = cluster.routers().front().id;
     const routing::AgentId agent = support::numbered_id(LiveRouter::kPeersAgent);
     gossip::claims::StoreDamage::change_fingerprint(routes, peer);
-    const std::uint64_t now_ms = cluster.claims_ms(router.router().now_ms());
+    const std::uint64_t now_ms = cluster.claims_ms(router.now_ms());
     for (unsigned move = 0; move <= gossip::claims::MoveLimits{}.moves_max; ++move) {
         static_cast<void>(routes.own().attach(agent, {}, now_ms));
         routes.own().detach(agent, now_ms);
     }
     static_cast<void>(routes.connect(99, false, std::nullopt, now_ms));
     routes.receive(99, std::vector<std::uint8_t>(64, 0xee), now_ms);
-    ClusterCommands& commands = *router.operations().cluster();
+    ClusterCommands& commands = router.module<ClusterModule>().commands();
     commands.note({.kind = gossip::claims::EventKind::conflict, .router = peer, .agent = agent});
     gossip::membership::MemberEvent same_name;
     same_name.kind = gossip::membership::MemberEventKind::name_conflict;
@@ -177,11 +179,12 @@ void make_trouble(LiveRouter& router) {
 void add_top_talkers(Shapes& shapes, LiveRouter& router) {
     for (const char* const text : {AGENT_2, ROUTED}) {
         const routing::AgentId agent = *routing::AgentId::from_text(text);
-        const dataplane::RouteUse use{.agent_slot = router.router().fib->find(agent)->agent_slot,
-                                      .frames = 1,
-                                      .is_extra = true,
-                                      .sender = agent};
-        ASSERT_TRUE(router.router().workers[0]->sample_ring().push(use));
+        const dataplane::RouteUse use{
+            .agent_slot = router.module<Tables>().fib().find(agent)->agent_slot,
+            .frames = 1,
+            .is_extra = true,
+            .sender = agent};
+        ASSERT_TRUE(router.module<Workers>()[0].sample_ring().push(use));
     }
     router.turn();
     add_answer(shapes, router, "top");
@@ -209,7 +212,8 @@ TEST(admin_golden, every_command_answers_with_the_keys_and_types_of_its_file) {
         add_answer(shapes, router, line);
     }
     EXPECT_TRUE(router.turn_until([&router] {
-        return router.router().fib_maintenance->rekeying().state() == Rekeying::State::done;
+        return router.module<LookupModule>().fib_maintenance().rekeying().state() ==
+               Rekeying::State::done;
     }));
     add_answer(shapes, router, "show rekey");
     add_top_talkers(shapes, router);
@@ -227,6 +231,14 @@ TEST(admin_golden, every_command_answers_with_the_keys_and_types_of_its_file) {
         EXPECT_EQ(shape, expected) << path << " is\n"
                                    << expected.dump(2) << "\nnot\n"
                                    << shape.dump(2);
+    }
+}
+
+TEST(catalog, no_two_modules_have_the_same_command_or_metric) {
+    EXPECT_EQ(std::ranges::adjacent_find(commands(), {}, &Command::path), commands().end());
+    for (const Metric& metric : catalog().metrics()) {
+        EXPECT_EQ(std::ranges::count(catalog().metrics(), metric.name, &Metric::name), 1)
+            << metric.name;
     }
 }
 

@@ -10,8 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "controlplane/command_table.h"
+#include "controlplane/admin/admin_module.h"
 #include "controlplane/process/version.h"
+#include "controlplane/router_catalog.h"
 #include "tests/support/admin_server.h"
 #include "tests/support/eal_fixture.h"
 #include "tests/support/live_router.h"
@@ -43,7 +44,7 @@ class Server {
           server_(
               path,
               [this](const auto& words, const auto& named, const auto& caller) {
-                  return execute(router.operations(), words, named, caller);
+                  return router.module<controlplane::AdminModule>().execute(words, named, caller);
               },
               [this] { router.turn(); }) {}
 

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "controlplane/command_table.h"
+#include "controlplane/router_catalog.h"
 
 namespace posthaste::tools {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "controlplane/command_table.h"
+#include "controlplane/router_catalog.h"
 
 namespace posthaste::controlplane {
 namespace {

@@ -71,6 +71,21 @@ TEST_F(SharedAddressesTest, the_router_with_the_higher_priority_serves_the_addre
     EXPECT_EQ(routers_[1].server(0), IpAddress::from_text("10.0.0.1"));
 }
 
+TEST(accept_served, puts_the_address_first_and_has_it_once) {
+    const IpAddress own = *IpAddress::from_text("10.0.0.1");
+    const ServedAddress served{*IpAddress::from_text("10.0.0.100"), virtual_router_mac(100)};
+    for (const std::uint8_t count : {1, 2}) {  // 2: the port owns the address
+        routing::PortRules rules;
+        rules.ipv4 = {own, served.ip};
+        rules.ipv4_count = count;
+        accept_served(rules, served);
+        EXPECT_EQ(rules.shared_mac, served.mac);
+        ASSERT_EQ(rules.ipv4_count, 2);
+        EXPECT_EQ(rules.ipv4[0], served.ip);
+        EXPECT_EQ(rules.ipv4[1], own);
+    }
+}
+
 TEST_F(SharedAddressesTest, the_other_router_takes_over_within_a_second) {
     run(2'000);
     connected_ = false;

@@ -63,10 +63,8 @@ TEST(worker_options, each_worker_gets_its_queues_and_sleeps_only_if_all_have_soc
 }
 
 TEST(port_views, join_the_keys_of_the_file_with_the_status_of_each_port) {
-    const routing::IpAddress shared{{10, 0, 0, 5}, routing::Family::ipv4};
-    const std::vector<PortStatus> status = {
-        {.ethdev = 4, .mtu = 1'400, .partial_checksums = true, .served = ServedAddress{shared, {}}},
-        {.ethdev = 6, .mtu = 1'500, .up = false}};
+    const std::vector<PortStatus> status = {{.ethdev = 4, .mtu = 1'400, .partial_checksums = true},
+                                            {.ethdev = 6, .mtu = 1'500, .up = false}};
     const dataplane::ForwardingState state = configured_state(two_workers_on_two_ports(), status);
     EXPECT_EQ(state.fan_out_max, 9);
     EXPECT_TRUE(state.local_first);
@@ -78,8 +76,7 @@ TEST(port_views, join_the_keys_of_the_file_with_the_status_of_each_port) {
     EXPECT_EQ(edge.error_rate, 300U) << "two workers and the control thread";
     EXPECT_EQ(edge.rules.vlan, 7);
     EXPECT_EQ(edge.rules.udp_port, 5'000);
-    EXPECT_EQ(edge.rules.ipv4_count, 2);
-    EXPECT_EQ(edge.rules.ipv4[0], shared);
+    EXPECT_EQ(edge.rules.ipv4_count, 1);
     EXPECT_EQ(edge.rules.ipv6_count, 1);
     EXPECT_FALSE(state.ports[1].up || state.ports[1].rules.edge);
 }

@@ -1,0 +1,376 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/agents/agents_module.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <string_view>
+#include <vector>
+
+#include "controlplane/core/module_interface.h"
+#include "controlplane/core/punted_frame.h"
+#include "controlplane/core/table_watch.h"
+#include "controlplane/process/log.h"
+#include "controlplane/workers/port_views.h"
+#include "routing/capability/capability_name.h"
+#include "routing/frame/frame.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+using dataplane::Punted;
+using routing::Drop;
+using routing::Shared;
+
+constexpr std::size_t kLeaseChecksPerCycle = 4'096;
+constexpr std::size_t kRevivalChecksPerCycle = 64;
+
+std::string place_text(const routing::Endpoint& endpoint) {
+    return endpoint.ip.to_text() + " (" + endpoint.mac.to_text() + ")";
+}
+
+// Options of the registrar, with the control thread's share of each port's error rate.
+RegistrarOptions registrar_options(const Config& config) {
+    RegistrarOptions options;
+    options.registrations = share_limits(config, config.agents.registrations_per_second);
+    for (const PortConfig& port : config.ports) {
+        options.ports.push_back(port.name);
+        options.error_rate.push_back(error_share(port, config.dataplane.workers));
+        options.regexes.push_back(port.regex_patterns);
+    }
+    return options;
+}
+
+// What an operator can do about a port that has used its share.
+std::string advice_for(Shared what, const std::string& port) {
+    switch (what) {
+        case Shared::agents:
+            return "see its agents with show agents --port " + port +
+                   ", remove them with agent remove --port " + port +
+                   ", or raise [agents] agents_max";
+        case Shared::names:
+            return "raise [capabilities] names_max if its agents need them";
+        case Shared::patterns:
+            return "raise [capabilities] patterns_max if its agents need them";
+        case Shared::providers:
+            return "raise [capabilities] providers_max if its agents need them";
+        case Shared::registrations:
+            return "find the sender, or raise [agents] registrations_per_second";
+        default:
+            return "its agents repeat their requests";
+    }
+}
+
+Json request_values(const RegistrarCounters& counters) {
+    return {{"accepted", counts_by_name(routing::kRegisterOutcomeNames, counters.accepted)},
+            {"deregistered", counters.deregistered},
+            {"refused", counts_by_name(routing::kErrorNames, counters.refused)}};
+}
+
+constexpr MetricSource kOfRequests{"/requests"};
+
+// clang-format off
+constexpr Metric kRequestMetrics[] = {
+    {"registrations", kCounter, kOfRequests, "accepted", "Registrations accepted.", "outcome"},
+    {"deregistrations", kCounter, kOfRequests, "deregistered", "Deregistrations accepted."},
+    {"refused_requests", kCounter, kOfRequests, "refused",
+     "Registrations, deregistrations and queries refused.", "error"},
+};
+// clang-format on
+
+constexpr MetricGroup kRequestMetricGroups[] = {{90, kRequestMetrics}};
+
+}  // namespace
+
+const ModuleInterface AgentsModule::kInterface{.metrics = kRequestMetricGroups};
+
+AgentsModule::AgentsModule(const Parts& parts)
+    : parts_(parts),
+      rib_(parts.tables.rib()),
+      capabilities_(rib_,
+                    parts.tables.fib(),
+                    parts.tables.qsbr(),
+                    parts.router_table,
+                    parts.config.capabilities),
+      patterns_(parts.builder, rib_.names(), capabilities_.index(), parts.config.capabilities),
+      registrar_(rib_, capabilities_, patterns_, RegistrarOptions{}) {
+    capabilities_.match_by(patterns_);
+    capabilities_.discover_by(parts.discovery);
+    registrar_.authenticate_by(parts.identity.authenticator());
+    registrar_.ask_store(
+        [this](const routing::AgentId& agent) { return parts_.store.is_unsaved(agent); });
+    registrar_.limit_waiting([this](std::uint16_t port) { return parts_.store.may_hold(port); });
+    parts.neighbours.on_unreachable(
+        [this](const routing::Endpoint& endpoint, std::uint64_t now_ms) {
+            set_unreachable(endpoint, now_ms);
+        });
+    parts.identity.on_decided([this](OwnershipOutput::Request& request, std::uint64_t now_ms) {
+        const dataplane::PortView& port = parts_.publisher.state().ports[request.port];
+        answer_copy(request.port,
+                    request.frame,
+                    registrar_.receive(request.port, port, request.frame, now_ms),
+                    now_ms);
+    });
+    receive_frames();
+}
+
+void AgentsModule::receive_frames() {
+    parts_.io.receive(
+        dataplane::PuntClass::registration,
+        [this](unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms) {
+            serve_registration(worker, punted, now_ms);
+            return true;
+        });
+    parts_.io.receive(
+        dataplane::PuntClass::capability,
+        [this](unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms) {
+            serve_capability(worker, punted, now_ms);
+            return true;
+        });
+    parts_.io.answer_drops_by(
+        [this](rte_mbuf* frame, std::uint16_t ingress, Drop why, std::uint64_t now_ms) {
+            const dataplane::PortView& port = parts_.publisher.state().ports[ingress];
+            return registrar_.answer_dropped(
+                ingress, port, first_segment(frame), frame_length(frame), why, now_ms);
+        });
+}
+
+tl::expected<void, std::string> AgentsModule::configure(const Config& config,
+                                                        std::uint64_t /*now_ms*/) {
+    capabilities_.set_options(config.capabilities);
+    patterns_.set_options(config.capabilities);
+    patterns_.share_waiting(share_limits(config, 0));
+    registrar_.set_options(registrar_options(config));
+    return {};
+}
+
+bool AgentsModule::poll(Phase phase, std::uint64_t now_ms) {
+    switch (phase) {
+        case Phase::admit:
+            note_refusal();
+            serve_tried_registrations(now_ms);
+            break;
+        case Phase::timers:
+            expire_leases(now_ms);
+            break;
+        case Phase::routes:
+            apply_changes(now_ms);
+            break;
+        case Phase::answer:
+            patterns_.turn(now_ms);
+            break;
+        case Phase::upkeep:
+            watch_names();
+            watch_shares(now_ms);
+            break;
+        default:
+            break;
+    }
+    return false;
+}
+
+bool AgentsModule::is_work_pending() const {
+    return capabilities_.index().next_due_ms().has_value() ||
+           patterns_.directory().next_due_ms().has_value();
+}
+
+void AgentsModule::contribute(dataplane::ForwardingState& state) const {
+    state.patterns = patterns_.any();
+}
+
+void AgentsModule::report(Json& snapshot) {
+    snapshot["requests"] = request_values(registrar_.counters());
+}
+
+void AgentsModule::begin_drain(std::uint64_t /*now_ms*/) {
+    draining_ = true;
+    registrar_.set_draining(true);
+}
+
+// Decides whether registrations of this cycle may change anything. A cycle serves only a few, so
+// it does not matter if the store begins to refuse during it.
+void AgentsModule::note_refusal() {
+    registrar_.refuse_growth(parts_.memory_guard.refusal());
+    registrar_.refuse_changes(parts_.store.refusal_of_requests());
+}
+
+void AgentsModule::serve_registration(unsigned worker, const Punted& punted, std::uint64_t now_ms) {
+    const dataplane::PortView& port = parts_.publisher.state().ports[punted.ingress];
+    std::vector<std::uint8_t> request;  // for traces and captures: the answer overwrites the frame
+    if (!parts_.publisher.state().recordings.empty()) {
+        const auto bytes = first_segment(punted.frame);
+        request.assign(bytes.begin(), bytes.end());
+    }
+    const ControlOutcome outcome =
+        registrar_.receive(punted.ingress, port, first_segment(punted.frame), now_ms);
+    note_registered(outcome, now_ms);
+    if (outcome.drop == Drop::none) {
+        parts_.io.note_consumed(punted.ingress);
+    } else {
+        parts_.io.note_drop({request}, punted.ingress, outcome.drop);
+    }
+    const auto answer =
+        first_segment(punted.frame)
+            .first(std::min(outcome.answer_bytes, first_segment(punted.frame).size()));
+    const bool held =
+        parts_.store.hold_answer(worker, punted.ingress, answer, outcome.agent, now_ms);
+    parts_.io.send_answer(worker, punted.frame, punted.ingress, held ? 0 : outcome.answer_bytes);
+}
+
+void AgentsModule::serve_tried_registrations(std::uint64_t now_ms) {
+    for (KeptRequest& kept : patterns_.take_tried()) {
+        const dataplane::PortView& port = parts_.publisher.state().ports[kept.ingress];
+        answer_copy(kept.ingress, kept.frame, registrar_.receive_kept(kept, port, now_ms), now_ms);
+    }
+}
+
+// For the copy of a request whose frame was consumed on arrival. Its answer is a new frame.
+void AgentsModule::answer_copy(std::uint16_t port,
+                               std::span<const std::uint8_t> frame,
+                               const ControlOutcome& outcome,
+                               std::uint64_t now_ms) {
+    note_registered(outcome, now_ms);
+    const auto answer = frame.first(outcome.answer_bytes);
+    if (!answer.empty() && !parts_.store.hold_answer(0, port, answer, outcome.agent, now_ms)) {
+        parts_.io.originate(port, answer);
+    }
+}
+
+void AgentsModule::note_registered(const ControlOutcome& outcome, std::uint64_t now_ms) {
+    if (outcome.agent.is_nil()) {
+        return;
+    }
+    registered_(outcome.agent);
+    if (outcome.registered.has_value()) {
+        const routing::Endpoint& endpoint = *outcome.registered;
+        parts_.neighbours.neighbours().learn(endpoint.port, endpoint.ip, endpoint.mac, now_ms);
+        if (outcome.moved_from.has_value()) {
+            log_at(LogLevel::notice,
+                   "moved",
+                   "agent " + outcome.agent.to_text() + " moved from " +
+                       place_text(*outcome.moved_from) + " to " + place_text(endpoint));
+        }
+    }
+    // Apply the changes before the acknowledgement leaves. An agent may send as soon as it is
+    // registered, and must receive nothing after it has deregistered.
+    parts_.publisher.publish_routes(now_ms);
+    note_load(outcome);
+}
+
+// Stores the load that an agent reports when it registers.
+void AgentsModule::note_load(const ControlOutcome& outcome) {
+    const routing::FibEntry* const entry =
+        outcome.load.has_value() ? parts_.tables.fib().find(outcome.agent) : nullptr;
+    if (entry != nullptr) {
+        parts_.tables.fib().loads().set(entry->agent_slot, *outcome.load);
+    }
+}
+
+// Serves the first frame to an unknown capability name. The result of the patterns goes into the
+// index, and the frame returns to the lcore for a second lookup. The same happens if an agent
+// offers the name by now. A frame is punted for this only once.
+void AgentsModule::serve_capability(unsigned worker, const Punted& punted, std::uint64_t now_ms) {
+    routing::FrameView view;
+    const routing::WireHeader* const header = parts_.io.message_of(worker, punted, view);
+    if (header == nullptr) {
+        return;
+    }
+    std::string_view name = capability_name_in(first_segment(punted.frame), view);
+    if (name.empty()) {
+        name = parts_.policies.redirect_name(header->destination);
+    }
+    if (name.empty()) {
+        patterns_.note_nameless();
+        parts_.io.drop_answered(punted.frame, punted.ingress, Drop::unknown_capability, now_ms);
+        return;
+    }
+    if (!routing::is_capability_name(name) || routing::capability_id(name) != header->destination) {
+        parts_.io.drop_answered(punted.frame, punted.ingress, Drop::bad_name, now_ms);
+        return;
+    }
+    const auto version = static_cast<std::uint32_t>(rib_.version());
+    const auto answer = patterns_.answer(header->destination, name, now_ms, version);
+    if (answer != Patterns::Answer::matched && answer != Patterns::Answer::offered) {
+        parts_.io.drop_answered(punted.frame, punted.ingress, Drop::unknown_capability, now_ms);
+        return;
+    }
+    parts_.io.resubmit(held_frame(punted.frame, punted.ingress, now_ms), now_ms);
+}
+
+// The Fib has the changed agents by now. That matters, because providers are agents.
+void AgentsModule::apply_changes(std::uint64_t now_ms) {
+    patterns_.take_changes(
+        capabilities_.take_changes(parts_.fib_writer.take_offer_changes(), now_ms), now_ms);
+    parts_.publisher.invalidate_if(patterns_.any() != parts_.publisher.state().patterns);
+    capabilities_.publish(now_ms);
+}
+
+void AgentsModule::set_unreachable(const routing::Endpoint& endpoint, std::uint64_t now_ms) {
+    if (draining_) {
+        return;  // agents leave for other routers, and some close their sockets here
+    }
+    const std::size_t agents = rib_.set_unreachable(endpoint, now_ms, parts_.tables.last_heard());
+    if (agents > 0) {
+        log_at(LogLevel::info,
+               "unreachable",
+               std::to_string(agents) + " agents at " + endpoint.ip.to_text() + " port " +
+                   std::to_string(endpoint.udp_port) +
+                   " are disabled until they send again: ICMP port unreachable");
+    }
+}
+
+void AgentsModule::expire_leases(std::uint64_t now_ms) {
+    if (rib_.revive(now_ms, parts_.tables.last_heard(), kRevivalChecksPerCycle) > 0) {
+        log_at(LogLevel::info, "unreachable", "unreachable agents send again");
+    }
+    const auto deadline = rib_.next_deadline_ms();
+    if (!deadline.has_value() || *deadline > now_ms) {
+        return;
+    }
+    const std::size_t gone = rib_.expire(now_ms, parts_.tables.last_heard(), kLeaseChecksPerCycle);
+    if (gone > 0) {
+        log_at(LogLevel::info, "lease", std::to_string(gone) + " agents removed: lease expired");
+    }
+    const std::size_t ended = rib_.expire_routes(now_ms, kLeaseChecksPerCycle);
+    if (ended > 0) {
+        log_at(LogLevel::info, "route", std::to_string(ended) + " routes removed: expired");
+    }
+}
+
+void AgentsModule::watch_names() {
+    const CapabilitiesConfig& config = parts_.config.capabilities;
+    constexpr const char* kRefused = "agents that offer new ones are refused";
+    watch_table(alarms_[0],
+                {.name = "table of capabilities",
+                 .used = rib_.names_held(),
+                 .capacity = config.names_max,
+                 .key = "[capabilities] names_max",
+                 .when_full = kRefused,
+                 .advice = "raise names_max and restart"});
+    watch_table(alarms_[1],
+                {.name = "table of patterns",
+                 .used = rib_.patterns_held(),
+                 .capacity = config.patterns_max,
+                 .key = "[capabilities] patterns_max",
+                 .when_full = kRefused,
+                 .advice = "raise patterns_max and restart"});
+    watch_table(alarms_[2],
+                {.name = "table of providers",
+                 .used = rib_.offers_held(),
+                 .capacity = config.providers_max,
+                 .key = "[capabilities] providers_max",
+                 .when_full = "agents with capabilities are refused",
+                 .advice = "raise providers_max and reload"});
+}
+
+void AgentsModule::watch_shares(std::uint64_t now_ms) {
+    const auto refused = registrar_.take_shares_used();
+    for (const PortShareUsed& used : shares_.observe(refused, now_ms)) {
+        const std::string& port = parts_.config.ports[used.port].name;
+        log_warning(used.share.to_text("port " + port) +
+                    "; what exceeds it is refused, so that others have room; " +
+                    advice_for(used.share.what, port));
+    }
+}
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// AgentsModule: serves registrations and the first messages to unknown capabilities, ends leases,
+// and keeps the index of capabilities. Control thread only.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string>
+#include <tl/expected.hpp>
+#include <utility>
+
+#include "controlplane/agents/capabilities.h"
+#include "controlplane/agents/patterns.h"
+#include "controlplane/agents/registrar.h"
+#include "controlplane/agents/share_reports.h"
+#include "controlplane/core/frame_io.h"
+#include "controlplane/core/module.h"
+#include "controlplane/core/publisher.h"
+#include "controlplane/core/tables.h"
+#include "controlplane/identity/identity_module.h"
+#include "controlplane/memory/memory_guard.h"
+#include "controlplane/memory/table_alarm.h"
+#include "controlplane/neighbours/neighbours_module.h"
+#include "controlplane/policy/policies.h"
+#include "controlplane/process/builder.h"
+#include "controlplane/store/store_module.h"
+
+namespace posthaste::controlplane {
+
+class AgentsModule final : public Module {
+  public:
+    struct Parts {
+        const Config& config;
+        Tables& tables;
+        Publisher& publisher;
+        FrameIo& io;
+        Builder& builder;
+        const MemoryGuard& memory_guard;
+        StoreModule& store;
+        NeighboursModule& neighbours;
+        const Policies& policies;
+        const RouterTable& router_table;
+        routing::FibWriter& fib_writer;
+        routing::Discovery& discovery;
+        IdentityModule& identity;
+    };
+
+    // An agent has registered or deregistered. Its change is not in the Fib yet.
+    using Registered = std::function<void(const routing::AgentId& agent)>;
+
+    static const ModuleInterface kInterface;
+
+    explicit AgentsModule(const Parts& parts);
+
+    [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
+                                                            std::uint64_t now_ms) override;
+    [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+    [[nodiscard]] bool is_work_pending() const override;
+    void contribute(dataplane::ForwardingState& state) const override;
+    void report(Json& snapshot) override;
+    void begin_drain(std::uint64_t now_ms) override;
+
+    void on_registered(Registered observer) { registered_ = std::move(observer); }
+
+    [[nodiscard]] Capabilities& capabilities() noexcept { return capabilities_; }
+
+    [[nodiscard]] Patterns& patterns() noexcept { return patterns_; }
+
+    [[nodiscard]] Registrar& registrar() noexcept { return registrar_; }
+
+  private:
+    void receive_frames();
+    void note_refusal();
+    void serve_registration(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms);
+    void serve_tried_registrations(std::uint64_t now_ms);
+    void answer_copy(std::uint16_t port,
+                     std::span<const std::uint8_t> frame,
+                     const ControlOutcome& outcome,
+                     std::uint64_t now_ms);
+    void note_registered(const ControlOutcome& outcome, std::uint64_t now_ms);
+    void note_load(const ControlOutcome& outcome);
+    void serve_capability(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms);
+    void apply_changes(std::uint64_t now_ms);
+    void set_unreachable(const routing::Endpoint& endpoint, std::uint64_t now_ms);
+    void expire_leases(std::uint64_t now_ms);
+    void watch_names();
+    void watch_shares(std::uint64_t now_ms);
+
+    Parts parts_;
+    routing::Rib& rib_;
+    Capabilities capabilities_;
+    Patterns patterns_;
+    Registrar registrar_;
+    Registered registered_ = [](const routing::AgentId&) {};
+    std::array<TableAlarm, 3> alarms_;  // in the order of watch_names()
+    ShareReports shares_;
+    bool draining_ = false;
+};
+
+}  // namespace posthaste::controlplane

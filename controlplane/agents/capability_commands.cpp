@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/agents/capability_commands.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "controlplane/command/list_cursor.h"
+#include "controlplane/command/parameters.h"
+#include "controlplane/core/module_interface.h"
+#include "routing/capability/capability_name.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+using routing::AgentState;
+using routing::OfferNames;
+using routing::Provider;
+using routing::ProviderSet;
+
+// The most rows examined for one page, whether they are returned or not.
+constexpr std::size_t kLookedAtMax = 100'000;
+
+std::string_view state_name(AgentState state) noexcept {
+    return state == AgentState::running    ? "running"
+           : state == AgentState::draining ? "draining"
+                                           : "stopped";
+}
+
+// Counters of frames to capabilities, summed over all workers.
+Json frames_of(const CapabilityCommands::Parts& parts) {
+    const auto sum = [&parts](auto&& counter_of) {
+        std::uint64_t total = 0;
+        for (const auto& worker : parts.workers) {
+            total += counter_of(worker->counters().capability).read();
+        }
+        return total;
+    };
+    using Counters = dataplane::CapabilityCounters;
+    const auto total = [&sum](routing::Counter Counters::*counter) {
+        return sum([counter](const Counters& counters) -> auto& { return counters.*counter; });
+    };
+    Json chosen = Json::object();
+    for (std::size_t strategy = 0; strategy < routing::kStrategyNames.size(); ++strategy) {
+        chosen[std::string(routing::kStrategyNames[strategy])] =
+            sum([strategy](const Counters& counters) -> auto& {
+                return counters.chosen[strategy];
+            });
+    }
+    return Json{{"chosen", std::move(chosen)},
+                {"to_all", total(&Counters::fan_outs)},
+                {"copies", total(&Counters::copies)},
+                {"no_provider", total(&Counters::no_provider)},
+                {"failovers", total(&Counters::failovers)},
+                {"conversations_kept", total(&Counters::kept)},
+                {"conversations_remembered", total(&Counters::remembered)},
+                {"names", total(&Counters::names)},
+                {"names_hashed", total(&Counters::names_hashed)}};
+}
+
+Json matching_of(const Patterns& patterns) {
+    const PatternsCounts& counts = patterns.counts();
+    const routing::PatternTable& table = patterns.directory().table();
+    return Json{{"matched", counts.matched},
+                {"unmatched", counts.unmatched},
+                {"no_room", counts.no_room},
+                {"nameless", counts.nameless},
+                {"regexes_tried", counts.tried},
+                {"regexes_refused", counts.refused},
+                {"builds_failed", counts.build_fails},
+                {"patterns_failed", table.failed()},
+                {"per_name_max", routing::kPatternMatchesMax},
+                {"names_cut", table.counts().overflows},
+                {"databases", table.databases()},
+                {"bytes", table.bytes()}};
+}
+
+// The state of a pattern: whether lookups already use it.
+Json state_of(const Patterns& patterns, std::uint32_t number) {
+    const routing::PatternTable& table = patterns.directory().table();
+    if (!table.contains(number)) {
+        return nullptr;
+    }
+    const routing::PatternState state = table.state(number);
+    return state == routing::PatternState::ready    ? "ready"
+           : state == routing::PatternState::failed ? "failed"
+                                                    : "compiling";
+}
+
+constexpr std::array kCapabilityOnly{
+    Parameter{"capability", ValueKind::capability, Need::required, "Name of the capability."},
+};
+
+constexpr std::array kCapabilityOptions{
+    kLimit,
+    kAfter,
+    Parameter{"all", ValueKind::flag, Need::optional, "Include agents that are not available."},
+};
+
+constexpr std::array kCapabilityCommands{
+    Command{"show capabilities",
+            Access::monitor,
+            {},
+            kPageOptions,
+            "List the capabilities, with the number of agents that offer each.",
+            call<CapabilityCommands>([](CapabilityCommands& module, const Arguments& a) {
+                return module.show_capabilities(page_of(a));
+            })},
+    Command{"show capability",
+            Access::monitor,
+            kCapabilityOnly,
+            kCapabilityOptions,
+            "List the agents that offer a capability, with their location.",
+            call<CapabilityCommands>([](CapabilityCommands& module, const Arguments& a) {
+                return module.show_capability(a.text("capability"), page_of(a), a.has("all"));
+            })},
+};
+
+constexpr MetricSource kOfCapabilities{"/capabilities"};
+
+// clang-format off
+constexpr Metric kCapabilityMetrics[] = {
+    {"anycast_messages", kCounter, kOfCapabilities, "chosen",
+     "Messages to one provider of a capability.", "strategy"},
+    {"multicast_messages", kCounter, kOfCapabilities, "to_all",
+     "Messages to all providers of a capability."},
+    {"provider_failovers", kCounter, kOfCapabilities, "failovers",
+     "Messages whose chosen provider was gone, so that another one got them."},
+};
+// clang-format on
+
+constexpr MetricGroup kCapabilityMetricGroups[] = {{70, kCapabilityMetrics}};
+
+}  // namespace
+
+const ModuleInterface CapabilityCommands::kInterface{.commands = kCapabilityCommands,
+                                                     .metrics = kCapabilityMetricGroups};
+
+void CapabilityCommands::report(Json& snapshot) {
+    snapshot["capabilities"] = frames_of(parts_);
+}
+
+Outcome CapabilityCommands::show_capabilities(const Page& page) {
+    const auto position = read_position(page.after);
+    if (!position) {
+        return tl::unexpected(position.error());
+    }
+    const OfferNames& names = parts_.rib.names();
+    const routing::CapabilityIndex& index = parts_.capabilities.index();
+    Json rows = Json::array();
+    std::size_t at = *position;
+    const std::size_t last = std::min<std::size_t>(names.limit(), at + kLookedAtMax);
+    for (; at < last && rows.size() < page.limit; ++at) {
+        const auto number = static_cast<std::uint32_t>(at + 1);
+        const OfferNames::Name& name = names.at(number);
+        const ProviderSet* const set = index.providers_of(number);
+        if (set == nullptr) {
+            continue;
+        }
+        rows.push_back({{"capability", name.text},
+                        {"kind", routing::name_of(name.kind)},
+                        {"providers", set->providers().size()},
+                        {"available", set->available(parts_.fib.routers())},
+                        {"available_here", set->local().size()},
+                        {"bytes", set->memory_bytes()},
+                        {"matching", state_of(parts_.patterns, number)}});
+    }
+    const routing::CapabilityCounts& counts = index.counts();
+    const CapabilitiesConfig& config = parts_.config.capabilities;
+    return Json{{"capabilities", rows},
+                {"next", next_of(at, names.limit())},
+                {"names", parts_.rib.names_held()},
+                {"names_max", config.names_max},
+                {"patterns", parts_.rib.patterns_held()},
+                {"patterns_max", config.patterns_max},
+                {"providers", parts_.rib.offers_held()},
+                {"providers_max", config.providers_max},
+                {"sets", parts_.capabilities.sets().taken()},
+                {"sets_max", parts_.capabilities.sets().capacity()},
+                {"bytes", parts_.capabilities.sets().memory_bytes()},
+                {"changes", counts.changes},
+                {"published", counts.published},
+                {"waiting", index.waiting()},
+                {"delayed", counts.delayed},
+                {"lag_ms_worst", counts.lag_ms_worst},
+                {"frames", frames_of(parts_)},
+                {"matching", matching_of(parts_.patterns)}};
+}
+
+Outcome CapabilityCommands::show_capability(const std::string& name, const Page& page, bool all) {
+    if (!routing::is_capability_name(name)) {
+        return refuse(code::usage, name + " is not a capability name");
+    }
+    const auto position = read_position(page.after);
+    if (!position) {
+        return tl::unexpected(position.error());
+    }
+    const bool offered = parts_.rib.names().find(routing::OfferKind::name, name) != 0;
+    const ProviderSet* const set = parts_.capabilities.providers(name, parts_.clock.now_ms());
+    if (set == nullptr) {
+        parts_.capabilities.discover(name, parts_.clock.now_ms());
+        return refuse(code::not_found, "no agent offers " + name);
+    }
+    const std::uint8_t flags = all ? query_flag::all_states : std::uint8_t{0};
+    const std::span<const Provider> providers = set->providers();
+    Json rows = Json::array();
+    std::size_t at = *position;
+    for (; at < providers.size() && rows.size() < page.limit; ++at) {
+        const Provider& provider = providers[at];
+        if (!is_wanted(provider, parts_.fib.routers(), flags)) {
+            continue;
+        }
+        const routing::Load load = parts_.capabilities.load(provider);
+        rows.push_back({{"agent", provider.agent.to_text()},
+                        {"router",
+                         provider.local() ? Json(nullptr)
+                                          : Json(parts_.capabilities.router_name(provider.router))},
+                        {"state", state_name(provider.state)},
+                        {"priority", provider.priority},
+                        {"weight", provider.weight},
+                        {"load_per_mille", load.per_mille},
+                        {"queue_depth", load.queue_depth}});
+    }
+    return Json{{"capability", name},
+                {"id", routing::capability_id(name).to_text()},
+                {"by", offered ? "name" : "pattern"},
+                {"providers", rows},
+                {"total", providers.size()},
+                {"available", set->available(parts_.fib.routers())},
+                {"next", next_of(at, providers.size())}};
+}
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,349 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/cluster/cluster_module.h"
+
+#include <array>
+#include <cstddef>
+#include <utility>
+
+#include "controlplane/cluster/cluster_text.h"
+#include "controlplane/cluster/keyring_file.h"
+#include "controlplane/command/parameters.h"
+#include "controlplane/config/endpoint_text.h"
+#include "controlplane/core/module_interface.h"
+#include "controlplane/core/table_watch.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+using gossip::membership::KeyAction;
+
+constexpr std::size_t kClaimsPerCycle = 256;  // takes half a millisecond if all are new routes
+
+void judge_cluster(const Json& snapshot, HealthFindings& found) {
+    if (snapshot.contains("cluster")) {
+        const Json& cluster = snapshot.at("cluster");
+        if (const Json& failed = cluster.at("members").at("failed"); failed != 0) {
+            found.warnings.push_back("failed members of the cluster: " + failed.dump() +
+                                     "; see show peers");
+        } else if (cluster.at("alone") == true) {
+            found.warnings.emplace_back("this router is alone, but has seeds; see show peers");
+        }
+    }
+}
+
+Outcome run_join(ClusterCommands& cluster, const Arguments& arguments) {
+    const EndpointText seed =
+        host_endpoint_from_text(arguments.text("seed")).value_or(EndpointText{});
+    return cluster.join({socket_address(seed.address, seed.port.value_or(cluster.port()))});
+}
+
+constexpr std::array kSeeds{
+    Parameter{"seed",
+              ValueKind::endpoint,
+              Need::required,
+              "Address of a member. Default port: that of this router."},
+};
+
+constexpr std::array kMemberOnly{
+    Parameter{"member", ValueKind::name, Need::required, "Name of a failed member."},
+};
+
+constexpr std::array kCheckOptions{
+    Parameter{"expect",
+              ValueKind::number,
+              Need::optional,
+              "Routers that the cluster has, with this one. Default: not checked."},
+};
+
+constexpr std::array kForceLeaveOptions{
+    Parameter{"prune",
+              ValueKind::flag,
+              Need::optional,
+              "Remove the member from all member lists at once."},
+};
+
+constexpr std::array kKeyOnly{
+    Parameter{"key", ValueKind::key, Need::required, "Key in base64."},
+};
+
+constexpr std::array kClusterCommands{
+    Command{"cluster check",
+            Access::monitor,
+            {},
+            kCheckOptions,
+            "Check that all members are there, and compare the route data of all routers.",
+            call<ClusterModule>([](ClusterModule& module, const Arguments& a) {
+                return module.commands().check(a.number("expect", 0));
+            })},
+    Command{"cluster force-leave",
+            Access::change,
+            kMemberOnly,
+            kForceLeaveOptions,
+            "Mark a failed member as left.",
+            call<ClusterModule>([](ClusterModule& module, const Arguments& a) {
+                return module.commands().force_leave(a.text("member"), a.has("prune"));
+            })},
+    Command{"cluster join",
+            Access::change,
+            kSeeds,
+            {},
+            "Join the cluster through one of its members.",
+            call<ClusterModule>([](ClusterModule& module, const Arguments& a) {
+                return run_join(module.commands(), a);
+            })},
+    Command{"cluster keys install",
+            Access::change,
+            kKeyOnly,
+            {},
+            "Install an encryption key on all members, without using it yet.",
+            call<ClusterModule>([](ClusterModule& module, const Arguments& a) {
+                return module.commands().keys(KeyAction::install, a.text("key"));
+            })},
+    Command{"cluster keys list",
+            Access::read,
+            {},
+            {},
+            "List the encryption keys of all members.",
+            call<ClusterModule>([](ClusterModule& module, const Arguments& a) {
+                return module.commands().keys(KeyAction::list, a.text("key"));
+            })},
+    Command{"cluster keys remove",
+            Access::change,
+            kKeyOnly,
+            {},
+            "Remove an unused encryption key from all members.",
+            call<ClusterModule>([](ClusterModule& module, const Arguments& a) {
+                return module.commands().keys(KeyAction::remove, a.text("key"));
+            })},
+    Command{"cluster keys use",
+            Access::change,
+            kKeyOnly,
+            {},
+            "Make all members encrypt with a key. All members must have it.",
+            call<ClusterModule>([](ClusterModule& module, const Arguments& a) {
+                return module.commands().keys(KeyAction::use, a.text("key"));
+            })},
+    Command{"cluster leave",
+            Access::change,
+            {},
+            {},
+            "Leave the cluster until the router restarts.",
+            call<ClusterModule>(
+                [](ClusterModule& module, const Arguments&) { return module.commands().leave(); })},
+    Command{"show claims",
+            Access::monitor,
+            kAgentOnly,
+            {},
+            "List the claims of all routers to an agent, and the one that is valid.",
+            call<ClusterModule>([](ClusterModule& module, const Arguments& a) {
+                return module.commands().show_claims(a.agent("agent"));
+            })},
+    Command{"show conflicts",
+            Access::monitor,
+            {},
+            {},
+            "Show duplicate agents, duplicate member names and inconsistent data.",
+            call<ClusterModule>([](ClusterModule& module, const Arguments&) {
+                return module.commands().show_conflicts();
+            })},
+    Command{"show gossip",
+            Access::monitor,
+            {},
+            {},
+            "Show counters of cluster messages, by type.",
+            call<ClusterModule>([](ClusterModule& module, const Arguments&) {
+                return module.commands().show_gossip();
+            })},
+    Command{"show peers",
+            Access::monitor,
+            {},
+            kPageOptions,
+            "List the members of the cluster, with their state.",
+            call<ClusterModule>([](ClusterModule& module, const Arguments& a) {
+                return module.commands().show_peers(page_of(a));
+            })},
+    Command{"show topology",
+            Access::monitor,
+            {},
+            {},
+            "Draw the routers of the cluster, with link state and agents.",
+            call<ClusterModule>([](ClusterModule& module, const Arguments&) {
+                return module.commands().show_topology();
+            })},
+    Command{"show versions",
+            Access::monitor,
+            {},
+            kPageOptions,
+            "Show how far each router's data is replicated.",
+            call<ClusterModule>([](ClusterModule& module, const Arguments& a) {
+                return module.commands().show_versions(page_of(a));
+            })},
+};
+
+constexpr MetricSource kOfCluster{"/cluster"};
+
+// clang-format off
+constexpr Metric kClusterMetrics[] = {
+    {"cluster_members", kGauge, kOfCluster, "members", "Members of the cluster.", "status"},
+    {"cluster_sessions", kGauge, kOfCluster, "sessions",
+     "Routers with which this one exchanges routes."},
+};
+// clang-format on
+
+constexpr MetricGroup kClusterMetricGroups[] = {{130, kClusterMetrics}};
+
+}  // namespace
+
+const ModuleInterface ClusterModule::kInterface{
+    .commands = kClusterCommands,
+    .metrics = kClusterMetricGroups,
+    .health = judge_cluster,
+    .when_absent = "this router is not in a cluster ([cluster] address)"};
+
+tl::expected<std::unique_ptr<ClusterModule>, std::string> ClusterModule::open(const Parts& parts) {
+    const Config& config = parts.config;
+    ClusterStart start;
+    // Without a store the random part tells this run from earlier ones. If peers know a higher
+    // generation, the router begins a new one above it.
+    start.generation = {parts.store.generation_counter(), routing::KeyHash::random_key().words[0]};
+    start.fabric =
+        *cluster_fabric_address(config);  // a configuration without this address is refused
+    start.second_fabric = second_fabric_address(config);
+    start.fabric_port = config.dataplane.udp_port;
+    start.random_seed = routing::KeyHash::random_key().words[0];
+    start.wall_ahead_ms = parts.clock.wall_ahead_ms();
+    if (!config.cluster.keyring.empty()) {
+        auto keys = read_keyring(config.cluster.keyring);
+        if (!keys) {
+            return tl::unexpected(keys.error());
+        }
+        start.keys = std::move(*keys);
+    }
+    auto opened = Cluster::open(config.cluster, cluster_node(config), start, parts.clock.now_ms());
+    if (!opened) {
+        return tl::unexpected(opened.error());
+    }
+    return std::unique_ptr<ClusterModule>(new ClusterModule(parts, std::move(*opened)));
+}
+
+// From now on local agents are claimed, and claims of other routers are used.
+ClusterModule::ClusterModule(const Parts& parts, std::unique_ptr<Cluster> cluster)
+    : parts_(parts),
+      applied_(parts.config.cluster),
+      cluster_(std::move(cluster)),
+      agent_loads_(parts.fib),
+      cluster_routes_(
+          std::make_unique<ClusterRoutes>(ClusterRoutes::Parts{cluster_->routes(),
+                                                               parts.rib,
+                                                               parts.fib_writer,
+                                                               parts.router_table,
+                                                               agent_loads_,
+                                                               parts.fib_maintenance.discovery(),
+                                                               parts.agents.capabilities(),
+                                                               parts.config},
+                                          ClusterRoutes::Options{})),
+      source_({parts.config, parts.clock, *cluster_, *cluster_routes_}),
+      commands_(source_, parts.events) {
+    parts.agents.registrar().ask(*cluster_routes_);
+    parts.agents.on_registered(
+        [this](const routing::AgentId& agent) { cluster_routes_->registered(agent); });
+    parts.ownership.join(*cluster_routes_);
+    parts.paths.on_change([this](std::uint16_t slot, bool reached, std::uint64_t now_ms) {
+        if (const auto router = cluster_routes_->router_at(slot)) {
+            cluster_->set_reached(*router, reached, now_ms);
+        }
+    });
+}
+
+tl::expected<void, std::string> ClusterModule::configure(const Config& config,
+                                                         std::uint64_t /*now_ms*/) {
+    if (applied_ != config.cluster) {
+        applied_ = config.cluster;
+        cluster_->set_config(applied_);
+    }
+    return {};
+}
+
+bool ClusterModule::poll(Phase phase, std::uint64_t now_ms) {
+    switch (phase) {
+        case Phase::collect:
+            return serve_cluster(now_ms);
+        case Phase::timers:
+            for (const auto& message : cluster_->routes().take_holder_messages()) {
+                parts_.ownership.take(message, now_ms);
+            }
+            return false;
+        case Phase::upkeep:
+            return serve_sockets(now_ms);
+        case Phase::every_second:
+            cluster_->follow_wall_clock(parts_.clock.wall_ahead_ms());
+            return false;
+        default:
+            return false;
+    }
+}
+
+void ClusterModule::add_wakers(std::vector<Waker>& wakers) const {
+    wakers.push_back({.fd = cluster_->epoll_fd()});
+}
+
+void ClusterModule::contribute(dataplane::ForwardingState& state) const {
+    state.asks_routers = true;
+}
+
+void ClusterModule::report(Json& snapshot) {
+    Json& cluster = snapshot["cluster"] = *commands_.show_gossip();
+    cluster["alone"] = cluster["members"]["alive"] <= 1 && !parts_.config.cluster.seeds.empty();
+}
+
+void ClusterModule::begin_drain(std::uint64_t now_ms) {
+    cluster_->membership().announce_leave(now_ms);
+}
+
+void ClusterModule::release() {
+    cluster_routes_.reset();
+    cluster_.reset();
+}
+
+void ClusterModule::leave(std::uint64_t now_ms) {
+    cluster_->membership().leave(now_ms);
+    static_cast<void>(cluster_->turn(now_ms));  // sends it
+}
+
+// Handles everything that the cluster has reported since the last cycle.
+bool ClusterModule::serve_cluster(std::uint64_t now_ms) {
+    const auto routers = cluster_->take_router_changes();
+    const auto events = cluster_->take_route_events();
+    const auto misrouted = parts_.fib_maintenance.take_misrouted();
+    const ClusterRoutes::Done done =
+        cluster_routes_->turn({.routers = routers,
+                               .events = events,
+                               .misrouted = misrouted,
+                               .now_ms = now_ms,
+                               .claims_ms = cluster_->claims_ms(now_ms),
+                               .budget = kClaimsPerCycle,
+                               .next_hops_pending = parts_.publisher.is_stale()});
+    parts_.publisher.invalidate_if(done.routers_changed);
+    for (const gossip::claims::Event& event : events) {
+        commands_.note(event);
+    }
+    return done.more;
+}
+
+bool ClusterModule::serve_sockets(std::uint64_t now_ms) {
+    const bool more = cluster_->turn(now_ms);
+    for (const gossip::membership::MemberEvent& event : cluster_->take_member_events()) {
+        commands_.note(event);
+    }
+    watch_table(claims_alarm_,
+                {.name = "table of claims",
+                 .used = cluster_->routes().store().counted(),
+                 .capacity = parts_.config.cluster.claims_max,
+                 .key = "[cluster] claims_max",
+                 .when_full = "new agents are refused, except at routers with few agents",
+                 .advice = "raise claims_max at all routers and restart them one by one"});
+    return more;
+}
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// ClusterModule: joins the cluster, claims the local agents, and applies the claims of other
+// routers to the tables. It exists only with an address in [cluster]. Control thread only.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "controlplane/agents/agents_module.h"
+#include "controlplane/cluster/agent_loads.h"
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_commands.h"
+#include "controlplane/cluster/cluster_routes.h"
+#include "controlplane/cluster/live_cluster.h"
+#include "controlplane/command/event_log.h"
+#include "controlplane/core/control_clock.h"
+#include "controlplane/core/module.h"
+#include "controlplane/core/publisher.h"
+#include "controlplane/identity/ownership.h"
+#include "controlplane/memory/table_alarm.h"
+#include "controlplane/routes/fib_maintenance.h"
+#include "controlplane/routes/paths_module.h"
+#include "controlplane/store/store_module.h"
+
+namespace posthaste::controlplane {
+
+class ClusterModule final : public Module {
+  public:
+    struct Parts {
+        const Config& config;
+        const ControlClock& clock;
+        routing::Fib& fib;
+        routing::Rib& rib;
+        Publisher& publisher;
+        EventLog& events;
+        const StoreModule& store;
+        FibMaintenance& fib_maintenance;
+        routing::FibWriter& fib_writer;
+        RouterTable& router_table;
+        PathsModule& paths;
+        Ownership& ownership;
+        AgentsModule& agents;
+    };
+
+    static const ModuleInterface kInterface;
+
+    [[nodiscard]] static tl::expected<std::unique_ptr<ClusterModule>, std::string> open(
+        const Parts& parts);
+
+    [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
+                                                            std::uint64_t now_ms) override;
+    [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+    void add_wakers(std::vector<Waker>& wakers) const override;
+    void contribute(dataplane::ForwardingState& state) const override;
+    void report(Json& snapshot) override;
+    // Tells the other routers that this one is about to leave.
+    void begin_drain(std::uint64_t now_ms) override;
+    void release() override;
+
+    // Tells them that it has left.
+    void leave(std::uint64_t now_ms);
+
+    [[nodiscard]] Cluster& cluster() noexcept { return *cluster_; }
+
+    [[nodiscard]] ClusterCommands& commands() noexcept { return commands_; }
+
+  private:
+    ClusterModule(const Parts& parts, std::unique_ptr<Cluster> cluster);
+    // True: there is more to do at once.
+    [[nodiscard]] bool serve_cluster(std::uint64_t now_ms);
+    // The same, for the sockets.
+    [[nodiscard]] bool serve_sockets(std::uint64_t now_ms);
+
+    Parts parts_;
+    ClusterConfig applied_;  // the settings that cluster_ has
+    std::unique_ptr<Cluster> cluster_;
+    FibLoads agent_loads_;
+    std::unique_ptr<ClusterRoutes> cluster_routes_;
+    LiveCluster source_;
+    ClusterCommands commands_;
+    TableAlarm claims_alarm_;
+};
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,274 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/core/workers.h"
+
+#include <rte_launch.h>
+#include <rte_lcore.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "controlplane/config/queue_owners.h"
+#include "controlplane/core/module_interface.h"
+#include "controlplane/memory/process_memory.h"
+#include "controlplane/process/eal.h"
+#include "controlplane/process/log.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+// The argument of a worker's lcore.
+struct LcoreEntry {
+    dataplane::Worker* worker;
+    const std::atomic<bool>* stop;
+};
+
+int run_worker(void* argument) {
+    const std::unique_ptr<LcoreEntry> entry(static_cast<LcoreEntry*>(argument));
+    entry->worker->run(*entry->stop);
+    return 0;
+}
+
+std::unique_ptr<routing::Resolver> create_resolver(const Workers::Parts& parts, unsigned worker) {
+    routing::ResolverOptions options = resolver_options(parts.config, parts.plan);
+    // Prefer memory of the lcore's NUMA node.
+    options.socket = static_cast<int>(rte_lcore_to_socket_id(lcore_of_worker(worker)));
+    auto resolver = routing::Resolver::create(parts.tables.fib(), options);
+    if (resolver == nullptr) {
+        options.socket = -1;
+        resolver = routing::Resolver::create(parts.tables.fib(), options);
+    }
+    return resolver;
+}
+
+constexpr std::uint32_t kLinesPerKilobyte = 1024 / sizeof(routing::RouteCache::Line);
+
+double seconds_of_cycles(const ControlClock& clock, std::uint64_t cycles) {
+    return static_cast<double>(cycles) / static_cast<double>(clock.coarse().cycles_per_ms) / 1e3;
+}
+
+Json worker_values(const Workers& workers,
+                   const ControlClock& clock,
+                   std::span<const StallWatch> stalls) {
+    Json rows = Json::array();
+    for (std::size_t i = 0; i < workers.size(); ++i) {
+        const dataplane::Worker& worker = workers[i];
+        rows.push_back(
+            {{"worker", i},
+             {"stalled", stalls[i].is_stalled()},
+             {"busy_seconds", seconds_of_cycles(clock, worker.counters().busy_cycles.read())},
+             {"lookups",
+              {{"cache", worker.lookups().hit_positive.read()},
+               {"table", worker.lookups().found.read()},
+               {"unknown", worker.lookups().unknown.read()}}}});
+    }
+    return rows;
+}
+
+Json lookup_histogram(const Workers& workers, std::size_t answer) {
+    using routing::LookupTimes;
+    constexpr unsigned kFirstBucket = 4;  // up to 16 ns
+    Json buckets = Json::array();
+    std::uint64_t count = 0;
+    for (unsigned bits = 0; bits < LookupTimes::kBuckets; ++bits) {
+        for (const auto& worker : workers) {
+            count += worker->lookups().times[answer].ns.bucket[bits].read();
+        }
+        if (bits >= kFirstBucket && bits + 1 < LookupTimes::kBuckets) {
+            buckets.push_back({static_cast<double>(1U << bits) / 1e9, count});
+        }
+    }
+    std::uint64_t sum_ns = 0;
+    for (const auto& worker : workers) {
+        sum_ns += worker->lookups().times[answer].sum_ns.read();
+    }
+    return {{"buckets", std::move(buckets)},
+            {"count", count},
+            {"sum", static_cast<double>(sum_ns) / 1e9}};
+}
+
+void judge_workers(const Json& snapshot, HealthFindings& found) {
+    for (const Json& worker : snapshot.at("workers")) {
+        if (worker.at("stalled") == true) {
+            found.critical.push_back("worker " + worker.at("worker").dump() +
+                                     " hangs; restart the router");
+        }
+    }
+}
+
+constexpr MetricSource kByWorker{"/workers", "worker", "worker"};
+constexpr MetricSource kByAnswer{"/lookup_times", "answer", "answer"};
+
+// clang-format off
+constexpr Metric kMessageMetrics[] = {
+    {"messages", kCounter, kOfRouter, "messages", "Messages forwarded."},
+};
+// clang-format on
+
+// clang-format off
+constexpr Metric kWorkerMetrics[] = {
+    {"worker_stalled", kGauge, kByWorker, "stalled", "1 if the worker hangs."},
+    {"worker_busy_seconds", kCounter, kByWorker, "busy_seconds",
+     "Time in which the worker moved frames. Its rate is the worker's load."},
+    {"lookups", kCounter, kByWorker, "lookups",
+     "Ids looked up: found in the route cache, found in the table, or unknown.", "result"},
+    {"lookup_duration_seconds", MetricType::histogram, kByAnswer, "seconds",
+     "Time of a single lookup, by its answer: cache, local, remote, unknown or capability. Each "
+     "worker times at most one lookup a millisecond."},
+};
+// clang-format on
+
+constexpr MetricGroup kWorkerMetricGroups[] = {{40, kMessageMetrics}, {60, kWorkerMetrics}};
+
+}  // namespace
+
+const ModuleInterface Workers::kInterface{.metrics = kWorkerMetricGroups, .health = judge_workers};
+
+tl::expected<void, std::string> Workers::create(std::span<const DeviceQueues> devices,
+                                                const routing::ProviderSets& providers) {
+    const Config& config = parts_.config;
+    if (const std::string idle = workers_without_queue(config); !idle.empty()) {
+        log_warning(idle);
+    }
+    for (unsigned id = 0; id < config.dataplane.workers; ++id) {
+        dataplane::WorkerOptions options = worker_options(config);
+        assign_queues(options, id, config, devices);
+        options.clock = parts_.clock.coarse();
+        options.pool = parts_.pools.frames.get();
+        options.control = options.sockets.empty() ? nullptr : &wake_control_;
+        const std::uint64_t before = eal_memory().taken;
+        auto resolver = create_resolver(parts_, id);
+        if (resolver == nullptr) {
+            return tl::unexpected("worker " + std::to_string(id) +
+                                  ": no memory for a route cache of " +
+                                  std::to_string(parts_.plan.cache_lines / kLinesPerKilobyte) +
+                                  " KiB ([lookup] cache_kb)");
+        }
+        cache_bytes_ += eal_memory().taken - before;
+        workers_.push_back(std::make_unique<dataplane::Worker>(options,
+                                                               parts_.publisher.published(),
+                                                               parts_.tables.fib(),
+                                                               providers,
+                                                               parts_.tables.qsbr(),
+                                                               std::move(resolver)));
+    }
+    stalls_.resize(workers_.size());
+    return {};
+}
+
+void Workers::launch() {
+    running_ = true;
+    for (const auto& worker : workers_) {
+        auto entry = std::make_unique<LcoreEntry>(LcoreEntry{worker.get(), &stop_});
+        rte_eal_remote_launch(run_worker, entry.release(), lcore_of_worker(worker->id()));
+    }
+}
+
+void Workers::join() {
+    if (!running_) {
+        return;
+    }
+    stop_.store(true, std::memory_order_relaxed);
+    for (const auto& worker : workers_) {
+        worker->wake();
+    }
+    rte_eal_mp_wait_lcore();
+    running_ = false;
+}
+
+void Workers::destroy() {
+    join();
+    workers_.clear();
+}
+
+tl::expected<void, std::string> Workers::configure(const Config& config, std::uint64_t /*now_ms*/) {
+    for (const auto& worker : workers_) {
+        worker->set_ttls(
+            config.lookup.local_ttl_ms, config.lookup.remote_ttl_ms, config.lookup.negative_ttl_ms);
+    }
+    return {};
+}
+
+bool Workers::poll(Phase phase, std::uint64_t now_ms) {
+    if (phase == Phase::upkeep) {
+        watch_stalls(now_ms);
+    }
+    return false;
+}
+
+void Workers::add_wakers(std::vector<Waker>& wakers) const {
+    wakers.push_back({.fd = wake_control_.fd(), .is_read = false});
+}
+
+std::uint64_t Workers::received() const noexcept {
+    std::uint64_t sum = 0;
+    for (const auto& worker : workers_) {
+        for (const dataplane::PortCounters& port : worker->counters().port) {
+            sum += port.received.read();
+        }
+    }
+    return sum;
+}
+
+std::uint64_t Workers::in_flight() const {
+    std::uint64_t sum = 0;
+    for (const auto& worker : workers_) {
+        for (const dataplane::PortCounters& port : worker->counters().port) {
+            sum += port.backlog.read();
+        }
+        sum += worker->inject().size();
+        for (unsigned c = 0; c < dataplane::kPuntClassCount; ++c) {
+            sum += worker->punts(static_cast<dataplane::PuntClass>(c)).size();
+        }
+    }
+    return sum;
+}
+
+std::uint64_t Workers::messages() const noexcept {
+    std::uint64_t sum = 0;
+    for (const auto& worker : workers_) {
+        for (const dataplane::Counter& count : worker->counters().performatives) {
+            sum += count.read();
+        }
+    }
+    return sum;
+}
+
+void Workers::watch_stalls(std::uint64_t now_ms) {
+    if (now_ms - stalls_observed_ms_ < StallWatch::kIntervalMs) {
+        return;
+    }
+    const std::uint64_t passed_ms = now_ms - std::exchange(stalls_observed_ms_, now_ms);
+    for (std::size_t i = 0; i < stalls_.size(); ++i) {
+        const bool was_stalled = stalls_[i].is_stalled();
+        stalls_[i].observe(workers_[i]->counters().loops.read(), passed_ms);
+        if (stalls_[i].is_stalled() && !was_stalled) {
+            log_error("worker " + std::to_string(i) +
+                      " hangs, and its queues are not served; restart the router, or stop what "
+                      "else runs on CPU " +
+                      std::to_string(parts_.cpus[i + 1]));
+        } else if (was_stalled && !stalls_[i].is_stalled()) {
+            log_notice("worker " + std::to_string(i) + " runs again");
+        }
+    }
+}
+
+Outcome Workers::liveness() const {
+    const auto stalled = std::ranges::find_if(stalls_, &StallWatch::is_stalled);
+    if (stalled != stalls_.end()) {
+        return refuse(code::failed,
+                      "worker " + std::to_string(stalled - stalls_.begin()) + " hangs");
+    }
+    return Json();
+}
+
+void Workers::report(Json& snapshot) {
+    snapshot["router"]["messages"] = messages();
+    snapshot["workers"] = worker_values(*this, parts_.clock, stalls_);
+    for (std::size_t i = 0; i < routing::kLookupAnswerNames.size(); ++i) {
+        snapshot["lookup_times"].push_back(
+            {{"answer", routing::kLookupAnswerNames[i]}, {"seconds", lookup_histogram(*this, i)}});
+    }
+}
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// IdentityModule: decides who may have an id. It probes the holders of contested ids, and has the
+// commands about tenants and owners. Control thread only.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <tl/expected.hpp>
+#include <utility>
+
+#include "controlplane/command/event_log.h"
+#include "controlplane/core/control_clock.h"
+#include "controlplane/core/frame_io.h"
+#include "controlplane/core/module.h"
+#include "controlplane/core/publisher.h"
+#include "controlplane/core/tables.h"
+#include "controlplane/core/workers.h"
+#include "controlplane/identity/authenticator.h"
+#include "controlplane/identity/ownership.h"
+#include "controlplane/neighbours/neighbours_module.h"
+#include "controlplane/ports/ports.h"
+
+namespace posthaste::controlplane {
+
+class IdentityModule final : public Module {
+  public:
+    struct Parts {
+        const Config& config;
+        const ControlClock& clock;
+        Tables& tables;
+        const Publisher& publisher;
+        const Workers& workers;
+        FrameIo& io;
+        EventLog& events;
+        const Ports& ports;
+        NeighboursModule& neighbours;
+    };
+
+    // Serves a request again whose contest is over.
+    using Decided = std::function<void(OwnershipOutput::Request& request, std::uint64_t now_ms)>;
+
+    static const ModuleInterface kInterface;
+
+    explicit IdentityModule(const Parts& parts);
+
+    [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
+                                                            std::uint64_t now_ms) override;
+    [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+
+    [[nodiscard]] bool is_work_pending() const override { return ownership_.contests() > 0; }
+
+    void contribute(dataplane::ForwardingState& state) const override;
+    void report(Json& snapshot) override;
+
+    void begin_drain(std::uint64_t /*now_ms*/) override { ownership_.set_draining(); }
+
+    void on_decided(Decided serve) { decided_ = std::move(serve); }
+
+    [[nodiscard]] Ownership& ownership() noexcept { return ownership_; }
+
+    [[nodiscard]] Authenticator& authenticator() noexcept { return authenticator_; }
+
+    // {tenants: [{tenant, agents, agents_max: number|null, refused: registrations with a valid
+    // token, ports, ids, capabilities}], secrets: [{tenant, secret: its place in the file, id: as
+    // tokens name it, tokens}]}. refused and tokens count since the rules of identity last changed.
+    [[nodiscard]] Outcome show_tenants();
+
+    // {agent, key_id: the id follows from a key, released, conflict: the last one, string|null,
+    // conflict_ago_ms: number|null, holders: [{router, router_down, key: fingerprint|null, tenant,
+    // port, endpoint: string|null (at another router)}]}
+    [[nodiscard]] Outcome show_owner(const routing::AgentId& agent);
+
+    // {agent, for_ms, outcome: "released"}
+    [[nodiscard]] Outcome release_id(const routing::AgentId& agent);
+
+  private:
+    void serve_contests(std::uint64_t now_ms);
+    void send_probe(const OwnershipOutput::Probe& probe);
+
+    Parts parts_;
+    Ownership ownership_;
+    Authenticator authenticator_;
+    Decided decided_ = [](OwnershipOutput::Request&, std::uint64_t) {};
+};
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,357 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/monitoring/memory_module.h"
+
+#include <rte_mempool.h>
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "controlplane/core/module_interface.h"
+#include "controlplane/memory/process_memory.h"
+#include "controlplane/process/log.h"
+#include "dataplane/ports/pool.h"
+#include "routing/base/malloc_bytes.h"
+#include "routing/memory_estimate.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+// Planned and actual size. The error is in percent of the plan, or null if one of them is
+// unknown.
+Json table_row(const char* name, const Json& planned, const Json& taken) {
+    Json error = nullptr;
+    if (planned.is_number() && taken.is_number() && taken.get<std::uint64_t>() > 0) {
+        const auto truth = taken.get<double>();
+        error = static_cast<double>(
+                    static_cast<std::int64_t>((planned.get<double>() - truth) / truth * 1'000)) /
+                10;
+    }
+    return {
+        {"table", name}, {"planned_bytes", planned}, {"bytes", taken}, {"error_percent", error}};
+}
+
+Json with_use(Json row, std::uint64_t used, std::uint64_t capacity) {
+    row["used"] = used;
+    row["capacity"] = capacity;
+    return row;
+}
+
+Json pool_row(const char* name,
+              const rte_mempool* pool,
+              std::uint64_t planned,
+              std::uint64_t taken) {
+    Json row = table_row(name, planned, taken);
+    const std::uint32_t in_use = dataplane::pool_in_use(pool);
+    return {{"pool", name},
+            {"planned_bytes", planned},
+            {"bytes", taken},
+            {"error_percent", row["error_percent"]},
+            {"size", pool->size},
+            {"in_use", in_use},
+            {"available", pool->size - in_use}};
+}
+
+// The rings of one kind, summed over all workers.
+template <typename Ring>
+Json ring_row(const MemoryModule::Parts& parts, const char* name, Ring ring) {
+    std::uint64_t used = 0;
+    std::uint64_t capacity = 0;
+    for (const auto& worker : parts.workers) {
+        used += ring(*worker).size();
+        capacity += ring(*worker).capacity();
+    }
+    return {{"ring", name}, {"used", used}, {"capacity", capacity}};
+}
+
+Json ring_rows(const MemoryModule::Parts& parts) {
+    using dataplane::PuntClass;
+    using dataplane::Worker;
+    Json rows = Json::array();
+    constexpr std::array<std::pair<const char*, PuntClass>, 5> punts = {{
+        {"punted path replies", PuntClass::path_reply},
+        {"punted to neighbours", PuntClass::neighbour},
+        {"punted registrations", PuntClass::registration},
+        {"punted to be held", PuntClass::hold},
+        {"punted capabilities", PuntClass::capability},
+    }};
+    static_assert(punts.size() == dataplane::kPuntClassCount);
+    for (const auto& [name, of] : punts) {
+        rows.push_back(ring_row(
+            parts, name, [of = of](Worker & w) -> auto& { return w.punts(of); }));
+    }
+    rows.push_back(ring_row(
+        parts, "injected", [](Worker & w) -> auto& { return w.inject(); }));
+    rows.push_back(ring_row(
+        parts, "wanted agents", [](Worker & w) -> auto& { return w.discovery_ring(); }));
+    rows.push_back(ring_row(
+        parts, "route uses", [](Worker & w) -> auto& { return w.sample_ring(); }));
+    rows.push_back(ring_row(
+        parts, "expected agents", [](Worker & w) -> auto& { return w.warm_up_ring(); }));
+    return rows;
+}
+
+// The average size of capabilities and names of the agents, from a sample.
+routing::AgentShape shape_of(const routing::Rib& rib) {
+    constexpr std::size_t kLookedAt = 1'000;
+    const std::size_t records = std::max<std::size_t>(rib.agents().size() + rib.routes().size(), 1);
+    std::size_t bytes = 0;
+    std::size_t count = 0;
+    for (auto at = rib.agents().begin(); at != rib.agents().end() && count < kLookedAt; ++at) {
+        bytes += at->second.registration.name.size();
+        ++count;
+    }
+    return {.name_bytes = bytes / std::max<std::size_t>(count, 1),
+            .capabilities = (rib.offers_held() - rib.offers_claimed() + records / 2) / records};
+}
+
+Json caches_row(const MemoryModule::Parts& parts) {
+    std::uint64_t caches = 0;
+    std::uint64_t caches_on = 0;
+    for (const auto& worker : parts.workers) {
+        caches += worker->cache_bytes() != 0 ? 1 : 0;
+        caches_on += worker->lookups().cache_on.read();
+    }
+    return with_use(table_row("route caches", parts.plan.route_caches, parts.workers.cache_bytes()),
+                    caches_on,
+                    caches);
+}
+
+Json conversations_row(const MemoryModule::Parts& parts) {
+    std::uint64_t bytes = 0;
+    std::uint64_t held = 0;
+    std::uint64_t room = 0;
+    for (const auto& worker : parts.workers) {
+        bytes += worker->conversation_bytes();
+        held += worker->counters().capability.held.read();
+        room += worker->conversations_max();
+    }
+    return with_use(table_row("conversations", parts.plan.conversations, bytes), held, room);
+}
+
+Json table_rows(const MemoryModule::Parts& parts, std::uint64_t empty_heap) {
+    const auto* const claims = parts.cluster == nullptr ? nullptr : &parts.cluster->claims();
+    const MemoryPlan& plan = parts.plan;
+    const auto local = static_cast<std::uint32_t>(parts.tables.rib().agents().size());
+    const auto remote = static_cast<std::uint32_t>(parts.tables.rib().routes().size());
+    // With few agents their memory cannot be told from the rest of the heap.
+    constexpr std::uint64_t kSeen = 8 * 1024 * 1024;
+    const std::uint64_t records =
+        routing::estimate_rib(local, remote, shape_of(parts.tables.rib()));
+    const std::uint64_t heap = heap_memory().allocated;
+    const std::uint64_t sets = parts.capabilities.sets().memory_bytes();
+    const std::uint64_t patterns = parts.patterns.directory().table().bytes();
+    const routing::PolicySet* const policies = parts.policies.current().get();
+    // One scratch space for each worker and one for operators.
+    const std::uint64_t rules =
+        policies == nullptr
+            ? 0
+            : policies->database_bytes() + (parts.workers.size() + 1) * policies->scratch_bytes();
+    const std::uint64_t claimed = claims == nullptr ? 0 : claims->bytes();
+    const std::uint64_t before = empty_heap + parts.capabilities.sets().allocated_bytes() +
+                                 routing::malloc_bytes(parts.router_table.file_routes_bytes()) +
+                                 patterns + rules + claimed;
+    const std::uint64_t grown = heap > before ? heap - before : 0;
+    Json rows = Json::array();
+    rows.push_back(with_use(table_row("fib", plan.fib, parts.tables.fib_bytes()),
+                            parts.tables.fib().count(),
+                            parts.tables.fib().capacity()));
+    rows.push_back(with_use(
+        table_row("second index", plan.rekey, nullptr), parts.tables.fib().rekeying() ? 1 : 0, 1));
+    rows.push_back(caches_row(parts));
+    rows.push_back(
+        with_use(table_row("records", records, records >= kSeen ? Json(grown) : Json(nullptr)),
+                 parts.tables.rib().route_count(),
+                 parts.config.agents.agents_max));
+    rows.push_back(with_use(table_row("providers",
+                                      parts.capabilities.sets().planned_bytes(),
+                                      sets == 0 ? Json(nullptr) : Json(sets)),
+                            parts.tables.rib().offers_held(),
+                            parts.config.capabilities.providers_max));
+    rows.push_back(with_use(table_row("capability names", nullptr, nullptr),
+                            parts.tables.rib().names_held(),
+                            parts.config.capabilities.names_max));
+    rows.push_back(conversations_row(parts));
+    rows.push_back(with_use(table_row("patterns", nullptr, patterns),
+                            parts.tables.rib().patterns_held(),
+                            parts.config.capabilities.patterns_max));
+    rows.push_back(with_use(table_row("policy rules", nullptr, rules),
+                            policies == nullptr ? 0 : policies->rule_count(),
+                            routing::kPolicyRulesMax));
+    rows.push_back(with_use(table_row("neighbours", nullptr, nullptr),
+                            parts.neighbours.count(),
+                            parts.config.neighbours.neighbours_max));
+    rows.push_back(with_use(table_row("held frames", nullptr, nullptr),
+                            parts.neighbours.held_count(),
+                            parts.config.neighbours.held_max));
+    if (claims != nullptr) {
+        constexpr std::uint64_t kChunk = gossip::claims::Chunked<gossip::claims::Slot>::kChunk;
+        const std::uint64_t chunks = (claims->used() + kChunk - 1) / kChunk;
+        rows.push_back(with_use(table_row("claims", chunks * kChunk * kClaimBytes, claims->bytes()),
+                                claims->used(),
+                                claims->slots_max()));
+    }
+    return rows;
+}
+
+// What the agents of each edge port have taken of the tables that ports share.
+Json share_rows(const MemoryModule::Parts& parts) {
+    Json rows = Json::array();
+    for (std::size_t i = 0; i < parts.config.ports.size(); ++i) {
+        if (parts.config.ports[i].role != dataplane::Role::edge) {
+            continue;
+        }
+        const auto port = static_cast<std::uint16_t>(i);
+        for (std::size_t table = 0; table < routing::kSharedTables; ++table) {
+            const auto shared = static_cast<routing::Shared>(table);
+            rows.push_back({{"port", parts.config.ports[i].name},
+                            {"table", routing::name_of(shared)},
+                            {"used", parts.tables.rib().taken_by_port(shared, port)},
+                            {"room", parts.tables.rib().room_for_port(shared, port)}});
+        }
+    }
+    return rows;
+}
+
+// The tables that refuse entries when they are full. Caches are full all the time.
+Json limited_tables(const Json& memory) {
+    constexpr std::array<std::string_view, 5> kLimited = {
+        "providers", "capability names", "patterns", "neighbours", "claims"};
+    Json rows = Json::array({memory["routes"]});
+    rows[0]["table"] = "routes";
+    for (const Json& table : memory["tables"]) {
+        if (std::ranges::count(kLimited, table["table"].get<std::string>()) > 0) {
+            rows.push_back(table);
+        }
+    }
+    return rows;
+}
+
+void judge_memory(const Json& snapshot, HealthFindings& found) {
+    if (snapshot.at("router").at("memory_low") == true) {
+        found.critical.emplace_back("memory is short, so new agents are refused; see show memory");
+    }
+    for (const Json& table : snapshot.at("tables")) {
+        const auto used = table.at("used").get<std::uint64_t>();
+        const auto capacity = table.at("capacity").get<std::uint64_t>();
+        if (capacity > 0 && used * 100 >= capacity * TableAlarm::kFillingPercent) {
+            (used >= capacity ? found.critical : found.warnings)
+                .push_back("the table of " + table.at("table").get<std::string>() + " has " +
+                           std::to_string(used) + " of " + std::to_string(capacity) +
+                           " entries; see show memory");
+        }
+    }
+}
+
+constexpr std::array kMemoryCommands{
+    Command{"show memory",
+            Access::monitor,
+            {},
+            {},
+            "Show planned and used memory of tables, pools and the process.",
+            call<&MemoryModule::show_memory>()},
+};
+
+constexpr MetricSource kOfProcess{"/memory/process"};
+constexpr MetricSource kByTable{"/tables", "table", "table"};
+constexpr MetricSource kByPool{"/memory/pools", "pool", "pool"};
+constexpr MetricSource kByRing{"/memory/rings", "ring", "ring"};
+
+// clang-format off
+constexpr Metric kProcessMetrics[] = {
+    {"memory_low", kGauge, kOfRouter, "memory_low",
+     "1 while new agents are refused for lack of memory."},
+    {"resident_bytes", kGauge, kOfProcess, "resident_bytes", "Resident memory of the process."},
+    {"heap_bytes", kGauge, kOfProcess, "heap_allocated_bytes", "Memory allocated from the heap."},
+};
+// clang-format on
+
+// clang-format off
+constexpr Metric kTableMetrics[] = {
+    {"table_entries", kGauge, kByTable, "used", "Entries of a table."},
+    {"table_capacity", kGauge, kByTable, "capacity", "Entries at which a table refuses new ones."},
+    {"pool_buffers_in_use", kGauge, kByPool, "in_use", "Frame buffers in use."},
+    {"pool_buffers", kGauge, kByPool, "size", "Frame buffers of a pool."},
+    {"ring_entries", kGauge, kByRing, "used",
+     "Entries of the rings between the workers and the control thread."},
+    {"ring_capacity", kGauge, kByRing, "capacity", "Capacity of those rings."},
+};
+// clang-format on
+
+constexpr MetricGroup kMemoryMetricGroups[] = {{30, kProcessMetrics}, {110, kTableMetrics}};
+
+}  // namespace
+
+const ModuleInterface MemoryModule::kInterface{
+    .commands = kMemoryCommands, .metrics = kMemoryMetricGroups, .health = judge_memory};
+
+MemoryModule::MemoryModule(const Parts& parts)
+    : parts_(parts), empty_heap_(heap_memory().allocated) {}
+
+bool MemoryModule::poll(Phase phase, std::uint64_t /*now_ms*/) {
+    if (phase == Phase::upkeep) {
+        watch_memory();
+    }
+    return false;
+}
+
+void MemoryModule::report(Json& snapshot) {
+    Json memory = *show_memory();
+    snapshot["router"]["memory_low"] = memory_alarm_;
+    snapshot["tables"] = limited_tables(memory);
+    snapshot["memory"] = std::move(memory);
+}
+
+void MemoryModule::watch_memory() {
+    if (parts_.memory_guard.low() == memory_alarm_) {
+        return;
+    }
+    memory_alarm_ = !memory_alarm_;
+    if (memory_alarm_) {
+        log_error(parts_.memory_guard.cause() +
+                  "; new agents are refused until there is more, forwarding continues");
+    } else {
+        log_notice("there is enough memory again");
+    }
+}
+
+Outcome MemoryModule::show_memory() {
+    const EalMemory eal = eal_memory();
+    const HeapMemory heap = heap_memory();
+    Json pools = Json::array();
+    pools.push_back(pool_row(
+        "frames", parts_.pools.frames.get(), parts_.plan.frame_pool, parts_.pools.frames_bytes));
+    pools.push_back(pool_row("control",
+                             parts_.pools.control.get(),
+                             parts_.plan.control_pool,
+                             parts_.pools.control_bytes));
+    return Json{{"routes",
+                 {{"used", parts_.fib_writer.agents()},
+                  {"capacity", parts_.config.agents.agents_max},
+                  {"full", parts_.table_alarm.raised()},
+                  {"times_full", parts_.table_alarm.times()},
+                  {"retired", parts_.tables.fib().retired_count()},
+                  {"retired_max", parts_.tables.fib().slack_count()},
+                  {"spilled", parts_.tables.fib().index().spilled_count()},
+                  {"rekeying", parts_.tables.fib().rekeying()}}},
+                {"tables", table_rows(parts_, empty_heap_)},
+                {"shares", share_rows(parts_)},
+                {"pools", pools},
+                {"rings", ring_rows(parts_)},
+                {"process",
+                 {{"resident_bytes", resident_bytes()},
+                  {"eal_planned_bytes", parts_.plan.total_bytes()},
+                  {"eal_bytes", eal.taken},
+                  {"eal_total_bytes", eal.total},
+                  {"hugepages", parts_.config.eal.hugepages},
+                  {"heap_planned_bytes", parts_.plan.heap},
+                  {"heap_allocated_bytes", heap.allocated},
+                  {"heap_resident_bytes", heap.resident},
+                  {"capability_share_bytes", 0}}}};
+}
+
+}  // namespace posthaste::controlplane

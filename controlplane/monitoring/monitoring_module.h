@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// MonitoringModule: collects the metrics and health checks of all modules. Control thread only.
+#pragma once
+
+#include <cstdint>
+#include <span>
+
+#include "controlplane/core/catalog.h"
+#include "controlplane/core/control_clock.h"
+#include "controlplane/core/module.h"
+#include "controlplane/core/modules.h"
+#include "controlplane/core/workers.h"
+#include "controlplane/ports/ports.h"
+
+namespace posthaste::controlplane {
+
+class MonitoringModule final : public Module {
+  public:
+    struct Parts {
+        const ControlClock& clock;
+        const Catalog& catalog;
+        const Modules& modules;
+        const Workers& workers;
+        const Ports& ports;
+    };
+
+    static const ModuleInterface kInterface;
+
+    explicit MonitoringModule(const Parts& parts) : parts_(parts) {}
+
+    void report(Json& snapshot) override;
+
+    void begin_drain(std::uint64_t /*now_ms*/) override { draining_ = true; }
+
+    [[nodiscard]] std::span<const Metric> metrics() const noexcept {
+        return parts_.catalog.metrics();
+    }
+
+    // {text: all metrics as OpenMetrics}
+    [[nodiscard]] Outcome show_metrics();
+
+    // {status: "ok"|"warning"|"critical", summary, findings: [{status, text}], the worst first,
+    // values: {agents, received_per_second, transmitted_per_second, dropped_per_second}}
+    [[nodiscard]] Outcome check_health();
+
+    // For HTTP: the values of all metrics, and why the router is not live or not ready. Their keys
+    // are no contract.
+    [[nodiscard]] Outcome snapshot();
+
+    [[nodiscard]] Outcome liveness() { return parts_.workers.liveness(); }
+
+    [[nodiscard]] Outcome readiness();
+
+  private:
+    Parts parts_;
+    bool draining_ = false;
+};
+
+}  // namespace posthaste::controlplane

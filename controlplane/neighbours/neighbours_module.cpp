@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/neighbours/neighbours_module.h"
+
+#include <array>
+#include <charconv>
+#include <cstddef>
+
+#include "controlplane/command/parameters.h"
+#include "controlplane/core/module_interface.h"
+#include "controlplane/core/punted_frame.h"
+#include "controlplane/process/log.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+using routing::Drop;
+
+NeighbourPort settings_of(const PortSlot& slot) {
+    return neighbour_port(slot.applied, slot.device->mac(), slot.device->mtu());
+}
+
+std::vector<NeighbourPort> neighbour_ports(const Ports& ports) {
+    std::vector<NeighbourPort> links;
+    for (std::size_t i = 0; i < ports.size(); ++i) {
+        links.push_back(settings_of(ports[i]));
+    }
+    return links;
+}
+
+constexpr std::array kNeighbourCommands{
+    Command{"show neighbours",
+            Access::monitor,
+            {},
+            kPortPageOptions,
+            "List the neighbour table (ARP and ND).",
+            call<NeighboursModule>([](NeighboursModule& module, const Arguments& a) {
+                return module.show_neighbours(page_of(a));
+            })},
+};
+
+}  // namespace
+
+NeighbourPort neighbour_port(const PortConfig& config, const routing::Mac& mac, std::uint16_t mtu) {
+    NeighbourPort port;
+    port.mac = mac;
+    port.vlan = config.vlan;
+    port.mtu = mtu;
+    port.addresses = config.addresses;
+    port.gateway = config.gateway;
+    port.gateway6 = config.gateway6;
+    return port;
+}
+
+const ModuleInterface NeighboursModule::kInterface{.commands = kNeighbourCommands};
+
+NeighboursModule::NeighboursModule(const Parts& parts)
+    : parts_(parts), neighbours_(parts.config.neighbours, neighbour_ports(parts.ports)) {
+    for (std::size_t i = 0; i < parts.ports.size(); ++i) {
+        neighbours_.set_port_up(
+            static_cast<std::uint16_t>(i), parts.ports[i].up, parts.clock.now_ms());
+    }
+    parts.ports.observe([this](std::uint16_t port, PortChange change, std::uint64_t now_ms) {
+        follow_port(port, change, now_ms);
+    });
+    parts.io.receive(dataplane::PuntClass::neighbour,
+                     [this](unsigned, const dataplane::Punted& punted, std::uint64_t now_ms) {
+                         serve_neighbour(punted, now_ms);
+                         return true;
+                     });
+    parts.io.receive(
+        dataplane::PuntClass::hold,
+        [this](unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms) {
+            serve_hold(worker, punted, now_ms);
+            return true;
+        });
+}
+
+tl::expected<void, std::string> NeighboursModule::configure(const Config& config,
+                                                            std::uint64_t /*now_ms*/) {
+    neighbours_.set_limits(config.neighbours);
+    return {};
+}
+
+bool NeighboursModule::poll(Phase phase, std::uint64_t now_ms) {
+    switch (phase) {
+        case Phase::timers:
+            neighbours_.advance(now_ms);
+            break;
+        case Phase::next_hops:
+            serve_neighbour_output(now_ms);
+            break;
+        default:
+            break;
+    }
+    return false;
+}
+
+void NeighboursModule::contribute(dataplane::ForwardingState& state) const {
+    state.adjacencies = neighbours_.adjacencies();
+}
+
+void NeighboursModule::stop() {
+    neighbours_.drop_held(Drop::draining);
+    const NeighbourOutput output = neighbours_.take_output();
+    for (const DroppedFrame& dropped : output.dropped) {
+        parts_.io.drop(mbuf_of(dropped.frame), dropped.frame.ingress, dropped.why);
+    }
+    for (const HeldFrame& held : std::exchange(waiting_frames_, {})) {
+        parts_.io.drop(mbuf_of(held), held.ingress, Drop::draining);
+    }
+    for (const HeldFrame& held : output.resubmit) {
+        parts_.io.drop(mbuf_of(held), held.ingress, Drop::draining);
+    }
+}
+
+void NeighboursModule::follow_port(std::uint16_t port, PortChange change, std::uint64_t now_ms) {
+    const PortSlot& slot = parts_.ports[port];
+    switch (change) {
+        case PortChange::link:
+            if (slot.up) {
+                // A device may have another MAC address after it was reopened.
+                neighbours_.set_port(port, settings_of(slot), now_ms);
+            }
+            neighbours_.set_port_up(port, slot.up, now_ms);
+            return;
+        case PortChange::mtu:
+            neighbours_.set_mtu(port, slot.mtu);
+            return;
+        case PortChange::settings:
+            neighbours_.set_port(port, settings_of(slot), now_ms);
+            return;
+    }
+}
+
+void NeighboursModule::serve_neighbour(const dataplane::Punted& punted, std::uint64_t now_ms) {
+    parts_.io.finish(punted,
+                     neighbours_.receive(punted.ingress, first_segment(punted.frame), now_ms));
+}
+
+// Holds a frame whose next hop has no MAC address yet.
+void NeighboursModule::serve_hold(unsigned worker,
+                                  const dataplane::Punted& punted,
+                                  std::uint64_t now_ms) {
+    routing::FrameView view;
+    const routing::WireHeader* const header = parts_.io.message_of(worker, punted, view);
+    if (header == nullptr) {
+        return;
+    }
+    HeldFrame held = held_frame(punted.frame, punted.ingress, now_ms);
+    held.adjacency = punted.adjacency;
+    held.lifetime_ms = header->lifetime_ms;
+    const Drop why =
+        parts_.io.has_room_to_hold(held.ingress) ? neighbours_.hold(held, now_ms) : Drop::hold_full;
+    if (why == Drop::none) {
+        parts_.io.note_held(held.ingress);
+    } else {
+        parts_.io.drop_answered(punted.frame, punted.ingress, why, now_ms);
+    }
+}
+
+void NeighboursModule::serve_neighbour_output(std::uint64_t now_ms) {
+    NeighbourOutput output = neighbours_.take_output();
+    for (const NeighbourOutput::Frame& frame : output.frames) {
+        parts_.io.originate(frame.port, frame.bytes);
+    }
+    for (const DroppedFrame& dropped : output.dropped) {
+        parts_.io.note_released(dropped.frame.ingress);
+        parts_.io.drop_answered(mbuf_of(dropped.frame), dropped.frame.ingress, dropped.why, now_ms);
+    }
+    for (const NeighbourOutput::Conflict& conflict : output.conflicts) {
+        log_at(LogLevel::warning,
+               "conflict",
+               "port " + parts_.config.ports[conflict.port].name + ": another host (" +
+                   conflict.other.to_text() + ") also has the address " + conflict.ip.to_text() +
+                   "; change one of them");
+    }
+    for (const routing::Endpoint& endpoint : output.unreachable) {
+        unreachable_(endpoint, now_ms);
+    }
+    for (const auto& [port, ip] : output.answered) {
+        answered_(port, ip);
+    }
+    parts_.publisher.invalidate_if(output.adjacencies_changed);
+    for (const HeldFrame& held : output.resubmit) {
+        parts_.io.note_released(held.ingress);
+    }
+    waiting_frames_.insert(waiting_frames_.end(), output.resubmit.begin(), output.resubmit.end());
+    if (waiting_frames_.empty()) {
+        return;
+    }
+    parts_.publisher.publish_state();
+    if (!parts_.publisher.is_stale()) {
+        for (const HeldFrame& held : std::exchange(waiting_frames_, {})) {
+            parts_.io.resubmit(held, now_ms);
+        }
+    }
+}
+
+Outcome NeighboursModule::show_neighbours(const Page& page) {
+    const std::uint64_t now_ms = parts_.clock.now_ms();
+    const std::vector<NeighbourRow> all = neighbours_.rows();
+    std::size_t first = 0;
+    if (!page.after.empty() &&
+        std::from_chars(page.after.data(), page.after.data() + page.after.size(), first).ec !=
+            std::errc{}) {
+        return refuse(code::usage, "after: " + page.after + " is not a cursor of this router");
+    }
+    Json rows = Json::array();
+    std::size_t i = first;
+    for (; i < all.size() && rows.size() < page.limit; ++i) {
+        const NeighbourRow& neighbour = all[i];
+        const std::string& port = parts_.config.ports[neighbour.port].name;
+        if (!page.port.empty() && page.port != port) {
+            continue;
+        }
+        rows.push_back(
+            {{"port", port},
+             {"address", neighbour.ip.to_text()},
+             {"mac", neighbour.mac.has_value() ? Json(neighbour.mac->to_text()) : Json(nullptr)},
+             {"state", name_of(neighbour.state)},
+             {"held", neighbour.held},
+             {"age_ms",
+              neighbour.confirmed_at_ms == 0 ? Json(nullptr)
+                                             : Json(now_ms - neighbour.confirmed_at_ms)}});
+    }
+    return Json{{"neighbours", rows},
+                {"total", all.size()},
+                {"next", i < all.size() ? Json(std::to_string(i)) : Json(nullptr)}};
+}
+
+}  // namespace posthaste::controlplane

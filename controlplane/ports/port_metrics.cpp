@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/ports/port_metrics.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+namespace posthaste::controlplane {
+
+namespace {
+
+constexpr MetricSource kByPort{"/ports", "port", "name"};
+
+// clang-format off
+constexpr Metric kPortMetrics[] = {
+    {"port_up", kGauge, kByPort, "up", "1 if the port has a link and workers use it."},
+    {"port_agents", kGauge, kByPort, "agents", "Agents attached to the port."},
+    {"port_received_frames", kCounter, kByPort, "received", "Frames received."},
+    {"port_received_bytes", kCounter, kByPort, "received_bytes", "Bytes received."},
+    {"port_transmitted_frames", kCounter, kByPort, "transmitted", "Frames transmitted."},
+    {"port_transmitted_bytes", kCounter, kByPort, "transmitted_bytes", "Bytes transmitted."},
+    {"port_punted_frames", kCounter, kByPort, "punted", "Frames passed to the control thread."},
+    {"port_dropped_frames", kCounter, kByPort, "drops",
+     "Frames received on the port and dropped.", "reason"},
+    {"port_fast_path_frames", kCounter, kByPort, "fast_path",
+     "Messages and heartbeats received on the port that the fast path handled."},
+    {"port_slow_path_frames", kCounter, kByPort, "slow_path",
+     "Frames received on the port that the fast path left to the stages.", "reason"},
+    {"port_fast_path_share", kGauge, kByPort, "fast_path_share",
+     "The fast path's share of the port's messages and heartbeats since the start; 1 before the "
+     "first."},
+    {"port_missed_frames", kCounter, kByPort, "missed",
+     "Frames that the device lost because its receive queue was full."},
+    {"port_discarded_frames", kCounter, kByPort, "tx_discarded",
+     "Frames for the port that were discarded before transmission."},
+    {"port_receive_errors", kCounter, kByPort, "rx_errors", "Receive errors of the device."},
+    {"port_transmit_errors", kCounter, kByPort, "tx_errors", "Transmit errors of the device."},
+    {"port_buffer_failures", kCounter, kByPort, "no_mbuf",
+     "Times that the device got no buffer to receive into."},
+    {"port_backlog_frames", kGauge, kByPort, "tx_backlog", "Frames that wait for transmission."},
+    {"port_reconnects", kCounter, kByPort, "reconnects", "Restarts of the port."},
+};
+
+// clang-format on
+
+// Other drops are caused by what senders send, and say nothing about the router.
+void judge_overload(const Json& rates, HealthFindings& found) {
+    constexpr std::array<std::string_view, 4> kOverload = {
+        "shed", "punt_full", "tx_full", "no_buffer"};
+    for (const Json& drop : rates.at("drops")) {
+        const auto reason = drop.at("reason").get<std::string>();
+        if (std::ranges::count(kOverload, reason) > 0) {
+            found.warnings.push_back("overload: frames from port " +
+                                     drop.at("port").get<std::string>() + " are dropped as " +
+                                     reason + "; see show rates");
+        }
+    }
+}
+
+}  // namespace
+
+constexpr std::array<MetricGroup, 1> kPortMetricGroups = {{{50, kPortMetrics}}};
+
+void judge_ports(const Json& snapshot, HealthFindings& found) {
+    for (const Json& port : snapshot.at("ports")) {
+        if (port.at("up") == false) {
+            found.critical.push_back("port " + port.at("name").get<std::string>() + " is down");
+        }
+    }
+    judge_overload(snapshot.at("rates"), found);
+}
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/reload/reload_module.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <iterator>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "controlplane/core/module_interface.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+// The policies whose file has other rules than before.
+std::vector<std::string> changed_rule_files(const BuiltPolicies& running,
+                                            const BuiltPolicies& next,
+                                            const Config& config) {
+    std::vector<std::string> changes;
+    if (running.policies == nullptr || next.policies == nullptr) {
+        return changes;
+    }
+    for (std::size_t i = 0; i < next.policies->size(); ++i) {
+        const routing::Policy& policy = (*next.policies)[i];
+        const auto before =
+            std::ranges::find(*running.policies, policy.name, &routing::Policy::name);
+        const auto expression = &routing::PolicyRule::expression;
+        if (!config.content_policies[i].rules.empty() && before != running.policies->end() &&
+            !std::ranges::equal(before->rules, policy.rules, {}, expression, expression)) {
+            changes.push_back("[policy " + policy.name +
+                              "] number of rules: " + std::to_string(before->rules.size()) +
+                              " -> " + std::to_string(policy.rules.size()));
+        }
+    }
+    return changes;
+}
+
+void judge_reload(const Json& snapshot, HealthFindings& found) {
+    if (snapshot.at("router").at("reload_failed") == true) {
+        found.warnings.emplace_back(
+            "the last reload was refused, so the file is not what runs; see show log");
+    }
+}
+
+constexpr std::array kReloadCommands{
+    Command{"reload",
+            Access::change,
+            {},
+            {},
+            "Read the configuration file again and apply the changes.",
+            call<ReloadModule>([](ReloadModule& module, const Arguments& a) {
+                return module.reload(a.caller.answer_within_ms());
+            })},
+    Command{"show config",
+            Access::monitor,
+            {},
+            {},
+            "Show the running configuration.",
+            call<&ReloadModule::show_config>()},
+};
+
+// clang-format off
+constexpr Metric kReloadMetrics[] = {
+    {"reload_failed", kGauge, kOfRouter, "reload_failed", "1 if the last reload was refused."},
+};
+// clang-format on
+
+constexpr MetricGroup kReloadMetricGroups[] = {{20, kReloadMetrics}};
+
+}  // namespace
+
+const ModuleInterface ReloadModule::kInterface{
+    .commands = kReloadCommands, .metrics = kReloadMetricGroups, .health = judge_reload};
+
+ReloadModule::ReloadModule(const Parts& parts)
+    : parts_(parts),
+      reload_(parts.builder,
+              {.policies = [this] { return parts_.policy.policies().running(); },
+               .refusal = [this](const Config& next) { return refusal(next); },
+               .apply =
+                   [this](const Config& next, const BuiltPolicies& policies) {
+                       return replace_config(next, policies);
+                   }}) {
+    parts.policy.follow([this] {
+        return PolicyModule::Compilation{reload_.is_running(), reload_.policy_errors()};
+    });
+}
+
+tl::expected<void, std::string> ReloadModule::configure(const Config& config,
+                                                        std::uint64_t /*now_ms*/) {
+    set_log_level(parts_.log_level.value_or(config.system.log_level));
+    return {};
+}
+
+void ReloadModule::report(Json& snapshot) {
+    snapshot["router"]["reload_failed"] = reload_.has_failed();
+}
+
+tl::expected<void, std::string> ReloadModule::apply(const Config& next,
+                                                    const BuiltPolicies& policies) {
+    const std::uint64_t now_ms = parts_.clock.now_ms();
+    parts_.config = next;
+    for (const auto& module : parts_.modules.all()) {
+        if (auto done = module->configure(parts_.config, now_ms); !done.has_value()) {
+            return done;
+        }
+    }
+    parts_.policy.replace(policies);
+    return {};
+}
+
+Reply ReloadModule::reload(std::uint64_t wait_ms) {
+    const std::string path = parts_.config.path;
+    return {.ongoing = std::make_unique<ReloadAnswer>(
+                reload_.begin(path), path, wait_ms, [this] { return parts_.clock.now_ms(); })};
+}
+
+Outcome ReloadModule::show_config() {
+    return Json{{"path", parts_.config.path}, {"text", print_config(parts_.config)}};
+}
+
+std::optional<OperationError> ReloadModule::refusal(const Config& next) const {
+    ConfigDifference difference = compare_configs(parts_.config, next);
+    if (!difference.refused.empty()) {
+        return OperationError{std::string(code::refused),
+                              "these changes need a restart; nothing was changed",
+                              std::move(difference.refused)};
+    }
+    for (const auto& module : parts_.modules.all()) {
+        if (auto why = module->check(next); why.has_value()) {
+            return why;
+        }
+    }
+    return std::nullopt;
+}
+
+Outcome ReloadModule::replace_config(const Config& next, const BuiltPolicies& policies) {
+    const Config before = parts_.config;
+    const BuiltPolicies running = parts_.policy.policies().running();
+    std::vector<std::string> changes = compare_configs(before, next).changes;
+    if (const auto applied = apply(next, policies); !applied.has_value()) {
+        if (const auto undone = apply(before, running); !undone.has_value()) {
+            log_error("reload: cannot return to the running configuration: " + undone.error());
+        }
+        parts_.publisher.publish(parts_.clock.now_ms());
+        return refuse(code::full, applied.error() + "; nothing was changed");
+    }
+    std::ranges::move(changed_rule_files(running, policies, next), std::back_inserter(changes));
+    parts_.publisher.publish(parts_.clock.now_ms());
+    return Json{{"path", next.path}, {"changes", std::move(changes)}, {"result", "applied"}};
+}
+
+}  // namespace posthaste::controlplane

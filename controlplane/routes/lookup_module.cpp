@@ -1,0 +1,346 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/routes/lookup_module.h"
+
+#include <rte_cycles.h>
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <utility>
+#include <vector>
+
+#include "controlplane/core/module_interface.h"
+#include "controlplane/core/punted_frame.h"
+#include "controlplane/ports/rates.h"
+#include "controlplane/process/eal.h"
+#include "controlplane/process/log.h"
+#include "controlplane/routes/lookup_report.h"
+#include "controlplane/routes/warm_list.h"
+#include "dataplane/stages/route_use.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+using routing::Drop;
+
+std::string warm_path(const Config& config) {
+    return config.system.run_dir + "/" + config.system.name + ".warm";
+}
+
+routing::DiscoveryOptions discovery_options(const Config& config) {
+    routing::DiscoveryOptions discovery;
+    discovery.requests_per_second = config.cluster.discovery_rate;
+    discovery.in_flight_max = std::max(discovery.in_flight_max, discovery.requests_per_second);
+    return discovery;
+}
+
+// Samples by age, in powers of two of milliseconds, without empty rows.
+Json ages_of(const routing::AccessLog& log) {
+    Json rows = Json::array();
+    const auto ages = log.ages();
+    for (std::size_t bits = 0; bits < ages.size(); ++bits) {
+        if (ages[bits] != 0) {
+            const std::uint64_t from = bits == 0 ? 0 : std::uint64_t{1} << (bits - 1);
+            rows.push_back({{"from_ms", from}, {"samples", ages[bits]}});
+        }
+    }
+    return rows;
+}
+
+Json talker_rows(const LookupModule::Parts& parts, const TopTalkers& talkers, unsigned count) {
+    const std::uint64_t ms = parts.clock.now_ms() - talkers.since_ms();
+    Json rows = Json::array();
+    for (const TopTalkers::Talker& talker : talkers.top(count)) {
+        const routing::AgentRecord* const here = parts.rib.find_agent(talker.agent);
+        const bool is_named = here != nullptr && !here->registration.name.empty();
+        rows.push_back(
+            {{"agent", talker.agent.to_text()},
+             {"name", is_named ? Json(here->registration.name) : Json()},
+             {"port",
+              here == nullptr ? Json()
+                              : Json(parts.config.ports[here->registration.endpoint.port].name)},
+             {"frames_per_second", per_second(talker.frames, ms)}});
+    }
+    return rows;
+}
+
+constexpr std::array kTopOptions{
+    Parameter{"limit", ValueKind::number, Need::optional, "Number of agents. Default: 20."},
+};
+
+constexpr std::array kLookupCommands{
+    Command{"rekey",
+            Access::change,
+            {},
+            {},
+            "Replace the secret hash key of the route table.",
+            call<&LookupModule::rekey>()},
+    Command{"show discovery",
+            Access::monitor,
+            {},
+            {},
+            "Show counters of the queries for unknown agents.",
+            call<&LookupModule::show_discovery>()},
+    Command{"show lookup",
+            Access::monitor,
+            {},
+            {},
+            "Show lookup hits, misses and latency.",
+            call<&LookupModule::show_lookup>()},
+    Command{"show rekey",
+            Access::monitor,
+            {},
+            {},
+            "Show the last replacement of the hash key, and the triggers of the next.",
+            call<&LookupModule::show_rekey>()},
+    Command{"show top",
+            Access::monitor,
+            {},
+            kTopOptions,
+            "Show the most used routes, and what top shows.",
+            call<LookupModule>([](LookupModule& module, const Arguments& a) {
+                return module.show_top(a.number("limit", 20));
+            })},
+    Command{"top",
+            Access::monitor,
+            {},
+            kTopOptions,
+            "Show the agents that send and receive most frames now (sampled, no multicast).",
+            call<LookupModule>([](LookupModule& module, const Arguments& a) {
+                return module.top(a.number("limit", 20));
+            })},
+};
+
+constexpr MetricSource kOfDiscovery{"/discovery"};
+
+// clang-format off
+constexpr Metric kDiscoveryMetrics[] = {
+    {"discovery_requests", kCounter, kOfDiscovery, "requested",
+     "Questions to other routers about unknown agents."},
+};
+// clang-format on
+
+constexpr MetricGroup kDiscoveryMetricGroups[] = {{140, kDiscoveryMetrics}};
+
+}  // namespace
+
+const ModuleInterface LookupModule::kInterface{.commands = kLookupCommands,
+                                               .metrics = kDiscoveryMetricGroups};
+
+LookupModule::LookupModule(const Parts& parts)
+    : parts_(parts), fib_maintenance_(parts.fib, {}, discovery_options(parts.config)) {
+    parts.io.receive(
+        dataplane::PuntClass::hold,
+        [this](unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms) {
+            if (punted.adjacency != routing::kNoAdjacency) {
+                return false;
+            }
+            serve_hold(worker, punted, now_ms);
+            return true;
+        });
+    auto expected = read_warm_list(warm_path(parts.config));
+    if (expected.has_value()) {
+        fib_maintenance_.expect(std::move(*expected));
+    } else {
+        log_warning("cannot load the list of active agents: " + expected.error());
+    }
+}
+
+tl::expected<void, std::string> LookupModule::configure(const Config& config,
+                                                        std::uint64_t /*now_ms*/) {
+    route_waits_.set_limits(hold_limits(config.neighbours));
+    // Messages to capabilities have a share of their own.
+    fib_maintenance_.discovery().share({.users = static_cast<unsigned>(config.ports.size()) + 1,
+                                        .reserve_percent = config.agents.reserve_percent});
+    return {};
+}
+
+tl::expected<void, std::string> LookupModule::start(std::uint64_t /*now_ms*/) {
+    std::vector<LcoreRings> rings;
+    for (const auto& worker : parts_.workers) {
+        rings.push_back({&worker->discovery_ring(),
+                         &worker->not_here_ring(),
+                         &worker->sample_ring(),
+                         &worker->warm_up_ring()});
+    }
+    fib_maintenance_.set_lcores(std::move(rings));
+    return {};
+}
+
+bool LookupModule::poll(Phase phase, std::uint64_t now_ms) {
+    if (phase == Phase::answer) {
+        fib_maintenance_.turn(now_ms);
+        settle_waits(now_ms);
+    }
+    return false;
+}
+
+void LookupModule::report(Json& snapshot) {
+    snapshot["discovery"] = *show_discovery();
+}
+
+void LookupModule::stop() {
+    for (const HeldFrame& held : route_waits_.take_all()) {
+        parts_.io.drop(mbuf_of(held), held.ingress, Drop::draining);
+    }
+    keep_warm_list();
+}
+
+// Holds a frame whose agent is unknown here.
+void LookupModule::serve_hold(unsigned worker,
+                              const dataplane::Punted& punted,
+                              std::uint64_t now_ms) {
+    routing::FrameView view;
+    const routing::WireHeader* const header = parts_.io.message_of(worker, punted, view);
+    if (header == nullptr) {
+        return;
+    }
+    HeldFrame held = held_frame(punted.frame, punted.ingress, now_ms);
+    held.lifetime_ms = header->lifetime_ms;
+    if (const Drop why = hold_for_route(header->destination, held, now_ms); why != Drop::none) {
+        parts_.io.drop_answered(punted.frame, punted.ingress, why, now_ms);
+    }
+}
+
+Drop LookupModule::hold_for_route(const routing::AgentId& agent,
+                                  const HeldFrame& frame,
+                                  std::uint64_t now_ms) {
+    const RouteWaits::Answer answer = fib_maintenance_.find(agent, frame.ingress, now_ms);
+    // Without one, the worker drops the frame and remembers that no router has the agent.
+    if (answer == RouteWaits::Answer::known || fib_maintenance_.discovery().is_nowhere(agent)) {
+        parts_.io.resubmit(frame, now_ms);
+        return Drop::none;
+    }
+    const bool held = answer == RouteWaits::Answer::awaited &&
+                      parts_.io.has_room_to_hold(frame.ingress) && route_waits_.hold(agent, frame);
+    if (held) {
+        parts_.io.note_held(frame.ingress);
+    }
+    return held ? Drop::none : Drop::unknown_agent;
+}
+
+void LookupModule::settle_waits(std::uint64_t now_ms) {
+    if (route_waits_.size() == 0) {
+        return;
+    }
+    const auto answer = [&](const routing::AgentId& agent) {
+        return fib_maintenance_.answer(agent, now_ms);
+    };
+    const RouteWaits::Settled settled = route_waits_.take_settled(answer, now_ms);
+    for (const HeldFrame& held : settled.answered) {
+        parts_.io.note_released(held.ingress);
+        parts_.io.resubmit(held, now_ms);
+    }
+    for (const HeldFrame& held : settled.late) {
+        parts_.io.note_released(held.ingress);
+        parts_.io.drop_answered(mbuf_of(held), held.ingress, Drop::unknown_agent, now_ms);
+    }
+}
+
+void LookupModule::keep_warm_list() const {
+    const auto agents = fib_maintenance_.most_used_agents(parts_.clock.now_ms());
+    if (agents.empty()) {
+        return;
+    }
+    if (const auto kept = write_warm_list(warm_path(parts_.config), agents); !kept.has_value()) {
+        log_warning("cannot save the list of active agents: " + kept.error());
+    }
+}
+
+Outcome LookupModule::show_lookup() {
+    const std::uint64_t hz = rte_get_tsc_hz();
+    LookupSample all;
+    Json rows = Json::array();
+    for (const auto& worker : parts_.workers) {
+        const routing::LookupCounters& counters = worker->lookups();
+        LookupSample sample;
+        sample.add(counters);
+        all.add(counters);
+        const char* const cache = worker->cache_bytes() == 0      ? "none"
+                                  : counters.cache_on.read() != 0 ? "on"
+                                                                  : "off";
+        Json row = {{"worker", worker->id()},
+                    {"lcore", lcore_of_worker(worker->id())},
+                    {"cache", cache},
+                    {"cache_bytes", worker->cache_bytes()}};
+        row.update(lookup_row(sample, hz));
+        rows.push_back(std::move(row));
+    }
+    return Json{{"table", parts_.config.lookup.table},
+                {"stripes", parts_.fib.index().stripes().count()},
+                {"workers", std::move(rows)},
+                {"all", lookup_row(all, hz)},
+                {"outcomes", outcome_rows(all)},
+                {"batches", batch_rows(all)}};
+}
+
+Outcome LookupModule::show_discovery() {
+    const routing::Discovery& discovery = fib_maintenance_.discovery();
+    const routing::DiscoveryCounts& counts = discovery.counts();
+    return Json{{"in_flight", discovery.in_flight()},
+                {"in_flight_max", discovery.options().in_flight_max},
+                {"requests_per_second", discovery.options().requests_per_second},
+                {"timeout_ms", discovery.options().timeout_ms},
+                {"wanted", counts.wanted},
+                {"requested", counts.requested},
+                {"suppressed", counts.suppressed},
+                {"rate_limited", counts.rate_limited},
+                {"refused", counts.refused},
+                {"answered", counts.answered},
+                {"unanswered", counts.unanswered},
+                {"displaced", counts.displaced},
+                {"late", counts.late}};
+}
+
+Outcome LookupModule::show_top(unsigned count) {
+    Json rows = Json::array();
+    for (const FibMaintenance::Used& used :
+         fib_maintenance_.most_used(count, parts_.clock.now_ms())) {
+        const bool local = used.entry->kind == routing::RouteKind::local;
+        rows.push_back(
+            {{"agent", used.entry->agent.to_text()},
+             {"kind", local ? "local" : "remote"},
+             {"used_ms", used.use.used_ms},
+             {"changed_ms", used.use.changed_ms},
+             {"frames_estimated", std::uint64_t{used.use.uses} * dataplane::kUseSampling}});
+    }
+    const routing::AccessLog& log = fib_maintenance_.access();
+    Json answer{{"agents", std::move(rows)},
+                {"sampled_one_in", dataplane::kUseSampling},
+                {"samples", log.samples()},
+                {"outdated", log.outdated()},
+                {"ages", ages_of(log)},
+                {"warmed", fib_maintenance_.warmed()},
+                {"still_to_warm", fib_maintenance_.still_to_warm()}};
+    answer.update(*top(count));
+    return answer;
+}
+
+Outcome LookupModule::top(unsigned count) {
+    return Json{{"senders", talker_rows(parts_, fib_maintenance_.senders(), count)},
+                {"receivers", talker_rows(parts_, fib_maintenance_.receivers(), count)}};
+}
+
+Outcome LookupModule::show_rekey() {
+    const Rekeying& rekeying = fib_maintenance_.rekeying();
+    const bool ever = rekeying.state() != Rekeying::State::never;
+    const bool ended = ever && rekeying.state() != Rekeying::State::running;
+    return Json{{"state", name_of(rekeying.state())},
+                {"reason", ever ? Json(rekeying.reason()) : Json(nullptr)},
+                {"took_ms",
+                 ended ? Json(rekeying.ended_at_ms() - rekeying.started_at_ms()) : Json(nullptr)},
+                {"rekeyed", parts_.fib.rekeyed_count()},
+                {"spilled", parts_.fib.spilled_count()},
+                {"spilled_max", rekeying.spilled_bound()}};
+}
+
+Outcome LookupModule::rekey() {
+    const auto started = fib_maintenance_.rekeying().start("operator", parts_.clock.now_ms());
+    if (!started.has_value()) {
+        return refuse(code::conflict, started.error());
+    }
+    return Json{{"outcome", "started"}};
+}
+
+}  // namespace posthaste::controlplane

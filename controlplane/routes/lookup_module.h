@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// LookupModule: runs FibMaintenance, and holds messages while other routers are asked about their
+// agents. It has the commands about lookups, discovery, used routes and rekeying. Control thread
+// only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <tl/expected.hpp>
+
+#include "controlplane/core/control_clock.h"
+#include "controlplane/core/frame_io.h"
+#include "controlplane/core/module.h"
+#include "controlplane/core/workers.h"
+#include "controlplane/routes/fib_maintenance.h"
+#include "controlplane/routes/route_waits.h"
+
+namespace posthaste::controlplane {
+
+class LookupModule final : public Module {
+  public:
+    struct Parts {
+        const Config& config;
+        const ControlClock& clock;
+        routing::Fib& fib;
+        const routing::Rib& rib;
+        const Workers& workers;
+        FrameIo& io;
+    };
+
+    static const ModuleInterface kInterface;
+
+    explicit LookupModule(const Parts& parts);
+
+    [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
+                                                            std::uint64_t now_ms) override;
+    [[nodiscard]] tl::expected<void, std::string> start(std::uint64_t now_ms) override;
+    [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+
+    [[nodiscard]] bool is_work_pending() const override { return route_waits_.size() > 0; }
+
+    [[nodiscard]] std::uint64_t in_flight() const override { return route_waits_.size(); }
+
+    void report(Json& snapshot) override;
+    void stop() override;
+
+    [[nodiscard]] FibMaintenance& fib_maintenance() noexcept { return fib_maintenance_; }
+
+    // {table: bool, stripes, workers: [{worker, lcore, cache: "on"|"off" (it makes lookups
+    // slower now)|"none", cache_bytes, ...}], all: {...}: the sum, outcomes: [{outcome: "hit
+    // positive"|"hit negative"|"found"|"unknown", count, share_percent: number|null}], batches:
+    // [{ids: "1", "2-3", "4-7", ..., calls, share_percent}]: sizes that occurred}
+    //
+    // ... stands for hit_percent: number|null, ids_per_batch: number|null, p50_ns, p90_ns,
+    // p99_ns, p999_ns: lookup time without hashing and prefetching, number|null, and every
+    // counter of routing::LookupCounters.
+    [[nodiscard]] Outcome show_lookup();
+
+    // {in_flight, in_flight_max, requests_per_second, timeout_ms, and every counter of
+    // routing::DiscoveryCounts}: questions to other routers about unknown agents.
+    [[nodiscard]] Outcome show_discovery();
+
+    // {agents: [{agent, kind: "local"|"remote", used_ms: ago, changed_ms: ago, of the route,
+    // frames_estimated: since the agent was attached}], most used first, sampled_one_in,
+    // samples, outdated: samples of routes that were replaced meanwhile, ages: [{from_ms,
+    // samples}]: age of routes when used, from from_ms up to twice that, warmed: agents put into
+    // caches, still_to_warm, and the keys of top()}
+    [[nodiscard]] Outcome show_top(unsigned count);
+
+    // {senders, receivers: [{agent, name: string|null, port: string|null (not attached here),
+    // frames_per_second: in the last 5 to 10 s, from samples}]}, most frames first
+    [[nodiscard]] Outcome top(unsigned count);
+
+    // {state: "never"|"running"|"done"|"given_up", reason: "operator"|"spilled"|null, took_ms:
+    // number|null, rekeyed: how often in total, spilled: ids for which the table has no room,
+    // spilled_max: above this the router changes the key by itself}
+    [[nodiscard]] Outcome show_rekey();
+    // {outcome: "started"}; conflict: a change is already running, or there is no memory for it.
+    [[nodiscard]] Outcome rekey();
+
+  private:
+    void serve_hold(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms);
+    [[nodiscard]] routing::Drop hold_for_route(const routing::AgentId& agent,
+                                               const HeldFrame& frame,
+                                               std::uint64_t now_ms);
+    // Handles messages that waited for other routers' answers about their agents.
+    void settle_waits(std::uint64_t now_ms);
+    // Saves the most used agents for the caches of the next run. An error is only logged.
+    void keep_warm_list() const;
+
+    Parts parts_;
+    FibMaintenance fib_maintenance_;
+    RouteWaits route_waits_{HoldLimits{}};
+};
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// SharedAddressModule: runs VRRP on the ports that share an address with other routers. Control
+// thread only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <tl/expected.hpp>
+
+#include "controlplane/command/event_log.h"
+#include "controlplane/core/control_clock.h"
+#include "controlplane/core/frame_io.h"
+#include "controlplane/core/module.h"
+#include "controlplane/core/publisher.h"
+#include "controlplane/neighbours/neighbours.h"
+#include "controlplane/ports/ports.h"
+#include "controlplane/shared_address/shared_addresses.h"
+
+namespace posthaste::controlplane {
+
+class SharedAddressModule final : public Module {
+  public:
+    struct Parts {
+        const Config& config;
+        const ControlClock& clock;
+        Publisher& publisher;
+        FrameIo& io;
+        EventLog& events;
+        Ports& ports;
+        Neighbours& neighbours;
+    };
+
+    static const ModuleInterface kInterface;
+
+    explicit SharedAddressModule(const Parts& parts);
+
+    [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
+                                                            std::uint64_t now_ms) override;
+    [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+    void contribute(dataplane::ForwardingState& state) const override;
+
+    void begin_drain(std::uint64_t /*now_ms*/) override { shared_addresses_.leave(); }
+
+    // [{port, address, id, state: "initialize"|"backup"|"master", priority, served_by: address of a
+    // router, string|null, times_served, advertisements_sent, advertisements_received,
+    // advertisements_refused}], a row for each port that shares an address
+    [[nodiscard]] Outcome show_shared_addresses();
+
+  private:
+    void serve_shared_addresses(std::uint64_t now_ms);
+    void note_shared_address(std::uint16_t port);
+
+    Parts parts_;
+    SharedAddresses shared_addresses_;
+};
+
+}  // namespace posthaste::controlplane

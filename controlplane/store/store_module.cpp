@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/store/store_module.h"
+
+#include <array>
+#include <utility>
+
+#include "controlplane/core/module_interface.h"
+#include "controlplane/core/tables.h"
+#include "controlplane/process/log.h"
+#include "controlplane/store/kept_sessions.h"
+#include "controlplane/store/settled_answer.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+// By port, for files with agents.
+std::vector<SavedPort> saved_ports(const Config& config) {
+    std::vector<SavedPort> known;
+    for (const PortConfig& port : config.ports) {
+        known.push_back({.name = port.name,
+                         .edge = port.role == dataplane::Role::edge,
+                         .shared_name = port.shared_address
+                                            ? port.name + "@" + port.shared_address->to_text()
+                                            : std::string()});
+    }
+    return known;
+}
+
+// The file of save().
+std::string sessions_path(const Config& config) {
+    return config.system.run_dir + "/" + config.system.name + ".agents";
+}
+
+void judge_store(const Json& snapshot, HealthFindings& found) {
+    if (snapshot.contains("store") && snapshot.at("store").at("failing") == true) {
+        found.critical.emplace_back(
+            "the store cannot be written, so new agents are refused; see show log");
+    }
+}
+
+constexpr std::array kStoreCommands{
+    Command{"show store",
+            Access::monitor,
+            {},
+            {},
+            "Show saved registrations, and those that wait to be written.",
+            call<&StoreModule::show_store>()},
+};
+
+constexpr MetricSource kOfStore{"/store"};
+
+// clang-format off
+constexpr Metric kStoreMetrics[] = {
+    {"store_failing", kGauge, kOfStore, "failing", "1 while the store cannot be written."},
+    {"store_waiting_answers", kGauge, kOfStore, "answers_held",
+     "Acknowledgements that wait for the store."},
+};
+// clang-format on
+
+constexpr MetricGroup kStoreMetricGroups[] = {{150, kStoreMetrics}};
+
+}  // namespace
+
+const ModuleInterface StoreModule::kInterface{
+    .commands = kStoreCommands, .metrics = kStoreMetricGroups, .health = judge_store};
+
+tl::expected<std::unique_ptr<StoreModule>, std::string> StoreModule::open(const Parts& parts) {
+    std::unique_ptr<StoreModule> module(new StoreModule(parts));
+    const Config& config = parts.config;
+    if (config.store.path.empty()) {
+        return module;
+    }
+    StoreOptions options;
+    options.path = config.store.path;
+    options.commit_ms = config.store.commit_ms;
+    options.cluster = config.cluster.name;
+    options.node = cluster_node(config);
+    auto opened = Store::open(options);
+    if (!opened.has_value()) {
+        return tl::unexpected(opened.error());
+    }
+    module->store_ = std::move(*opened);
+    module->saved_ = std::make_unique<SavedAgents>(parts.rib, *module->store_, saved_ports(config));
+    return module;
+}
+
+tl::expected<void, std::string> StoreModule::configure(const Config& config,
+                                                       std::uint64_t /*now_ms*/) {
+    pending_acks_.share(share_limits(config, 0));
+    return {};
+}
+
+tl::expected<void, std::string> StoreModule::start(std::uint64_t now_ms) {
+    // Publish the next hops first, because routes use them.
+    parts_.publisher.publish(now_ms);
+    if (saved_ == nullptr) {
+        const auto taken =
+            take_sessions(sessions_path(parts_.config),
+                          parts_.rib,
+                          saved_ports(parts_.config),
+                          now_ms,
+                          [this, now_ms] { parts_.publisher.publish_routes(now_ms); });
+        if (!taken.has_value()) {
+            log_warning("agents of the last run must register again: " + taken.error());
+        } else if (*taken > 0) {
+            log_notice(std::to_string(*taken) + " agents are still registered from the last run");
+        }
+        return {};
+    }
+    const auto loaded =
+        saved_->load(now_ms, [this, now_ms] { parts_.publisher.publish_routes(now_ms); });
+    const SavedAgentsCounts counts = saved_->counts();
+    log_notice("store: " + std::to_string(counts.loaded) + " agents loaded");
+    if (counts.skipped + store_->unreadable() > 0) {
+        log_warning("store: " + std::to_string(counts.skipped) +
+                    " agents not loaded: port removed, agent defined in the configuration file, or "
+                    "route table full (only the last stay in the store), " +
+                    std::to_string(store_->unreadable()) + " records unreadable");
+    }
+    return loaded;
+}
+
+bool StoreModule::poll(Phase phase, std::uint64_t now_ms) {
+    switch (phase) {
+        case Phase::answer:
+            serve_store(now_ms);
+            break;
+        case Phase::upkeep:
+            watch_store();
+            break;
+        default:
+            break;
+    }
+    return false;
+}
+
+void StoreModule::add_wakers(std::vector<Waker>& wakers) const {
+    if (store_ != nullptr) {
+        wakers.push_back({.fd = store_->event_fd(), .is_read = false});
+    }
+}
+
+void StoreModule::report(Json& snapshot) {
+    if (store_ != nullptr) {
+        snapshot["store"] = {{"failing", store_trouble_ != 0},
+                             {"answers_held", pending_acks_.size()}};
+    }
+}
+
+void StoreModule::save() {
+    if (store_ != nullptr) {
+        return;  // it has them
+    }
+    const auto kept =
+        keep_sessions(sessions_path(parts_.config), parts_.rib, saved_ports(parts_.config));
+    if (!kept.has_value()) {
+        log_warning("agents must register again after a restart: " + kept.error());
+    }
+}
+
+void StoreModule::release() {
+    if (store_ != nullptr && !store_->close()) {
+        log_warning("store " + parts_.config.store.path +
+                    ": the disk does not answer, and the kernel keeps this process until it does; "
+                    "everything else is released, so the router can be started again now");
+    }
+    saved_.reset();
+    store_.reset();
+}
+
+std::uint64_t StoreModule::ticket_of(const routing::AgentId& agent) {
+    if (saved_ == nullptr) {
+        return 0;
+    }
+    saved_->turn();
+    return saved_->awaited(agent);
+}
+
+bool StoreModule::hold_answer(unsigned worker,
+                              std::uint16_t port,
+                              std::span<const std::uint8_t> answer,
+                              const routing::AgentId& agent,
+                              std::uint64_t now_ms) {
+    const std::uint64_t ticket = answer.empty() ? 0 : ticket_of(agent);
+    if (ticket == 0) {
+        return false;
+    }
+    // If it is discarded, the agent repeats its request.
+    static_cast<void>(pending_acks_.hold({.ticket = ticket,
+                                          .held_at_ms = now_ms,
+                                          .worker = worker,
+                                          .port = port,
+                                          .frame = {answer.begin(), answer.end()}}));
+    return true;
+}
+
+// Passes changes from timers and operators to the store too, and sends the acknowledgements
+// whose changes are on disk.
+void StoreModule::serve_store(std::uint64_t now_ms) {
+    if (saved_ == nullptr) {
+        return;
+    }
+    saved_->load_late(now_ms);
+    saved_->turn();
+    while (const HeldAnswer* const answer = pending_acks_.front()) {
+        // If the worker's ring is full, the answer stays in the queue.
+        if (!saved_->is_settled(answer->ticket) ||
+            !parts_.io.try_originate(answer->worker, answer->port, answer->frame)) {
+            break;
+        }
+        pending_acks_.pop();
+    }
+    pending_acks_.give_up_late(now_ms);
+}
+
+void StoreModule::watch_store() {
+    if (store_ == nullptr || store_->trouble() == store_trouble_) {
+        return;
+    }
+    store_trouble_ = store_->trouble();
+    if (store_trouble_ != 0) {
+        log_error(store_->failure() +
+                  "; registrations are refused until writing works again, forwarding continues");
+    } else {
+        log_notice("store " + parts_.config.store.path + ": writing works again; " +
+                   std::to_string(saved_->counts().loaded) + " agents loaded since the start");
+    }
+}
+
+std::optional<OperationError> StoreModule::not_storable(const routing::AgentId& agent) const {
+    const routing::AgentRecord* const known = parts_.rib.find_agent(agent);
+    if (known == nullptr || known->registration.origin != routing::Origin::registered ||
+        refusal().empty()) {
+        return std::nullopt;
+    }
+    return OperationError{
+        std::string(code::refused), std::string(refusal()) + "; nothing was changed", {}};
+}
+
+Reply StoreModule::answer_when_stored(const routing::AgentId& agent, Json answer) {
+    const std::uint64_t ticket = ticket_of(agent);
+    if (ticket == 0) {
+        return {std::move(answer)};
+    }
+    return {.ongoing = std::make_unique<SettledAnswer>(
+                *saved_, ticket, std::move(answer), [this] { return parts_.clock.now_ms(); })};
+}
+
+Outcome StoreModule::show_store() {
+    if (store_ == nullptr) {
+        return refuse(code::refused, "this router has no store ([store] path is not set)");
+    }
+    const StoreCounts counts = store_->counts();
+    const SavedAgentsCounts saved = saved_->counts();
+    return Json{{"path", parts_.config.store.path},
+                {"generation", store_->generation_counter()},
+                {"file_bytes", counts.file_bytes},
+                {"written", counts.written},
+                {"commits", counts.commits},
+                {"errors", counts.errors},
+                {"queued", counts.queued},
+                {"commit_us_max", counts.commit_us_max},
+                {"loaded", saved.loaded},
+                {"skipped", saved.skipped},
+                {"pending", saved.pending},
+                {"awaited", saved.awaited},
+                {"answers_held", pending_acks_.size()},
+                {"answers_given_up", pending_acks_.given_up()}};
+}
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// StoreModule: keeps agents over a restart, and delays answers until their changes are on disk.
+// Without a [store] it saves the agents in a file when the router ends. Control thread only.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "controlplane/command/streaming_reply.h"
+#include "controlplane/core/control_clock.h"
+#include "controlplane/core/frame_io.h"
+#include "controlplane/core/module.h"
+#include "controlplane/core/publisher.h"
+#include "controlplane/store/pending_acks.h"
+#include "controlplane/store/saved_agents.h"
+#include "controlplane/store/store.h"
+
+namespace posthaste::controlplane {
+
+class StoreModule final : public Module {
+  public:
+    struct Parts {
+        const Config& config;
+        const ControlClock& clock;
+        routing::Rib& rib;
+        Publisher& publisher;
+        FrameIo& io;
+    };
+
+    static const ModuleInterface kInterface;
+
+    [[nodiscard]] static tl::expected<std::unique_ptr<StoreModule>, std::string> open(
+        const Parts& parts);
+
+    [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
+                                                            std::uint64_t now_ms) override;
+    // Loads the agents into Rib and Fib.
+    [[nodiscard]] tl::expected<void, std::string> start(std::uint64_t now_ms) override;
+    [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+
+    [[nodiscard]] bool is_work_pending() const override { return pending_acks_.size() > 0; }
+
+    void add_wakers(std::vector<Waker>& wakers) const override;
+
+    [[nodiscard]] std::uint64_t in_flight() const override { return pending_acks_.size(); }
+
+    void report(Json& snapshot) override;
+    // Without a [store]: saves the registered agents for the next run. An error is only logged.
+    void save() override;
+
+    void stop() override { pending_acks_.give_up_all(); }
+
+    void release() override;
+
+    // Of this router's claims. 1 without a store.
+    [[nodiscard]] auto generation_counter() const {
+        return store_ != nullptr ? store_->generation_counter() : 1;
+    }
+
+    // Why the store accepts no changes now; empty: it does.
+    [[nodiscard]] std::string_view refusal() const {
+        return saved_ == nullptr ? std::string_view() : saved_->refusal();
+    }
+
+    // The same for registrations, whose answers need a place to wait.
+    [[nodiscard]] std::string_view refusal_of_requests() const {
+        return pending_acks_.full() ? "too many registrations wait for the store" : refusal();
+    }
+
+    [[nodiscard]] bool is_unsaved(const routing::AgentId& agent) const {
+        return saved_ != nullptr && saved_->awaited(agent) != 0;
+    }
+
+    [[nodiscard]] bool may_hold(std::uint16_t port) const {
+        return saved_ == nullptr || pending_acks_.may_hold(port);
+    }
+
+    // Passes the changes to the store, and returns the ticket of the agent's; 0: none waits.
+    [[nodiscard]] std::uint64_t ticket_of(const routing::AgentId& agent);
+
+    [[nodiscard]] bool is_settled(std::uint64_t ticket) const {
+        return saved_ == nullptr || saved_->is_settled(ticket);
+    }
+
+    // True: the answer must wait for the store. It is then held, or discarded if there is no
+    // room.
+    [[nodiscard]] bool hold_answer(unsigned worker,
+                                   std::uint16_t port,
+                                   std::span<const std::uint8_t> answer,
+                                   const routing::AgentId& agent,
+                                   std::uint64_t now_ms);
+    // The reason why the stored record of the agent cannot change now; nullopt: it can.
+    [[nodiscard]] std::optional<OperationError> not_storable(const routing::AgentId& agent) const;
+    // Returns the answer after the store has written the agent's current state.
+    [[nodiscard]] Reply answer_when_stored(const routing::AgentId& agent, Json answer);
+
+    // {path, generation: of this router's claims, file_bytes, written: changes, commits, errors,
+    // queued: changes not yet on disk, commit_us_max: the longest since the last call, loaded:
+    // agents at the start, skipped, pending: changes for which the queue has no room, awaited:
+    // agents whose acknowledgement waits, answers_held, answers_given_up}
+    //
+    // refused: there is no store.
+    [[nodiscard]] Outcome show_store();
+
+  private:
+    explicit StoreModule(const Parts& parts) : parts_(parts) {}
+
+    void serve_store(std::uint64_t now_ms);
+    void watch_store();
+
+    Parts parts_;
+    std::unique_ptr<Store> store_;  // null like saved_ if no [store] is configured
+    std::unique_ptr<SavedAgents> saved_;
+    PendingAcks pending_acks_;         // acknowledgements that wait for saved_
+    std::uint32_t store_trouble_ = 0;  // as Store::trouble(), when it was last logged
+};
+
+}  // namespace posthaste::controlplane
