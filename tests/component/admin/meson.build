@@ -13,6 +13,20 @@ test(
   timeout: 60,
 )
 test(
+  'component-reload',
+  executable(
+    'component-reload',
+    [
+      'reload_keys_test.cpp',
+    ],
+    cpp_args: '-fno-access-control', # it compares the private copies of settings
+    dependencies: [eal_fixture, gtest_main, live_router],
+  ),
+  suite: 'component',
+  protocol: 'gtest',
+  timeout: 300,
+)
+test(
   'component-admin',
   executable(
     'component-admin',
