@@ -11,6 +11,7 @@ import pathlib
 import re
 import subprocess
 import sys
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 
 Rules = Sequence[tuple[str, str]]  # a regular expression, and what is wrong where it matches
@@ -21,12 +22,23 @@ FUNCTION_LINES_MAX = 70
 # Users copy this library with its command as one file, so it cannot be split.
 LONGER_FILES = {"tools/client/posthaste_client.py": 600}
 
+# Of the functions of a class in all its source files, so that a further file gains nothing.
+CLASS_LINES_MAX = 500
+# The protocols of this folder are one state machine each.
+LONG_CLASS_FOLDERS = ("gossip/",)
+# These classes may not grow. Divide one before you add to it.
+LONGER_CLASSES = {"ClusterRoutes": 577, "Neighbours": 731, "Port": 597, "Rib": 694}
+
 FOLDERS = ("dataplane", "controlplane", "routing", "gossip", "tests", "tools", "configs")
 TOP_LEVEL = {*FOLDERS, "meson.build", "README.md", "LICENSE"}  # and dot files
 
 # A folder's README says in one line which of our folders, or single headers, its files may include.
 # Folders without such a line follow the folder above them.
 MAY_INCLUDE = re.compile(r"^May include: (.+?)\.$", re.M | re.S)
+
+# The README of this folder has its folders in a table. Each may also include those above it there.
+ORDERED_FOLDER = "controlplane"
+FOLDER_ROW = re.compile(r"^\| \[`(\w+)/`\]", re.M)
 
 # Other projects compile these without our include path, so their files name headers without folder.
 C_FOLDERS = {"tools/client/c"}
@@ -36,13 +48,14 @@ DPDK_HEADERS = (
     ("routing/", r"rte_(hash|hash_crc|rcu_qsbr|malloc|ring|ring_elem|byteorder|errno|prefetch)\.h"),
     ("dataplane/", r"rte_\w+\.h"),
     ("controlplane/process/eal", r"rte_\w+\.h"),
-    # The composition: it owns mbufs the lcores gave up, launches workers and shows what DPDK has.
-    ("controlplane/router.cpp", r"rte_(cycles|launch|lcore)\.h"),
+    # The core owns the mbufs that lcores gave up, reads their clock and launches them.
+    ("controlplane/core/", r"rte_(cycles|launch|lcore|mbuf)\.h"),
     ("controlplane/workers/worker_options.cpp", r"rte_cycles\.h"),
-    ("controlplane/control_loop", r"rte_mbuf\.h"),
-    ("controlplane/operations_lookup.cpp", r"rte_(cycles|mempool)\.h"),
-    ("controlplane/operations_show.cpp", r"rte_(ethdev|lcore|version)\.h"),
-    ("controlplane/core/punted_frame.cpp", r"rte_mbuf\.h"),
+    # Commands that show what DPDK has.
+    ("controlplane/admin/admin_module.cpp", r"rte_version\.h"),
+    ("controlplane/monitoring/memory_module.cpp", r"rte_mempool\.h"),
+    ("controlplane/ports/port_commands.cpp", r"rte_(ethdev|lcore)\.h"),
+    ("controlplane/routes/lookup_module.cpp", r"rte_cycles\.h"),
     ("controlplane/memory/process_memory.cpp", r"rte_(lcore|malloc)\.h"),
     ("tools/benchmark/", r"rte_\w+\.h"),
     ("tests/", r"rte_\w+\.h"),
@@ -155,6 +168,11 @@ class Tree:
         self.files = tracked_files(root)
         self.violations: list[str] = []
         self.hosts = package_hosts()
+        page = f"{ORDERED_FOLDER}/README.md"
+        rows = FOLDER_ROW.findall(self.text(page)) if page in self.files else []
+        self.order = [f"{ORDERED_FOLDER}/{name}/" for name in rows]
+        # By folder and class: the lines of its functions in each source file.
+        self.classes: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
 
     def report(self, path: str, line: int, rule: str, what: str) -> None:
         self.violations.append(f"{path}:{line}: {rule}: {what}")
@@ -171,6 +189,7 @@ class Tree:
     def check(self) -> list[str]:
         self.check_layout()
         self.check_layers()
+        self.check_order()
         for path in self.files:
             kind = self.kind_of(path)
             if kind is None:
@@ -183,6 +202,7 @@ class Tree:
                 self.check_python(path, text)
             elif kind == "shell":
                 self.check_shell(path, text)
+        self.check_classes()
         return self.violations
 
     def kind_of(self, path: str) -> str | None:
@@ -242,6 +262,9 @@ class Tree:
             if last - first + 1 > FUNCTION_LINES_MAX:
                 self.report(path, first, "size",
                             f"{name} has {last - first + 1} > {FUNCTION_LINES_MAX} lines")
+            owner = name.rpartition("::")[0]
+            if owner and not path.startswith(LONG_CLASS_FOLDERS):
+                self.classes[path.rpartition("/")[0], owner][path] += last - first + 1
         for match in re.finditer(BANNED_NAMES, code):
             self.report(path, code.count("\n", 0, match.start()) + 1, "names",
                         f"{match.group(1)} says nothing of what it is")
@@ -262,6 +285,13 @@ class Tree:
         if folder in ("tests", "tools"):
             self.search(path, code, "wait", TIMED_WAITS)
 
+    def check_classes(self) -> None:
+        for (_, name), files in self.classes.items():
+            lines = sum(files.values())
+            if lines > (lines_max := LONGER_CLASSES.get(name, CLASS_LINES_MAX)):
+                self.report(max(files), 1, "classes",
+                            f"{name} has {lines} > {lines_max} lines; divide it into classes")
+
     def check_drops(self, path: str, code: str) -> None:
         """The table of the stages lists their drop reasons."""
         page = "dataplane/README.md"
@@ -272,7 +302,7 @@ class Tree:
 
     def check_includes(self, path: str, text: str) -> None:
         folder = path.rsplit("/", 1)[0]
-        may = (f"{folder}/", *self.may_include(folder))
+        may = (f"{folder}/", *self.may_include(folder), *self.folders_above(folder))
         for number, line in enumerate(text.split("\n"), 1):
             ours = re.match(r'\s*#\s*include\s*"([^"]+)"', line)
             beside = ours and "/" not in ours.group(1) and f"{folder}/{ours.group(1)}" in self.files
@@ -284,6 +314,22 @@ class Tree:
                                 if path.startswith(prefix)), r"(?!)")
                 if not re.fullmatch(allowed, dpdk.group(1)):
                     self.report(path, number, "layers", f"{dpdk.group(1)} does not belong here")
+
+    def folders_above(self, folder: str) -> list[str]:
+        """The folders that precede it in the order."""
+        return self.order[:self.order.index(f"{folder}/")] if f"{folder}/" in self.order else []
+
+    def check_order(self) -> None:
+        """Each folder has its row, and no line "May include" goes round the order."""
+        folders = {path.rpartition("/")[0] for path in self.files
+                   if path.startswith(f"{ORDERED_FOLDER}/") and path.count("/") > 1
+                   and path.endswith((".cpp", ".h"))}
+        for folder in sorted(folders):
+            if f"{folder}/" not in self.order:
+                self.report(f"{ORDERED_FOLDER}/README.md", 1, "layers", f"no row for {folder}/")
+            if any(each.startswith(ORDERED_FOLDER) for each in self.may_include(folder)):
+                self.report(f"{folder}/README.md", 1, "layers",
+                            f'needs a line "May include" that names nothing in {ORDERED_FOLDER}/')
 
     def may_include(self, folder: str) -> tuple[str, ...]:
         """What the README of the folder, or of the next one above it that says so, allows."""

@@ -14,3 +14,40 @@ def test_a_source_that_breaks_the_rules_is_reported(tmp_path: pathlib.Path, name
     lines = tree.run("tidy").stdout.splitlines()
     rules = {line.split(": ")[1] for line in lines if line.startswith(f"{name}:")}
     assert rules == {"build", "columns", "layers", "licence", "size", "text"}
+
+
+def violations(tree: Repository, rule: str) -> list[str]:
+    return [line for line in tree.run("tidy").stdout.splitlines() if f": {rule}: " in line]
+
+
+def test_a_folder_includes_only_those_above_it(tmp_path: pathlib.Path) -> None:
+    tree = Repository(tmp_path)
+    tree.write({"controlplane/README.md": "May include: `controlplane/`.\n"
+                                          "| [`low/`](low) |\n| [`high/`](high) |\n",
+                "controlplane/low/README.md": "May include: `routing/`.\n",
+                "controlplane/high/README.md": "May include: `routing/`.\n",
+                "controlplane/low/a.h": '#include "controlplane/high/b.h"\n',
+                "controlplane/high/b.h": '#include "controlplane/low/a.h"\n'
+                                         '#include "controlplane/router.h"\n'})
+    assert [line.split(": ")[0] for line in violations(tree, "layers")] == [
+        "controlplane/high/b.h:2", "controlplane/low/a.h:1"]
+
+
+def test_a_folder_cannot_go_round_the_order(tmp_path: pathlib.Path) -> None:
+    tree = Repository(tmp_path)
+    tree.write({"controlplane/README.md": "| [`low/`](low) |\n",
+                "controlplane/low/README.md": "May include: `controlplane/new/`.\n",
+                "controlplane/low/a.h": "", "controlplane/new/b.h": ""})
+    assert [line.split(":")[0] for line in violations(tree, "layers")] == [
+        "controlplane/low/README.md", "controlplane/README.md"]
+
+
+@pytest.mark.parametrize(("folder", "second", "found"), [
+    ("routing", "Table", 1), ("routing", "Index", 0), ("gossip", "Table", 0)])
+def test_a_long_class_gains_nothing_by_a_second_file(tmp_path: pathlib.Path, folder: str,
+                                                     second: str, found: int) -> None:
+    tree = Repository(tmp_path)
+    body = "{" + "\n" * 59 + "}\n"
+    tree.write({f"{folder}/table.cpp": f"void Table::add() {body}" * 8,
+                f"{folder}/more.cpp": f"std::string {second}::name() const {body}"})
+    assert len(violations(tree, "classes")) == found
