@@ -22,20 +22,17 @@
 #include "controlplane/config/key_lines.h"
 #include "controlplane/config/memory_plan.h"
 #include "controlplane/config/queue_owners.h"
-#include "controlplane/core/tables.h"
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/memory/machine_memory.h"
 #include "controlplane/monitoring/http_service.h"
-#include "controlplane/neighbours/neighbours_module.h"
 #include "controlplane/policy/policy_rules.h"
 #include "controlplane/process/eal.h"
 #include "controlplane/process/file_locks.h"
 #include "controlplane/process/instance.h"
-#include "controlplane/routes/router_table.h"
+#include "controlplane/routes/static_entries.h"
 #include "controlplane/store/disk_state.h"
 #include "controlplane/store/store_check.h"
 #include "dataplane/ports/driver_check.h"
-#include "routing/lookup/router_mask.h"
 
 namespace posthaste::controlplane {
 
@@ -203,18 +200,8 @@ class StartCheck {
         }
     }
 
-    // Puts the routers, routes and agents of the file into tables like those of the router.
     void check_tables() {
-        std::vector<NeighbourPort> ports;
-        for (const PortConfig& port : config_.ports) {
-            ports.push_back(neighbour_port(port, port.mac.value_or(routing::Mac{}), port.mtu));
-        }
-        routing::Rib rib(rib_limits(config_));
-        Neighbours neighbours(config_.neighbours, std::move(ports));
-        routing::RouterMask mask;
-        routing::RouterMask avoid;
-        RouterTable table(rib, neighbours, mask, avoid);
-        if (const auto applied = table.apply(config_, 0); !applied.has_value()) {
+        if (const auto applied = try_static_entries(config_); !applied.has_value()) {
             // "[agent UUID]: REASON"
             const std::string& text = applied.error();
             const std::size_t end = text.find("]: ");

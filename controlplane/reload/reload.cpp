@@ -67,11 +67,15 @@ void Reload::read_file() {
 }
 
 void Reload::compile(std::shared_ptr<const Config> next) {
-    submit([this, next = std::move(next), running = steps_.policies(), result = result_]()
-               -> Builder::Completion {
+    submit([this,
+            next = std::move(next),
+            try_start = steps_.try_start,
+            running = steps_.policies(),
+            result = result_]() -> Builder::Completion {
+        const auto starts = try_start(*next);
         auto built = std::make_shared<const tl::expected<BuiltPolicies, ConfigError>>(
             build_policies(policy_source(*next), running));
-        return [this, next, built, result] {
+        return [this, next, starts, built, result] {
             building_ = false;
             if (result != result_) {
                 read_file();
@@ -82,6 +86,8 @@ void Reload::compile(std::shared_ptr<const Config> next) {
                 finish(tl::unexpected(errors_in(path_, policy_errors_)));
             } else if (auto why = steps_.refusal(*next); why.has_value()) {  // agents may have come
                 finish(tl::unexpected(std::move(*why)));
+            } else if (!starts.has_value()) {
+                finish(refuse(code::full, starts.error() + "; nothing was changed"));
             } else {
                 finish(steps_.apply(*next, **built));
             }

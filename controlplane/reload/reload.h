@@ -29,6 +29,10 @@ class Reload {
         std::function<std::optional<OperationError>(const Config&)> refusal;
         // Applies all of it, or nothing and returns the reason.
         std::function<Outcome(const Config&, const BuiltPolicies&)> apply;
+        // Whether a router could start with it. Runs on the builder thread.
+        tl::expected<void, std::string> (*try_start)(const Config&) = [](const Config&) {
+            return tl::expected<void, std::string>{};
+        };
     };
 
     // No completion of `builder` may run after this object is destroyed.

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "controlplane/core/module_interface.h"
+#include "controlplane/routes/static_entries.h"
 
 namespace posthaste::controlplane {
 
@@ -83,7 +84,8 @@ ReloadModule::ReloadModule(const Parts& parts)
                .apply =
                    [this](const Config& next, const BuiltPolicies& policies) {
                        return replace_config(next, policies);
-                   }}) {
+                   },
+               .try_start = try_static_entries}) {
     parts.policy.follow([this] {
         return PolicyModule::Compilation{reload_.is_running(), reload_.policy_errors()};
     });

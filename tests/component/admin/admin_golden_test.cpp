@@ -289,6 +289,33 @@ TEST(operations, a_reload_whose_last_agent_finds_no_room_changes_nothing) {
     EXPECT_FALSE(router.answer("show agent " UNKNOWN).has_value());
 }
 
+TEST(operations, a_reload_is_undone_if_added_agents_have_taken_the_room) {
+    LiveRouter router(LiveRouter::Kind::alone);
+    ASSERT_TRUE(router.answer(
+        "agent add " UNKNOWN
+        " --port edge0 --address 10.0.0.7 --capability a --capability b --capability c"));
+    const Json before = router.answer("show config").value();
+    router.change_ini("[port edge0]", "[capabilities]\nproviders_max = 5\n\n[port edge0]");
+    router.change_ini("address = 10.0.1.3", "address = 10.0.1.3\ncapabilities = d");
+    const Outcome refused = router.answer("reload");
+    ASSERT_FALSE(refused.has_value()) << refused->dump();
+    EXPECT_TRUE(refused.error().message.starts_with("[agent " AGENT_3 "]: "));
+    EXPECT_EQ(router.answer("show config").value(), before);
+    EXPECT_TRUE(router.answer("agent add " MOVED " --port edge0 --address 10.0.0.8 --capability e"))
+        << "the limit of before holds again";
+}
+
+TEST(operations, a_reload_refuses_limits_with_which_a_start_would_fail) {
+    for (const char* const limit :
+         {"agents_per_port_max = 1", "[capabilities]\nproviders_max = 1"}) {
+        LiveRouter router(LiveRouter::Kind::alone);
+        router.change_ini("[store]", std::string(limit) + "\n[store]");
+        const Outcome refused = router.answer("reload");
+        ASSERT_FALSE(refused.has_value()) << limit;
+        EXPECT_EQ(refused.error().code, code::full) << refused.error().message;
+    }
+}
+
 TEST(operations, without_a_cluster_its_commands_say_so) {
     LiveRouter router(LiveRouter::Kind::alone);
     for (const char* const line : {"show peers", "cluster check", "cluster keys list"}) {

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Whether the routers, routes and agents of a file fit its limits. --check, the start and a reload
+// all ask this.
+#pragma once
+
+#include <string>
+#include <tl/expected.hpp>
+
+#include "controlplane/config/config.h"
+
+namespace posthaste::controlplane {
+
+// Puts them into empty tables like those of the router. Any thread. The error is
+// "[agent UUID]: REASON".
+[[nodiscard]] tl::expected<void, std::string> try_static_entries(const Config& config);
+
+}  // namespace posthaste::controlplane
