@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "controlplane/router_catalog.h"
+
 namespace posthaste::controlplane {
 
 TEST(open_metrics, a_label_from_the_network_cannot_end_its_value_or_line) {
@@ -18,7 +20,7 @@ posthaste_x_total{peer="a\"} 1?b\\?"} 7
 }
 
 TEST(open_metrics, a_missing_part_has_no_series) {
-    EXPECT_EQ(to_open_metrics(metrics(), Json::object()), "# EOF\n");
+    EXPECT_EQ(to_open_metrics(catalog().metrics(), Json::object()), "# EOF\n");
 }
 
 }  // namespace posthaste::controlplane
