@@ -107,11 +107,9 @@ static inline void clear_fd(int fd) {
     }
 }
 
-#pragma GCC visibility push(hidden)
 /* After every use of the core by a thread of the program. */
 void settle(ph_agent* agent, uint64_t now);
 /* Sends the messages of the stage. With the lock `staging`. */
 ph_error unstage(ph_agent* agent);
 /* Before other messages, so that all keep their order. */
 void unstage_all(ph_agent* agent);
-#pragma GCC visibility pop

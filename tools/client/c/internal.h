@@ -8,6 +8,8 @@
 
 #include <posthaste.h>
 
+#include "private_names.h"
+
 #define MS UINT64_C(1000)
 #define NEVER UINT64_MAX
 

@@ -25,6 +25,7 @@ client_lib = library(
   client_sources,
   c_args: ['-D_GNU_SOURCE'],
   dependencies: [client_crypto, client_uuid, client_threads],
+  gnu_symbol_visibility: 'hidden',
   override_options: ['c_std=c11', 'optimization=3', 'unity=off'],
   version: '1.0.0',
   install: true,

@@ -20,6 +20,7 @@
 #ifdef __cplusplus
 extern "C" {
 #endif
+#pragma GCC visibility push(default)
 
 /* 1 to 14 are the error codes of the wire format. */
 typedef enum ph_error {
@@ -247,6 +248,7 @@ ph_error ph_core_failure(ph_core* core);
 /* Deregisters. The event PH_ENDED follows. */
 void ph_core_end(ph_core* core, uint64_t now);
 
+#pragma GCC visibility pop
 #ifdef __cplusplus
 }
 #endif

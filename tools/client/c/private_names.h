@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Link names of the functions that the library's files share. The shared library hides them. A
+ * static library cannot, so they have a prefix, and do not collide with a program's own names. */
+#pragma once
+
+#define arrivals_delete ph_private_arrivals_delete
+#define arrivals_due ph_private_arrivals_due
+#define arrivals_frame ph_private_arrivals_frame
+#define arrivals_replied ph_private_arrivals_replied
+#define arrivals_report ph_private_arrivals_report
+#define block_data ph_private_block_data
+#define block_new ph_private_block_new
+#define core_ended ph_private_core_ended
+#define core_event ph_private_core_event
+#define credentials_load_key ph_private_credentials_load_key
+#define credentials_new_key ph_private_credentials_new_key
+#define credentials_read_secret ph_private_credentials_read_secret
+#define deliveries_due ph_private_deliveries_due
+#define deliveries_end ph_private_deliveries_end
+#define deliveries_refused ph_private_deliveries_refused
+#define deliveries_reports ph_private_deliveries_reports
+#define delivery_abandon ph_private_delivery_abandon
+#define delivery_find ph_private_delivery_find
+#define delivery_finish ph_private_delivery_finish
+#define delivery_new ph_private_delivery_new
+#define delivery_start ph_private_delivery_start
+#define frame_read ph_private_frame_read
+#define identity_close ph_private_identity_close
+#define identity_notify ph_private_identity_notify
+#define identity_open ph_private_identity_open
+#define identity_prove ph_private_identity_prove
+#define identity_tag ph_private_identity_tag
+#define identity_take_cookie ph_private_identity_take_cookie
+#define message_arrived ph_private_message_arrived
+#define message_error ph_private_message_error
+#define message_in ph_private_message_in
+#define output_frame ph_private_output_frame
+#define peer_find ph_private_peer_find
+#define peer_get ph_private_peer_get
+#define peer_wait ph_private_peer_wait
+#define peers_delete ph_private_peers_delete
+#define peers_due ph_private_peers_due
+#define random_id ph_private_random_id
+#define registration_answer ph_private_registration_answer
+#define registration_check ph_private_registration_check
+#define registration_conflict ph_private_registration_conflict
+#define registration_due ph_private_registration_due
+#define registration_start ph_private_registration_start
+#define request_answered ph_private_request_answered
+#define request_failed ph_private_request_failed
+#define requests_due ph_private_requests_due
+#define settle ph_private_settle
+#define tlv_find ph_private_tlv_find
+#define trace_from_frame ph_private_trace_from_frame
+#define trace_from_text ph_private_trace_from_text
+#define unstage ph_private_unstage
+#define unstage_all ph_private_unstage_all
+#define write_name ph_private_write_name
+#define write_offer ph_private_write_offer
