@@ -14,52 +14,6 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Connects the socket to the router. The kernel then finds the way, and the address of this host,
- * once and not for each datagram. */
-static void connect_to_router(ph_agent* agent) {
-    const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
-    agent->moves = agent->core->registration.moves;
-    connect(agent->socket, &nowhere, sizeof nowhere);
-    connect(agent->socket,
-            (const struct sockaddr*)&agent->address[ph_core_router(agent->core)],
-            agent->address_bytes);
-}
-
-/* Sends the datagrams of the core. */
-static void leave(ph_agent* agent) {
-    if (agent->moves != agent->core->registration.moves) {
-        connect_to_router(agent);
-    }
-    struct mmsghdr message[BATCH];
-    struct iovec part[BATCH];
-    const uint8_t* datagram;
-    unsigned count = 0;
-    for (size_t bytes; (bytes = ph_core_output(agent->core, &datagram)) != 0 || count != 0;) {
-        if (bytes != 0) {
-            part[count] = (struct iovec){(void*)datagram, bytes};
-            message[count] =
-                (struct mmsghdr){.msg_hdr = {.msg_iov = &part[count], .msg_iovlen = 1}};
-            if (++count < BATCH) {
-                continue;
-            }
-        }
-        for (unsigned sent = 0; sent < count;) {
-            const int done = sendmmsg(agent->socket, message + sent, count - sent, 0);
-            if (done > 0) {
-                sent += (unsigned)done;
-            } else if (errno == EAGAIN || errno == ENOBUFS) {
-                poll(&(struct pollfd){.fd = agent->socket, .events = POLLOUT}, 1, 10);
-            } else if (errno != EINTR) {
-                ++sent; /* no route now, or an ICMP error: what matters is sent again */
-            }
-        }
-        count = 0;
-        if (bytes == 0) {
-            break;
-        }
-    }
-}
-
 static void take_events(ph_agent* agent) {
     struct stored_list* const arrived = &agent->core->messages;
     if (arrived->first != NULL) {
@@ -97,7 +51,7 @@ static void take_events(ph_agent* agent) {
 /* Does what is due, with the lock. Returns when to do it again. */
 static uint64_t work(ph_agent* agent, uint64_t now) {
     const uint64_t due = ph_core_due(agent->core, now);
-    leave(agent);
+    sockets_send(agent);
     take_events(agent);
     const size_t on_the_way = ph_core_unreported(agent->core);
     if (on_the_way == 0) {
@@ -141,14 +95,14 @@ ph_error unstage(ph_agent* agent) {
     return error;
 }
 
-static void receive_all(ph_agent* agent, uint8_t (*buffer)[DATAGRAM_MAX]) {
+static void receive_all(ph_agent* agent, int socket, uint8_t (*buffer)[DATAGRAM_MAX]) {
     struct mmsghdr message[BATCH];
     struct iovec part[BATCH];
     for (unsigned i = 0; i < BATCH; ++i) {
         part[i] = (struct iovec){buffer[i], DATAGRAM_MAX};
         message[i] = (struct mmsghdr){.msg_hdr = {.msg_iov = &part[i], .msg_iovlen = 1}};
     }
-    const int count = recvmmsg(agent->socket, message, BATCH, MSG_DONTWAIT, NULL);
+    const int count = recvmmsg(socket, message, BATCH, MSG_DONTWAIT, NULL);
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
     for (int i = 0; i < count; ++i) {
@@ -161,7 +115,8 @@ static void receive_all(ph_agent* agent, uint8_t (*buffer)[DATAGRAM_MAX]) {
 static void* serve(void* argument) {
     ph_agent* const agent = argument;
     uint8_t(*const buffer)[DATAGRAM_MAX] = malloc(BATCH * sizeof *buffer);
-    struct pollfd ready[] = {{.fd = agent->socket, .events = POLLIN},
+    struct pollfd ready[] = {{.fd = agent->sockets.fd[0], .events = POLLIN},
+                             {.fd = agent->sockets.fd[1], .events = POLLIN},
                              {.fd = agent->wake, .events = POLLIN}};
     bool staged = false; /* another thread has the stage now: it is looked at soon */
     pthread_mutex_lock(&agent->lock);
@@ -173,12 +128,14 @@ static void* serve(void* argument) {
         const uint64_t now = now_us();
         due = staged && due > now + STAGE_US ? now + STAGE_US : due;
         const struct timespec wait = time_of(due > now ? due - now : 0);
-        ppoll(ready, 2, due == NEVER ? NULL : &wait, NULL);
-        if (ready[1].revents != 0) {
+        ppoll(ready, 3, due == NEVER ? NULL : &wait, NULL);
+        if (ready[2].revents != 0) {
             clear_fd(agent->wake);
         }
-        if (ready[0].revents != 0) {
-            receive_all(agent, buffer);
+        for (unsigned i = 0; i < 2; ++i) {
+            if (ready[i].revents != 0) {
+                receive_all(agent, ready[i].fd, buffer);
+            }
         }
         staged = pthread_mutex_trylock(&agent->staging) != 0;
         if (!staged) {
@@ -233,8 +190,9 @@ static void delete_agent(ph_agent* agent) {
     for (ph_message* message; (message = stored_take(&agent->taken)) != NULL;) {
         ph_free(message);
     }
-    const int fds[] = {agent->socket, agent->wake, agent->ready};
-    for (unsigned i = 0; i < 3; ++i) {
+    sockets_close(&agent->sockets);
+    const int fds[] = {agent->wake, agent->ready};
+    for (unsigned i = 0; i < 2; ++i) {
         if (fds[i] >= 0) {
             close(fds[i]);
         }
@@ -279,14 +237,10 @@ ph_agent* ph_open_as(const char* routers, const ph_options* options, const ph_id
     const int family = find_routers(agent, routers, options != NULL ? options->port : 0);
     agent->wake = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     agent->ready = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    agent->socket = family == 0 ? -1 : socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const bool opened = sockets_open(&agent->sockets, family);
     agent->core = family == 0 ? NULL : ph_core_new_as(options, identity, agent->routers, now_us());
     int error = agent->core == NULL ? EINVAL : errno;
-    if (agent->core != NULL && agent->socket >= 0 && agent->wake >= 0 && agent->ready >= 0) {
-        const int bytes = SOCKET_BYTES;
-        setsockopt(agent->socket, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
-        setsockopt(agent->socket, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes);
-        connect_to_router(agent);
+    if (agent->core != NULL && opened && agent->wake >= 0 && agent->ready >= 0) {
         error = pthread_create(&agent->thread, NULL, serve, agent);
     }
     if (error != 0) {

@@ -40,14 +40,23 @@ struct stage {
     uint8_t bytes[STAGE_BYTES]; /* the length of each, and its data */
 };
 
+/* One socket for the router that has the registration, and one for the next router. The thread
+ * reads both, so messages that the old router still forwards arrive. */
+struct sockets {
+    int fd[2]; /* the numbers never change */
+    int family[2];
+    unsigned joined;       /* index of the one that carries messages */
+    bool moving;           /* the other one carries the registers */
+    unsigned moves, joins; /* as last seen in the registration */
+};
+
 struct ph_agent {
     ph_core* core;
-    int socket;
+    struct sockets sockets;
     int wake;  /* for the thread */
     int ready; /* readable while messages wait */
     struct sockaddr_storage address[ROUTERS_MAX];
     socklen_t address_bytes;
-    unsigned moves; /* as in the registration, when the socket was connected */
     unsigned routers;
     pthread_t thread;
     pthread_mutex_t staging; /* taken before `lock` */
@@ -107,6 +116,14 @@ static inline void clear_fd(int fd) {
     }
 }
 
+/* --- sockets.c --- */
+/* False: failed, see errno. */
+bool sockets_open(struct sockets* sockets, int family);
+void sockets_close(struct sockets* sockets);
+/* Sends the datagrams of the core. */
+void sockets_send(ph_agent* agent);
+
+/* --- agent.c --- */
 /* After every use of the core by a thread of the program. */
 void settle(ph_agent* agent, uint64_t now);
 /* Sends the messages of the stage. With the lock `staging`. */

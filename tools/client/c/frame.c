@@ -101,3 +101,14 @@ size_t ph_core_output(ph_core* core, const uint8_t** datagram) {
     out->taken += sizeof length + length;
     return length;
 }
+
+bool output_is_for_old_router(const ph_core* core, const uint8_t* datagram) {
+    return core->registration.moving && datagram[3] == TYPE_MESSAGE;
+}
+
+size_t ph_core_output_to(ph_core* core, const uint8_t** datagram, unsigned* router) {
+    const size_t bytes = ph_core_output(core, datagram);
+    const bool old = bytes != 0 && output_is_for_old_router(core, *datagram);
+    *router = old ? core->registration.joined : core->registration.router;
+    return bytes;
+}

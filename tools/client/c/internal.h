@@ -212,6 +212,9 @@ struct output {
 /* Adds a frame; returns where its payload goes, or NULL without memory. */
 uint8_t* output_frame(ph_core* core, const struct frame* frame);
 
+/* Whether a datagram goes to the router that the agent is leaving. */
+bool output_is_for_old_router(const ph_core* core, const uint8_t* datagram);
+
 /* --- peer.c: an agent or a capability that messages go to --- */
 struct delivery;
 
@@ -364,7 +367,10 @@ static inline size_t inbox_room(const ph_message* message) {
 struct registration {
     ph_state state;
     unsigned routers, router;
-    unsigned moves; /* counts the changes of the router; it may be the same one again */
+    unsigned moves;  /* counts the changes of the router; it may be the same one again */
+    unsigned joined; /* the router that has last acknowledged a register; messages go there */
+    unsigned joins;  /* counts these acknowledgements */
+    bool moving;     /* `router` has not acknowledged yet, and `joined` is still in use */
     char* name;
     uint8_t* offers; /* TLVs of the capabilities */
     size_t offer_bytes;

@@ -18,6 +18,7 @@ client_sources = files(
   'registration.c',
   'request.c',
   'send.c',
+  'sockets.c',
   'trace.c',
 )
 client_lib = library(

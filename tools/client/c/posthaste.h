@@ -198,10 +198,13 @@ ph_id ph_core_id(const ph_core* core);
 bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t now);
 /* Does what is due. Call it after the other functions, and at the time that it returns. */
 uint64_t ph_core_due(ph_core* core, uint64_t now);
-/* The next datagram to be sent, valid until another function is called. Returns its length, or 0.
- */
+/* The next datagram to be sent, valid until another function is called, and the index of its
+ * router. Returns its length, or 0. While the agent moves, messages go to the old router until the
+ * new one has acknowledged; take datagrams from both. */
+size_t ph_core_output_to(ph_core* core, const uint8_t** datagram, unsigned* router);
+/* The same for programs that use one router at a time: all datagrams go to ph_core_router(). */
 size_t ph_core_output(ph_core* core, const uint8_t** datagram);
-/* The router, by its index, that datagrams go to now. */
+/* The router, by its index, at which the agent is registered or tries to register. */
 unsigned ph_core_router(const ph_core* core);
 /* False: nothing happened. */
 bool ph_core_event(ph_core* core, ph_event* event);

@@ -35,6 +35,7 @@
 #define message_error ph_private_message_error
 #define message_in ph_private_message_in
 #define output_frame ph_private_output_frame
+#define output_is_for_old_router ph_private_output_is_for_old_router
 #define peer_find ph_private_peer_find
 #define peer_get ph_private_peer_get
 #define peer_wait ph_private_peer_wait
@@ -50,6 +51,9 @@
 #define request_failed ph_private_request_failed
 #define requests_due ph_private_requests_due
 #define settle ph_private_settle
+#define sockets_close ph_private_sockets_close
+#define sockets_open ph_private_sockets_open
+#define sockets_send ph_private_sockets_send
 #define tlv_find ph_private_tlv_find
 #define trace_from_frame ph_private_trace_from_frame
 #define trace_from_text ph_private_trace_from_text

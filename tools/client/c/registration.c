@@ -161,18 +161,24 @@ void registration_check(ph_core* core, uint64_t now) {
 }
 
 void ph_core_end(ph_core* core, uint64_t now) {
-    if (core->registration.state >= PH_REFUSED) {
+    struct registration* const r = &core->registration;
+    if (r->state >= PH_REFUSED) {
         changed(core, PH_ENDED, PH_OK);
-    } else {
-        core->registration.tlv_bytes = 0;
-        ask(core, TYPE_DEREGISTER, now);
+        return;
     }
+    if (r->moving && r->state == PH_REGISTERED) { /* the old router has the registration */
+        r->router = r->joined;
+        r->moving = false;
+    }
+    r->tlv_bytes = 0;
+    ask(core, TYPE_DEREGISTER, now);
 }
 
 static void ask_next(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     if (r->state == PH_REGISTERED || r->state == PH_LOST) {
         ++r->epoch; /* a session at another router outranks the one that may be left */
+        r->moving = true;
     }
     r->router = (r->router + 1) % r->routers;
     ++r->moves;
@@ -186,7 +192,7 @@ static void next_router(ph_core* core, uint64_t now) {
     ask_next(core, now);
 }
 
-/* The router shuts down. */
+/* The router shuts down. It forwards messages until another one has taken the agent. */
 static void leave_router(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     r->restarts_until = now + kRestart;
@@ -324,6 +330,9 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
     }
     if (asked == TYPE_REGISTER) {
         core->identity.session = core->identity.offered;
+        r->joined = r->router;
+        ++r->joins;
+        r->moving = false;
         const uint8_t* const lease = tlv_find(frame->data, frame->bytes, 33, &bytes);
         if (lease != NULL && bytes == 4) {
             const uint64_t third = ((uint64_t)read16(lease) << 16 | read16(lease + 2)) * MS / 3;

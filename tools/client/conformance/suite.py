@@ -102,6 +102,41 @@ def router_that_shuts_down_is_left_at_once(bench: Bench) -> None:
     assert len(session) == 5 and session[:4] != bytes(4), "the session needs a higher epoch"
 
 
+def is_answered_through(bench: Bench, router: int, client: tuple[str, int]) -> bool:
+    """Sends a request through a router. False: the answer goes to the other one."""
+    bench.router, bench.client = bench.sockets[router], client
+    request = bench.tell(b"abc", ACKNOWLEDGE, performative=REQUEST, destination=ECHO, addressing=1)
+    bench.report(bench.expect("the answer", is_answer_to(request)))
+    return bench.router is bench.sockets[router]
+
+
+def check_move(bench: Bench, shuts_down: bool) -> None:
+    def is_at_new_router(frame: Frame) -> bool:
+        return frame.type == REGISTER and bench.router is bench.sockets[1]
+
+    bench.register().quiet = True
+    heartbeat = bench.expect("a heartbeat", lambda frame: frame.type == HEARTBEAT)
+    old = bench.client
+    if shuts_down:
+        bench.send(Frame(ACK, HEARTBEAT, 0, 0, heartbeat.source, ROUTER, *heartbeat.ids,
+                         data=bytes((34, 1, 2))))
+    bench.expect("a registration at the other router", is_at_new_router)
+    assert is_answered_through(bench, 0, old), "the new router has not acknowledged yet"
+    bench.quiet = False
+    bench.acknowledge(bench.expect("the registration again", is_at_new_router))
+    assert is_answered_through(bench, 1, bench.client), "the new router has acknowledged"
+
+
+@scenario
+def old_router_that_shuts_down_is_used_until_the_new_one_acknowledges(bench: Bench) -> None:
+    check_move(bench, shuts_down=True)
+
+
+@scenario
+def old_router_that_is_silent_is_used_until_the_new_one_acknowledges(bench: Bench) -> None:
+    check_move(bench, shuts_down=False)
+
+
 @scenario
 def superseded_agent_does_not_come_back(bench: Bench) -> None:
     bench.register().quiet = True

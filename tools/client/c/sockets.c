@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The sockets of an agent, and which datagram leaves by which. */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+
+#include "agent.h"
+
+static int new_socket(int family) {
+    const int fd = socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const int bytes = SOCKET_BYTES;
+    if (fd >= 0) {
+        setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
+        setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes);
+    }
+    return fd;
+}
+
+bool sockets_open(struct sockets* sockets, int family) {
+    *sockets = (struct sockets){
+        .fd = {new_socket(family), new_socket(family)}, .family = {family, family}, .moves = ~0U};
+    return sockets->fd[0] >= 0 && sockets->fd[1] >= 0;
+}
+
+void sockets_close(struct sockets* sockets) {
+    for (unsigned i = 0; i < 2; ++i) {
+        if (sockets->fd[i] >= 0) {
+            close(sockets->fd[i]);
+        }
+        sockets->fd[i] = -1;
+    }
+}
+
+/* Connects a socket to the router that is asked. The kernel then finds the way, and the address of
+ * this host, once and not for each datagram. */
+static void connect_to_router(ph_agent* agent, unsigned index) {
+    const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
+    const int fd = agent->sockets.fd[index];
+    connect(fd, &nowhere, sizeof nowhere);
+    connect(fd,
+            (const struct sockaddr*)&agent->address[ph_core_router(agent->core)],
+            agent->address_bytes);
+}
+
+static void follow_registration(ph_agent* agent) {
+    struct sockets* const sockets = &agent->sockets;
+    const struct registration* const r = &agent->core->registration;
+    if (sockets->moving && sockets->joins != r->joins) {
+        sockets->joined ^= 1;
+    }
+    sockets->joins = r->joins;
+    sockets->moving = r->moving;
+    if (sockets->moves != r->moves) {
+        sockets->moves = r->moves;
+        connect_to_router(agent, sockets->joined ^ sockets->moving);
+    }
+}
+
+static void send_batch(int fd, struct mmsghdr* message, unsigned count) {
+    for (unsigned sent = 0; sent < count;) {
+        const int done = sendmmsg(fd, message + sent, count - sent, 0);
+        if (done > 0) {
+            sent += (unsigned)done;
+        } else if (errno == EAGAIN || errno == ENOBUFS) {
+            poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, 10);
+        } else if (errno != EINTR) {
+            ++sent; /* no route now, or an ICMP error: what matters is sent again */
+        }
+    }
+}
+
+void sockets_send(ph_agent* agent) {
+    const struct sockets* const sockets = &agent->sockets;
+    struct mmsghdr message[BATCH];
+    struct iovec part[BATCH];
+    const uint8_t* datagram;
+    unsigned count = 0;
+    follow_registration(agent);
+    const int joined = sockets->fd[sockets->joined];
+    for (size_t bytes; (bytes = ph_core_output(agent->core, &datagram)) != 0;) {
+        if (sockets->moving && !output_is_for_old_router(agent->core, datagram)) {
+            send(sockets->fd[sockets->joined ^ 1], datagram, bytes, 0);
+            continue;
+        }
+        part[count] = (struct iovec){(void*)datagram, bytes};
+        message[count] = (struct mmsghdr){.msg_hdr = {.msg_iov = &part[count], .msg_iovlen = 1}};
+        if (++count == BATCH) {
+            send_batch(joined, message, count);
+            count = 0;
+        }
+    }
+    send_batch(joined, message, count);
+}
