@@ -1,23 +1,26 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Compiles and runs the programs of c_client/, for the tests of the C library."""
+import contextlib
 import os
 import pathlib
 import shlex
+import signal
 import subprocess
 import sys
+import threading
 
 from lab.hosts import CLIENT
 
 sys.path.insert(0, str(CLIENT / "conformance"))
-import suite  # noqa: E402,F401  (its folder is no package; the tests import it from here)
+import suite  # noqa: E402  (its folder is no package)
 
 SOURCES = pathlib.Path(__file__).parent / "c_client"
 COMPILER = shlex.split(os.environ.get("CC", "cc"))  # with a sanitizer, if the library has one
 
 
 def compile_c(program, *inputs, headers=CLIENT / "c"):
-    subprocess.run([*COMPILER, "-D_GNU_SOURCE", f"-I{headers}", "-pthread", "-o", program, *inputs],
-                   check=True)
+    subprocess.run([*COMPILER, "-D_GNU_SOURCE", f"-I{headers}", f"-I{CLIENT.parents[1]}",
+                    "-pthread", "-o", program, *inputs], check=True)
     return program
 
 
@@ -28,3 +31,80 @@ def linked_with(library):
 
 def output_of(*command):
     return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=60).stdout
+
+
+def program_of(name, build, folder):
+    return compile_c(folder / name, SOURCES / f"{name}.c",
+                     *linked_with(build.resolve() / "tools/client/c"))
+
+
+class MockRouter(suite.Bench):
+    """A router on the loopback interface. It registers agents and forwards nothing. `frames` has
+    what it got; `on_message` is called with each message, in the router's thread."""
+
+    def __init__(self, on_message=lambda router, frame: None):
+        super().__init__(["true"])
+        self.port = self.sockets[0].getsockname()[1]
+        self.frames = []
+        self.on_message = on_message
+        self.runs = True
+        self.thread = threading.Thread(target=self.serve, daemon=True)
+        self.thread.start()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.runs = False
+        self.thread.join()
+        self.close()
+
+    def serve(self):
+        while self.runs:
+            if (frame := self.receive(0.05)) is None:
+                continue
+            self.frames.append(frame)
+            if frame.type in (suite.REGISTER, suite.DEREGISTER):
+                self.acknowledge(frame)
+            elif frame.type == suite.MESSAGE:
+                self.on_message(self, frame)
+
+
+class Scenario:
+    """A program that runs one of its scenarios. It is killed after `seconds`."""
+
+    def __init__(self, *command, seconds=30):
+        self.process = subprocess.Popen([*map(str, command)], text=True, stdin=subprocess.PIPE,
+                                        stdout=subprocess.PIPE, start_new_session=True)
+        self.timer = threading.Timer(seconds, self.kill)
+        self.timer.start()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.timer.cancel()
+        if self.process.returncode is None:
+            self.kill()
+        self.process.communicate()
+
+    def kill(self):
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.process.pid, signal.SIGKILL)
+
+    def expect(self, line):
+        found = self.process.stdout.readline()
+        assert found == line + "\n", f"{found!r} instead of {line!r}"
+
+    def go_on(self):
+        self.process.stdin.write("\n")
+        self.process.stdin.flush()
+
+    def finish(self):
+        self.expect("done")
+        assert self.process.wait() == 0
+
+
+def run_scenario(program, name, router):
+    with Scenario(program, name, "127.0.0.1", router.port) as scenario:
+        scenario.finish()

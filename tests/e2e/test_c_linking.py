@@ -5,7 +5,8 @@ import subprocess
 
 import pytest
 
-from c_programs import CLIENT, SOURCES, compile_c, linked_with, output_of, suite
+from c_programs import (
+    CLIENT, SOURCES, MockRouter, compile_c, linked_with, output_of, run_scenario, suite)
 from testing import earlier_release
 
 
@@ -80,3 +81,9 @@ def test_a_program_of_the_earlier_release_keeps_to_the_protocol(library, earlier
     for word in ("request_is_answered", "small_messages", "unknown_name", "end_deregisters",
                  "identity_is_proved"):
         assert set(suite.run([str(adapter)], only=word).values()) == {""}, word
+
+
+def test_signals_do_not_end_calls_of_a_program_of_the_earlier_release(library, earlier, tmp_path):
+    program = earlier_program(SOURCES / "process.c", earlier, library, tmp_path)
+    with MockRouter() as router:
+        run_scenario(program, "calls_go_on_without_restart", router)

@@ -1,10 +1,11 @@
 # The tests compile these programs themselves. Here they get the project's warnings and lint.
-foreach name : ['layout', 'own_names']
+foreach name : ['layout', 'own_names', 'process']
   executable(
     'c-client-' + name,
     name + '.c',
     c_args: ['-D_GNU_SOURCE'],
     dependencies: [client, threads],
+    include_directories: root,
     override_options: ['c_std=c11'],
   )
 endforeach

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The state of an agent with a socket, for agent.c and agent_messages.c. */
+/* The state of an agent with a socket, and what the files of ph_agent share. */
 #pragma once
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -21,12 +22,24 @@ enum {
     CLOSE_MS = 1000,
 };
 
-/* A thread that waits for an answer. */
+enum topic {
+    FOR_ANSWER, /* with the waiter's ticket */
+    FOR_MESSAGE,
+    FOR_ROOM,
+    FOR_CHANGE, /* of the state, or nothing is on its way any more */
+};
+
+/* A thread of the program that waits in a call. */
 struct waiter {
     struct waiter* next;
+    ph_agent* agent;
+    enum topic topic;
     uint64_t ticket;
-    bool done;
-    ph_error error;
+    uint64_t deadline;
+    bool ignores_signals;
+    bool listed; /* it has not been woken */
+    sem_t woken;
+    ph_error error; /* with the ticket */
     ph_message* answer;
 };
 
@@ -52,6 +65,10 @@ struct sockets {
 
 struct ph_agent {
     ph_core* core;
+    ph_agent* next_open; /* in this process */
+    bool forked; /* this is the copy in a child: it has no thread, and its locks may be held */
+    bool interruptible;
+    uint8_t (*buffer)[DATAGRAM_MAX]; /* the thread's, for one batch */
     struct sockets sockets;
     int wake;  /* for the thread */
     int ready; /* readable while messages wait */
@@ -61,18 +78,16 @@ struct ph_agent {
     pthread_t thread;
     pthread_mutex_t staging; /* taken before `lock` */
     struct stage stage;
-    pthread_mutex_t lock;   /* of everything below, and of the core */
-    pthread_cond_t changed; /* an answer, the state, or nothing is on its way any more */
-    pthread_cond_t arrived;
-    pthread_cond_t room;
-    atomic_bool full; /* very much is on its way */
+    pthread_mutex_t lock; /* of everything below, and of the core */
+    atomic_bool full;     /* very much is on its way */
     atomic_bool ended;
     atomic_bool has_taken;    /* there are messages in `taken` */
     struct stored_list inbox; /* messages for the program */
     pthread_mutex_t taking;   /* of `taken`, so that receiving threads seldom take the other lock */
     struct stored_list taken; /* from the inbox, all at once */
     struct waiter* waiters;
-    uint64_t next; /* when the thread wakes up */
+    uint64_t alarm_at; /* no waiter has an earlier deadline */
+    uint64_t next;     /* when the thread wakes up */
     ph_state state;
     ph_error cause; /* of the state */
     bool closing;
@@ -93,20 +108,18 @@ static inline uint64_t deadline_in(int timeout_ms) {
     return timeout_ms < 0 ? NEVER : later(now_us(), (uint64_t)timeout_ms * MS);
 }
 
-/* Waits for a condition until the deadline. False: it has passed. */
-static inline bool await(ph_agent* agent, pthread_cond_t* condition, uint64_t deadline) {
-    if (deadline == NEVER) {
-        return pthread_cond_wait(condition, &agent->lock) == 0;
-    }
-    const struct timespec until = time_of(deadline);
-    return pthread_cond_timedwait(condition, &agent->lock, &until) == 0;
-}
-
 static inline void signal_fd(int fd) {
     const uint64_t one = 1;
     if (write(fd, &one, sizeof one) < 0) {
         return; /* it is readable already */
     }
+}
+
+static inline void close_fd(int* fd) {
+    if (*fd >= 0) {
+        close(*fd);
+    }
+    *fd = -1;
 }
 
 static inline void clear_fd(int fd) {
@@ -120,10 +133,35 @@ static inline void clear_fd(int fd) {
 /* False: failed, see errno. */
 bool sockets_open(struct sockets* sockets, int family);
 void sockets_close(struct sockets* sockets);
-/* Sends the datagrams of the core. */
+/* Sends the datagrams of the core. Never waits: what does not fit stays in its output. */
 void sockets_send(ph_agent* agent);
 
+/* --- waiting.c: all with the lock --- */
+void waiter_add(ph_agent* agent, struct waiter* waiter);
+/* Gives up the lock until the waiter is woken. False: a signal came first. */
+bool waiter_sleep(struct waiter* waiter);
+/* Both of these. PH_OK: look again whether the wait is over. PH_NO_ANSWER: the deadline has passed.
+ * Or PH_INTERRUPTED. */
+ph_error await(ph_agent* agent, enum topic topic, uint64_t deadline);
+ph_error await_despite_signals(ph_agent* agent, enum topic topic, uint64_t deadline);
+void waiters_wake(ph_agent* agent, enum topic topic);
+/* Takes over the event's message. */
+void waiters_answer(ph_agent* agent, const ph_event* event);
+/* Wakes those whose deadline has passed. Returns when to do it again. */
+uint64_t waiters_due(ph_agent* agent, uint64_t now);
+
+/* --- process.c --- */
+/* The new thread blocks all signals. Returns 0 or an errno. */
+int start_thread(pthread_t* thread, void* (*function)(void*), void* argument);
+/* From now on, fork() marks the child's copy of the agent. */
+void process_add(ph_agent* agent);
+void process_remove(ph_agent* agent);
+
 /* --- agent.c --- */
+/* The agent's thread. */
+void* serve(void* argument);
+/* Has the thread work at this time, or before. With the lock. */
+void wake_at(ph_agent* agent, uint64_t at);
 /* After every use of the core by a thread of the program. */
 void settle(ph_agent* agent, uint64_t now);
 /* Sends the messages of the stage. With the lock `staging`. */

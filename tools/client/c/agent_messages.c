@@ -4,15 +4,40 @@
 
 #include "agent.h"
 
-/* Waits while very much is on its way. Without any lock, so that all else goes on. */
-static void await_room(ph_agent* agent) {
+/* Waits while very much is on its way. Without any lock, so that all else goes on. Returns why no
+ * message can be sent. */
+static ph_error await_room(ph_agent* agent) {
+    if (agent->forked) {
+        return PH_FORKED;
+    }
+    ph_error error = PH_OK;
     if (atomic_load(&agent->full)) {
         pthread_mutex_lock(&agent->lock);
-        while (atomic_load(&agent->full) && !atomic_load(&agent->ended)) {
-            await(agent, &agent->room, NEVER);
+        while (error == PH_OK && atomic_load(&agent->full) && !atomic_load(&agent->ended)) {
+            error = await(agent, FOR_ROOM, NEVER);
         }
         pthread_mutex_unlock(&agent->lock);
     }
+    return atomic_load(&agent->ended) ? PH_CLOSED : error;
+}
+
+/* With the lock. The core ends each request in time. */
+static ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_message** answer) {
+    if (ticket == 0) {
+        return PH_NO_MEMORY;
+    }
+    struct waiter waiter = {.topic = FOR_ANSWER, .ticket = ticket, .deadline = NEVER};
+    waiter_add(agent, &waiter);
+    settle(agent, now);
+    if (!waiter_sleep(&waiter) && waiter.listed) {
+        now = now_us();
+        ph_core_forget(agent->core, ticket, now);
+        settle(agent, now);
+        errno = EINTR;
+        return PH_INTERRUPTED;
+    }
+    *answer = waiter.answer;
+    return waiter.error;
 }
 
 ph_error ph_request(ph_agent* agent,
@@ -32,6 +57,9 @@ ph_error ph_request_traced(ph_agent* agent,
                            int timeout_ms,
                            ph_message** answer) {
     *answer = NULL;
+    if (agent->forked) {
+        return PH_FORKED;
+    }
     struct trace trace;
     if (!trace_from_text(&trace, traceparent)) {
         return PH_INVALID;
@@ -43,36 +71,17 @@ ph_error ph_request_traced(ph_agent* agent,
     const uint64_t timeout = timeout_ms < 0 ? NEVER : (uint64_t)timeout_ms * MS;
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
-    struct waiter waiter = {
-        .next = agent->waiters,
-        .ticket = ph_core_request_traced(agent->core, &to, data, bytes, traceparent, timeout, now),
-    };
-    if (waiter.ticket == 0) {
-        pthread_mutex_unlock(&agent->lock);
-        return PH_NO_MEMORY;
-    }
-    agent->waiters = &waiter;
-    settle(agent, now);
-    while (!waiter.done) { /* the core ends each request in time */
-        await(agent, &agent->changed, NEVER);
-    }
-    struct waiter** at = &agent->waiters;
-    while (*at != &waiter) {
-        at = &(*at)->next;
-    }
-    *at = waiter.next;
+    const uint64_t ticket =
+        ph_core_request_traced(agent->core, &to, data, bytes, traceparent, timeout, now);
+    const ph_error error = await_answer(agent, ticket, now, answer);
     pthread_mutex_unlock(&agent->lock);
-    *answer = waiter.answer;
-    return waiter.error;
+    return error;
 }
 
 /* The thread sends what is left in the stage soon. */
 static void wake_soon(ph_agent* agent, uint64_t now) {
     pthread_mutex_lock(&agent->lock);
-    if (agent->next > now + STAGE_US) {
-        agent->next = now + STAGE_US;
-        signal_fd(agent->wake);
-    }
+    wake_at(agent, now + STAGE_US);
     pthread_mutex_unlock(&agent->lock);
 }
 
@@ -96,17 +105,17 @@ static bool put_on_stage(
 
 ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes, ph_flags flags) {
     struct stage* const stage = &agent->stage;
-    if (atomic_load(&agent->ended)) {
-        return PH_CLOSED;
+    ph_error error = await_room(agent);
+    if (error != PH_OK) {
+        return error;
     }
-    await_room(agent);
     pthread_mutex_lock(&agent->staging);
     if (stage->used != 0 && put_on_stage(stage, &to, data, bytes, flags)) {
         pthread_mutex_unlock(&agent->staging);
         return PH_OK;
     }
     const uint64_t now = now_us();
-    ph_error error = unstage(agent);
+    error = unstage(agent);
     stage->to = to;
     stage->flags = flags;
     /* A single message does not wait. */
@@ -130,31 +139,33 @@ ph_error ph_send_traced(ph_agent* agent,
                         size_t bytes,
                         const char* traceparent,
                         ph_flags flags) {
-    if (atomic_load(&agent->ended)) {
-        return PH_CLOSED;
+    ph_error error = await_room(agent);
+    if (error != PH_OK) {
+        return error;
     }
-    await_room(agent);
     unstage_all(agent);
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
-    const ph_error error =
-        ph_core_send_traced(agent->core, &to, data, bytes, traceparent, flags, now);
+    error = ph_core_send_traced(agent->core, &to, data, bytes, traceparent, flags, now);
     settle(agent, now);
     pthread_mutex_unlock(&agent->lock);
     return error;
 }
 
 ph_error ph_flush(ph_agent* agent, int timeout_ms) {
-    unstage_all(agent);
-    const uint64_t deadline = deadline_in(timeout_ms);
-    pthread_mutex_lock(&agent->lock);
-    bool in_time = true;
-    while (in_time && ph_core_unreported(agent->core) != 0) {
-        in_time = await(agent, &agent->changed, deadline);
+    if (agent->forked) {
+        return PH_FORKED;
     }
-    const ph_error error = ph_core_failure(agent->core);
+    const uint64_t deadline = deadline_in(timeout_ms);
+    unstage_all(agent);
+    pthread_mutex_lock(&agent->lock);
+    ph_error waited = PH_OK;
+    while (waited == PH_OK && ph_core_unreported(agent->core) != 0) {
+        waited = await(agent, FOR_CHANGE, deadline);
+    }
+    const ph_error error = waited == PH_INTERRUPTED ? waited : ph_core_failure(agent->core);
     pthread_mutex_unlock(&agent->lock);
-    return error != PH_OK || in_time ? error : PH_NO_ANSWER;
+    return error != PH_OK ? error : waited;
 }
 
 /* A message that has come. */
@@ -181,25 +192,34 @@ static ph_message* take(ph_agent* agent) {
 }
 
 ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
+    if (agent->forked) {
+        errno = ESHUTDOWN;
+        return NULL;
+    }
     ph_message* message = take(agent);
     const uint64_t deadline = message == NULL ? deadline_in(timeout_ms) : 0;
-    bool goes_on = timeout_ms != 0;
-    while (message == NULL && goes_on) {
+    ph_error waited = timeout_ms != 0 ? PH_OK : PH_NO_ANSWER;
+    while (message == NULL && waited == PH_OK) {
         pthread_mutex_lock(&agent->lock);
-        while (agent->inbox.first == NULL && !atomic_load(&agent->has_taken) && goes_on) {
-            goes_on = agent->state < PH_REFUSED && await(agent, &agent->arrived, deadline);
+        while (agent->inbox.first == NULL && !atomic_load(&agent->has_taken) && waited == PH_OK) {
+            waited = agent->state < PH_REFUSED ? await(agent, FOR_MESSAGE, deadline) : PH_CLOSED;
         }
         pthread_mutex_unlock(&agent->lock);
         message = take(agent);
     }
-    if (message == NULL) {
-        errno = atomic_load(&agent->ended) ? ESHUTDOWN : ETIMEDOUT;
+    if (message == NULL && atomic_load(&agent->ended)) {
+        errno = ESHUTDOWN;
+    } else if (message == NULL) {
+        errno = waited == PH_INTERRUPTED ? EINTR : ETIMEDOUT;
     }
     return message;
 }
 
 static ph_error answer(
     ph_agent* agent, const ph_message* request, const void* data, size_t bytes, bool failed) {
+    if (agent->forked) {
+        return PH_FORKED;
+    }
     unstage_all(agent);
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();

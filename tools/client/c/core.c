@@ -284,14 +284,17 @@ const char* ph_error_text(ph_error error) {
                                          "bad version",
                                          "superseded",
                                          "conflict"};
-    static const char* const kOwn[] = {"no answer",
-                                       "the other agent failed",
-                                       "closed",
-                                       "system error",
-                                       "no memory",
-                                       "invalid address, or one that cannot be acknowledged",
-                                       "id in use",
-                                       "the key file, the secret file or the id cannot be used"};
+    static const char* const kOwn[] = {
+        "no answer",
+        "the other agent failed",
+        "closed",
+        "system error",
+        "no memory",
+        "invalid address, or one that cannot be acknowledged",
+        "id in use",
+        "the key file, the secret file or the id cannot be used",
+        "interrupted by a signal",
+        "the agent belongs to the parent process; open one after fork"};
     if ((unsigned)error < sizeof kCodes / sizeof *kCodes) {
         return kCodes[error];
     }

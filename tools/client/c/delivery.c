@@ -351,7 +351,9 @@ uint64_t deliveries_due(ph_core* core, uint64_t now) {
             at->peer->window =
                 at->peer->window / 2 > kWindowMin ? at->peer->window / 2 : kWindowMin;
             at->wait = at->wait * 2 < kWaitMax ? at->wait * 2 : kWaitMax;
-            repeat(core, at);
+            if (!core->out.blocked) {
+                repeat(core, at);
+            }
             at->again_at = now + at->wait;
         }
         again_at(core, at, at->again_at < at->deadline ? at->again_at : at->deadline);

@@ -95,11 +95,22 @@ size_t ph_core_output(ph_core* core, const uint8_t** datagram) {
     memcpy(&length, out->bytes + out->taken, sizeof length);
     uint8_t* const next = out->bytes + out->taken + sizeof length;
     if ((next[2] & 15) * 16 > HEADER && next[HEADER] == TLV_TAG) {
+        memset(next + HEADER + 2, 0, TAG_BYTES); /* it may have been put back */
         identity_tag(&core->identity, next, length);
     }
     *datagram = next;
     out->taken += sizeof length + length;
     return length;
+}
+
+void output_put_back(ph_core* core, const uint8_t* datagram) {
+    struct output* const out = &core->out;
+    out->taken = (size_t)(datagram - out->bytes) - sizeof(uint32_t);
+    if (out->taken > out->used / 2) {
+        out->used -= out->taken;
+        memmove(out->bytes, out->bytes + out->taken, out->used);
+        out->taken = 0;
+    }
 }
 
 bool output_is_for_old_router(const ph_core* core, const uint8_t* datagram) {

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#define PH_NO_INTERRUPTS /* the library defines both kinds of ph_open() */
 #include <posthaste.h>
 
 #include "private_names.h"
@@ -46,6 +47,10 @@ static inline size_t padded(size_t tlv_bytes) {
 /* A point in time; NEVER if the wait is that long. */
 static inline uint64_t later(uint64_t now, uint64_t wait) {
     return wait < NEVER - now ? now + wait : NEVER;
+}
+
+static inline uint64_t earlier(uint64_t a, uint64_t b) {
+    return a < b ? a : b;
 }
 
 /* A frame; its parts lie in the datagram. */
@@ -207,11 +212,14 @@ bool credentials_read_secret(struct identity* identity);
 struct output {
     uint8_t* bytes;
     size_t used, size, taken;
+    bool blocked; /* the socket is full: repetitions would only queue up */
 };
 
 /* Adds a frame; returns where its payload goes, or NULL without memory. */
 uint8_t* output_frame(ph_core* core, const struct frame* frame);
 
+/* ph_core_output() will return this datagram again, and those that it has returned since. */
+void output_put_back(ph_core* core, const uint8_t* datagram);
 /* Whether a datagram goes to the router that the agent is leaving. */
 bool output_is_for_old_router(const ph_core* core, const uint8_t* datagram);
 

@@ -7,6 +7,7 @@ client_folder = include_directories('.')
 client_sources = files(
   'address.c',
   'agent.c',
+  'agent_life.c',
   'agent_messages.c',
   'arrival.c',
   'core.c',
@@ -15,11 +16,13 @@ client_sources = files(
   'frame.c',
   'identity.c',
   'peer.c',
+  'process.c',
   'registration.c',
   'request.c',
   'send.c',
   'sockets.c',
   'trace.c',
+  'waiting.c',
 )
 client_lib = library(
   'posthaste',

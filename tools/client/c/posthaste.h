@@ -10,7 +10,15 @@
  *     ph_close(agent);
  *
  * ph_agent has a socket and a thread, and may be used by several threads. ph_core, below, is the
- * protocol alone, for programs that have their own sockets and event loop. */
+ * protocol alone, for programs that have their own sockets and event loop.
+ *
+ * Signals. The library's threads block all signals. If a handler without SA_RESTART runs in a
+ * thread that waits in a call, the call returns PH_INTERRUPTED or NULL, and errno is EINTR. With
+ * SA_RESTART the call goes on, also if it has a timeout. ph_end() and ph_close() always go on.
+ *
+ * Fork. An agent belongs to the process that opened it. In a child, calls return PH_FORKED at once,
+ * and ph_receive() returns NULL with ESHUTDOWN. ph_close() there does not affect the parent. A
+ * child may open agents of its own. */
 #pragma once
 
 #include <stdbool.h>
@@ -36,9 +44,11 @@ typedef enum ph_error {
     PH_CLOSED = 102,    /* closed, or another process has registered this id */
     PH_SYSTEM = 103,    /* a system call failed: see errno */
     PH_NO_MEMORY = 104,
-    PH_INVALID = 105,   /* no address, or one for which this is not possible */
-    PH_ID_IN_USE = 106, /* a living agent with another key holds this id */
-    PH_IDENTITY = 107   /* the key file, the secret file or the id cannot be used */
+    PH_INVALID = 105,     /* no address, or one for which this is not possible */
+    PH_ID_IN_USE = 106,   /* a living agent with another key holds this id */
+    PH_IDENTITY = 107,    /* the key file, the secret file or the id cannot be used */
+    PH_INTERRUPTED = 108, /* by a signal; a request may have arrived */
+    PH_FORKED = 109       /* the agent was opened before fork(), by the parent */
 } ph_error;
 
 /* The name of an error, in English. */
@@ -123,6 +133,17 @@ typedef struct ph_agent ph_agent;
 ph_agent* ph_open(const char* routers, const ph_options* options);
 /* The same with an identity, which may be NULL. errno is EINVAL if a file cannot be used. */
 ph_agent* ph_open_as(const char* routers, const ph_options* options, const ph_identity* identity);
+/* No signal interrupts the calls of an agent that was opened by the two link names above, since
+ * programs of version 1.0 do not expect it. Programs that are compiled with this header get the two
+ * below instead, unless they define PH_NO_INTERRUPTS. */
+ph_agent* ph_open_interruptible(const char* routers, const ph_options* options);
+ph_agent* ph_open_as_interruptible(const char* routers,
+                                   const ph_options* options,
+                                   const ph_identity* identity);
+#ifndef PH_NO_INTERRUPTS
+#define ph_open ph_open_interruptible
+#define ph_open_as ph_open_as_interruptible
+#endif
 /* Deregisters, after messages on their way have arrived. Calls in other threads return:
  * ph_receive() NULL, the others PH_CLOSED. */
 void ph_end(ph_agent* agent);
@@ -158,15 +179,15 @@ ph_error ph_send_traced(ph_agent* agent,
 /* Waits until all acknowledged messages have arrived. Returns the first error since the last call.
  */
 ph_error ph_flush(ph_agent* agent, int timeout_ms);
-/* The next message, which is the caller's to free. -1: waits forever. NULL: none came in time, or
- * the agent is closed or another host has its id; then errno is ESHUTDOWN. Up to 64 MiB of messages
- * wait; after that, senders try again later. */
+/* The next message, which is the caller's to free. -1: waits forever. NULL: errno is ETIMEDOUT if
+ * none came in time, EINTR after a signal, or ESHUTDOWN if the agent is closed or another host has
+ * its id. Up to 64 MiB of messages wait; after that, senders try again later. */
 ph_message* ph_receive(ph_agent* agent, int timeout_ms);
 /* Answers a request. */
 ph_error ph_reply(ph_agent* agent, const ph_message* request, const void* data, size_t bytes);
 /* Answers a request with an error text. */
 ph_error ph_fail(ph_agent* agent, const ph_message* request, const char* reason);
-/* A file descriptor that is readable while messages wait. */
+/* A file descriptor that is readable while messages wait. -1 in a child of fork(). */
 int ph_fd(const ph_agent* agent);
 
 /* --- the protocol without sockets: datagrams and the time go in, datagrams come out --- */

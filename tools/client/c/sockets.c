@@ -2,7 +2,6 @@
 /* The sockets of an agent, and which datagram leaves by which. */
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 
 #include "agent.h"
 
@@ -23,12 +22,8 @@ bool sockets_open(struct sockets* sockets, int family) {
 }
 
 void sockets_close(struct sockets* sockets) {
-    for (unsigned i = 0; i < 2; ++i) {
-        if (sockets->fd[i] >= 0) {
-            close(sockets->fd[i]);
-        }
-        sockets->fd[i] = -1;
-    }
+    close_fd(&sockets->fd[0]);
+    close_fd(&sockets->fd[1]);
 }
 
 /* Connects a socket to the router that is asked. The kernel then finds the way, and the address of
@@ -56,38 +51,48 @@ static void follow_registration(ph_agent* agent) {
     }
 }
 
-static void send_batch(int fd, struct mmsghdr* message, unsigned count) {
-    for (unsigned sent = 0; sent < count;) {
+/* Returns how many datagrams are done with; fewer than `count` if the socket is full. */
+static unsigned send_batch(int fd, struct mmsghdr* message, unsigned count) {
+    unsigned sent = 0;
+    while (sent < count) {
         const int done = sendmmsg(fd, message + sent, count - sent, 0);
-        if (done > 0) {
-            sent += (unsigned)done;
-        } else if (errno == EAGAIN || errno == ENOBUFS) {
-            poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, 10);
-        } else if (errno != EINTR) {
-            ++sent; /* no route now, or an ICMP error: what matters is sent again */
+        if (done < 0 && errno == EAGAIN) {
+            break;
         }
+        /* No route now, or an ICMP error: what matters is sent again. */
+        sent += done > 0 ? (unsigned)done : 1;
     }
+    return sent;
 }
 
 void sockets_send(ph_agent* agent) {
     const struct sockets* const sockets = &agent->sockets;
+    struct output* const out = &agent->core->out;
     struct mmsghdr message[BATCH];
     struct iovec part[BATCH];
-    const uint8_t* datagram;
-    unsigned count = 0;
     follow_registration(agent);
-    const int joined = sockets->fd[sockets->joined];
-    for (size_t bytes; (bytes = ph_core_output(agent->core, &datagram)) != 0;) {
-        if (sockets->moving && !output_is_for_old_router(agent->core, datagram)) {
-            send(sockets->fd[sockets->joined ^ 1], datagram, bytes, 0);
-            continue;
+    out->blocked = false;
+    while (out->taken < out->used) {
+        unsigned count = 0;
+        while (count < BATCH && out->taken < out->used) {
+            const uint8_t* datagram;
+            const size_t bytes = ph_core_output(agent->core, &datagram);
+            if (sockets->moving && !output_is_for_old_router(agent->core, datagram)) {
+                send(sockets->fd[sockets->joined ^ 1], datagram, bytes, 0);
+                continue;
+            }
+            part[count] = (struct iovec){(void*)datagram, bytes};
+            message[count] =
+                (struct mmsghdr){.msg_hdr = {.msg_iov = &part[count], .msg_iovlen = 1}};
+            ++count;
         }
-        part[count] = (struct iovec){(void*)datagram, bytes};
-        message[count] = (struct mmsghdr){.msg_hdr = {.msg_iov = &part[count], .msg_iovlen = 1}};
-        if (++count == BATCH) {
-            send_batch(joined, message, count);
-            count = 0;
+        const unsigned sent = send_batch(sockets->fd[sockets->joined], message, count);
+        /* During a move the rest is dropped, so that registers do not wait behind it. */
+        if (sent < count && !sockets->moving) {
+            output_put_back(agent->core, part[sent].iov_base);
+            out->blocked = true;
+            return;
         }
     }
-    send_batch(joined, message, count);
+    out->taken = out->used = 0;
 }

@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Opening and closing an agent with a socket. */
+#include <errno.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+
+#include "agent.h"
+
+/* Fills in the addresses, which are separated by commas. Returns their family; 0: none was found.
+ */
+static int find_routers(ph_agent* agent, const char* routers, uint16_t port) {
+    int family = 0;
+    char service[8];
+    char* const text = strdup(routers);
+    char* rest = text;
+    snprintf(service, sizeof service, "%u", port != 0 ? port : 4747U);
+    for (char* one; (one = strsep(&rest, ", ")) != NULL && agent->routers < ROUTERS_MAX;) {
+        const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_family = family};
+        struct addrinfo* found = NULL;
+        if (*one == 0 || getaddrinfo(one, service, &hints, &found) != 0) {
+            continue;
+        }
+        family = found->ai_family;
+        agent->address_bytes = found->ai_addrlen;
+        memcpy(&agent->address[agent->routers++], found->ai_addr, found->ai_addrlen);
+        freeaddrinfo(found);
+    }
+    free(text);
+    return family;
+}
+
+static void delete_agent(ph_agent* agent) {
+    process_remove(agent);
+    if (agent->core != NULL) {
+        ph_core_delete(agent->core);
+    }
+    for (ph_message* message; (message = stored_take(&agent->inbox)) != NULL;) {
+        ph_free(message);
+    }
+    for (ph_message* message; (message = stored_take(&agent->taken)) != NULL;) {
+        ph_free(message);
+    }
+    sockets_close(&agent->sockets);
+    close_fd(&agent->wake);
+    close_fd(&agent->ready);
+    free(agent->buffer);
+    pthread_mutex_destroy(&agent->lock);
+    pthread_mutex_destroy(&agent->taking);
+    pthread_mutex_destroy(&agent->staging);
+    free(agent);
+}
+
+static void stop(ph_agent* agent) {
+    pthread_mutex_lock(&agent->lock);
+    agent->closing = true;
+    pthread_mutex_unlock(&agent->lock);
+    signal_fd(agent->wake);
+    pthread_join(agent->thread, NULL);
+    delete_agent(agent);
+}
+
+/* Makes the core and the sockets, and starts the thread. Returns 0 or an errno. */
+static int start(ph_agent* agent,
+                 const char* routers,
+                 const ph_options* options,
+                 const ph_identity* identity) {
+    const int family = find_routers(agent, routers, options != NULL ? options->port : 0);
+    agent->core = family == 0 ? NULL : ph_core_new_as(options, identity, agent->routers, now_us());
+    if (agent->core == NULL) {
+        return EINVAL;
+    }
+    agent->buffer = malloc(BATCH * sizeof *agent->buffer);
+    agent->wake = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    agent->ready = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    if (agent->buffer == NULL || agent->wake < 0 || agent->ready < 0 ||
+        !sockets_open(&agent->sockets, family)) {
+        return errno;
+    }
+    process_add(agent);
+    return start_thread(&agent->thread, serve, agent);
+}
+
+/* Returns 0 or an errno. */
+static int await_registration(ph_agent* agent) {
+    const uint64_t deadline = deadline_in(OPEN_MS);
+    ph_error waited = PH_OK;
+    pthread_mutex_lock(&agent->lock);
+    while (agent->state == PH_NEW && waited == PH_OK) {
+        waited = await(agent, FOR_CHANGE, deadline);
+    }
+    const ph_state state = agent->state;
+    const ph_error cause = agent->cause;
+    pthread_mutex_unlock(&agent->lock);
+    if (state >= PH_REFUSED) {
+        return cause == PH_ID_IN_USE ? EADDRINUSE : EACCES;
+    }
+    if (waited == PH_INTERRUPTED) {
+        return EINTR;
+    }
+    return state == PH_NEW ? ETIMEDOUT : 0;
+}
+
+static ph_agent* open_agent(const char* routers,
+                            const ph_options* options,
+                            const ph_identity* identity,
+                            bool interruptible) {
+    ph_agent* const agent = calloc(1, sizeof *agent);
+    if (agent == NULL) {
+        return NULL;
+    }
+    agent->interruptible = interruptible;
+    agent->alarm_at = NEVER;
+    agent->wake = agent->ready = agent->sockets.fd[0] = agent->sockets.fd[1] = -1;
+    pthread_mutex_init(&agent->lock, NULL);
+    pthread_mutex_init(&agent->taking, NULL);
+    pthread_mutex_init(&agent->staging, NULL);
+    int error = start(agent, routers, options, identity);
+    if (error != 0) {
+        delete_agent(agent);
+    } else if ((error = await_registration(agent)) != 0) {
+        stop(agent);
+    } else {
+        return agent;
+    }
+    errno = error;
+    return NULL;
+}
+
+ph_agent* ph_open(const char* routers, const ph_options* options) {
+    return open_agent(routers, options, NULL, false);
+}
+
+ph_agent* ph_open_as(const char* routers, const ph_options* options, const ph_identity* identity) {
+    return open_agent(routers, options, identity, false);
+}
+
+ph_agent* ph_open_interruptible(const char* routers, const ph_options* options) {
+    return open_agent(routers, options, NULL, true);
+}
+
+ph_agent* ph_open_as_interruptible(const char* routers,
+                                   const ph_options* options,
+                                   const ph_identity* identity) {
+    return open_agent(routers, options, identity, true);
+}
+
+void ph_end(ph_agent* agent) {
+    if (agent->forked) {
+        return;
+    }
+    unstage_all(agent);
+    const uint64_t deadline = deadline_in(CLOSE_MS);
+    pthread_mutex_lock(&agent->lock);
+    while (ph_core_unreported(agent->core) != 0 &&
+           await_despite_signals(agent, FOR_CHANGE, deadline) == PH_OK) {
+    }
+    const uint64_t now = now_us();
+    ph_core_end(agent->core, now);
+    settle(agent, now);
+    while (agent->state != PH_ENDED &&
+           await_despite_signals(agent, FOR_CHANGE, now + 2 * CLOSE_MS * MS) == PH_OK) {
+    }
+    pthread_mutex_unlock(&agent->lock);
+}
+
+void ph_close(ph_agent* agent) {
+    if (agent->forked) {
+        close_fd(&agent->ready); /* the memory stays: the parent may have been changing it */
+        return;
+    }
+    ph_end(agent);
+    stop(agent);
+}
+
+ph_id ph_agent_id(const ph_agent* agent) {
+    return ph_core_id(agent->core);
+}
+
+int ph_fd(const ph_agent* agent) {
+    return agent->forked ? -1 : agent->ready;
+}

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How the program's threads wait. Each sleeps on a semaphore without a timeout, and the agent's
+ * thread keeps the deadlines. Of the usual waits only this one ends at a signal and also honours
+ * SA_RESTART: condition variables ignore signals, and timed waits ignore the flag. */
+#include <errno.h>
+
+#include "agent.h"
+
+void waiter_add(ph_agent* agent, struct waiter* waiter) {
+    sem_init(&waiter->woken, 0, 0);
+    waiter->agent = agent;
+    waiter->listed = true;
+    waiter->next = agent->waiters;
+    agent->waiters = waiter;
+    /* The alarm stays set when the waiter leaves, so a loop of calls seldom wakes the thread. */
+    if (waiter->deadline < agent->alarm_at) {
+        agent->alarm_at = waiter->deadline;
+        wake_at(agent, waiter->deadline);
+    }
+}
+
+static void remove_waiter(struct waiter* waiter) {
+    if (waiter->listed) {
+        struct waiter** at = &waiter->agent->waiters;
+        while (*at != waiter) {
+            at = &(*at)->next;
+        }
+        *at = waiter->next;
+    }
+    sem_destroy(&waiter->woken);
+}
+
+/* The list must not keep a pointer into the stack of a thread that pthread_cancel() has ended. */
+static void cancelled(void* argument) {
+    struct waiter* const waiter = argument;
+    pthread_mutex_lock(&waiter->agent->lock);
+    remove_waiter(waiter);
+    pthread_mutex_unlock(&waiter->agent->lock);
+    ph_free(waiter->answer);
+}
+
+bool waiter_sleep(struct waiter* waiter) {
+    volatile bool woken = false;
+    pthread_mutex_unlock(&waiter->agent->lock);
+    pthread_cleanup_push(cancelled, waiter);
+    do {
+        woken = sem_wait(&waiter->woken) == 0;
+    } while (!woken && (waiter->ignores_signals || !waiter->agent->interruptible));
+    pthread_cleanup_pop(0);
+    pthread_mutex_lock(&waiter->agent->lock);
+    remove_waiter(waiter);
+    return woken;
+}
+
+static ph_error await_as(ph_agent* agent, struct waiter waiter) {
+    if (waiter.deadline != NEVER && now_us() >= waiter.deadline) {
+        return PH_NO_ANSWER;
+    }
+    waiter_add(agent, &waiter);
+    if (waiter_sleep(&waiter)) {
+        return PH_OK;
+    }
+    errno = EINTR;
+    return PH_INTERRUPTED;
+}
+
+ph_error await(ph_agent* agent, enum topic topic, uint64_t deadline) {
+    return await_as(agent, (struct waiter){.topic = topic, .deadline = deadline});
+}
+
+ph_error await_despite_signals(ph_agent* agent, enum topic topic, uint64_t deadline) {
+    return await_as(agent,
+                    (struct waiter){.topic = topic, .deadline = deadline, .ignores_signals = true});
+}
+
+/* Takes a waiter out of the list. It goes on when it has the lock. */
+static void wake(struct waiter** at) {
+    struct waiter* const waiter = *at;
+    *at = waiter->next;
+    waiter->listed = false;
+    sem_post(&waiter->woken);
+}
+
+void waiters_wake(ph_agent* agent, enum topic topic) {
+    for (struct waiter** at = &agent->waiters; *at != NULL;) {
+        if ((*at)->topic == topic) {
+            wake(at);
+        } else {
+            at = &(*at)->next;
+        }
+    }
+}
+
+void waiters_answer(ph_agent* agent, const ph_event* event) {
+    for (struct waiter** at = &agent->waiters; *at != NULL; at = &(*at)->next) {
+        if ((*at)->topic == FOR_ANSWER && (*at)->ticket == event->ticket) {
+            (*at)->error = event->error;
+            (*at)->answer = event->message;
+            wake(at);
+            return;
+        }
+    }
+    ph_free(event->message);
+}
+
+uint64_t waiters_due(ph_agent* agent, uint64_t now) {
+    if (now < agent->alarm_at) {
+        return agent->alarm_at;
+    }
+    agent->alarm_at = NEVER;
+    for (struct waiter** at = &agent->waiters; *at != NULL;) {
+        if (now >= (*at)->deadline) {
+            wake(at);
+        } else {
+            agent->alarm_at = earlier(agent->alarm_at, (*at)->deadline);
+            at = &(*at)->next;
+        }
+    }
+    return agent->alarm_at;
+}
