@@ -44,7 +44,7 @@ static uint64_t work(ph_agent* agent, uint64_t now) {
     }
     take_events(agent);
     const size_t on_the_way = ph_core_unreported(agent->core);
-    if (on_the_way == 0 && !out->blocked) {
+    if (all_sent(agent)) {
         waiters_wake(agent, FOR_CHANGE);
     }
     if (on_the_way > ON_THE_WAY_MAX || out->blocked) {
@@ -75,11 +75,16 @@ ph_error unstage(ph_agent* agent) {
     }
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
-    for (size_t at = 0; at < stage->used && error == PH_OK;) {
+    for (size_t at = 0; at < stage->used;) {
         uint32_t bytes;
         memcpy(&bytes, stage->bytes + at, sizeof bytes);
         at += sizeof bytes;
-        error = ph_core_send(agent->core, &stage->to, stage->bytes + at, bytes, stage->flags, now);
+        const ph_error refusal =
+            ph_core_send(agent->core, &stage->to, stage->bytes + at, bytes, stage->flags, now);
+        if (refusal != PH_OK && stage->flags == PH_ACKNOWLEDGE) {
+            deliveries_lost(agent->core, 1, refusal);
+        }
+        error = error != PH_OK ? error : refusal;
         at += bytes;
     }
     stage->used = 0;

@@ -19,7 +19,9 @@ enum {
     STAGE_BYTES = 16 << 10,
     STAGE_US = 200, /* a message that follows another one sooner waits for others */
     OPEN_MS = 10000,
-    CLOSE_MS = 1000,
+    SILENCE_MS =
+        3000, /* without progress; then ph_end() gives up. A change of routers is shorter */
+    DEREGISTER_MS = 2000,
 };
 
 enum topic {
@@ -81,6 +83,7 @@ struct ph_agent {
     pthread_mutex_t lock; /* of everything below, and of the core */
     atomic_bool full;     /* very much is on its way */
     atomic_bool ended;
+    atomic_bool ending;       /* only answers are sent; set with `staging`, too */
     atomic_bool has_taken;    /* there are messages in `taken` */
     struct stored_list inbox; /* messages for the program */
     pthread_mutex_t taking;   /* of `taken`, so that receiving threads seldom take the other lock */
@@ -90,7 +93,7 @@ struct ph_agent {
     uint64_t next;     /* when the thread wakes up */
     ph_state state;
     ph_error cause; /* of the state */
-    bool closing;
+    bool closing;   /* the thread ends */
 };
 
 static inline uint64_t now_us(void) {
@@ -106,6 +109,11 @@ static inline struct timespec time_of(uint64_t us) {
 
 static inline uint64_t deadline_in(int timeout_ms) {
     return timeout_ms < 0 ? NEVER : later(now_us(), (uint64_t)timeout_ms * MS);
+}
+
+/* With the lock. */
+static inline bool all_sent(const ph_agent* agent) {
+    return ph_core_unreported(agent->core) == 0 && !agent->core->out.blocked;
 }
 
 static inline void signal_fd(int fd) {
@@ -156,6 +164,10 @@ int start_thread(pthread_t* thread, void* (*function)(void*), void* argument);
 /* From now on, fork() marks the child's copy of the agent. */
 void process_add(ph_agent* agent);
 void process_remove(ph_agent* agent);
+
+/* --- agent_messages.c --- */
+/* Answers the requests that the program has not received with an error. */
+void refuse_requests(ph_agent* agent);
 
 /* --- agent.c --- */
 /* The agent's thread. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Opening and closing an agent with a socket. */
+/* Opening and deleting an agent with a socket. */
 #include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -144,25 +144,6 @@ ph_agent* ph_open_as_interruptible(const char* routers,
                                    const ph_options* options,
                                    const ph_identity* identity) {
     return open_agent(routers, options, identity, true);
-}
-
-void ph_end(ph_agent* agent) {
-    if (agent->forked) {
-        return;
-    }
-    unstage_all(agent);
-    const uint64_t deadline = deadline_in(CLOSE_MS);
-    pthread_mutex_lock(&agent->lock);
-    while (ph_core_unreported(agent->core) != 0 &&
-           await_despite_signals(agent, FOR_CHANGE, deadline) == PH_OK) {
-    }
-    const uint64_t now = now_us();
-    ph_core_end(agent->core, now);
-    settle(agent, now);
-    while (agent->state != PH_ENDED &&
-           await_despite_signals(agent, FOR_CHANGE, now + 2 * CLOSE_MS * MS) == PH_OK) {
-    }
-    pthread_mutex_unlock(&agent->lock);
 }
 
 void ph_close(ph_agent* agent) {

@@ -4,6 +4,10 @@
 
 #include "agent.h"
 
+static bool is_open(ph_agent* agent) {
+    return !atomic_load(&agent->ended) && !atomic_load(&agent->ending);
+}
+
 /* Waits while very much is on its way. Without any lock, so that all else goes on. Returns why no
  * message can be sent. */
 static ph_error await_room(ph_agent* agent) {
@@ -13,12 +17,12 @@ static ph_error await_room(ph_agent* agent) {
     ph_error error = PH_OK;
     if (atomic_load(&agent->full)) {
         pthread_mutex_lock(&agent->lock);
-        while (error == PH_OK && atomic_load(&agent->full) && !atomic_load(&agent->ended)) {
+        while (error == PH_OK && atomic_load(&agent->full) && is_open(agent)) {
             error = await(agent, FOR_ROOM, NEVER);
         }
         pthread_mutex_unlock(&agent->lock);
     }
-    return atomic_load(&agent->ended) ? PH_CLOSED : error;
+    return is_open(agent) ? error : PH_CLOSED;
 }
 
 /* With the lock. The core ends each request in time. */
@@ -67,6 +71,9 @@ ph_error ph_request_traced(ph_agent* agent,
     if (message_error(&to, bytes) != PH_OK || to.addressing == TO_ALL) {
         return to.addressing == TO_ALL ? PH_INVALID : message_error(&to, bytes);
     }
+    if (!is_open(agent)) {
+        return PH_CLOSED;
+    }
     unstage_all(agent);
     const uint64_t timeout = timeout_ms < 0 ? NEVER : (uint64_t)timeout_ms * MS;
     pthread_mutex_lock(&agent->lock);
@@ -110,9 +117,10 @@ ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes,
         return error;
     }
     pthread_mutex_lock(&agent->staging);
-    if (stage->used != 0 && put_on_stage(stage, &to, data, bytes, flags)) {
+    const bool open = is_open(agent);
+    if (!open || (stage->used != 0 && put_on_stage(stage, &to, data, bytes, flags))) {
         pthread_mutex_unlock(&agent->staging);
-        return PH_OK;
+        return open ? PH_OK : PH_CLOSED;
     }
     const uint64_t now = now_us();
     error = unstage(agent);
@@ -146,7 +154,9 @@ ph_error ph_send_traced(ph_agent* agent,
     unstage_all(agent);
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
-    error = ph_core_send_traced(agent->core, &to, data, bytes, traceparent, flags, now);
+    error = is_open(agent)
+                ? ph_core_send_traced(agent->core, &to, data, bytes, traceparent, flags, now)
+                : PH_CLOSED;
     settle(agent, now);
     pthread_mutex_unlock(&agent->lock);
     return error;
@@ -160,7 +170,7 @@ ph_error ph_flush(ph_agent* agent, int timeout_ms) {
     unstage_all(agent);
     pthread_mutex_lock(&agent->lock);
     ph_error waited = PH_OK;
-    while (waited == PH_OK && ph_core_unreported(agent->core) != 0) {
+    while (waited == PH_OK && !all_sent(agent)) {
         waited = await(agent, FOR_CHANGE, deadline);
     }
     const ph_error error = waited == PH_INTERRUPTED ? waited : ph_core_failure(agent->core);
@@ -235,4 +245,36 @@ ph_error ph_reply(ph_agent* agent, const ph_message* request, const void* data, 
 
 ph_error ph_fail(ph_agent* agent, const ph_message* request, const char* reason) {
     return answer(agent, request, reason, strlen(reason), true);
+}
+
+static void refuse_requests_in(ph_core* core, struct stored_list* list, uint64_t now) {
+    static const char kReason[] = "the agent was closed";
+    struct stored_list kept = {NULL, NULL};
+    while (list->first != NULL) {
+        struct stored* const stored = list->first;
+        list->first = stored->next;
+        stored->next = NULL;
+        if (ph_wants_reply(&stored->message)) {
+            ph_core_reply(core, &stored->message, kReason, sizeof kReason - 1, true, now);
+            ph_free(&stored->message);
+        } else {
+            stored_append(&kept, &(struct stored_list){stored, stored});
+        }
+    }
+    *list = kept;
+}
+
+void refuse_requests(ph_agent* agent) {
+    pthread_mutex_lock(&agent->taking);
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    refuse_requests_in(agent->core, &agent->taken, now);
+    refuse_requests_in(agent->core, &agent->inbox, now);
+    atomic_store(&agent->has_taken, agent->taken.first != NULL);
+    if (agent->taken.first == NULL && agent->inbox.first == NULL) {
+        clear_fd(agent->ready);
+    }
+    settle(agent, now);
+    pthread_mutex_unlock(&agent->lock);
+    pthread_mutex_unlock(&agent->taking);
 }

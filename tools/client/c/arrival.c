@@ -223,7 +223,7 @@ static void deliver(ph_core* core, const struct frame* frame, uint64_t now) {
 /* Without room for a message nothing is reported, and the sender tries again. Answers are always
  * taken, since requests wait for them. */
 static bool has_room(const ph_core* core, const struct frame* frame) {
-    return core->inbox_bytes < INBOX_MAX || is_answer(frame->performative);
+    return (core->inbox_bytes < INBOX_MAX && !core->closing) || is_answer(frame->performative);
 }
 
 /* --- fragments --- */

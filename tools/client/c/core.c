@@ -91,6 +91,8 @@ void ph_core_delete(ph_core* core) {
 }
 
 void core_ended(ph_core* core) {
+    core->ended = true;
+    peers_flush(core, 0); /* so that packed messages fail like the others */
     requests_due(core, NEVER);
     deliveries_end(core);
 }
@@ -104,12 +106,13 @@ unsigned ph_core_router(const ph_core* core) {
 }
 
 size_t ph_core_unreported(const ph_core* core) {
-    return core->deliveries.bytes;
+    return core->deliveries.bytes + core->deliveries.packed_bytes;
 }
 
 ph_error ph_core_failure(ph_core* core) {
     const ph_error failure = core->failure;
-    core->failure = PH_OK;
+    core->failure = core->deliveries.lost_error = PH_OK;
+    core->deliveries.lost = 0;
     return failure;
 }
 

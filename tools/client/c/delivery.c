@@ -17,6 +17,7 @@ struct delivery* delivery_new(const ph_address* to, const void* data, size_t byt
         memset(delivery, 0, sizeof *delivery);
         delivery->to = *to;
         delivery->bytes = bytes;
+        delivery->records = 1;
         delivery->timeout = 30000 * MS;
         if (bytes != 0) {
             memcpy(delivery->data, data, bytes);
@@ -161,6 +162,13 @@ static void launch(ph_core* core, struct delivery* delivery, uint64_t now) {
     again_at(core, delivery, now + delivery->wait);
 }
 
+void deliveries_lost(ph_core* core, size_t messages, ph_error error) {
+    struct deliveries* const all = &core->deliveries;
+    all->lost += messages;
+    all->lost_error = all->lost_error != PH_OK ? all->lost_error : error;
+    core->failure = core->failure != PH_OK ? core->failure : error;
+}
+
 void delivery_start(ph_core* core, struct delivery* delivery, uint64_t now) {
     struct deliveries* const all = &core->deliveries;
     if (all->table == NULL) {
@@ -168,8 +176,8 @@ void delivery_start(ph_core* core, struct delivery* delivery, uint64_t now) {
     }
     struct peer* const peer = peer_get(&core->peers, &delivery->to.id);
     if (all->table == NULL || peer == NULL) {
+        deliveries_lost(core, delivery->records, PH_NO_MEMORY);
         free(delivery);
-        core->failure = PH_NO_MEMORY;
         return;
     }
     struct delivery** const bucket = bucket_of(all, delivery->conversation, delivery->number);
@@ -192,6 +200,25 @@ void delivery_start(ph_core* core, struct delivery* delivery, uint64_t now) {
     peer->last = delivery;
 }
 
+/* Takes over a message or an answer that has failed. */
+static void failed(ph_core* core, struct delivery* delivery, ph_error error) {
+    struct deliveries* const all = &core->deliveries;
+    core->failure = core->failure != PH_OK ? core->failure : error;
+    if (error == PH_UNKNOWN_AGENT && is_answer(delivery->performative)) {
+        free(delivery); /* the asker has left, so nobody misses it */
+        return;
+    }
+    delivery->error = error == PH_CLOSED && delivery->flying ? PH_NO_ANSWER : error;
+    deliveries_lost(core, delivery->records, delivery->error);
+    if (!all->keeps_failed) {
+        free(delivery);
+        return;
+    }
+    delivery->next = NULL;
+    *(all->failed == NULL ? &all->failed : &all->last_failed->next) = delivery;
+    all->last_failed = delivery;
+}
+
 /* Takes a delivery out of the table, and tells how it went. */
 static void conclude(ph_core* core, struct delivery* delivery, ph_error error) {
     struct deliveries* const all = &core->deliveries;
@@ -202,10 +229,13 @@ static void conclude(ph_core* core, struct delivery* delivery, ph_error error) {
     *at = delivery->same;
     all->bytes -= delivery->bytes + HEADER;
     --all->count;
-    if (error != PH_OK && delivery->performative == REQUEST) {
+    if (error == PH_OK) {
+        ++all->progress;
+    } else if (delivery->performative == REQUEST) {
         request_failed(core, delivery->number, error);
-    } else if (error != PH_OK && core->failure == PH_OK) {
-        core->failure = error;
+    } else {
+        failed(core, delivery, error);
+        return;
     }
     free(delivery);
 }
@@ -297,6 +327,7 @@ static void reported(ph_core* core, const ph_id* from, const uint8_t* report, ui
     send_until(core, delivery, granted);
     if (received + granted > delivery->progress) {
         delivery->progress = received + granted;
+        ++core->deliveries.progress;
         delivery->deadline = later(now, delivery->timeout);
     }
     delivery->wait = kWaitFirst;

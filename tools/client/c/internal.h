@@ -286,6 +286,8 @@ struct delivery {
     unsigned stale;          /* and before: their errors mean nothing any more */
     uint64_t stale_until;
     uint64_t wait, again_at, deadline, timeout;
+    unsigned records; /* messages in it, if it is packed */
+    ph_error error;   /* in the list of failed ones */
     size_t bytes;
     uint8_t data[];
 };
@@ -297,6 +299,12 @@ struct deliveries {
     unsigned count;
     uint64_t check_at; /* nothing is due before */
     unsigned datagram_bytes;
+    size_t packed_bytes; /* of acknowledged messages that wait for others */
+    uint64_t progress;   /* grows when messages or fragments are reported */
+    size_t lost;         /* messages since ph_core_failure() */
+    ph_error lost_error; /* of the first one */
+    bool keeps_failed;   /* for ph_finish() */
+    struct delivery *failed, *last_failed;
 };
 
 /* --- arrival.c: messages from other agents --- */
@@ -415,6 +423,8 @@ struct ph_core {
     uint64_t random[RANDOM_IDS];
     unsigned random_left;
     ph_error failure;
+    bool closing; /* takes no messages but answers */
+    bool ended;   /* sends no messages */
     uint64_t requests_check_at;
     struct request* requests[REQUEST_BUCKETS];
 };
@@ -448,6 +458,9 @@ uint64_t requests_due(ph_core* core, uint64_t now);
 /* --- send.c: sends the packs and reports that are due --- */
 uint64_t peers_due(ph_core* core, uint64_t now);
 
+/* Sends them all now. */
+void peers_flush(ph_core* core, uint64_t now);
+
 /* Writes the name of a capability as a TLV; returns its length. */
 size_t write_name(const ph_address* to, uint8_t* tlvs);
 
@@ -465,6 +478,8 @@ void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, u
 void deliveries_reports(ph_core* core, const struct frame* frame, uint64_t now);
 void deliveries_refused(ph_core* core, const struct frame* frame, uint64_t now);
 uint64_t deliveries_due(ph_core* core, uint64_t now);
+/* Counts messages that were accepted and will not arrive. */
+void deliveries_lost(ph_core* core, size_t messages, ph_error error);
 /* Ends all, since the agent is closed. */
 void deliveries_end(ph_core* core);
 

@@ -7,6 +7,7 @@ client_folder = include_directories('.')
 client_sources = files(
   'address.c',
   'agent.c',
+  'agent_end.c',
   'agent_life.c',
   'agent_messages.c',
   'arrival.c',

@@ -93,8 +93,8 @@ typedef struct ph_identity {
      * previous secret is used. */
     const char* secret_file;
     /* Gets the cause of PH_IDENTITY, the router's reason when it refuses or ends the registration,
-     * and PH_CONFLICT at most once a second. Any thread may call it. It must return soon, and must
-     * not use the agent. */
+     * how many messages ph_end() has not delivered, and PH_CONFLICT at most once a second. Any
+     * thread may call it. It must return soon, and must not use the agent. */
     void (*notify)(void* context, ph_error what, const char* text);
     void* context;
 } ph_identity;
@@ -144,8 +144,20 @@ ph_agent* ph_open_as_interruptible(const char* routers,
 #define ph_open ph_open_interruptible
 #define ph_open_as ph_open_as_interruptible
 #endif
-/* Deregisters, after messages on their way have arrived. Calls in other threads return:
- * ph_receive() NULL, the others PH_CLOSED. */
+/* A message or an answer that its receiver has not acknowledged. PH_NO_ANSWER: it may have arrived.
+ * PH_CLOSED: it was not sent. The arguments are valid during the call. */
+typedef void ph_undelivered(
+    void* context, const ph_address* to, const void* data, size_t bytes, ph_error error);
+/* Takes no more messages, delivers those on their way, and deregisters. Requests that the program
+ * has not received get an error; other messages stay for ph_receive(). Calls in other threads
+ * return: ph_receive() NULL, the others PH_CLOSED. -1: waits until each message has arrived or
+ * failed.
+ * Returns PH_OK if all acknowledged messages and answers since the last ph_flush() have arrived,
+ * else the first error. `undelivered` may be NULL; the calling thread calls it for each message
+ * that fails during this call. A signal ends the wait like the timeout. ph_close() must follow. */
+ph_error ph_finish(ph_agent* agent, int timeout_ms, ph_undelivered* undelivered, void* context);
+/* The same without a result. Waits as long as messages make progress, and gives up after 3 s
+ * without any. If messages are lost, it tells ph_identity.notify, or else standard error. */
 void ph_end(ph_agent* agent);
 /* Does the same and deletes the agent. No other thread may use it any more; if some do, call
  * ph_end() and wait for them first. */

@@ -19,6 +19,7 @@
 #define credentials_read_secret ph_private_credentials_read_secret
 #define deliveries_due ph_private_deliveries_due
 #define deliveries_end ph_private_deliveries_end
+#define deliveries_lost ph_private_deliveries_lost
 #define deliveries_refused ph_private_deliveries_refused
 #define deliveries_reports ph_private_deliveries_reports
 #define delivery_abandon ph_private_delivery_abandon
@@ -44,9 +45,11 @@
 #define peer_wait ph_private_peer_wait
 #define peers_delete ph_private_peers_delete
 #define peers_due ph_private_peers_due
+#define peers_flush ph_private_peers_flush
 #define process_add ph_private_process_add
 #define process_remove ph_private_process_remove
 #define random_id ph_private_random_id
+#define refuse_requests ph_private_refuse_requests
 #define registration_answer ph_private_registration_answer
 #define registration_check ph_private_registration_check
 #define registration_conflict ph_private_registration_conflict

@@ -166,6 +166,10 @@ void ph_core_end(ph_core* core, uint64_t now) {
         changed(core, PH_ENDED, PH_OK);
         return;
     }
+    if (r->asked == TYPE_DEREGISTER) {
+        return;
+    }
+    peers_flush(core, now);
     if (r->moving && r->state == PH_REGISTERED) { /* the old router has the registration */
         r->router = r->joined;
         r->moving = false;

@@ -103,7 +103,7 @@ uint64_t ph_core_request_traced(ph_core* core,
     if (request->deadline < core->requests_check_at) {
         core->requests_check_at = request->deadline;
     }
-    if (core->registration.state >= PH_REFUSED) {
+    if (core->ended) {
         end(core, bucket, PH_CLOSED, NULL);
         free(delivery);
     } else {
@@ -129,7 +129,7 @@ ph_error ph_core_reply(ph_core* core,
                        bool failed,
                        uint64_t now) {
     const ph_address to = ph_to_agent(request->from);
-    if (core->registration.state >= PH_REFUSED) {
+    if (core->ended) {
         return PH_CLOSED;
     }
     if (bytes > MESSAGE_MAX) {

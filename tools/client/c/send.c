@@ -24,8 +24,12 @@ static void send_pack(ph_core* core, struct peer* peer, bool acknowledge, uint64
             delivery->conversation = core->own;
             delivery->number = pack->number;
             delivery->flags = PACKED;
+            delivery->records = pack->records;
             delivery_start(core, delivery, now);
+        } else {
+            deliveries_lost(core, pack->records, PH_NO_MEMORY);
         }
+        core->deliveries.packed_bytes -= pack->used;
     } else {
         const struct frame frame = {.to = peer->id,
                                     .from = core->id,
@@ -67,6 +71,7 @@ static ph_error pack_message(ph_core* core,
     }
     pack->used += bytes + 2;
     ++pack->records;
+    core->deliveries.packed_bytes += acknowledge ? bytes + 2 : 0;
     if (pack->due_at <= now) {
         send_pack(core, peer, acknowledge, now);
     } else {
@@ -98,7 +103,7 @@ static ph_error send_message(ph_core* core,
     tlv_bytes += write_trace(trace, tlvs + tlv_bytes);
     const size_t room = core->deliveries.datagram_bytes - HEADER - padded(tlv_bytes) -
                         tag_room(&core->identity, TYPE_MESSAGE);
-    if (core->registration.state >= PH_REFUSED) {
+    if (core->ended) {
         return PH_CLOSED;
     }
     if (message_error(to, bytes) != PH_OK) {
@@ -179,7 +184,13 @@ ph_error ph_core_send_traced(ph_core* core,
     return send_message(core, to, data, bytes, &trace, flags, now);
 }
 
-/* Sends the packs and reports that are due. */
+void peers_flush(ph_core* core, uint64_t now) {
+    for (struct peer* peer = core->peers.waiting; peer != NULL; peer = peer->next_waiting) {
+        send_packs(core, peer, now);
+        arrivals_report(core, peer);
+    }
+}
+
 uint64_t peers_due(ph_core* core, uint64_t now) {
     uint64_t next = NEVER;
     struct peer* peer = core->peers.waiting;

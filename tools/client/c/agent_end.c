@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Ending an agent with a socket: what it has accepted is delivered, or the program is told. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "agent.h"
+
+struct losses {
+    size_t count;
+    ph_error error;
+    struct delivery* kept; /* those that failed while the agent ended */
+};
+
+/* From now on the agent takes no messages, from the program or from others. */
+static void begin_to_end(ph_agent* agent) {
+    pthread_mutex_lock(&agent->staging);
+    pthread_mutex_lock(&agent->lock);
+    atomic_store(&agent->ending, true);
+    agent->core->closing = agent->core->deliveries.keeps_failed = true;
+    waiters_wake(agent, FOR_ROOM);
+    pthread_mutex_unlock(&agent->lock);
+    unstage(agent);
+    pthread_mutex_unlock(&agent->staging);
+    refuse_requests(agent);
+}
+
+/* Gives up what is still on its way, and begins to deregister. With the lock. */
+static struct losses give_up(ph_agent* agent) {
+    struct deliveries* const all = &agent->core->deliveries;
+    const uint64_t now = now_us();
+    core_ended(agent->core);
+    const struct losses losses = {all->lost, all->lost_error, all->failed};
+    all->failed = NULL;
+    all->lost = 0;
+    all->lost_error = PH_OK;
+    ph_core_end(agent->core, now);
+    settle(agent, now);
+    return losses;
+}
+
+static void await_deregistration(ph_agent* agent, uint64_t deadline) {
+    deadline = earlier(deadline, deadline_in(DEREGISTER_MS));
+    while (agent->state != PH_ENDED &&
+           await_despite_signals(agent, FOR_CHANGE, deadline) == PH_OK) {
+    }
+}
+
+static void tell_each(const struct delivery* delivery, ph_undelivered* undelivered, void* context) {
+    if ((delivery->flags & PACKED) == 0) {
+        undelivered(context, &delivery->to, delivery->data, delivery->bytes, delivery->error);
+        return;
+    }
+    for (size_t at = 0; at < delivery->bytes;) {
+        const size_t bytes = read16(delivery->data + at);
+        undelivered(context, &delivery->to, delivery->data + at + 2, bytes, delivery->error);
+        at += 2 + bytes;
+    }
+}
+
+static void tell_and_free(struct delivery* first, ph_undelivered* undelivered, void* context) {
+    for (struct delivery* next = NULL; first != NULL; first = next) {
+        next = first->next;
+        if (undelivered != NULL) {
+            tell_each(first, undelivered, context);
+        }
+        free(first);
+    }
+}
+
+ph_error ph_finish(ph_agent* agent, int timeout_ms, ph_undelivered* undelivered, void* context) {
+    if (agent->forked) {
+        return PH_FORKED;
+    }
+    const uint64_t deadline = deadline_in(timeout_ms);
+    begin_to_end(agent);
+    pthread_mutex_lock(&agent->lock);
+    ph_error waited = PH_OK;
+    while (waited == PH_OK && !all_sent(agent)) {
+        waited = await(agent, FOR_CHANGE, deadline);
+    }
+    const struct losses losses = give_up(agent);
+    await_deregistration(agent, waited == PH_OK ? deadline : 0);
+    pthread_mutex_unlock(&agent->lock);
+    tell_and_free(losses.kept, undelivered, context);
+    if (waited == PH_INTERRUPTED) {
+        errno = EINTR;
+        return waited;
+    }
+    return losses.error;
+}
+
+static void say_losses(const struct identity* identity, const struct losses* losses) {
+    char text[160];
+    snprintf(text,
+             sizeof text,
+             "the agent was closed, and %zu of its messages %s not acknowledged: %s",
+             losses->count,
+             losses->count == 1 ? "was" : "were",
+             ph_error_text(losses->error));
+    if (identity->notify != NULL) {
+        identity_notify(identity, losses->error, "%s", text);
+    } else {
+        fprintf(stderr, "posthaste: %s\n", text);
+    }
+}
+
+void ph_end(ph_agent* agent) {
+    if (agent->forked) {
+        return;
+    }
+    const struct deliveries* const all = &agent->core->deliveries;
+    begin_to_end(agent);
+    pthread_mutex_lock(&agent->lock);
+    uint64_t progress = all->progress, deadline = deadline_in(SILENCE_MS);
+    while (!all_sent(agent) && now_us() < deadline) {
+        await_despite_signals(agent, FOR_CHANGE, earlier(deadline, deadline_in(SILENCE_MS / 10)));
+        if (all->progress != progress) {
+            progress = all->progress;
+            deadline = deadline_in(SILENCE_MS);
+        }
+    }
+    const struct losses losses = give_up(agent);
+    await_deregistration(agent, NEVER);
+    if (losses.count != 0) {
+        say_losses(&agent->core->identity, &losses);
+    }
+    pthread_mutex_unlock(&agent->lock);
+    tell_and_free(losses.kept, NULL, NULL);
+}
