@@ -96,8 +96,8 @@ class Scenario:
         found = self.process.stdout.readline()
         assert found == line + "\n", f"{found!r} instead of {line!r}"
 
-    def go_on(self):
-        self.process.stdin.write("\n")
+    def go_on(self, text=""):
+        self.process.stdin.write(text + "\n")
         self.process.stdin.flush()
 
     def finish(self):

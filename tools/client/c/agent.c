@@ -37,8 +37,15 @@ static void take_events(ph_agent* agent) {
 static uint64_t work(ph_agent* agent, uint64_t now) {
     const struct output* const out = &agent->core->out;
     const bool was_blocked = out->blocked;
+    if (!agent->routers.started) {
+        const uint64_t start_at = routers_due(agent, now);
+        if (!agent->routers.started) {
+            return earlier(start_at, waiters_due(agent, now));
+        }
+    }
     const uint64_t due = ph_core_due(agent->core, now);
     sockets_send(agent);
+    routers_due(agent, now); /* after the sockets have followed the core's index of the router */
     if (out->blocked && !was_blocked) {
         signal_fd(agent->wake); /* the thread must watch for room in the socket */
     }

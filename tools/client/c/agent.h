@@ -2,6 +2,7 @@
 /* The state of an agent with a socket, and what the files of ph_agent share. */
 #pragma once
 
+#include <netinet/in.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <sys/socket.h>
@@ -11,14 +12,16 @@
 #include "internal.h"
 
 enum {
-    ROUTERS_MAX = 16,
-    BATCH = 64, /* datagrams of one system call */
+    NAMES_MAX = 16,    /* of routers */
+    ADDRESSES_MAX = 8, /* of one name */
+    BATCH = 64,        /* datagrams of one system call */
     DATAGRAM_MAX = 9216,
     ON_THE_WAY_MAX = 4 << 20, /* bytes; then ph_send() waits until half has arrived */
     SOCKET_BYTES = 4 << 20,   /* asked for; the system may grant less */
     STAGE_BYTES = 16 << 10,
     STAGE_US = 200, /* a message that follows another one sooner waits for others */
     OPEN_MS = 10000,
+    ADDRESS_MS = 1250, /* a silent router is left after 1 s */
     SILENCE_MS =
         3000, /* without progress; then ph_end() gives up. A change of routers is shorter */
     DEREGISTER_MS = 2000,
@@ -55,6 +58,36 @@ struct stage {
     uint8_t bytes[STAGE_BYTES]; /* the length of each, and its data */
 };
 
+union endpoint {
+    struct sockaddr any;
+    struct sockaddr_in v4;
+    struct sockaddr_in6 v6;
+};
+
+struct addresses {
+    unsigned count;
+    union endpoint each[ADDRESSES_MAX];
+};
+
+struct router_name {
+    const char* text;
+    bool numeric;
+    struct addresses addresses;
+    struct lookup* lookup; /* that is running */
+    uint64_t lookup_at;    /* not again before */
+};
+
+/* The core counts the addresses of all names, in their order. */
+struct routers {
+    char* text;
+    char service[8];
+    unsigned names;
+    struct router_name name[NAMES_MAX];
+    bool started;      /* the core has its routers */
+    uint64_t start_at; /* from then on, slow lookups are not waited for */
+    unsigned moves;    /* as last seen in the registration */
+};
+
 /* One socket for the router that has the registration, and one for the next router. The thread
  * reads both, so messages that the old router still forwards arrive. */
 struct sockets {
@@ -74,9 +107,7 @@ struct ph_agent {
     struct sockets sockets;
     int wake;  /* for the thread */
     int ready; /* readable while messages wait */
-    struct sockaddr_storage address[ROUTERS_MAX];
-    socklen_t address_bytes;
-    unsigned routers;
+    struct routers routers;
     pthread_t thread;
     pthread_mutex_t staging; /* taken before `lock` */
     struct stage stage;
@@ -137,9 +168,18 @@ static inline void clear_fd(int fd) {
     }
 }
 
+/* --- routers.c --- */
+/* Reads the list of ph_open(), and begins to look up its names. False: no memory. */
+bool routers_open(ph_agent* agent, const char* list, uint16_t port);
+void routers_close(struct routers* routers);
+/* Takes what lookups have found, and begins new ones after a move. Returns when to do it again. */
+uint64_t routers_due(ph_agent* agent, uint64_t now);
+/* NULL: there are not so many. */
+const union endpoint* routers_address(const struct routers* routers, unsigned index);
+
 /* --- sockets.c --- */
 /* False: failed, see errno. */
-bool sockets_open(struct sockets* sockets, int family);
+bool sockets_open(struct sockets* sockets);
 void sockets_close(struct sockets* sockets);
 /* Sends the datagrams of the core. Never waits: what does not fit stays in its output. */
 void sockets_send(ph_agent* agent);

@@ -1,38 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Opening and deleting an agent with a socket. */
 #include <errno.h>
-#include <netdb.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 
 #include "agent.h"
 
-/* Fills in the addresses, which are separated by commas. Returns their family; 0: none was found.
- */
-static int find_routers(ph_agent* agent, const char* routers, uint16_t port) {
-    int family = 0;
-    char service[8];
-    char* const text = strdup(routers);
-    char* rest = text;
-    snprintf(service, sizeof service, "%u", port != 0 ? port : 4747U);
-    for (char* one; (one = strsep(&rest, ", ")) != NULL && agent->routers < ROUTERS_MAX;) {
-        const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_family = family};
-        struct addrinfo* found = NULL;
-        if (*one == 0 || getaddrinfo(one, service, &hints, &found) != 0) {
-            continue;
-        }
-        family = found->ai_family;
-        agent->address_bytes = found->ai_addrlen;
-        memcpy(&agent->address[agent->routers++], found->ai_addr, found->ai_addrlen);
-        freeaddrinfo(found);
-    }
-    free(text);
-    return family;
-}
-
 static void delete_agent(ph_agent* agent) {
     process_remove(agent);
+    routers_close(&agent->routers);
     if (agent->core != NULL) {
         ph_core_delete(agent->core);
     }
@@ -66,8 +42,7 @@ static int start(ph_agent* agent,
                  const char* routers,
                  const ph_options* options,
                  const ph_identity* identity) {
-    const int family = find_routers(agent, routers, options != NULL ? options->port : 0);
-    agent->core = family == 0 ? NULL : ph_core_new_as(options, identity, agent->routers, now_us());
+    agent->core = ph_core_new_as(options, identity, 1, now_us()); /* routers_due() counts them */
     if (agent->core == NULL) {
         return EINVAL;
     }
@@ -75,7 +50,8 @@ static int start(ph_agent* agent,
     agent->wake = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     agent->ready = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (agent->buffer == NULL || agent->wake < 0 || agent->ready < 0 ||
-        !sockets_open(&agent->sockets, family)) {
+        !sockets_open(&agent->sockets) ||
+        !routers_open(agent, routers, options != NULL ? options->port : 0)) {
         return errno;
     }
     process_add(agent);
@@ -84,17 +60,18 @@ static int start(ph_agent* agent,
 
 /* Returns 0 or an errno. */
 static int await_registration(ph_agent* agent) {
-    const uint64_t deadline = deadline_in(OPEN_MS);
+    const uint64_t begun = now_us();
     ph_error waited = PH_OK;
     pthread_mutex_lock(&agent->lock);
     while (agent->state == PH_NEW && waited == PH_OK) {
-        waited = await(agent, FOR_CHANGE, deadline);
+        const uint64_t round = (uint64_t)agent->core->registration.routers * ADDRESS_MS;
+        waited = await(agent, FOR_CHANGE, begun + (round > OPEN_MS ? round : OPEN_MS) * MS);
     }
     const ph_state state = agent->state;
     const ph_error cause = agent->cause;
     pthread_mutex_unlock(&agent->lock);
     if (state >= PH_REFUSED) {
-        return cause == PH_ID_IN_USE ? EADDRINUSE : EACCES;
+        return cause == PH_INVALID ? EINVAL : cause == PH_ID_IN_USE ? EADDRINUSE : EACCES;
     }
     if (waited == PH_INTERRUPTED) {
         return EINTR;

@@ -380,6 +380,8 @@ static inline size_t inbox_room(const ph_message* message) {
 }
 
 /* --- core.c --- */
+enum { REGISTER_TRY_MS = 250 };
+
 struct registration {
     ph_state state;
     unsigned routers, router;

@@ -20,6 +20,7 @@ client_sources = files(
   'process.c',
   'registration.c',
   'request.c',
+  'routers.c',
   'send.c',
   'sockets.c',
   'trace.c',
@@ -31,6 +32,8 @@ client_lib = library(
   c_args: ['-D_GNU_SOURCE'],
   dependencies: [client_crypto, client_uuid, client_threads],
   gnu_symbol_visibility: 'hidden',
+  # Threads and the handlers for fork() may outlast dlclose().
+  link_args: ['-Wl,-z,nodelete'],
   override_options: ['c_std=c11', 'optimization=3', 'unity=off'],
   version: '1.0.0',
   install: true,

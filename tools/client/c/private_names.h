@@ -58,6 +58,10 @@
 #define request_answered ph_private_request_answered
 #define request_failed ph_private_request_failed
 #define requests_due ph_private_requests_due
+#define routers_address ph_private_routers_address
+#define routers_close ph_private_routers_close
+#define routers_due ph_private_routers_due
+#define routers_open ph_private_routers_open
 #define serve ph_private_serve
 #define settle ph_private_settle
 #define sockets_close ph_private_sockets_close

@@ -13,7 +13,7 @@ enum {
 };
 
 static const uint64_t kHeartbeat = 1000 * MS; /* so that a restarted router is noticed soon */
-static const uint64_t kTry = 250 * MS, kRefused = 500 * MS;
+static const uint64_t kTry = REGISTER_TRY_MS * MS, kRefused = 500 * MS;
 /* After a router has said that it shuts down, for so long it is asked more often. */
 static const uint64_t kRestart = 10000 * MS, kRestartTry = 100 * MS;
 /* At least, between two conflicts that get a heartbeat, and two that the program is told of. */

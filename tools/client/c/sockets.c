@@ -15,9 +15,10 @@ static int new_socket(int family) {
     return fd;
 }
 
-bool sockets_open(struct sockets* sockets, int family) {
-    *sockets = (struct sockets){
-        .fd = {new_socket(family), new_socket(family)}, .family = {family, family}, .moves = ~0U};
+bool sockets_open(struct sockets* sockets) {
+    *sockets = (struct sockets){.fd = {new_socket(AF_INET), new_socket(AF_INET)},
+                                .family = {AF_INET, AF_INET},
+                                .moves = ~0U};
     return sockets->fd[0] >= 0 && sockets->fd[1] >= 0;
 }
 
@@ -30,11 +31,21 @@ void sockets_close(struct sockets* sockets) {
  * this host, once and not for each datagram. */
 static void connect_to_router(ph_agent* agent, unsigned index) {
     const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
-    const int fd = agent->sockets.fd[index];
+    const union endpoint* const router =
+        routers_address(&agent->routers, ph_core_router(agent->core));
+    const int fd = agent->sockets.fd[index], family = router->any.sa_family;
     connect(fd, &nowhere, sizeof nowhere);
-    connect(fd,
-            (const struct sockaddr*)&agent->address[ph_core_router(agent->core)],
-            agent->address_bytes);
+    if (family != agent->sockets.family[index]) {
+        int other = new_socket(family);
+        if (other < 0 || dup3(other, fd, O_CLOEXEC) < 0) {
+            close_fd(&other);
+            return; /* the router seems silent, and the next one is asked */
+        }
+        close(other);
+        agent->sockets.family[index] = family;
+        signal_fd(agent->wake); /* the thread may be polling the previous socket */
+    }
+    connect(fd, &router->any, family == AF_INET ? sizeof router->v4 : sizeof router->v6);
 }
 
 static void follow_registration(ph_agent* agent) {
