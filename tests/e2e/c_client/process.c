@@ -96,6 +96,15 @@ static void use_in_child(ph_agent* agent) {
     CHECK((int)ph_flush(agent, -1) == FORKED);
     CHECK(ph_receive(agent, -1) == NULL && errno == ESHUTDOWN);
     CHECK(ph_fd(agent) == -1);
+#ifdef ph_open /* the earlier header has none of these */
+    ph_provider* providers = NULL;
+    size_t count = 0;
+    CHECK(ph_offer(agent, "job", -1) == PH_FORKED && ph_withdraw(agent, "job", -1) == PH_FORKED);
+    CHECK(ph_drain(agent, -1) == PH_FORKED && ph_set_load(agent, 0, 0) == PH_FORKED);
+    CHECK(ph_providers(agent, "job", -1, &providers, &count) == PH_FORKED);
+    CHECK(ph_on_state(agent, NULL, NULL) == PH_FORKED && ph_agent_state(agent) == PH_ENDED);
+    CHECK(ph_finish(agent, -1, NULL, NULL) == PH_FORKED);
+#endif
     ph_end(agent);
     ph_close(agent);
 }

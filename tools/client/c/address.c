@@ -6,7 +6,7 @@
 
 #include "internal.h"
 
-enum { NAME_MAX_BYTES = 100, NUMBER_MAX = 65535 };
+enum { NUMBER_MAX = 65535 };
 
 static ph_id capability_id(const char* name, size_t length) {
     static const uuid_t kNamespace = {0x97,
@@ -35,7 +35,7 @@ static bool in_words(char letter) {
 }
 
 /* Words joined by single - _ . or /, then perhaps : and a version without /. */
-static bool is_name(const char* name, size_t length) {
+bool is_name(const char* name, size_t length) {
     bool version = false, in_word = false;
     for (size_t at = 0; at < length; ++at) {
         const char letter = name[at];
@@ -74,6 +74,13 @@ ph_address ph_to(const char* agent_or_capability) {
                : to_capability(agent_or_capability, TO_ANY);
 }
 
+ph_address ph_to_any(const char* capability, ph_strategy strategy) {
+    if ((unsigned)strategy > PH_LEAST_LOADED) {
+        return (ph_address){.addressing = TO_NOWHERE};
+    }
+    return to_capability(capability, (uint8_t)(TO_ANY | strategy << 4));
+}
+
 ph_address ph_to_all(const char* capability) {
     return to_capability(capability, TO_ALL);
 }
@@ -93,16 +100,38 @@ static bool read_number(const char** text, char mark, uint16_t* value) {
     return number <= NUMBER_MAX;
 }
 
-size_t write_offer(const char* text, uint8_t* to) {
-    const size_t length = strcspn(text, "@*");
-    uint16_t priority = 50, weight = 100;
-    const char* rest = text + length;
-    if (!is_name(text, length) || !read_number(&rest, '@', &priority) ||
-        !read_number(&rest, '*', &weight) || *rest != 0) {
-        return 0;
+/* Characters of names with * ** ? and [ ]. The router checks what is between the brackets. */
+static bool is_pattern(const char* text) {
+    const size_t length = strlen(text);
+    for (const char* at = text; *at != 0; ++at) {
+        if (*at == '[') {
+            const size_t inside = strcspn(at + 1, "]/");
+            if (inside == 0 || at[inside + 1] != ']') {
+                return false;
+            }
+            at += inside + 1;
+        } else if (!in_words(*at) && strchr("-_./:*?", *at) == NULL) {
+            return false;
+        }
     }
-    to[0] = 36;
-    to[1] = (uint8_t)(4 + length);
-    memcpy(write16(write16(to + 2, priority), weight), text, length);
-    return 6 + length;
+    return length <= PATTERN_MAX_BYTES && strpbrk(text, "*?[") != NULL;
+}
+
+bool offer_from_text(struct offer* offer, const char* text) {
+    const size_t length = strcspn(text, "@*");
+    const char* rest = text + length;
+    *offer = (struct offer){.priority = 50, .weight = 100};
+    /* NAME*5 has a weight, and is no pattern. */
+    if (is_name(text, length) &&
+        (*rest != '*' || (rest[1] != 0 && rest[1 + strspn(rest + 1, "0123456789")] == 0))) {
+        offer->id = capability_id(text, length);
+        memcpy(offer->name, text, length);
+        return read_number(&rest, '@', &offer->priority) &&
+               read_number(&rest, '*', &offer->weight) && *rest == 0;
+    }
+    offer->pattern = is_pattern(text);
+    if (offer->pattern) {
+        memcpy(offer->name, text, strlen(text));
+    }
+    return offer->pattern;
 }

@@ -27,6 +27,7 @@ static void take_events(ph_agent* agent) {
             waiters_wake(agent, FOR_MESSAGE);
             waiters_wake(agent, FOR_ROOM);
             waiters_wake(agent, FOR_CHANGE);
+            observer_tell(agent);
         } else {
             waiters_answer(agent, &event);
         }

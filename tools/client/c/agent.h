@@ -29,6 +29,8 @@ enum {
 
 enum topic {
     FOR_ANSWER, /* with the waiter's ticket */
+    FOR_ROUTER, /* its answer to a change of the offers */
+    FOR_STATE,
     FOR_MESSAGE,
     FOR_ROOM,
     FOR_CHANGE, /* of the state, or nothing is on its way any more */
@@ -98,6 +100,18 @@ struct sockets {
     unsigned moves, joins; /* as last seen in the registration */
 };
 
+enum { STATES_MAX = 16 };
+
+/* The thread that calls the function of ph_on_state(), and the changes that wait for it. */
+struct observer {
+    ph_state_changed* changed;
+    void* context;
+    pthread_t thread;
+    ph_event event[STATES_MAX];
+    unsigned added, taken;
+    bool ends;
+};
+
 struct ph_agent {
     ph_core* core;
     ph_agent* next_open; /* in this process */
@@ -120,6 +134,7 @@ struct ph_agent {
     pthread_mutex_t taking;   /* of `taken`, so that receiving threads seldom take the other lock */
     struct stored_list taken; /* from the inbox, all at once */
     struct waiter* waiters;
+    struct observer observer;
     uint64_t alarm_at; /* no waiter has an earlier deadline */
     uint64_t next;     /* when the thread wakes up */
     ph_state state;
@@ -136,6 +151,10 @@ static inline uint64_t now_us(void) {
 static inline struct timespec time_of(uint64_t us) {
     return (struct timespec){.tv_sec = (time_t)(us / 1000000),
                              .tv_nsec = (long)(us % 1000000) * 1000};
+}
+
+static inline uint64_t timeout_of(int timeout_ms) {
+    return timeout_ms < 0 ? NEVER : (uint64_t)timeout_ms * MS;
 }
 
 static inline uint64_t deadline_in(int timeout_ms) {
@@ -193,7 +212,7 @@ bool waiter_sleep(struct waiter* waiter);
 ph_error await(ph_agent* agent, enum topic topic, uint64_t deadline);
 ph_error await_despite_signals(ph_agent* agent, enum topic topic, uint64_t deadline);
 void waiters_wake(ph_agent* agent, enum topic topic);
-/* Takes over the event's message. */
+/* Wakes those that wait for an answer or a change. Takes over the event's message. */
 void waiters_answer(ph_agent* agent, const ph_event* event);
 /* Wakes those whose deadline has passed. Returns when to do it again. */
 uint64_t waiters_due(ph_agent* agent, uint64_t now);
@@ -205,7 +224,15 @@ int start_thread(pthread_t* thread, void* (*function)(void*), void* argument);
 void process_add(ph_agent* agent);
 void process_remove(ph_agent* agent);
 
+/* --- agent_state.c --- */
+/* Passes the agent's new state on to the program. With the lock. */
+void observer_tell(ph_agent* agent);
+/* Waits until the program has been told of all changes. */
+void observer_join(ph_agent* agent);
+
 /* --- agent_messages.c --- */
+/* With the lock. The core ends each request in time. The ticket 0 means that memory is short. */
+ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_message** answer);
 /* Answers the requests that the program has not received with an error. */
 void refuse_requests(ph_agent* agent);
 

@@ -29,6 +29,7 @@ static void delete_agent(ph_agent* agent) {
 }
 
 static void stop(ph_agent* agent) {
+    observer_join(agent);
     pthread_mutex_lock(&agent->lock);
     agent->closing = true;
     pthread_mutex_unlock(&agent->lock);

@@ -25,8 +25,7 @@ static ph_error await_room(ph_agent* agent) {
     return is_open(agent) ? error : PH_CLOSED;
 }
 
-/* With the lock. The core ends each request in time. */
-static ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_message** answer) {
+ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_message** answer) {
     if (ticket == 0) {
         return PH_NO_MEMORY;
     }
@@ -50,7 +49,7 @@ ph_error ph_request(ph_agent* agent,
                     size_t bytes,
                     int timeout_ms,
                     ph_message** answer) {
-    return ph_request_traced(agent, to, data, bytes, NULL, timeout_ms, answer);
+    return ph_request_in(agent, to, data, bytes, NULL, timeout_ms, answer);
 }
 
 ph_error ph_request_traced(ph_agent* agent,
@@ -60,12 +59,23 @@ ph_error ph_request_traced(ph_agent* agent,
                            const char* traceparent,
                            int timeout_ms,
                            ph_message** answer) {
+    return ph_request_in(
+        agent, to, data, bytes, &(ph_context){.traceparent = traceparent}, timeout_ms, answer);
+}
+
+ph_error ph_request_in(ph_agent* agent,
+                       ph_address to,
+                       const void* data,
+                       size_t bytes,
+                       const ph_context* context,
+                       int timeout_ms,
+                       ph_message** answer) {
     *answer = NULL;
     if (agent->forked) {
         return PH_FORKED;
     }
     struct trace trace;
-    if (!trace_from_text(&trace, traceparent)) {
+    if (!trace_from_text(&trace, context != NULL ? context->traceparent : NULL)) {
         return PH_INVALID;
     }
     if (message_error(&to, bytes) != PH_OK || to.addressing == TO_ALL) {
@@ -75,11 +85,11 @@ ph_error ph_request_traced(ph_agent* agent,
         return PH_CLOSED;
     }
     unstage_all(agent);
-    const uint64_t timeout = timeout_ms < 0 ? NEVER : (uint64_t)timeout_ms * MS;
+    const uint64_t timeout = timeout_of(timeout_ms);
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
     const uint64_t ticket =
-        ph_core_request_traced(agent->core, &to, data, bytes, traceparent, timeout, now);
+        ph_core_request_in(agent->core, &to, data, bytes, context, timeout, now);
     const ph_error error = await_answer(agent, ticket, now, answer);
     pthread_mutex_unlock(&agent->lock);
     return error;
@@ -147,6 +157,15 @@ ph_error ph_send_traced(ph_agent* agent,
                         size_t bytes,
                         const char* traceparent,
                         ph_flags flags) {
+    return ph_send_in(agent, to, data, bytes, &(ph_context){.traceparent = traceparent}, flags);
+}
+
+ph_error ph_send_in(ph_agent* agent,
+                    ph_address to,
+                    const void* data,
+                    size_t bytes,
+                    const ph_context* context,
+                    ph_flags flags) {
     ph_error error = await_room(agent);
     if (error != PH_OK) {
         return error;
@@ -154,9 +173,8 @@ ph_error ph_send_traced(ph_agent* agent,
     unstage_all(agent);
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
-    error = is_open(agent)
-                ? ph_core_send_traced(agent->core, &to, data, bytes, traceparent, flags, now)
-                : PH_CLOSED;
+    error = is_open(agent) ? ph_core_send_in(agent->core, &to, data, bytes, context, flags, now)
+                           : PH_CLOSED;
     settle(agent, now);
     pthread_mutex_unlock(&agent->lock);
     return error;

@@ -14,13 +14,10 @@ enum {
     REPORT_BYTES = 22,
     REPORT_ROOM = DATAGRAM_SMALL - HEADER - TAG_ROOM,
     TRANSFERS_MAX = 1024, /* messages that are not complete */
-    SEEN_FIRST = 1 << 12,
-    SEEN_MAX = 1 << 20,
 };
 
 static const uint64_t kAskAgain = 10 * MS, kAskMax = 1000 * MS, kGiveUp = 30000 * MS;
 static const uint64_t kReportWait = 5 * MS; /* an answer within this time makes a report needless */
-static const uint64_t kRemember = 5000 * MS;
 
 struct transfer {
     struct transfer* next;
@@ -33,62 +30,6 @@ struct transfer {
     uint8_t* data;
     bool has[];
 };
-
-/* --- repetitions --- */
-
-static bool seen_in(const struct seen* seen, uint64_t hash) {
-    for (size_t at = hash & (seen->size - 1); seen->size != 0 && seen->hash[at] != 0;
-         at = (at + 1) & (seen->size - 1)) {
-        if (seen->hash[at] == hash) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void seen_put(struct seen* seen, uint64_t hash) {
-    size_t at = hash & (seen->size - 1);
-    while (seen->hash[at] != 0) {
-        at = (at + 1) & (seen->size - 1);
-    }
-    seen->hash[at] = hash;
-    ++seen->count;
-}
-
-static uint64_t hash_of(const ph_core* core, const struct frame* frame) {
-    const uint64_t source = hash_id(&frame->from, core->peers.seed);
-    return ((source ^ frame->conversation) * UINT64_C(0x9e3779b97f4a7c15) ^ frame->number) *
-               UINT64_C(0xd6e8feb86659fd93) |
-           1;
-}
-
-/* Two tables take turns, so that each message is remembered for a while. */
-static void remember(ph_core* core, uint64_t hash, uint64_t now) {
-    struct seen* const seen = core->arrivals.seen;
-    if (seen[0].count * 2 >= seen[0].size) {
-        const bool turn =
-            seen[0].size != 0 && (seen[0].size >= SEEN_MAX || now - seen[0].since >= kRemember);
-        struct seen fresh = {.since = now, .size = seen[0].size};
-        fresh.size = fresh.size == 0 ? SEEN_FIRST : turn ? fresh.size : fresh.size * 2;
-        fresh.hash = calloc(fresh.size, sizeof *fresh.hash);
-        if (fresh.hash == NULL) {
-            return;
-        }
-        if (turn) {
-            free(seen[1].hash);
-            seen[1] = seen[0];
-        } else {
-            for (size_t i = 0; i < seen[0].size; ++i) {
-                if (seen[0].hash[i] != 0) {
-                    seen_put(&fresh, seen[0].hash[i]);
-                }
-            }
-            free(seen[0].hash);
-        }
-        seen[0] = fresh;
-    }
-    seen_put(&seen[0], hash);
-}
 
 /* --- reports --- */
 
@@ -179,7 +120,10 @@ static bool read_record(const struct frame* frame, size_t* at, size_t* bytes, co
     return *at + *bytes <= frame->bytes;
 }
 
-static void deliver_packed(ph_core* core, const struct frame* frame, uint64_t now) {
+static void deliver_packed(ph_core* core,
+                           const struct frame* frame,
+                           const char* name,
+                           uint64_t now) {
     const uint8_t* ids = NULL;
     unsigned count = 0;
     for (size_t at = 0, bytes = 0; read_record(frame, &at, &bytes, &ids); at += bytes) {
@@ -191,6 +135,7 @@ static void deliver_packed(ph_core* core, const struct frame* frame, uint64_t no
     }
     uint8_t* const data = block_data(block);
     memcpy(data, frame->data, frame->bytes);
+    block_name(block, name);
     struct frame one = *frame;
     unsigned index = 0;
     for (size_t at = 0, bytes = 0; index < count && read_record(frame, &at, &bytes, &ids);
@@ -205,9 +150,9 @@ static void deliver_packed(ph_core* core, const struct frame* frame, uint64_t no
     }
 }
 
-static void deliver(ph_core* core, const struct frame* frame, uint64_t now) {
+static void deliver(ph_core* core, const struct frame* frame, const char* name, uint64_t now) {
     if ((frame->flags & PACKED) != 0) {
-        deliver_packed(core, frame, now);
+        deliver_packed(core, frame, name, now);
         return;
     }
     struct block* const block = block_new(1, frame->bytes);
@@ -216,6 +161,7 @@ static void deliver(ph_core* core, const struct frame* frame, uint64_t now) {
         if (frame->bytes != 0) {
             memcpy(data, frame->data, frame->bytes);
         }
+        block_name(block, name);
         message_arrived(core, message_in(block, 0, frame, data, frame->bytes), now);
     }
 }
@@ -224,6 +170,15 @@ static void deliver(ph_core* core, const struct frame* frame, uint64_t now) {
  * taken, since requests wait for them. */
 static bool has_room(const ph_core* core, const struct frame* frame) {
     return (core->inbox_bytes < INBOX_MAX && !core->closing) || is_answer(frame->performative);
+}
+
+/* The name of the frame's capability. NULL: the sender is asked for it. */
+static const char* name_or_ask(ph_core* core, const struct frame* frame, uint64_t now) {
+    const char* const name = offers_name_of(core, frame);
+    if (name == NULL && (frame->flags & (FRAGMENT | ACKNOWLEDGE)) != 0) {
+        report(core, frame, 0, 0, PH_UNKNOWN_CAPABILITY, 0, now);
+    }
+    return name;
 }
 
 /* --- fragments --- */
@@ -250,10 +205,8 @@ static struct transfer* transfer_find(ph_core* core, const struct frame* frame) 
     return at;
 }
 
-static struct transfer* transfer_new(ph_core* core,
-                                     const struct frame* frame,
-                                     unsigned count,
-                                     uint64_t now) {
+static struct transfer* transfer_new(
+    ph_core* core, const struct frame* frame, const char* name, unsigned count, uint64_t now) {
     const size_t bytes = frame->bytes * count;
     const size_t room = bytes + count;
     if (core->arrivals.open_bytes + room > OPEN_BYTES_MAX ||
@@ -267,7 +220,9 @@ static struct transfer* transfer_new(ph_core* core,
         free(block);
         return NULL;
     }
+    block_name(block, name);
     transfer->first = *frame;
+    transfer->first.tlv_bytes = 0; /* they lie in the datagram */
     transfer->count = count;
     transfer->granted = FIRST_FRAGMENTS < count ? FIRST_FRAGMENTS : count;
     transfer->gap = count;
@@ -316,7 +271,7 @@ static void complete(ph_core* core, struct transfer* transfer, uint64_t hash, ui
     const unsigned count = transfer->count;
     transfer->message = NULL;
     transfer_end(core, transfer);
-    remember(core, hash, now);
+    seen_add(core, hash, now);
     report(core, &frame, count, count, 0, 0, now);
     if ((frame.flags & PACKED) == 0) {
         message_arrived(core, message, now);
@@ -324,7 +279,7 @@ static void complete(ph_core* core, struct transfer* transfer, uint64_t hash, ui
     }
     frame.data = message->data;
     frame.bytes = message->bytes;
-    deliver_packed(core, &frame, now);
+    deliver_packed(core, &frame, ph_capability(message), now);
     ph_free(message);
 }
 
@@ -350,6 +305,34 @@ static void keep_fragment(struct transfer* transfer,
     }
 }
 
+/* Takes the first fragment that comes. NULL: not now; the sender sends more, or tries again. */
+static struct transfer* transfer_begin(
+    ph_core* core, struct frame frame, unsigned count, bool last, uint64_t now) {
+    const uint64_t hash = seen_hash(core, &frame);
+    struct first_address* const early = &core->arrivals.early[(hash >> 32) % EARLY_MAX];
+    if (early->hash == hash && same_id(&frame.to, &core->id)) {
+        frame.to = early->to;
+    }
+    const char* const name = name_or_ask(core, &frame, now);
+    if (name == NULL) {
+        return NULL;
+    }
+    if (!last || count == 1) {
+        return transfer_new(core, &frame, name, count, now);
+    }
+    if (core->closing && !is_answer(frame.performative)) {
+        return NULL; /* a report would bind the sender to this agent */
+    }
+    /* The last one does not tell how long the others are. All are asked for. */
+    const unsigned granted = count < FIRST_FRAGMENTS ? count : FIRST_FRAGMENTS;
+    uint8_t* const gap = report(core, &frame, 0, granted, 0, 1, now);
+    if (gap != NULL) {
+        write16(write16(gap, 0), (uint16_t)granted);
+    }
+    *early = (struct first_address){hash, frame.to};
+    return NULL;
+}
+
 static void fragment(ph_core* core, const struct frame* frame, uint64_t hash, uint64_t now) {
     size_t length = 0;
     const uint8_t* const tlv = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_FRAGMENT, &length);
@@ -358,7 +341,7 @@ static void fragment(ph_core* core, const struct frame* frame, uint64_t hash, ui
     if (index >= count || frame->bytes == 0) {
         return;
     }
-    if (seen_in(&core->arrivals.seen[0], hash) || seen_in(&core->arrivals.seen[1], hash)) {
+    if (seen_before(core, hash)) {
         report(core, frame, count, count, 0, 0, now);
         return;
     }
@@ -372,17 +355,8 @@ static void fragment(ph_core* core, const struct frame* frame, uint64_t hash, ui
         transfer = NULL;
     }
     const bool last = index + 1 == count;
-    if (transfer == NULL && last && count > 1) {
-        /* It does not tell how long the others are. All are asked for. */
-        const unsigned granted = count < FIRST_FRAGMENTS ? count : FIRST_FRAGMENTS;
-        uint8_t* const gap = report(core, frame, 0, granted, 0, 1, now);
-        if (gap != NULL) {
-            write16(write16(gap, 0), (uint16_t)granted);
-        }
+    if (transfer == NULL && (transfer = transfer_begin(core, *frame, count, last, now)) == NULL) {
         return;
-    }
-    if (transfer == NULL && (transfer = transfer_new(core, frame, count, now)) == NULL) {
-        return; /* the sender tries again */
     }
     if (last ? frame->bytes > transfer->fragment_bytes : frame->bytes != transfer->fragment_bytes) {
         return;
@@ -411,26 +385,27 @@ static void fragment(ph_core* core, const struct frame* frame, uint64_t hash, ui
 
 void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t now) {
     if ((frame->flags & (FRAGMENT | ACKNOWLEDGE)) == 0) {
-        if (has_room(core, frame)) {
-            deliver(core, frame, now);
+        const char* const name = has_room(core, frame) ? name_or_ask(core, frame, now) : NULL;
+        if (name != NULL) {
+            deliver(core, frame, name, now);
         }
         return;
     }
-    const uint64_t hash = hash_of(core, frame);
+    const uint64_t hash = seen_hash(core, frame);
     if ((frame->flags & FRAGMENT) != 0) {
         fragment(core, frame, hash, now);
         return;
     }
-    const bool again =
-        seen_in(&core->arrivals.seen[0], hash) || seen_in(&core->arrivals.seen[1], hash);
-    if (!again && !has_room(core, frame)) {
+    const bool again = seen_before(core, hash);
+    const char* const name = !again && has_room(core, frame) ? name_or_ask(core, frame, now) : NULL;
+    if (!again && name == NULL) {
         return;
     }
     const bool answered_soon = frame->performative == REQUEST || is_answer(frame->performative);
     report(core, frame, 1, 1, 0, 0, again || !answered_soon ? now : now + kReportWait);
     if (!again) {
-        remember(core, hash, now);
-        deliver(core, frame, now);
+        seen_add(core, hash, now);
+        deliver(core, frame, name, now);
     }
 }
 

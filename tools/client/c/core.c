@@ -26,19 +26,7 @@ static bool set_options(ph_core* core, const ph_options* options) {
         return false;
     }
     r->lease_ms = options->lease_ms;
-    for (const char* const* at = options->capabilities; at != NULL && *at != NULL; ++at) {
-        uint8_t* const grown = realloc(r->offers, r->offer_bytes + 106);
-        if (grown == NULL) {
-            return false;
-        }
-        r->offers = grown;
-        const size_t bytes = write_offer(*at, grown + r->offer_bytes);
-        if (bytes == 0) {
-            return false;
-        }
-        r->offer_bytes += bytes;
-    }
-    return true;
+    return offers_open(&core->offers, options->capabilities);
 }
 
 ph_core* ph_core_new(const ph_options* options, unsigned routers, uint64_t now) {
@@ -84,7 +72,7 @@ void ph_core_delete(ph_core* core) {
         ph_free(event.message);
     }
     free(core->registration.name);
-    free(core->registration.offers);
+    offers_close(&core->offers);
     free(core->out.bytes);
     identity_close(&core->identity);
     free(core);
@@ -95,6 +83,8 @@ void core_ended(ph_core* core) {
     peers_flush(core, 0); /* so that packed messages fail like the others */
     requests_due(core, NEVER);
     deliveries_end(core);
+    queries_due(core, NEVER);
+    offers_settled(core, PH_CLOSED);
 }
 
 ph_id ph_core_id(const ph_core* core) {
@@ -153,12 +143,18 @@ struct block* block_new(unsigned messages, size_t bytes) {
     struct block* const block = malloc(sizeof *block + messages * sizeof *block->stored + bytes);
     if (block != NULL) {
         atomic_init(&block->messages, messages);
+        block->tally = NULL;
+        block->capability[0] = 0;
     }
     return block;
 }
 
 uint8_t* block_data(struct block* block) {
     return (uint8_t*)(block->stored + atomic_load_explicit(&block->messages, memory_order_relaxed));
+}
+
+void block_name(struct block* block, const char* capability) {
+    memcpy(block->capability, capability, strlen(capability) + 1);
 }
 
 ph_message* message_in(struct block* block,
@@ -190,6 +186,7 @@ void ph_free(ph_message* message) {
     if (message != NULL) {
         struct block* const block = stored_of(message)->block;
         if (atomic_fetch_sub_explicit(&block->messages, 1, memory_order_acq_rel) == 1) {
+            tally_release(block->tally);
             free(block);
         }
     }
@@ -199,8 +196,14 @@ bool ph_wants_reply(const ph_message* message) {
     return message->performative == REQUEST;
 }
 
+const char* ph_capability(const ph_message* message) {
+    return stored_of((ph_message*)message)->block->capability;
+}
+
 ph_error message_error(const ph_address* to, size_t bytes) {
-    if (to->addressing > TO_ALL) {
+    const bool has_strategy =
+        (to->addressing & 15) == TO_ANY && to->addressing >> 4 <= PH_LEAST_LOADED;
+    if (to->addressing > TO_ALL && !has_strategy) {
         return PH_INVALID;
     }
     return bytes > MESSAGE_MAX ? PH_TOO_LARGE : PH_OK;
@@ -215,6 +218,10 @@ void message_arrived(ph_core* core, ph_message* message, uint64_t now) {
         return;
     }
     struct stored* const stored = stored_of(message);
+    if (ph_wants_reply(message) && stored->block->tally == NULL) {
+        stored->block->tally = core->offers.requests;
+        atomic_fetch_add_explicit(&core->offers.requests->holders, 1, memory_order_relaxed);
+    }
     core->inbox_bytes += inbox_room(message);
     stored_append(&core->messages, &(struct stored_list){stored, stored});
 }
@@ -227,6 +234,10 @@ bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t n
         return false;
     }
     if (frame.type != TYPE_MESSAGE) {
+        if ((frame.type == TYPE_QUERY_REPLY || frame.type == TYPE_ERROR) &&
+            query_answer(core, &frame, now)) {
+            return true;
+        }
         if (frame.type != TYPE_ACK && frame.type != TYPE_ERROR && frame.type != TYPE_COOKIE) {
             return false;
         }
@@ -261,6 +272,7 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     /* The others may start deliveries, and arrivals may leave reports to peers. */
     const uint64_t due[] = {registration_due(core, now),
                             requests_due(core, now),
+                            queries_due(core, now),
                             arrivals_due(core, now),
                             peers_due(core, now),
                             deliveries_due(core, now)};

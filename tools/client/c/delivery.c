@@ -344,11 +344,6 @@ void deliveries_reports(ph_core* core, const struct frame* frame, uint64_t now) 
     }
 }
 
-/* Errors after which the same message may well arrive a little later. */
-static bool is_transient(unsigned code) {
-    return code == 5 || (code >= 7 && code <= 10);
-}
-
 void deliveries_refused(ph_core* core, const struct frame* frame, uint64_t now) {
     struct delivery* const delivery = delivery_find(core, frame->conversation, frame->number, NULL);
     if (delivery != NULL && delivery->flying && !is_transient(frame->performative)) {

@@ -4,6 +4,12 @@
 
 #include "internal.h"
 
+ph_id router_id(void) {
+    ph_id id;
+    memcpy(&id, "\x0d\xef\xc9\x82\x00\xec\x5f\xb1\xa4\xde\x2d\x31\x36\xf4\x66\x70", sizeof id);
+    return id;
+}
+
 bool frame_read(struct frame* frame, const uint8_t* datagram, size_t bytes) {
     if (bytes < HEADER || read16(datagram) != 0x5048 || datagram[2] >> 4 != 1) {
         return false;
@@ -114,7 +120,7 @@ void output_put_back(ph_core* core, const uint8_t* datagram) {
 }
 
 bool output_is_for_old_router(const ph_core* core, const uint8_t* datagram) {
-    return core->registration.moving && datagram[3] == TYPE_MESSAGE;
+    return core->registration.moving && (datagram[3] == TYPE_MESSAGE || datagram[3] == TYPE_QUERY);
 }
 
 size_t ph_core_output_to(ph_core* core, const uint8_t** datagram, unsigned* router) {

@@ -2,212 +2,69 @@
 /* What the files of the protocol share. routing/agent-protocol.md describes it. */
 #pragma once
 
-#include <openssl/types.h>
 #include <stdatomic.h>
-#include <string.h>
 
-#define PH_NO_INTERRUPTS /* the library defines both kinds of ph_open() */
-#include <posthaste.h>
-
-#include "private_names.h"
-
-#define MS UINT64_C(1000)
-#define NEVER UINT64_MAX
-
-enum {
-    HEADER = 64,
-    MESSAGE_MAX = 10 << 20,
-    DATAGRAM_SMALL = 1232, /* fits any IPv6 network */
-    FIRST_FRAGMENTS = 32,  /* sent before the receiver has said anything */
-};
-
-enum { TYPE_MESSAGE = 1, TYPE_REGISTER = 16, TYPE_HEARTBEAT, TYPE_DEREGISTER };
-
-enum { TYPE_ACK = 21, TYPE_ERROR, TYPE_COOKIE = 24 };
-
-enum { TO_AGENT, TO_ANY, TO_ALL, TO_NOWHERE };
-
-enum { WANT_ERROR = 1, TRACE = 2, FRAGMENT = 16, PACKED = 32, ACKNOWLEDGE = 64, REPORT = 128 };
-
-enum { FAILURE = 0x07, INFORM = 0x08, REQUEST = 0x13 }; /* FIPA00069 */
-
-enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_TRACE = 3, TLV_TAG = 4, TLV_ERROR = 5, TLV_ADDS = 42 };
-
-enum { TLVS_MAX = 144 }; /* bytes: the longest name, a trace context, and a fragment */
-
-static inline bool is_answer(uint8_t performative) {
-    return performative == INFORM || performative == FAILURE;
-}
-
-/* The room that TLVs take in a header. */
-static inline size_t padded(size_t tlv_bytes) {
-    return (tlv_bytes + 15) / 16 * 16;
-}
-
-/* A point in time; NEVER if the wait is that long. */
-static inline uint64_t later(uint64_t now, uint64_t wait) {
-    return wait < NEVER - now ? now + wait : NEVER;
-}
-
-static inline uint64_t earlier(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
-/* A frame; its parts lie in the datagram. */
-struct frame {
-    ph_id to;
-    ph_id from;
-    uint64_t conversation;
-    uint64_t number;
-    uint16_t flags;
-    uint8_t type;
-    uint8_t performative;
-    uint8_t addressing;
-    const uint8_t* tlvs;
-    size_t tlv_bytes;
-    const uint8_t* data;
-    size_t bytes;
-};
-
-/* --- frame.c --- */
-bool frame_read(struct frame* frame, const uint8_t* datagram, size_t bytes);
-/* Finds a TLV; returns its value, or NULL. */
-const uint8_t* tlv_find(const uint8_t* tlvs, size_t bytes, uint8_t type, size_t* length);
-
-static inline uint16_t read16(const uint8_t* at) {
-    return (uint16_t)(at[0] << 8 | at[1]);
-}
-
-static inline uint64_t read64(const uint8_t* at) {
-    uint64_t value;
-    memcpy(&value, at, sizeof value);
-    return __builtin_bswap64(value);
-}
-
-static inline uint8_t* write16(uint8_t* at, uint16_t value) {
-    at[0] = (uint8_t)(value >> 8);
-    at[1] = (uint8_t)value;
-    return at + 2;
-}
-
-static inline uint8_t* write32(uint8_t* at, uint32_t value) {
-    return write16(write16(at, (uint16_t)(value >> 16)), (uint16_t)value);
-}
-
-static inline uint8_t* write64(uint8_t* at, uint64_t value) {
-    value = __builtin_bswap64(value);
-    memcpy(at, &value, sizeof value);
-    return at + 8;
-}
-
-static inline bool same_id(const ph_id* a, const ph_id* b) {
-    return memcmp(a, b, sizeof *a) == 0;
-}
-
-static inline uint64_t hash_id(const ph_id* id, uint64_t seed) {
-    return ((read64(id->bytes) ^ seed) * UINT64_C(0x9e3779b97f4a7c15) ^ read64(id->bytes + 8)) *
-           UINT64_C(0xd6e8feb86659fd93);
-}
-
-/* --- trace.c --- */
-struct trace {
-    bool present;
-    uint8_t value[29]; /* of the TLV */
-};
-
-/* False: the text is malformed. NULL and "" are no trace context, and no error. */
-bool trace_from_text(struct trace* trace, const char* text);
-void trace_from_frame(struct trace* trace, const struct frame* frame);
-
-static inline size_t trace_tlv_bytes(const struct trace* trace) {
-    return trace->present ? 2 + sizeof trace->value : 0;
-}
-
-/* Writes the TLV; returns its length. */
-static inline size_t write_trace(const struct trace* trace, uint8_t* tlvs) {
-    if (trace->present) {
-        tlvs[0] = TLV_TRACE;
-        tlvs[1] = sizeof trace->value;
-        memcpy(tlvs + 2, trace->value, sizeof trace->value);
-    }
-    return trace_tlv_bytes(trace);
-}
-
-/* A frame has the trace flag if its context is sampled. */
-static inline uint16_t trace_flag(const struct trace* trace) {
-    return trace->present && (trace->value[sizeof trace->value - 1] & 1) != 0 ? TRACE : 0;
-}
+#include "frame.h"
+#include "identity.h"
 
 /* --- address.c --- */
-/* Writes a capability as its TLV. Returns the length; 0: it is malformed. */
-size_t write_offer(const char* text, uint8_t* to);
-
-/* --- identity.c --- */
-enum {
-    KEY_BYTES = 32,
-    COOKIE_BYTES = 24,
-    SESSION_KEY_BYTES = 16,
-    SECRET_MAX = 256,
-    TAG_BYTES = 8,
-    TAG_ROOM = 16,     /* bytes that a tag adds to a header */
-    PROOF_ROOM = 186,  /* in a register: the TLVs of both keys, cookie, token and signature */
-    REASON_ROOM = 160, /* an answer is never longer than its request: for the reason of a refusal */
-    REQUEST_TLVS_MAX = DATAGRAM_SMALL - HEADER - PROOF_ROOM - REASON_ROOM,
+/* A capability or a pattern that the agent registers. */
+struct offer {
+    ph_id id; /* of a capability */
+    bool pattern;
+    char name[PATTERN_MAX_BYTES + 1];
+    uint16_t priority, weight;
 };
 
-struct session {
-    enum { TAG_NOTHING, TAG_HEARTBEATS, TAG_ALL } tags;
+bool is_name(const char* name, size_t length);
+/* False: the text is malformed. */
+bool offer_from_text(struct offer* offer, const char* text);
 
-    uint8_t key[SESSION_KEY_BYTES];
+/* --- offers.c --- */
+struct offer_list {
+    struct offer* each;
+    size_t count;
 };
 
-struct identity {
-    EVP_PKEY* key;
-    EVP_PKEY* exchange_key; /* made when a router first asks for it */
-    uint8_t public_key[KEY_BYTES], public_exchange_key[KEY_BYTES];
-    EVP_MAC_CTX* siphash;
-    char* secret_file;
-    char secret[SECRET_MAX];
-    size_t secret_bytes;
-    uint8_t cookie[COOKIE_BYTES];
-    struct session offered; /* by the cookie; valid once a register with it is acknowledged */
-    struct session session;
-    void (*notify)(void* context, ph_error what, const char* text);
-    void* context;
+/* Counts the core and the requests that the program has not freed. The last of them frees it. */
+struct tally {
+    atomic_uint holders;
 };
 
-/* Whether the present request has got a cookie. */
-static inline bool has_cookie(const struct identity* identity) {
-    return identity->offered.tags != TAG_NOTHING;
-}
+struct offers {
+    struct offer_list wanted;
+    struct offer_list accepted; /* before the changes, while `changing` */
+    bool changing;              /* the router has not answered a change yet */
+    bool draining;
+    struct asked_name* asked; /* names that came with messages; NULL until there is a pattern */
+    struct tally* requests;
+    bool load_set; /* by the program */
+    uint16_t load;
+    uint32_t queued;
+};
 
-/* The bytes that a tag adds to a frame of this type now. */
-static inline size_t tag_room(const struct identity* identity, uint8_t type) {
-    const bool tagged = (type == TYPE_MESSAGE && identity->session.tags == TAG_ALL) ||
-                        (type == TYPE_HEARTBEAT && identity->session.tags != TAG_NOTHING);
-    return tagged ? TAG_ROOM : 0;
-}
+/* False: one is malformed, or there is no memory. */
+bool offers_open(struct offers* offers, const char* const* capabilities);
+void offers_close(struct offers* offers);
+void tally_release(struct tally* tally);
+size_t offer_tlv_bytes(const struct offer* offer);
+uint8_t* write_offer(const struct offer* offer, uint8_t* at);
+/* Writes the load as a TLV, if the agent has offers. */
+uint8_t* write_load(const struct offers* offers, uint8_t* at);
+/* Tells the program how its changes went. After an error they are undone. */
+void offers_settled(ph_core* core, ph_error error);
+/* The name of the capability that a frame is for; empty if there is none. NULL: only a pattern can
+ * cover it, and the sender must say the name. */
+const char* offers_name_of(ph_core* core, const struct frame* frame);
 
-/* Replaces a nil id: see ph_options. False: failed, and the program is told. */
-bool identity_open(struct identity* identity, const ph_identity* options, ph_id* id);
-void identity_close(struct identity* identity);
-void identity_notify(const struct identity* identity, ph_error what, const char* format, ...)
-    __attribute__((format(printf, 3, 4)));
-/* False: the frame is malformed, and nothing has changed. */
-bool identity_take_cookie(struct identity* identity, const ph_id* agent, const struct frame* frame);
-/* Writes the payload of a register or deregister with the key added, and with the proofs if it has
- * a cookie. Returns the length. */
-size_t identity_prove(struct identity* identity, const struct frame* request, uint8_t* payload);
-/* Fills in the tag of a datagram. */
-void identity_tag(struct identity* identity, uint8_t* datagram, size_t bytes);
+/* --- query.c --- */
+/* False: the frame answers no query. */
+bool query_answer(ph_core* core, const struct frame* frame, uint64_t now);
+void query_forget(ph_core* core, uint64_t ticket);
+/* With the time NEVER it ends all, since the agent is closed. */
+uint64_t queries_due(ph_core* core, uint64_t now);
 
-/* --- credentials.c --- */
-EVP_PKEY* credentials_new_key(int type);
-/* Creates the file if it is missing. NULL: failed, and the program is told. */
-EVP_PKEY* credentials_load_key(const struct identity* identity, const char* path);
-/* False: failed, the program is told, and the previous secret stays. */
-bool credentials_read_secret(struct identity* identity);
-
+/* --- frame.c --- */
 /* Datagrams that wait to be sent, one behind the other. */
 struct output {
     uint8_t* bytes;
@@ -316,11 +173,20 @@ struct seen {
     uint64_t since;
 };
 
+enum { EARLY_MAX = 64 };
+
+/* Of a message whose last fragment came first. The others then come to the agent's id. */
+struct first_address {
+    uint64_t hash;
+    ph_id to;
+};
+
 struct arrivals {
     struct transfer* transfers;
     unsigned transfer_count;
     size_t open_bytes;
     struct seen seen[2]; /* now, and before */
+    struct first_address early[EARLY_MAX];
     uint64_t check_at;
 };
 
@@ -334,7 +200,9 @@ struct stored {
 /* The messages of a frame, and behind them their data. */
 struct block {
     atomic_uint messages; /* that were not freed yet */
+    struct tally* tally;  /* if it has a request */
     struct trace trace;
+    char capability[NAME_MAX_BYTES + 1];
     struct stored stored[];
 };
 
@@ -390,9 +258,7 @@ struct registration {
     unsigned joins;  /* counts these acknowledgements */
     bool moving;     /* `router` has not acknowledged yet, and `joined` is still in use */
     char* name;
-    uint8_t* offers; /* TLVs of the capabilities */
-    size_t offer_bytes;
-    size_t offered; /* of these, sent in this registration */
+    size_t offered; /* offers that were sent in this registration */
     uint32_t lease_ms;
     uint32_t epoch;
     uint64_t conversation, number;
@@ -417,6 +283,8 @@ struct ph_core {
     struct deliveries deliveries;
     struct arrivals arrivals;
     struct registration registration;
+    struct offers offers;
+    struct query* queries;
     struct queued *first_event, *last_event; /* answers and states */
     struct stored_list messages;
     size_t inbox_bytes; /* of `messages`, and of those that ph_agent has taken from there */
@@ -431,6 +299,11 @@ struct ph_core {
     struct request* requests[REQUEST_BUCKETS];
 };
 
+/* The next message id; never 0, so it can be a ticket. */
+static inline uint64_t next_ticket(ph_core* core) {
+    return core->number += core->number == UINT64_MAX ? 2 : 1;
+}
+
 /* An id that others cannot guess. */
 uint64_t random_id(ph_core* core);
 /* Nothing can be sent or answered any more. */
@@ -440,6 +313,7 @@ bool core_event(ph_core* core, const ph_event* event);
 /* So many messages, and room for their data. */
 struct block* block_new(unsigned messages, size_t bytes);
 uint8_t* block_data(struct block* block);
+void block_name(struct block* block, const char* capability);
 /* Fills in one of them. */
 ph_message* message_in(struct block* block,
                        unsigned index,
@@ -484,6 +358,10 @@ uint64_t deliveries_due(ph_core* core, uint64_t now);
 void deliveries_lost(ph_core* core, size_t messages, ph_error error);
 /* Ends all, since the agent is closed. */
 void deliveries_end(ph_core* core);
+
+uint64_t seen_hash(const ph_core* core, const struct frame* frame);
+bool seen_before(const ph_core* core, uint64_t hash);
+void seen_add(ph_core* core, uint64_t hash, uint64_t now);
 
 void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t now);
 void arrivals_replied(ph_core* core, const ph_message* request);

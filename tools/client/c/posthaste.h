@@ -73,11 +73,38 @@ ph_address ph_to_agent(ph_id agent);
  * acknowledged. */
 ph_address ph_to_all(const char* capability);
 
+/* How routers choose among the providers of a capability. */
+typedef enum ph_strategy {
+    PH_STICKY,      /* by the conversation; the default */
+    PH_PRIORITY,    /* the one with the highest priority */
+    PH_WEIGHTED,    /* at random, in proportion to the weights */
+    PH_LEAST_LOADED /* of two random ones, the one with less load */
+} ph_strategy;
+
+/* The address of one provider of a capability. */
+ph_address ph_to_any(const char* capability, ph_strategy strategy);
+
+/* Options of one request or message. */
+typedef struct ph_context {
+    /* Routers keep a conversation with its provider. 0: a message to a capability, and each
+     * request, is a conversation of its own. Choose a number that others cannot guess. */
+    uint64_t conversation;
+    const char* traceparent; /* see ph_request_traced() */
+} ph_context;
+
+typedef struct ph_provider {
+    ph_id id;
+    uint16_t priority;
+    uint16_t weight;
+    uint16_t load;    /* per mille */
+    char router[234]; /* its router's name; empty: the same as this agent's */
+} ph_provider;
+
 typedef struct ph_options {
     ph_id id;         /* all zero: the id of the key file, or else a new one */
     const char* name; /* for operators */
-    /* Ends with NULL; each NAME, NAME@PRIORITY, NAME*WEIGHT or both, with numbers up to 65535.
-     * Patterns are not supported. */
+    /* Ends with NULL; each NAME, NAME@PRIORITY, NAME*WEIGHT or both, with numbers up to 1000; or a
+     * pattern of names with the wildcards *, **, ? and [ ]. */
     const char* const* capabilities;
     uint32_t lease_ms; /* 0: the router's default */
     uint16_t port;     /* of the routers; 0: 4747 */
@@ -111,6 +138,9 @@ typedef struct ph_message {
 
 void ph_free(ph_message* message);
 bool ph_wants_reply(const ph_message* message);
+/* The name of the capability that a message from the library was sent to, also if a pattern covers
+ * it. Empty: it was sent to the agent's id. Valid until ph_free(). */
+const char* ph_capability(const ph_message* message);
 
 enum { PH_TRACEPARENT_BYTES = 56 };
 
@@ -123,6 +153,15 @@ typedef enum ph_flags {
     /* Sends the message again until the receiver has it. */
     PH_ACKNOWLEDGE = 1
 } ph_flags;
+
+typedef enum ph_state {
+    PH_NEW,
+    PH_REGISTERED,
+    PH_LOST,    /* no router answers; the agent keeps trying */
+    PH_REFUSED, /* by a router, for good */
+    PH_TAKEN,   /* another process has registered the id */
+    PH_ENDED
+} ph_state;
 
 /* --- an agent with a socket and a thread --- */
 typedef struct ph_agent ph_agent;
@@ -190,6 +229,20 @@ ph_error ph_send_traced(ph_agent* agent,
                         size_t bytes,
                         const char* traceparent,
                         ph_flags flags);
+/* The same two with a context, which may be NULL. */
+ph_error ph_request_in(ph_agent* agent,
+                       ph_address to,
+                       const void* data,
+                       size_t bytes,
+                       const ph_context* context,
+                       int timeout_ms,
+                       ph_message** answer);
+ph_error ph_send_in(ph_agent* agent,
+                    ph_address to,
+                    const void* data,
+                    size_t bytes,
+                    const ph_context* context,
+                    ph_flags flags);
 /* Waits until all acknowledged messages have arrived. Returns the first error since the last call.
  */
 ph_error ph_flush(ph_agent* agent, int timeout_ms);
@@ -204,16 +257,42 @@ ph_error ph_fail(ph_agent* agent, const ph_message* request, const char* reason)
 /* A file descriptor that is readable while messages wait. -1 in a child of fork(). */
 int ph_fd(const ph_agent* agent);
 
+/* Adds an offer, written as in ph_options, or changes its priority and weight. Waits until the
+ * router has acknowledged. If it refuses, the agent keeps the offers that it had. After
+ * PH_NO_ANSWER or PH_INTERRUPTED the change is still made when a router answers. */
+ph_error ph_offer(ph_agent* agent, const char* capability, int timeout_ms);
+/* Withdraws one offer, by its name or pattern, in the same way. Messages that are on their way
+ * still arrive. PH_UNKNOWN_CAPABILITY: the agent has no such offer. */
+ph_error ph_withdraw(ph_agent* agent, const char* capability, int timeout_ms);
+/* Takes no new conversations. Waits until the router has acknowledged this, and messages on their
+ * way have arrived or failed. Running conversations go on: receive and answer them, then close. */
+ph_error ph_drain(ph_agent* agent, int timeout_ms);
+/* Sets the load that heartbeats report, for PH_LEAST_LOADED: 0 to 1000, and the length of a queue.
+ * Until then both are the number of requests that have arrived and are not freed. */
+ph_error ph_set_load(ph_agent* agent, unsigned per_mille, uint32_t queued);
+/* Lists the providers that may get messages for a name now. Release the array with free(). */
+ph_error ph_providers(ph_agent* agent,
+                      const char* capability,
+                      int timeout_ms,
+                      ph_provider** providers,
+                      size_t* count);
+
+/* PH_ENDED in a child of fork(). */
+ph_state ph_agent_state(ph_agent* agent);
+typedef void ph_state_changed(void* context, ph_state state, ph_error cause);
+/* Has a thread of its own call `changed` with the present state, and then with each change. The
+ * function may use the agent, but must not call ph_close(), which waits for it. If it falls behind
+ * by 16 changes, the oldest are left out. PH_INVALID: the agent has such a function already. */
+ph_error ph_on_state(ph_agent* agent, ph_state_changed* changed, void* context);
+
 /* --- the protocol without sockets: datagrams and the time go in, datagrams come out --- */
 typedef struct ph_core ph_core;
 
-typedef enum ph_event_kind { PH_MESSAGE, PH_ANSWER, PH_STATE } ph_event_kind;
-
-typedef enum ph_state { PH_NEW, PH_REGISTERED, PH_LOST, PH_REFUSED, PH_TAKEN, PH_ENDED } ph_state;
+typedef enum ph_event_kind { PH_MESSAGE, PH_ANSWER, PH_STATE, PH_CHANGED } ph_event_kind;
 
 typedef struct ph_event {
     ph_event_kind kind;
-    ph_error error;      /* of an answer or a state */
+    ph_error error;      /* of an answer, a state or a change */
     uint64_t ticket;     /* answer: what ph_core_request() returned */
     ph_state state;      /* state */
     ph_message* message; /* message, answer; the caller frees it */
@@ -279,6 +358,30 @@ ph_error ph_core_send_traced(ph_core* core,
                              const char* traceparent,
                              ph_flags flags,
                              uint64_t now);
+/* With a context: see ph_request_in(). */
+uint64_t ph_core_request_in(ph_core* core,
+                            const ph_address* to,
+                            const void* data,
+                            size_t bytes,
+                            const ph_context* context,
+                            uint64_t timeout,
+                            uint64_t now);
+ph_error ph_core_send_in(ph_core* core,
+                         const ph_address* to,
+                         const void* data,
+                         size_t bytes,
+                         const ph_context* context,
+                         ph_flags flags,
+                         uint64_t now);
+/* See ph_offer(), ph_withdraw() and ph_drain(). After PH_OK, the event PH_CHANGED has the router's
+ * answer to all changes since the previous one. */
+ph_error ph_core_offer(ph_core* core, const char* capability, uint64_t now);
+ph_error ph_core_withdraw(ph_core* core, const char* capability, uint64_t now);
+ph_error ph_core_drain(ph_core* core, uint64_t now);
+ph_error ph_core_set_load(ph_core* core, unsigned per_mille, uint32_t queued);
+/* Asks for the providers of a name, and returns a ticket like ph_core_request(). The data of the
+ * answer are an array of ph_provider. */
+uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now);
 /* Bytes of acknowledged messages, requests and answers that have not arrived yet. */
 size_t ph_core_unreported(const ph_core* core);
 /* The first error of an acknowledged message since the last call. */

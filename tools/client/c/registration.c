@@ -45,24 +45,8 @@ static void changed(ph_core* core, ph_state state, ph_error error) {
 }
 
 static void send_request(ph_core* core) {
-    static const ph_id kRouter = {{0x0d,
-                                   0xef,
-                                   0xc9,
-                                   0x82,
-                                   0x00,
-                                   0xec,
-                                   0x5f,
-                                   0xb1,
-                                   0xa4,
-                                   0xde,
-                                   0x2d,
-                                   0x31,
-                                   0x36,
-                                   0xf4,
-                                   0x66,
-                                   0x70}};
     struct registration* const r = &core->registration;
-    const struct frame frame = {.to = kRouter,
+    const struct frame frame = {.to = router_id(),
                                 .from = core->id,
                                 .conversation = r->conversation,
                                 .number = r->number,
@@ -91,8 +75,9 @@ static void encode_request(ph_core* core) {
                                 .type = r->asked,
                                 .data = r->tlvs,
                                 .bytes = r->tlv_bytes};
-    const size_t bytes =
-        r->asked == TYPE_HEARTBEAT ? 0 : identity_prove(&core->identity, &frame, r->request);
+    const size_t bytes = r->asked == TYPE_HEARTBEAT
+                             ? (size_t)(write_load(&core->offers, r->request) - r->request)
+                             : identity_prove(&core->identity, &frame, r->request);
     memset(r->request + bytes, 0, REASON_ROOM);
     r->request_bytes = bytes + REASON_ROOM;
 }
@@ -109,19 +94,12 @@ static void ask(ph_core* core, uint8_t type, uint64_t now) {
 /* Adds as many capabilities as fit. */
 static void ask_offers(ph_core* core, uint8_t* at, uint64_t now) {
     struct registration* const r = &core->registration;
-    const size_t first = r->offered;
-    const size_t used = (size_t)(at - r->tlvs);
-    while (r->offered < r->offer_bytes) {
-        const size_t bytes = 2 + (size_t)r->offers[r->offered + 1];
-        if (used + r->offered + bytes - first > sizeof r->tlvs) {
-            break;
-        }
-        r->offered += bytes;
+    const struct offer_list* const list = &core->offers.wanted;
+    while (r->offered < list->count &&
+           (size_t)(at - r->tlvs) + offer_tlv_bytes(&list->each[r->offered]) <= sizeof r->tlvs) {
+        at = write_offer(&list->each[r->offered++], at);
     }
-    if (r->offered != first) {
-        memcpy(at, r->offers + first, r->offered - first);
-    }
-    r->tlv_bytes = used + r->offered - first;
+    r->tlv_bytes = (size_t)(at - r->tlvs);
     ask(core, TYPE_REGISTER, now);
 }
 
@@ -139,6 +117,11 @@ void registration_start(ph_core* core, uint64_t now) {
         *at++ = 33;
         *at++ = 4;
         at = write32(at, r->lease_ms);
+    }
+    if (core->offers.draining) {
+        *at++ = TLV_STATE;
+        *at++ = 1;
+        *at++ = STATE_DRAINING;
     }
     if (r->epoch != 0) {
         *at++ = 41;
@@ -303,7 +286,12 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
         const bool in_use = code == PH_UNAUTHORISED && begins(text, bytes, "id in use");
         const ph_error error = in_use ? PH_ID_IN_USE : (ph_error)code;
         tell_reason(core, error, frame);
-        changed(core, PH_REFUSED, error);
+        if (core->offers.changing) { /* the previous offers may still be welcome */
+            offers_settled(core, error);
+            registration_start(core, now);
+        } else {
+            changed(core, PH_REFUSED, error);
+        }
     }
 }
 
@@ -342,12 +330,13 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
             const uint64_t third = ((uint64_t)read16(lease) << 16 | read16(lease + 2)) * MS / 3;
             r->interval = third != 0 && third < kHeartbeat ? third : kHeartbeat;
         }
-        if (r->offered < r->offer_bytes) {
+        if (r->offered < core->offers.wanted.count) {
             r->tlvs[0] = TLV_ADDS;
             r->tlvs[1] = 0;
             ask_offers(core, r->tlvs + 2, now);
             return;
         }
+        offers_settled(core, PH_OK);
     }
     r->next_at = now + (r->interval != 0 ? r->interval : kHeartbeat);
     changed(core, PH_REGISTERED, PH_OK);

@@ -50,7 +50,9 @@ bool request_answered(ph_core* core, ph_message* message, uint64_t now) {
     /* The answer says that the request has arrived. */
     struct delivery* const delivery =
         delivery_find(core, message->conversation, message->number, NULL);
-    if (delivery != NULL) {
+    if (delivery != NULL && !delivery->flying) {
+        delivery->deadline = 0; /* it ends when its turn comes */
+    } else if (delivery != NULL) {
         delivery_finish(core, delivery, PH_OK, now);
     }
     return true;
@@ -62,7 +64,7 @@ uint64_t ph_core_request(ph_core* core,
                          size_t bytes,
                          uint64_t timeout,
                          uint64_t now) {
-    return ph_core_request_traced(core, to, data, bytes, NULL, timeout, now);
+    return ph_core_request_in(core, to, data, bytes, NULL, timeout, now);
 }
 
 uint64_t ph_core_request_traced(ph_core* core,
@@ -72,8 +74,20 @@ uint64_t ph_core_request_traced(ph_core* core,
                                 const char* traceparent,
                                 uint64_t timeout,
                                 uint64_t now) {
+    return ph_core_request_in(
+        core, to, data, bytes, &(ph_context){.traceparent = traceparent}, timeout, now);
+}
+
+uint64_t ph_core_request_in(ph_core* core,
+                            const ph_address* to,
+                            const void* data,
+                            size_t bytes,
+                            const ph_context* context,
+                            uint64_t timeout,
+                            uint64_t now) {
+    const ph_context given = context != NULL ? *context : (ph_context){0};
     struct trace trace;
-    if (!trace_from_text(&trace, traceparent)) {
+    if (!trace_from_text(&trace, given.traceparent)) {
         return 0;
     }
     if (message_error(to, bytes) != PH_OK || to->addressing == TO_ALL) {
@@ -85,9 +99,8 @@ uint64_t ph_core_request_traced(ph_core* core,
         free(request);
         return 0;
     }
-    core->number += core->number == UINT64_MAX ? 2 : 1;
-    const uint64_t ticket = core->number;
-    delivery->conversation = random_id(core);
+    const uint64_t ticket = next_ticket(core);
+    delivery->conversation = given.conversation != 0 ? given.conversation : random_id(core);
     delivery->number = ticket;
     delivery->performative = REQUEST;
     delivery->timeout = timeout;
@@ -119,6 +132,8 @@ void ph_core_forget(ph_core* core, uint64_t ticket, uint64_t now) {
         *at = request->next;
         delivery_abandon(core, request->conversation, ticket, now);
         free(request);
+    } else {
+        query_forget(core, ticket);
     }
 }
 

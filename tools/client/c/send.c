@@ -89,11 +89,21 @@ static void send_packs(ph_core* core, struct peer* peer, uint64_t now) {
     }
 }
 
+/* The first message asks whether the agent reports messages, and so unpacks them. */
+static uint16_t question_flag(struct peer* peer, uint64_t now) {
+    if (peer == NULL || (peer->asked_at != 0 && now - peer->asked_at < kAskPeer)) {
+        return 0;
+    }
+    peer->asked_at = now;
+    return ACKNOWLEDGE;
+}
+
 static ph_error send_message(ph_core* core,
                              const ph_address* to,
                              const void* data,
                              size_t bytes,
                              const struct trace* trace,
+                             uint64_t conversation,
                              ph_flags flags,
                              uint64_t now) {
     const bool acknowledge = (flags & PH_ACKNOWLEDGE) != 0;
@@ -116,13 +126,15 @@ static ph_error send_message(ph_core* core,
     struct peer* peer = NULL;
     if (to->addressing == TO_AGENT) {
         peer = peer_get(&core->peers, &to->id);
-        if (peer != NULL && trace->present) {
+        if (peer != NULL && (trace->present || conversation != 0)) {
             send_packs(core, peer, now);
         } else if (peer != NULL && peer->unpacks && bytes + RECORD_ROOM <= pack_room(core)) {
             return pack_message(core, peer, data, bytes, acknowledge, now);
         }
     }
-    const uint64_t conversation = peer != NULL ? core->own : random_id(core);
+    if (conversation == 0) {
+        conversation = peer != NULL ? core->own : random_id(core);
+    }
     if (acknowledge || bytes > room) {
         struct delivery* const delivery = delivery_new(to, data, bytes);
         if (delivery == NULL) {
@@ -134,22 +146,16 @@ static ph_error send_message(ph_core* core,
         delivery_start(core, delivery, now);
         return PH_OK;
     }
-    /* The first message asks whether the agent reports messages, and so unpacks them. */
-    const bool question = peer != NULL && (peer->asked_at == 0 || now - peer->asked_at >= kAskPeer);
-    if (question) {
-        peer->asked_at = now;
-    }
-    const struct frame frame = {
-        .to = to->id,
-        .from = core->id,
-        .conversation = conversation,
-        .number = core->number,
-        .flags = (uint16_t)((question ? ACKNOWLEDGE : 0) | trace_flag(trace)),
-        .type = TYPE_MESSAGE,
-        .addressing = to->addressing,
-        .tlvs = tlvs,
-        .tlv_bytes = tlv_bytes,
-        .bytes = bytes};
+    const struct frame frame = {.to = to->id,
+                                .from = core->id,
+                                .conversation = conversation,
+                                .number = core->number,
+                                .flags = (uint16_t)(question_flag(peer, now) | trace_flag(trace)),
+                                .type = TYPE_MESSAGE,
+                                .addressing = to->addressing,
+                                .tlvs = tlvs,
+                                .tlv_bytes = tlv_bytes,
+                                .bytes = bytes};
     uint8_t* const at = output_frame(core, &frame);
     if (at == NULL) {
         return PH_NO_MEMORY;
@@ -167,7 +173,7 @@ ph_error ph_core_send(ph_core* core,
                       ph_flags flags,
                       uint64_t now) {
     static const struct trace none;
-    return send_message(core, to, data, bytes, &none, flags, now);
+    return send_message(core, to, data, bytes, &none, 0, flags, now);
 }
 
 ph_error ph_core_send_traced(ph_core* core,
@@ -177,11 +183,23 @@ ph_error ph_core_send_traced(ph_core* core,
                              const char* traceparent,
                              ph_flags flags,
                              uint64_t now) {
+    return ph_core_send_in(
+        core, to, data, bytes, &(ph_context){.traceparent = traceparent}, flags, now);
+}
+
+ph_error ph_core_send_in(ph_core* core,
+                         const ph_address* to,
+                         const void* data,
+                         size_t bytes,
+                         const ph_context* context,
+                         ph_flags flags,
+                         uint64_t now) {
+    const ph_context given = context != NULL ? *context : (ph_context){0};
     struct trace trace;
-    if (!trace_from_text(&trace, traceparent)) {
+    if (!trace_from_text(&trace, given.traceparent)) {
         return PH_INVALID;
     }
-    return send_message(core, to, data, bytes, &trace, flags, now);
+    return send_message(core, to, data, bytes, &trace, given.conversation, flags, now);
 }
 
 void peers_flush(ph_core* core, uint64_t now) {

@@ -92,11 +92,16 @@ void waiters_wake(ph_agent* agent, enum topic topic) {
 }
 
 void waiters_answer(ph_agent* agent, const ph_event* event) {
-    for (struct waiter** at = &agent->waiters; *at != NULL; at = &(*at)->next) {
-        if ((*at)->topic == FOR_ANSWER && (*at)->ticket == event->ticket) {
-            (*at)->error = event->error;
-            (*at)->answer = event->message;
-            wake(at);
+    const enum topic topic = event->kind == PH_ANSWER ? FOR_ANSWER : FOR_ROUTER;
+    for (struct waiter** at = &agent->waiters; *at != NULL;) {
+        if ((*at)->topic != topic || (*at)->ticket != event->ticket) {
+            at = &(*at)->next;
+            continue;
+        }
+        (*at)->error = event->error;
+        (*at)->answer = event->message;
+        wake(at);
+        if (topic == FOR_ANSWER) {
             return;
         }
     }

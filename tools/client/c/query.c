@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Asks the router for the providers of a name, page by page. */
+#include <stdlib.h>
+
+#include "internal.h"
+
+enum { TLV_PROVIDER = 38, TLV_CURSOR, PROVIDER_BYTES = 24, PROVIDERS_MAX = 100000 };
+
+enum { PAGE_BYTES = 1024 }; /* a reply is never longer than its query */
+
+struct query {
+    struct query* next;
+    ph_address to;
+    uint64_t ticket, conversation;
+    uint32_t cursor; /* also the message id, so that a page is taken once */
+    uint64_t deadline, again_at, wait;
+    ph_provider* providers;
+    size_t count;
+};
+
+static const uint64_t kWaitFirst = 250 * MS, kWaitMax = 1000 * MS;
+
+static void send_query(ph_core* core, struct query* query, uint64_t wait, uint64_t now) {
+    const struct frame frame = {.to = router_id(),
+                                .from = core->id,
+                                .conversation = query->conversation,
+                                .number = query->cursor,
+                                .type = TYPE_QUERY,
+                                .bytes = PAGE_BYTES};
+    uint8_t* at = output_frame(core, &frame);
+    if (at != NULL) {
+        memset(at, 0, PAGE_BYTES);
+        at += write_name(&query->to, at);
+        *at++ = TLV_CURSOR;
+        *at++ = 4;
+        write32(at, query->cursor);
+    }
+    query->wait = wait;
+    query->again_at = now + wait;
+}
+
+uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now) {
+    const ph_address to = ph_to_all(capability);
+    struct query* const query = to.addressing == TO_ALL ? malloc(sizeof *query) : NULL;
+    if (query == NULL) {
+        return 0;
+    }
+    const uint64_t ticket = next_ticket(core);
+    *query = (struct query){.next = core->queries,
+                            .to = to,
+                            .ticket = ticket,
+                            .conversation = random_id(core),
+                            .deadline = later(now, timeout)};
+    core->queries = query;
+    if (core->ended) {
+        queries_due(core, NEVER);
+    } else {
+        send_query(core, query, kWaitFirst, now);
+    }
+    return ticket;
+}
+
+static void delete_query(struct query** at) {
+    struct query* const query = *at;
+    *at = query->next;
+    free(query->providers);
+    free(query);
+}
+
+static void end(ph_core* core, struct query** at, ph_error error) {
+    const struct query* const query = *at;
+    const size_t bytes = query->count * sizeof *query->providers;
+    struct block* const block = error == PH_OK ? block_new(1, bytes) : NULL;
+    ph_event event = {.kind = PH_ANSWER, .ticket = query->ticket, .error = error};
+    if (block != NULL) {
+        const struct frame frame = {.to = core->id, .from = router_id(), .performative = INFORM};
+        if (bytes != 0) {
+            memcpy(block_data(block), query->providers, bytes);
+        }
+        event.message = message_in(block, 0, &frame, block_data(block), bytes);
+    } else if (error == PH_OK) {
+        event.error = PH_NO_MEMORY;
+    }
+    delete_query(at);
+    core_event(core, &event);
+}
+
+/* Adds the providers of a reply. */
+static ph_error take_page(struct query* query, const struct frame* frame) {
+    const size_t most = query->count + frame->bytes / PROVIDER_BYTES + 1;
+    if (query->count >= PROVIDERS_MAX) {
+        return PH_TOO_LARGE;
+    }
+    ph_provider* const grown = realloc(query->providers, most * sizeof *grown);
+    if (grown == NULL) {
+        return PH_NO_MEMORY;
+    }
+    query->providers = grown;
+    const uint8_t* const end = frame->data + frame->bytes;
+    size_t bytes = 0;
+    for (const uint8_t* at = frame->data;
+         (at = tlv_find(at, (size_t)(end - at), TLV_PROVIDER, &bytes)) != NULL;
+         at += bytes) {
+        if (bytes >= PROVIDER_BYTES) {
+            ph_provider* const provider = &grown[query->count++];
+            *provider = (ph_provider){
+                .priority = read16(at + 16), .weight = read16(at + 18), .load = read16(at + 20)};
+            memcpy(&provider->id, at, sizeof provider->id);
+            memcpy(provider->router, at + PROVIDER_BYTES, bytes - PROVIDER_BYTES);
+        }
+    }
+    return PH_OK;
+}
+
+bool query_answer(ph_core* core, const struct frame* frame, uint64_t now) {
+    struct query** at = &core->queries;
+    while (*at != NULL && (*at)->conversation != frame->conversation) {
+        at = &(*at)->next;
+    }
+    struct query* const query = *at;
+    if (query == NULL || frame->number != query->cursor) {
+        return query != NULL;
+    }
+    if (frame->type == TYPE_ERROR && !is_transient(frame->performative)) {
+        const bool nobody = frame->performative == PH_UNKNOWN_CAPABILITY;
+        end(core, at, nobody ? PH_OK : (ph_error)frame->performative);
+    } else if (frame->type == TYPE_QUERY_REPLY) {
+        const ph_error error = take_page(query, frame);
+        size_t bytes = 0;
+        const uint8_t* const cursor = tlv_find(frame->data, frame->bytes, TLV_CURSOR, &bytes);
+        const uint32_t next = bytes == 4 ? (uint32_t)read16(cursor) << 16 | read16(cursor + 2) : 0;
+        if (error != PH_OK || next <= query->cursor) {
+            end(core, at, error);
+        } else {
+            query->cursor = next;
+            send_query(core, query, kWaitFirst, now);
+        }
+    }
+    return true;
+}
+
+void query_forget(ph_core* core, uint64_t ticket) {
+    for (struct query** at = &core->queries; *at != NULL; at = &(*at)->next) {
+        if ((*at)->ticket == ticket) {
+            delete_query(at);
+            return;
+        }
+    }
+}
+
+uint64_t queries_due(ph_core* core, uint64_t now) {
+    uint64_t next = NEVER;
+    for (struct query** at = &core->queries; *at != NULL;) {
+        struct query* const query = *at;
+        if (now >= query->deadline) {
+            end(core, at, now == NEVER ? PH_CLOSED : PH_NO_ANSWER);
+            continue;
+        }
+        if (now >= query->again_at) {
+            send_query(core, query, earlier(2 * query->wait, kWaitMax), now);
+        }
+        next = earlier(next, earlier(query->again_at, query->deadline));
+        at = &query->next;
+    }
+    return next;
+}
