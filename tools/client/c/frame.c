@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Frames as bytes. */
+#include "frame.h"
+
 #include <stdlib.h>
 
 #include "internal.h"

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How an agent proves who it is: signatures, tokens and tags (routing/identity-protocol.md). */
+#include "identity.h"
+
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
