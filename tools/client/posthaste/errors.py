@@ -2,6 +2,8 @@
 """What can go wrong, as exceptions. All derive from PosthasteError."""
 from __future__ import annotations
 
+from typing import Any
+
 from posthaste_client import ERROR_NAMES, error_name
 
 
@@ -33,6 +35,9 @@ class Refused(PosthasteError):
         self.code = code
         self.name = error_name(code)
         self.detail = detail
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self.code, self.detail), self.__dict__
 
 
 class IdInUse(Refused):
