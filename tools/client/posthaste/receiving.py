@@ -3,6 +3,7 @@
 arrived is reported to the sender."""
 from __future__ import annotations
 
+import collections
 import dataclasses
 from collections.abc import Callable
 
@@ -18,6 +19,9 @@ Key = tuple[bytes, int, int]  # source, conversation id, message id
 
 REMEMBERED = 65_536  # messages, so that repetitions are recognised
 OPEN_BYTES_MAX = 64 * 2**20  # of messages that are not complete
+SHORT_BYTES = 4 * 2**20  # beyond that, for messages that need no grant
+FRAGMENT_BYTES_MAX = 9_216
+STALLED = 2.0  # seconds without a fragment, after which a message may lose its room
 GRANTED = 64  # fragments on their way at a time, of all messages: what a socket's buffer holds
 GAPS_MAX = 32  # in one report
 GAP_AGE = 3  # later fragments that make a gap a loss
@@ -53,25 +57,43 @@ def name_of(frame: Frame) -> str:
 class Transfer:
     """A message of which some fragments have arrived."""
 
-    __slots__ = ("first", "parts", "received", "highest", "gap", "held", "bytes", "granted",
-                 "asked_at", "wait", "progress_at")
+    __slots__ = ("first", "count", "parts", "received", "highest", "gap", "held", "bytes", "room",
+                 "granted", "asked_at", "wait", "progress_at")
 
     def __init__(self, first: Frame, count: int, now: float) -> None:
         self.first = first  # later ones may go to the agent instead of the capability
-        self.parts: list[bytes | None] = [None] * count
+        self.count = count
+        self.progress_at = self.asked_at = now
+        self.wait = ASK_AGAIN
+        self.clear()
+
+    def clear(self) -> None:
+        """Drops all fragments."""
+        self.parts: list[bytes | None] = []
         self.received = 0  # without a gap
         self.highest = -1
-        self.gap = count  # the first missing fragment that was not asked for yet
+        self.gap = self.count  # the first missing fragment that was not asked for yet
         self.held = 0
-        self.bytes = 8 * count  # with the list itself
-        self.granted = min(FIRST_FRAGMENTS, count)
-        self.asked_at = now
+        self.bytes = 0
+        self.room = 0  # bytes that are reserved for it; 0: it waits for room
+        self.granted = min(FIRST_FRAGMENTS, self.count)
+
+    def add(self, index: int, part: bytes, now: float) -> None:
+        self.parts[index] = part
+        self.held += 1
+        self.bytes += len(part)
+        if index > self.highest + 1:
+            self.gap = min(self.gap, self.highest + 1)
+        self.highest = max(self.highest, index)
         self.progress_at = now
         self.wait = ASK_AGAIN
+        while self.received < self.count and self.parts[self.received] is not None:
+            self.received += 1
 
-    @property
-    def complete(self) -> bool:
-        return self.held == len(self.parts)
+    def due_at(self) -> float:
+        """When to ask for missing fragments, or to give up."""
+        return max(self.progress_at, self.asked_at) + self.wait if self.room else \
+            self.progress_at + GIVE_UP
 
     def gaps(self, at: int, end: int) -> tuple[tuple[int, int], ...]:
         """(first, count) of the fragments from `at` to before `end` that are missing."""
@@ -87,6 +109,54 @@ class Transfer:
         return tuple(found)
 
 
+class Room:
+    """The memory for messages that are not complete. A message gets room for all its fragments or
+    none, so each one that was begun can be finished."""
+
+    def __init__(self) -> None:
+        self.holders: set[Transfer] = set()
+        self.bytes = 0
+        # Room is kept for the first message that found none, or shorter ones would starve it.
+        self.next_key: Key | None = None
+        self.next_bytes = 0
+        self.next_until = 0.0
+        self.reclaim_at = 0.0  # no holder is stalled before
+
+    def reserve(self, key: Key, transfer: Transfer, fragment_bytes: int, now: float) -> bool:
+        """False: there is no room now, and the sender must try again."""
+        wanted = min(transfer.count * fragment_bytes, MESSAGE_BYTES_MAX + fragment_bytes) + \
+            8 * transfer.count  # the list of the parts
+        if key == self.next_key or now >= self.next_until:
+            self.next_key, self.next_bytes = None, 0
+        short = transfer.count <= FIRST_FRAGMENTS
+        limit = OPEN_BYTES_MAX + (SHORT_BYTES if short else -self.next_bytes)
+        if self.bytes + wanted > limit:
+            self._reclaim(now)
+        if self.bytes + wanted > limit:
+            if self.next_key is None and not short:
+                self.next_key, self.next_bytes, self.next_until = key, wanted, now + STALLED
+            return False
+        self.holders.add(transfer)
+        self.bytes += wanted
+        transfer.room = wanted
+        transfer.parts = [None] * transfer.count
+        transfer.bytes = 8 * transfer.count
+        return True
+
+    def release(self, transfer: Transfer) -> None:
+        self.holders.discard(transfer)
+        self.bytes -= transfer.room
+        transfer.clear()
+
+    def _reclaim(self, now: float) -> None:
+        """Takes the room of silent senders. One that comes back is asked for everything again."""
+        if now >= self.reclaim_at:
+            for transfer in [each for each in self.holders if now - each.progress_at >= STALLED]:
+                self.release(transfer)
+            self.reclaim_at = min((each.progress_at for each in self.holders),
+                                  default=now) + STALLED
+
+
 class Arrivals:
     """`accept` takes messages. `refusal` returns an error code if one for this destination and name
     cannot be taken, or 0. `emit` takes datagrams."""
@@ -98,9 +168,11 @@ class Arrivals:
         self.emit = emit
         self.accept = accept
         self.refusal = refusal
-        self.seen: dict[Key, None] = {}
+        self.seen: set[Key] = set()
+        self.seen_order: collections.deque[Key] = collections.deque()
         self.transfers: dict[Key, Transfer] = {}
-        self.open_bytes = 0
+        self.room = Room()
+        self.check_at = 0.0  # no transfer has something due before
         self.reports: dict[bytes, dict[tuple[int, int], Report]] = {}
         self.later: dict[Key, float] = {}  # reports that wait for a reply
 
@@ -142,9 +214,10 @@ class Arrivals:
                                 name_of(frame), traceparent_in(frame.tlvs)), now)
 
     def _remember(self, key: Key) -> None:
-        self.seen[key] = None
-        if len(self.seen) > REMEMBERED:
-            del self.seen[next(iter(self.seen))]
+        self.seen.add(key)
+        self.seen_order.append(key)
+        if len(self.seen_order) > REMEMBERED:
+            self.seen.discard(self.seen_order.popleft())
 
     # Fragments.
 
@@ -158,53 +231,61 @@ class Arrivals:
         if len(frame.payload) * (count - 1) > MESSAGE_BYTES_MAX:
             self._report(key, Report(frame.conversation, frame.message, 0, 0, TOO_LARGE))
             return
-        transfer = self.transfers.get(key)
-        if transfer is not None and len(transfer.parts) != count:
-            self._forget(key)  # the sender has divided it anew
-            transfer = None
+        transfer = self._transfer(key, frame, index, count, now)
         if transfer is None:
-            if len(self.transfers) >= TRANSFERS_MAX or self._refuse(key, frame):
-                return
-            transfer = self.transfers[key] = Transfer(frame, count, now)
-            self.open_bytes += transfer.bytes
+            return  # the sender tries again
         if transfer.parts[index] is None:
-            if self.open_bytes + len(frame.payload) > OPEN_BYTES_MAX:
-                return  # the sender tries again
-            transfer.parts[index] = bytes(frame.payload)
-            transfer.held += 1
-            transfer.bytes += len(frame.payload)
-            self.open_bytes += len(frame.payload)
-            if index > transfer.highest + 1:
-                transfer.gap = min(transfer.gap, transfer.highest + 1)
-            transfer.highest = max(transfer.highest, index)
-            transfer.progress_at = now
-            transfer.wait = ASK_AGAIN
-            while transfer.received < count and transfer.parts[transfer.received] is not None:
-                transfer.received += 1
-        if transfer.complete:
+            if transfer.bytes + len(frame.payload) > transfer.room:  # their lengths differ
+                self._forget(key)
+                self._report(key, Report(frame.conversation, frame.message, 0, 0, TOO_LARGE))
+                return
+            transfer.add(index, bytes(frame.payload), now)
+            self.check_at = min(self.check_at, now + ASK_AGAIN)
+        if transfer.held == count:
             self._complete(key, transfer, now)
             return
-        granted = min(count, transfer.received + max(8, GRANTED // len(self.transfers)))
+        granted = min(count, transfer.received + max(8, GRANTED // len(self.room.holders)))
         missing: tuple[tuple[int, int], ...] = ()
         if transfer.highest - transfer.gap >= GAP_AGE:
-            missing = transfer.gaps(transfer.gap, transfer.highest)
+            missing = transfer.gaps(transfer.gap,
+                                    min(transfer.highest, max(transfer.granted, granted)))
             transfer.gap = count
         if missing or granted - transfer.granted >= 8 or granted == count > transfer.granted:
             transfer.granted = max(transfer.granted, granted)
             self._report(key, Report(key[1], key[2], transfer.received, transfer.granted, 0,
                                      missing))
 
+    def _transfer(self, key: Key, frame: Frame, index: int, count: int,
+                  now: float) -> Transfer | None:
+        """The message that a fragment belongs to, if it has room."""
+        transfer = self.transfers.get(key)
+        if transfer is not None and transfer.count != count:
+            self._forget(key)  # the sender has divided it anew
+            transfer = None
+        if transfer is None:
+            if len(self.transfers) >= TRANSFERS_MAX or self._refuse(key, frame):
+                return None
+            transfer = Transfer(frame, count, now)
+        if not transfer.room:
+            # The last fragment does not tell how long the others are.
+            length = len(frame.payload) if index < count - 1 else \
+                max(len(frame.payload), FRAGMENT_BYTES_MAX)
+            if not self.room.reserve(key, transfer, length, now):
+                return None
+            self.transfers[key] = transfer
+        return transfer
+
     def _complete(self, key: Key, transfer: Transfer, now: float) -> None:
-        if self._refuse(key, transfer.first):
-            return  # it is kept until there is room
+        """It is delivered even if the program has no room now. Here it would keep out the answers
+        that the program may need before it can take more."""
         data = b"".join(part for part in transfer.parts if part is not None)
-        self._deliver(transfer.first._replace(payload=data), now)
         self._forget(key)
+        self._deliver(transfer.first._replace(payload=data), now)
         self._remember(key)
-        self._report(key, Report(key[1], key[2], len(transfer.parts), len(transfer.parts)))
+        self._report(key, Report(key[1], key[2], transfer.count, transfer.count))
 
     def _forget(self, key: Key) -> None:
-        self.open_bytes -= self.transfers.pop(key).bytes
+        self.room.release(self.transfers.pop(key))
 
     # Reports.
 
@@ -241,18 +322,19 @@ class Arrivals:
         if not (self.later or self.transfers or self.reports):
             return None
         self._report_later(now)
+        if self.transfers and now >= self.check_at:
+            self._ask_again(now)
+        self.flush()
+        times = [*self.later.values(), self.check_at] if self.transfers else self.later.values()
+        return min(times, default=None)
+
+    def _ask_again(self, now: float) -> None:
         for key, transfer in [*self.transfers.items()]:
-            if now - transfer.progress_at >= GIVE_UP:
+            if now >= transfer.progress_at + GIVE_UP:
                 self._forget(key)
-            elif not transfer.complete and \
-                    now - max(transfer.progress_at, transfer.asked_at) >= transfer.wait:
+            elif now >= transfer.due_at():
                 transfer.wait = min(ASK_MAX, transfer.wait * 2)
                 transfer.asked_at = now
                 self._report(key, Report(key[1], key[2], transfer.received, transfer.granted, 0,
                                          transfer.gaps(transfer.received, transfer.granted)))
-        self.flush()
-        times = [*self.later.values(), *(
-            transfer.progress_at + GIVE_UP if transfer.complete else
-            max(transfer.progress_at, transfer.asked_at) + transfer.wait
-            for transfer in self.transfers.values())]
-        return min(times, default=None)
+        self.check_at = min((each.due_at() for each in self.transfers.values()), default=now)

@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Programs that use the Python package, for the tests test_python_client_*.py."""
+from __future__ import annotations
+
+import select
+import subprocess
+import sys
+import textwrap
+from typing import Any
+
+from lab.hosts import CLIENT, TwoHosts
+
+sys.path.insert(0, str(CLIENT))
+
+PATIENCE = 30.0  # seconds for what must happen
+HEAD = """
+import asyncio, os, signal, sys, threading, time, posthaste
+ROUTER, MIB = sys.argv[1], 2**20
+def say(*words):
+    os.write(1, (" ".join(map(str, words)) + "\\n").encode())
+def outcome(call, *arguments, **options):
+    try:
+        return call(*arguments, **options)
+    except posthaste.PosthasteError as error:
+        return type(error).__name__
+"""
+PROVIDER = """
+def registered(*_):
+    agent.on_state = None
+    say(agent.id)
+agent.on_state = registered
+agent.serve("job", handle)
+"""
+
+
+class Program:
+    """Python source that runs on a host."""
+
+    def __init__(self, hosts: TwoHosts, host: str, source: str, *words: object,
+                 **options: Any) -> None:
+        self.process = hosts.start(host, sys.executable, "-Bc", HEAD + textwrap.dedent(source),
+                                   "ROUTER", *words, stdin=subprocess.PIPE, **options)
+
+    def line(self) -> str:
+        """The next line that it says."""
+        assert self.process.stdout is not None
+        said = b""
+        while not said.endswith(b"\n"):
+            assert select.select([self.process.stdout], [], [], PATIENCE)[0], "it says nothing"
+            byte = self.process.stdout.buffer.raw.read(1)  # type: ignore[attr-defined]
+            assert byte, "it has ended"
+            said += byte
+        return said.decode().strip()
+
+    def go_on(self) -> None:
+        """Lets its input() return."""
+        assert self.process.stdin is not None
+        self.process.stdin.write("\n")
+        self.process.stdin.flush()
+
+    def lines(self) -> list[str]:
+        """All that it says until it ends, with status 0."""
+        output, _ = self.process.communicate(timeout=2 * PATIENCE)
+        assert self.process.returncode == 0, output
+        return output.splitlines()
+
+
+class Provider(Program):
+    """Runs an agent on the host b. The source defines handle(), which serves "job"."""
+
+    def __init__(self, hosts: TwoHosts, source: str, blocking: bool = False, options: str = "",
+                 **more: Any) -> None:
+        super().__init__(hosts, "b", "\n".join((
+            f"agent = posthaste.{'blocking.' * blocking}Agent(ROUTER, {options})",
+            textwrap.dedent(source), PROVIDER,
+            "agent.run()" if blocking else "asyncio.run(agent.run())")), **more)
+        self.id = self.line()
+        hosts.await_capability("job")
