@@ -90,10 +90,12 @@ class Transfer:
         while self.received < self.count and self.parts[self.received] is not None:
             self.received += 1
 
-    def due_at(self) -> float:
-        """When to ask for missing fragments, or to give up."""
-        return max(self.progress_at, self.asked_at) + self.wait if self.room else \
-            self.progress_at + GIVE_UP
+    def due_at(self, senders: int) -> float:
+        """When to ask for missing fragments, or to give up. Its fragments queue behind those of
+        the other senders, so it waits longer among many."""
+        if not self.room:
+            return self.progress_at + GIVE_UP
+        return max(self.progress_at, self.asked_at) + min(ASK_MAX, self.wait * senders)
 
     def gaps(self, at: int, end: int) -> tuple[tuple[int, int], ...]:
         """(first, count) of the fragments from `at` to before `end` that are missing."""
@@ -329,12 +331,14 @@ class Arrivals:
         return min(times, default=None)
 
     def _ask_again(self, now: float) -> None:
+        senders = max(1, sum(now - each.progress_at < STALLED for each in self.room.holders))
         for key, transfer in [*self.transfers.items()]:
             if now >= transfer.progress_at + GIVE_UP:
                 self._forget(key)
-            elif now >= transfer.due_at():
+            elif now >= transfer.due_at(senders):
                 transfer.wait = min(ASK_MAX, transfer.wait * 2)
                 transfer.asked_at = now
                 self._report(key, Report(key[1], key[2], transfer.received, transfer.granted, 0,
                                          transfer.gaps(transfer.received, transfer.granted)))
-        self.check_at = min((each.due_at() for each in self.transfers.values()), default=now)
+        self.check_at = min((each.due_at(senders) for each in self.transfers.values()),
+                            default=now)
