@@ -9,6 +9,7 @@ import inspect
 import logging
 import signal
 import threading
+import time
 import uuid
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Any
@@ -20,6 +21,7 @@ from .registration import ENDED
 from .sending import Done
 
 OPEN_SECONDS, CLOSE_SECONDS = 10.0, 1.0
+TIMER_SECONDS_MAX = 0.2
 log = logging.getLogger("posthaste")
 
 
@@ -54,7 +56,11 @@ class Agent(Base):
     async def open(self, timeout: float = OPEN_SECONDS) -> None:
         """Registers. Raises IdInUse or another Refused, NoAnswer if no router answers, or OSError
         if none has an address."""
-        line = self._open()
+        until = time.monotonic() + timeout
+        routers = self._find_routers()
+        if routers.named:
+            await asyncio.to_thread(routers.wait, timeout)
+        line = self._open(routers)
         self._loop = asyncio.get_running_loop()
         self._thread = threading.get_ident()
         self._timer: asyncio.TimerHandle | None = None
@@ -65,7 +71,7 @@ class Agent(Base):
         self._loop.add_reader(line.socket, self._serve)
         try:
             self._when(ENDED, lambda error: self._call(self._messages.put_nowait, None))
-            await self._wait(self._begin, timeout)
+            await self._wait(self._begin, until - time.monotonic())
         except asyncio.TimeoutError:
             self._hang_up()
             raise NoAnswer(f"no answer from {', '.join(self._routers)}") from None
@@ -86,9 +92,10 @@ class Agent(Base):
 
     def _plan(self, due: float | None) -> None:
         """Has the loop serve the line at this time, or before. Other threads leave it to the line's
-        guard."""
+        guard. So do distant times, such as those of heartbeats: the guard takes them in batches."""
         if threading.get_ident() != self._thread or due is None or \
-                self._timer is not None and self._timer.when() <= due:
+                self._timer is not None and self._timer.when() <= due or \
+                due > time.monotonic() + TIMER_SECONDS_MAX:
             return
         if self._timer is not None:
             self._timer.cancel()
@@ -104,6 +111,12 @@ class Agent(Base):
         if self._line is not None:
             self._line.serve()
             self._take_news()
+
+    def _disown(self) -> None:
+        """The loop is left alone: parent and child share its list of sockets in the kernel."""
+        super()._disown()
+        self._messages = asyncio.Queue()
+        self._news.clear()
 
     def _hang_up(self) -> None:
         if self._line is not None:
@@ -128,7 +141,7 @@ class Agent(Base):
             for message in (*running.values(), *waiting):
                 if message is not None:
                     message.give_up("the agent was closed")
-            for start in (self._when_sent, self._deregister):
+            for start in (self._when_sent, lambda done: self._when_room(done, 1), self._deregister):
                 with contextlib.suppress(asyncio.TimeoutError, Closed):
                     await self._wait(start, CLOSE_SECONDS)
         finally:
@@ -217,8 +230,14 @@ class Agent(Base):
 
         if acknowledge:
             await self._wait(start)
-        else:
-            start(None)
+            return
+        until = time.monotonic() + timeout
+        while self._must_wait_for_room():
+            try:
+                await self._wait(self._when_room, until - time.monotonic())
+            except asyncio.TimeoutError:
+                raise NoAnswer(f"not sent: the socket was full for {timeout} s") from None
+        start(None)
 
     async def receive(self, timeout: float | None = None) -> Message | None:
         """The next message that no handler takes; None if none came in time. Raises Closed."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import logging
+import os
 import threading
 import uuid
 from collections.abc import Callable
@@ -18,9 +19,10 @@ from .credentials import FilePath
 from .errors import Closed, Failed, PosthasteError
 from .frame import FAILURE, INFORM, REQUEST
 from .identity import identify
-from .line import Line
+from .line import BACKLOG_FULL, Line
 from .receiving import OVERLOADED, Arrival
 from .registration import ENDED
+from .routers import Routers
 from .sending import Done
 
 WAITING_MAX = 100_000          # messages that the program has not taken yet
@@ -121,6 +123,7 @@ class Base:
         self._offers: dict[str, tuple[Offer, Handler]] = {}  # by name, or pattern
         self._names: dict[bytes, str] = {}  # of the capabilities that messages came to, by id
         self._line: Line | None = None
+        self._why_closed = "the agent is not open"
         self._awaited: list[tuple[tuple[str, ...], Done]] = []
         self._waiting = self._waiting_bytes = self._running = 0
         self._counting = threading.Lock()  # of the messages that wait
@@ -167,15 +170,33 @@ class Base:
 
     # Registration.
 
-    def _open(self) -> Line:
+    def _find_routers(self) -> Routers:
+        """The first step of open(). Does not wait."""
+        self._check_unopened()
+        return Routers(self._routers, self._port)
+
+    def _check_unopened(self) -> None:
+        if self.state == "forked":
+            raise Closed(self._why_closed)
         if self._line is not None:
             raise RuntimeError("the agent is open already")
+
+    def _open(self, routers: Routers) -> Line:
+        self._check_unopened()
         self.state = "new"
         self._awaited.clear()
         self._waiting = self._waiting_bytes = 0
-        self._line = Line(self.id.bytes, self._routers, self._port, self._mtu, self._changed,
-                          self._accept, self._refusal)
+        self._line = Line(self.id.bytes, routers, self._mtu, self._changed, self._accept,
+                          self._refusal, self._disown)
         return self._line
+
+    def _disown(self) -> None:
+        """Runs in the child of a fork. The agent and its messages remain the parent's."""
+        self._line = None
+        self._counting = threading.Lock()
+        self.state = "forked"
+        self._why_closed = (f"the agent belongs to process {os.getppid()}, which opened it before "
+                            "fork(); create a new Agent in this process")
 
     def _register(self, done: Done | None = None, draining: bool = False) -> None:
         """Registers, also what has changed. Calls done() when the router has acknowledged it."""
@@ -199,13 +220,14 @@ class Base:
 
     def _begin(self, done: Done) -> None:
         """Calls done() when the agent is registered, or cannot be."""
+        self.line.guard()
         self._when(("registered",), done)
         self._register()
 
     @property
     def line(self) -> Line:
         if self._line is None:
-            raise Closed("the agent is not open")
+            raise Closed(self._why_closed)
         return self._line
 
     def _hang_up(self) -> None:
@@ -253,6 +275,16 @@ class Base:
         with self.line as (core, now):
             core.send_packs(now)
             core.deliveries.when_idle(lambda: done(None))
+
+    def _must_wait_for_room(self) -> bool:
+        """Whether a message that is sent only once must wait for the socket."""
+        return len(self.line.backlog.datagrams) >= BACKLOG_FULL
+
+    def _when_room(self, done: Done, below: int = BACKLOG_FULL) -> None:
+        """Calls done() when fewer datagrams than this wait for the socket."""
+        line = self.line
+        with line:
+            line.backlog.when_below(below, lambda: done(None))
 
     def _deregister(self, done: Done) -> None:
         self._when(("closed",), done)

@@ -67,7 +67,10 @@ class Agent(Base):
     def open(self, timeout: float = OPEN_SECONDS) -> None:
         """Registers. Raises IdInUse or another Refused, NoAnswer if no router answers, or OSError
         if none has an address."""
-        line = self._open()
+        until = time.monotonic() + timeout
+        routers = self._find_routers()
+        routers.wait(timeout)
+        line = self._open(routers)
         self._inbox: collections.deque[Arrival] = collections.deque()
         self._leader = threading.Lock()  # of the thread that serves the line for all
         self._followers: dict[threading.Event, Callable[[], object]] = {}  # the others that wait
@@ -75,13 +78,19 @@ class Agent(Base):
         self._poll = select.poll()
         self._poll.register(line.socket, select.POLLIN)
         try:
-            self._await(self._begin, timeout)
+            self._await(self._begin, until - time.monotonic())
         except NoAnswer:
             self._hang_up()
             raise NoAnswer(f"no answer from {', '.join(self._routers)}") from None
         except BaseException:
             self._hang_up()
             raise
+
+    def _disown(self) -> None:
+        super()._disown()
+        self._inbox.clear()
+        self._leader = threading.Lock()
+        self._followers = {}
 
     def close(self) -> None:
         """Deregisters, after messages on their way have arrived. Requests that nobody has taken
@@ -91,7 +100,7 @@ class Agent(Base):
         try:
             while self._inbox:
                 Message(self, self._inbox.popleft()).give_up("the agent was closed")
-            for start in (self._when_sent, self._deregister):
+            for start in (self._when_sent, lambda done: self._when_room(done, 1), self._deregister):
                 with contextlib.suppress(NoAnswer, Closed):
                     self._await(start, CLOSE_SECONDS)
         finally:
@@ -112,12 +121,12 @@ class Agent(Base):
         turn: threading.Event | None = None
         try:
             while not done():
-                if self._leader.acquire(blocking=False):
+                if (leader := self._leader).acquire(blocking=False):
                     try:
                         if not self._lead(done, until):
                             return False
                     finally:
-                        self._leader.release()
+                        leader.release()
                 elif turn is None:
                     turn = threading.Event()
                     self._followers[turn] = done  # and once more: the leader may just have gone
@@ -129,15 +138,15 @@ class Agent(Base):
             return True
         finally:
             if turn is not None:
-                del self._followers[turn]
+                self._followers.pop(turn, None)
             if self._followers and not self._leader.locked():
                 for other in [*self._followers][:1]:
                     other.set()  # it leads now
 
     def _lead(self, done: Callable[[], object], until: float) -> bool:
         """Serves the line until done() is true. False: not within the time."""
-        line = self.line
         while True:
+            line = self.line  # another thread may close it
             now = time.monotonic()
             wait = min(LEAD_SECONDS, until - now, LEAD_SECONDS if line.due is None else
                        line.due - now)
@@ -207,6 +216,9 @@ class Agent(Base):
              to_all: bool = False, traceparent: str | None = None) -> None:
         """As Agent.send() for asyncio."""
         outcome = Outcome(self) if acknowledge else None
+        if not acknowledge and self._must_wait_for_room() and not self.wait(
+                lambda: self._line is None or not self._must_wait_for_room(), timeout):
+            raise NoAnswer(f"not sent: the socket was full for {timeout} s")
         self._send(to, data, done=None if outcome is None else outcome.settle, timeout=timeout,
                    conversation=conversation, strategy=strategy, to_all=to_all,
                    traceparent=traceparent)

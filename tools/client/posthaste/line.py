@@ -3,75 +3,115 @@
 they compute, a guard thread does, so that the registration lasts and messages arrive."""
 from __future__ import annotations
 
-import logging
-import select
+import collections
 import socket
 import threading
 import time
-from collections.abc import Callable, Sequence
-from typing import Any
+from collections.abc import Callable
 
-from posthaste_client import MESSAGE, PORT, Malformed
+from posthaste_client import MESSAGE, Malformed
 
 from .core import Core
 from .errors import PosthasteError
+from .guard import GUARDS
 from .receiving import Arrival
+from .routers import Address, Routers, ip_udp_bytes
 
 RECEIVE_MAX = 64  # datagrams taken before reports and replies leave
 DATAGRAM_MAX = 65_535
 TYPE_AT = 3  # of the frame's type, in its header
 SOCKET_BYTES = 4 * 2**20  # asked for; the system may grant less
-GUARD_SECONDS = 0.05  # between two looks whether the program serves its socket
-IP_UDP_BYTES = {socket.AF_INET: 28, socket.AF_INET6: 48}
-log = logging.getLogger("posthaste")
+BACKLOG_FULL = 64  # datagrams; then send() waits with messages that are sent only once
+BACKLOG_MAX = 4_096  # further ones are dropped, and their messages are sent again
+BACKLOG_SECONDS = 0.001  # until a full socket is tried again
 
 
-def find_routers(routers: Sequence[str], port: int) -> tuple[socket.AddressFamily, list[Any]]:
-    """The address family of the first router that has an address, and the addresses of all in this
-    family. Raises OSError if there is none."""
-    family, addresses = socket.AF_UNSPEC, []
-    failure: OSError | None = None
-    for router in routers:
-        try:
-            found = socket.getaddrinfo(router, port or PORT, family, socket.SOCK_DGRAM)[0]
-        except OSError as error:
-            log.warning("the router %s is left out: %s", router, error)
-            failure = error
-            continue
-        family = found[0]
-        addresses.append(found[4])
-    if not addresses:
-        raise failure or OSError("no router")
-    return family, addresses
+class Backlog:
+    """Datagrams that wait for room in the socket. No thread blocks on it, so timeouts hold."""
+
+    def __init__(self) -> None:
+        self.datagrams: collections.deque[tuple[bytes, Address]] = collections.deque()
+        self.waiting: list[tuple[int, Callable[[], None]]] = []
+
+    def add(self, datagram: bytes, to: Address) -> None:
+        if datagram[TYPE_AT] != MESSAGE:
+            self.datagrams.appendleft((datagram, to))  # the registration must last
+        elif len(self.datagrams) < BACKLOG_MAX:
+            self.datagrams.append((datagram, to))
+
+    def when_below(self, count: int, callback: Callable[[], None]) -> None:
+        if len(self.datagrams) < count:
+            callback()
+        else:
+            self.waiting.append((count, callback))
+
+    def send(self, through: socket.socket) -> None:
+        while self.datagrams:
+            try:
+                through.sendto(*self.datagrams[0])
+            except BlockingIOError:
+                break
+            except OSError:
+                pass  # no route now: what matters is sent again
+            self.datagrams.popleft()
+        if len(self.datagrams) < BACKLOG_FULL:
+            self.tell()
+
+    def tell(self) -> None:
+        waiting, self.waiting = self.waiting, []
+        for count, callback in waiting:
+            self.when_below(count, callback)
 
 
 class Line:
     """Owns the Core, its lock and the socket. `changed` and `accept` may be called by any thread;
-    they must return at once."""
+    they must return at once. `disowned` is called in the child of a fork."""
 
-    def __init__(self, agent: bytes, routers: Sequence[str], port: int, mtu: int,
+    def __init__(self, agent: bytes, routers: Routers, mtu: int,
                  changed: Callable[[str, PosthasteError | None], None],
-                 accept: Callable[[Arrival], None], refusal: Callable[[bytes, str], int]) -> None:
-        family, self.addresses = find_routers(routers, port)
-        self.router = self.addresses[0]
-        self.socket = socket.socket(family, socket.SOCK_DGRAM)
+                 accept: Callable[[Arrival], None], refusal: Callable[[bytes, str], int],
+                 disowned: Callable[[], None]) -> None:
+        self.socket = routers.open_socket()
         for option in (socket.SO_RCVBUF, socket.SO_SNDBUF):
             self.socket.setsockopt(socket.SOL_SOCKET, option, SOCKET_BYTES)
         self.socket.bind(("", 0))
         self.socket.setblocking(False)
+        self.descriptor = self.socket.fileno()
+        self.addresses = routers.addresses()
+        self.router = self.addresses[0]
+        self.backlog = Backlog()
         self.malformed = 0  # datagrams that were no Posthaste frames
+        self.foreign = 0  # datagrams that came from no router
         self.due: float | None = None  # when serve() has something to do without a datagram
         self.plan: Callable[[float | None], None] = lambda due: None  # is told of `due`
-        self._core = Core(agent, mtu - IP_UDP_BYTES[family], len(self.addresses), changed,
+        self.attended = False
+        self.closed = False
+        self._routers, self._mtu, self._disowned = routers, mtu, disowned
+        self._core = Core(agent, mtu - ip_udp_bytes(self.router), len(self.addresses), changed,
                           self._move, accept, refusal)
+        if routers.named:
+            self._core.registration.searching = self._renew_addresses
         self._lock = threading.RLock()
-        self._served = 0  # counts calls of serve()
-        self._closing = threading.Event()
-        self._guard = threading.Thread(target=self._watch, name="posthaste guard", daemon=True)
-        self._guard.start()
+
+    def guard(self) -> None:
+        """Has a guard serve the line from now on."""
+        GUARDS.add(self)
 
     def _move(self, router: int) -> None:
         self.router = self.addresses[router]
+        deliveries = self._core.deliveries
+        deliveries.datagram_bytes = min(deliveries.datagram_bytes,
+                                        self._mtu - ip_udp_bytes(self.router))
+
+    def _renew_addresses(self) -> None:
+        """The routers in use stay in the list, even if their names have other addresses now."""
+        registration = self._core.registration
+        asked = self.addresses[registration.router]
+        self._routers.look_up_again()
+        self.addresses = [*dict.fromkeys((*self._routers.addresses(), self.router, asked))]
+        registration.routers = len(self.addresses)
+        registration.router = self.addresses.index(asked)
+        registration.joined = self.addresses.index(self.router)
 
     def __enter__(self) -> tuple[Core, float]:
         """The Core and the time, for one thread at a time. What it sends leaves at the end."""
@@ -85,38 +125,49 @@ class Line:
             self._lock.release()
 
     def _settle(self, now: float) -> None:
-        due = self._core.due(now)
-        registration = self._core.registration
-        for datagram in self._core.outbox:
-            if datagram[TYPE_AT] == MESSAGE:
-                self._send(registration.tag(datagram), self.router)
-            else:
-                self._send(datagram, self.addresses[registration.router])
-        self._core.outbox.clear()
+        core = self._core
+        due = core.due(now)
+        backlog = self.backlog
+        if core.outbox:
+            datagrams = core.outbox.copy()
+            core.outbox.clear()  # first, so that Ctrl-C cannot make them leave twice
+            registration = core.registration
+            for datagram in datagrams:
+                if datagram[TYPE_AT] == MESSAGE:
+                    datagram, to = registration.tag(datagram), self.router
+                else:
+                    to = self.addresses[registration.router]
+                if backlog.datagrams:
+                    backlog.add(datagram, to)
+                    continue
+                try:
+                    self.socket.sendto(datagram, to)
+                except BlockingIOError:
+                    backlog.add(datagram, to)
+                except OSError:
+                    pass  # no route now: what matters is sent again
+        if backlog.datagrams:
+            backlog.send(self.socket)
+            if backlog.datagrams and (due is None or due > now + BACKLOG_SECONDS):
+                due = now + BACKLOG_SECONDS
         if due != self.due:
             self.due = due
             self.plan(due)
 
-    def _send(self, datagram: bytes, router: Any) -> None:
-        while True:
-            try:
-                self.socket.sendto(datagram, router)
-                return
-            except BlockingIOError:
-                select.select([], [self.socket], [], 0.1)
-            except OSError:
-                return  # no route now: what matters is sent again
-
     def serve(self) -> None:
         """Takes the datagrams at hand, and does what is due. Does not wait."""
         with self._lock:
-            self._served += 1
-            if self._closing.is_set():
+            self.attended = True
+            if self.closed:
                 return
             now = time.monotonic()
             for _ in range(RECEIVE_MAX):
                 try:
-                    self._core.datagram(self.socket.recv(DATAGRAM_MAX), now)
+                    datagram, origin = self.socket.recvfrom(DATAGRAM_MAX)
+                    if origin == self.router or self._is_router(origin):
+                        self._core.datagram(datagram, now)
+                    else:
+                        self.foreign += 1
                 except BlockingIOError:
                     break
                 except Malformed:
@@ -125,22 +176,32 @@ class Line:
                     pass  # an ICMP error for an earlier datagram
             self._settle(now)
 
-    def _watch(self) -> None:
-        """The guard: serves the socket while nobody else does."""
-        poll = select.poll()
-        poll.register(self.socket, select.POLLIN)
-        while not self._closing.wait(GUARD_SECONDS):
-            served = self._served
-            while poll.poll(0) or (self.due is not None and time.monotonic() > self.due):
-                if self._served != served or self._closing.is_set():
-                    break
-                self.serve()
-                served += 1
-                poll.poll(GUARD_SECONDS * 1000)
+    def _is_router(self, origin: Address) -> bool:
+        return any(origin[:2] == address[:2] for address in self.addresses)
+
+    def stand_in(self) -> bool:
+        """serve(), for the guard."""
+        if not self._lock.acquire(blocking=False):
+            return False
+        try:
+            self.serve()
+            self.attended = False
+            return not self.closed
+        finally:
+            self._lock.release()
+
+    def forked(self) -> None:
+        """Only the parent may read and send: both would count from the same message id."""
+        self._lock = threading.RLock()
+        self.closed = True
+        self.socket.close()
+        self._disowned()
 
     def close(self) -> None:
-        """Ends the guard and closes the socket."""
+        """Closes the socket."""
+        GUARDS.remove(self)
         with self._lock:
-            self._closing.set()
-        self._guard.join()
-        self.socket.close()
+            self.closed = True
+            self.socket.close()
+            self.backlog.datagrams.clear()
+            self.backlog.tell()

@@ -53,6 +53,8 @@ class Registration:
         self.routers = routers
         self.changed = changed
         self.moved = moved
+        # Called before the next router is chosen. It may change `routers` and both indexes.
+        self.searching: Callable[[], None] = lambda: None
         self.router = 0
         self.joined = 0  # the router that messages go to
         self.state = "new"
@@ -186,6 +188,7 @@ class Registration:
     def _ask_next(self, now: float) -> None:
         if self.state == "registered":
             self.epoch += 1  # a session at another router outranks the one here
+        self.searching()
         self.router = (self.router + 1) % self.routers
         self.start(now)
 
