@@ -10,11 +10,12 @@ from .agent import Agent
 from .base import Message
 from .errors import (
     Closed, Failed, IdentityError, IdInUse, NoAnswer, NoProvider, PosthasteError, Refused, TooLarge,
-    UnknownAgent)
+    Undelivered, UnknownAgent)
 from .identity import key_id
+from .queries import Provider
 from .tracing import new_traceparent
 
 __all__ = ["Agent", "Closed", "Failed", "IdInUse", "IdentityError", "Message", "NoAnswer",
-           "NoProvider", "PosthasteError", "Refused", "TooLarge", "UnknownAgent", "blocking",
-           "key_id", "new_traceparent"]
+           "NoProvider", "PosthasteError", "Provider", "Refused", "TooLarge", "Undelivered",
+           "UnknownAgent", "blocking", "key_id", "new_traceparent"]
 __version__ = "1.0.0"

@@ -5,24 +5,27 @@ from __future__ import annotations
 import asyncio
 import collections
 import contextlib
+import functools
 import inspect
-import logging
-import signal
 import threading
 import time
 import uuid
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Any
 
-from .base import Base, Message
+from .base import NO_HANDLER, Base, Message
+from .closing import CLOSE_SECONDS, DELIVER_SECONDS, interrupts
 from .errors import Closed, NoAnswer, PosthasteError
+from .queries import Provider
 from .receiving import Arrival
 from .registration import ENDED
 from .sending import Done
+from .signals import SIGNALS
 
-OPEN_SECONDS, CLOSE_SECONDS = 10.0, 1.0
+OPEN_SECONDS = 10.0
 TIMER_SECONDS_MAX = 0.2
-log = logging.getLogger("posthaste")
+TURN_SECONDS = 0.01  # for plain handlers in a row; then the loop has its turn
+RECEIVE_SECONDS = 1.0  # for the first receive() beside run(); then requests need a handler
 
 
 class Agent(Base):
@@ -42,7 +45,8 @@ class Agent(Base):
     on_state: called with "registered"; "lost" while no router answers; "refused", or "taken" if
     another host has registered the id, with the reason; and "closed". It must return soon.
     on_conflict: called with the router's text, at most once a second, if another process claims the
-    id without the key; by default a warning is logged. The agent stays registered."""
+    id without the key; by default a warning is logged. The agent stays registered.
+    handlers_max: async handlers that run at a time; further messages wait."""
 
     _loop: asyncio.AbstractEventLoop
 
@@ -50,8 +54,8 @@ class Agent(Base):
         await self.open()
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
+    async def __aexit__(self, _: object = None, error: object = None, *__: object) -> None:
+        await self._close(CLOSE_SECONDS if interrupts(error) else DELIVER_SECONDS, error is None)
 
     async def open(self, timeout: float = OPEN_SECONDS) -> None:
         """Registers. Raises IdInUse or another Refused, NoAnswer if no router answers, or OSError
@@ -66,7 +70,11 @@ class Agent(Base):
         self._timer: asyncio.TimerHandle | None = None
         self._messages: asyncio.Queue[Message | None] = asyncio.Queue()  # None: no more will come
         self._tasks: dict[asyncio.Task[None], Message] = {}
-        self._news: collections.deque[Arrival] = collections.deque()
+        self._news: collections.deque[Message] = collections.deque()
+        self._queued: collections.deque[Message] = collections.deque()  # until a handler ends
+        self._yielded = False  # _take_news() goes on after the loop's turn
+        self._receives = False  # the program has called receive()
+        self._handlers_only = False  # and is not expected to
         line.plan = self._plan
         self._loop.add_reader(line.socket, self._serve)
         try:
@@ -81,7 +89,7 @@ class Agent(Base):
 
     async def _wait(self, start: Callable[[Done], None], timeout: float | None = None) -> None:
         """Starts something and waits until it is done. Raises its error."""
-        future = self._loop.create_future()
+        future = asyncio.get_running_loop().create_future()
 
         def done(error: PosthasteError | None) -> None:
             if not future.done():
@@ -89,6 +97,10 @@ class Agent(Base):
 
         start(lambda error: self._call(done, error))
         await asyncio.wait_for(future, timeout)
+
+    async def _try(self, start: Callable[[Done], None], timeout: float) -> None:
+        with contextlib.suppress(asyncio.TimeoutError, PosthasteError):
+            await self._wait(start, timeout)
 
     def _plan(self, due: float | None) -> None:
         """Has the loop serve the line at this time, or before. Other threads leave it to the line's
@@ -117,6 +129,7 @@ class Agent(Base):
         super()._disown()
         self._messages = asyncio.Queue()
         self._news.clear()
+        self._queued.clear()
 
     def _hang_up(self) -> None:
         if self._line is not None:
@@ -126,26 +139,45 @@ class Agent(Base):
             self._timer.cancel()
             self._timer = None
 
-    async def close(self) -> None:
+    async def close(self, timeout: float = DELIVER_SECONDS) -> None:
         """Ends the handlers, deregisters after messages on their way have arrived, and closes the
-        socket. Requests that have no answer fail at the other side."""
+        socket. Requests that have no answer fail at the other side.
+
+        Waits `timeout` seconds for messages, and at most two more for the handlers and the router.
+        Raises Undelivered, after it has closed, for messages that no other call waits for."""
+        await self._close(timeout, True)
+
+    async def _close(self, timeout: float, raising: bool) -> None:
         if self._line is None:
             return
-        running = self._others()
-        waiting = [self._messages.get_nowait() for _ in range(self._messages.qsize())]
+        if not self._begin_closing():
+            await self._try(self._when_ended, timeout + 2 * CLOSE_SECONDS)
+            return
+        owed, finished = self._owed, False
         try:
-            for task in running:
-                task.cancel()
-            if running:
+            self._turn_away(self._unbegun())
+            unfinished = [*self._tasks.values()]
+            if running := self._others():
+                for task in running:
+                    task.cancel()
                 await asyncio.wait(running, timeout=CLOSE_SECONDS)
-            for message in (*running.values(), *waiting):
-                if message is not None:
-                    message.give_up("the agent was closed")
-            for start in (self._when_sent, lambda done: self._when_room(done, 1), self._deregister):
-                with contextlib.suppress(asyncio.TimeoutError, Closed):
-                    await self._wait(start, CLOSE_SECONDS)
+            for message in unfinished:
+                message.give_up("the agent was closed")
+            for start, seconds in self._closing_steps(timeout):
+                await self._try(start, seconds)
+            finished = True
         finally:
-            self._hang_up()
+            self._end_closing()
+            owed.tell(raising and finished)
+
+    def _unbegun(self) -> list[Message]:
+        """Takes the messages that wait for the program."""
+        unread = [self._messages.get_nowait() for _ in range(self._messages.qsize())]
+        if None in unread:
+            self._messages.put_nowait(None)
+        messages = [*filter(None, unread), *self._queued]
+        self._queued.clear()
+        return messages + [self._news.popleft() for _ in range(len(self._news))]
 
     def _others(self) -> dict[asyncio.Task[None], Message]:
         """The handlers that run, but for the one that asks."""
@@ -157,33 +189,62 @@ class Agent(Base):
         until = self._loop.time() + timeout
         with contextlib.suppress(asyncio.TimeoutError):
             await self._wait(lambda done: self._register(done, draining=True), timeout)
-            while (running := self._others()) and (left := until - self._loop.time()) > 0:
-                await asyncio.wait(running, timeout=left)
+            while (left := until - self._loop.time()) > 0 and not self._owed.closing:
+                self._take_news()
+                if running := self._others():
+                    await asyncio.wait(running, timeout=left)
+                elif self._news or self._yielded:
+                    await self._wait(lambda done: self._call_soon(done, None))
+                else:
+                    break
             await self._wait(self._when_sent, max(0.0, until - self._loop.time()))
 
-    async def run(self) -> None:
+    async def run(self, drain_timeout: float = 30.0) -> None:
         """Serves until the program is told to end, by SIGINT or SIGTERM; then drains and closes.
-        Raises Closed if another host has registered the id."""
+        Another SIGINT interrupts this. Raises Closed if another host has registered the id."""
         async with self:
             await self.told_to_end()
-            if self.state not in ENDED:
-                await self.drain()
+            if self.state not in ENDED and not self._owed.closing:
+                await self.drain(drain_timeout)
 
     async def told_to_end(self) -> None:
         """Waits for SIGINT or SIGTERM, or until the agent is closed. Raises Closed if another host
-        has registered the id."""
+        has registered the id. Meanwhile requests without a handler fail, unless the program uses
+        receive()."""
         def start(done: Done) -> None:
-            for number in signals:
-                self._loop.add_signal_handler(number, done, None)
             self._when(ENDED, lambda error: done(
                 None if self.state == "closed" else Closed(f"the agent's id is {self.state}")))
+            stack.enter_context(SIGNALS.calling(lambda: self._call_soon(done, None)))
+            stack.callback(self._loop.call_later(RECEIVE_SECONDS, self._expect_no_receive).cancel)
 
-        signals = signal.SIGINT, signal.SIGTERM
-        try:
+        with contextlib.ExitStack() as stack:
             await self._wait(start)
-        finally:
-            for number in signals:
-                self._loop.remove_signal_handler(number)
+        self._handlers_only = False
+
+    def _expect_no_receive(self) -> None:
+        if not self._receives and self.state not in ENDED:
+            self._handlers_only = True
+            for message in [self._messages.get_nowait() for _ in range(self._messages.qsize())]:
+                if message is not None:
+                    self._keep(message)
+
+    async def withdraw(self, capability: str | uuid.UUID, timeout: float = OPEN_SECONDS) -> None:
+        """Ends one serve(), and returns when the router knows. Messages that have arrived are still
+        handled. Raises ValueError if it is not offered. After NoAnswer it is withdrawn all the
+        same, as soon as a router answers."""
+        if self._withdraw(capability):
+            try:
+                await self._wait(self._register_again, timeout)
+            except asyncio.TimeoutError:
+                raise NoAnswer(f"no answer from the router in {timeout} s") from None
+
+    async def providers(self, capability: str, *, unavailable: bool = False,
+                        timeout: float = OPEN_SECONDS) -> list[Provider]:
+        """The agents that have a capability and may get messages now. unavailable: also those that
+        are draining, stopped or at a dead router. Raises NoAnswer, Refused, Closed."""
+        found: dict[uuid.UUID, Provider] = {}
+        await self._wait(functools.partial(self._query, capability, unavailable, timeout, found))
+        return [*found.values()]
 
     async def request(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float = 30.0,
                       conversation: int | None = None, strategy: str = "sticky",
@@ -197,7 +258,7 @@ class Agent(Base):
 
         traceparent: a W3C trace context for the receiver. If it is sampled, `posthastectl trace`
         follows the message over all routers."""
-        future = self._loop.create_future()
+        future = asyncio.get_running_loop().create_future()
 
         def answered(answer: Arrival | PosthasteError) -> None:
             if not future.done():
@@ -211,7 +272,7 @@ class Agent(Base):
             answer = await future
         finally:
             timer.cancel()
-            if future.cancelled() or isinstance(future.result(), NoAnswer):
+            if not future.done() or future.cancelled() or isinstance(future.result(), NoAnswer):
                 self._forget(key)
         return self._result(answer)
 
@@ -221,9 +282,10 @@ class Agent(Base):
                    traceparent: str | None = None) -> None:
         """Sends a message without an answer.
 
-        acknowledge: returns when the receiver has it, and sends it again until then. Otherwise a
-        message that fits one datagram is sent once. to_all: to all that have the capability; such a
-        message must fit one datagram and cannot be acknowledged. The others as for request()."""
+        acknowledge: returns when the receiver has it, and sends it again until then; raises
+        NoAnswer after `timeout` seconds. Otherwise a message that fits one datagram is sent once.
+        to_all: to all that have the capability; such a message must fit one datagram and cannot be
+        acknowledged. The others as for request()."""
         def start(done: Done | None) -> None:
             self._send(to, data, done=done, timeout=timeout, conversation=conversation,
                        strategy=strategy, to_all=to_all, traceparent=traceparent)
@@ -241,6 +303,7 @@ class Agent(Base):
 
     async def receive(self, timeout: float | None = None) -> Message | None:
         """The next message that no handler takes; None if none came in time. Raises Closed."""
+        self._receives, self._handlers_only = True, False
         if self._messages.empty():
             self.line.serve()
             self._take_news()
@@ -252,7 +315,7 @@ class Agent(Base):
         if message is None:
             self._messages.put_nowait(None)  # for other tasks that wait
             raise Closed(f"the agent is {self.state}")
-        self._taken(message.arrival)
+        self._release(message)
         return message
 
     async def __aiter__(self) -> AsyncIterator[Message]:
@@ -270,47 +333,95 @@ class Agent(Base):
         if threading.get_ident() == self._thread:
             function(*arguments)
         else:
-            with contextlib.suppress(RuntimeError):  # the loop is closed
-                self._loop.call_soon_threadsafe(function, *arguments)
+            self._call_soon(function, *arguments)
 
-    def _arrived(self, arrival: Arrival) -> None:
-        self._news.append(arrival)
+    def _call_soon(self, function: Callable[..., None], *arguments: Any) -> None:
+        with contextlib.suppress(RuntimeError):  # the loop is closed
+            self._loop.call_soon_threadsafe(function, *arguments)
+
+    def _arrived(self, message: Message) -> None:
+        self._news.append(message)
         if threading.get_ident() != self._thread:
-            self._call(self._take_news)
+            self._call_soon(self._take_news)
+
+    # Handlers.
 
     def _take_news(self) -> None:
         """Handlers run while the line is free, so that its guard can serve it if they take long."""
-        while self._news:
-            self._take(self._news.popleft())
-
-    def _take(self, arrival: Arrival) -> None:
-        capability, handler = self._capability_of(arrival)
-        message = Message(self, arrival, capability)
-        if handler is None:
-            self._messages.put_nowait(message)
+        if self._owed.closing or not (self._news or self._queued) or self._yielded:
             return
-        self._taken(arrival)
+        until = time.monotonic() + TURN_SECONDS
+        while True:
+            if self._queued and len(self._tasks) < self._handlers_max:
+                self._handle(self._queued.popleft())
+            elif not self._news:
+                return
+            elif (message := self._news.popleft()).handler is None:
+                self._keep(message)
+            elif len(self._tasks) < self._handlers_max:
+                self._handle(message)
+            else:
+                self._queued.append(message)
+            if (self._news or self._queued) and time.monotonic() > until:
+                self._yielded = True
+                self._loop.call_soon(self._take_more_news)
+                return
+
+    def _pause_handlers(self) -> None:
+        """The program is ending. Its loop runs again to close the agent, not to begin new work."""
+        self._yielded = True
+        self._loop.call_later(CLOSE_SECONDS, self._take_more_news)
+
+    def _take_more_news(self) -> None:
+        self._yielded = False
+        self._take_news()
+
+    def _keep(self, message: Message) -> None:
+        """For receive()."""
+        if self._handlers_only and message.wants_reply:
+            self._release(message)
+            message.give_up(NO_HANDLER)
+        else:
+            self._messages.put_nowait(message)
+
+    def _handle(self, message: Message) -> None:
+        assert message.handler is not None
         try:
-            answer = handler(message)
+            answer = message.handler(message)
             if inspect.isawaitable(answer):
                 task = self._loop.create_task(self._finish(message, answer))
                 self._tasks[task] = message
-                task.add_done_callback(self._tasks.pop)
-            else:
-                message.settle(answer)
-        except Exception as error:
+                task.add_done_callback(functools.partial(self._ended, self._tasks, answer))
+                return
+            message.settle(answer)
+        except BaseException as error:
             self._failed(message, error)
+            if isinstance(error, (KeyboardInterrupt, SystemExit)):
+                self._release(message)
+                self._pause_handlers()
+                raise
+        self._release(message)
 
     async def _finish(self, message: Message, answer: Awaitable[Any]) -> None:
-        self._running += 1
         try:
             message.settle(await answer)
-        except Exception as error:
+        except asyncio.CancelledError:
+            raise  # _ended() answers
+        except BaseException as error:
             self._failed(message, error)
-        finally:
-            self._running -= 1
+            if isinstance(error, (KeyboardInterrupt, SystemExit)):
+                self._pause_handlers()
+                raise
 
-    def _failed(self, message: Message, error: Exception) -> None:
-        if self._line is not None:  # the handler may have closed the agent
-            log.error("the handler of %s failed", message.capability, exc_info=error)
-            message.give_up(f"{type(error).__name__}: {error}")
+    def _ended(self, tasks: dict[asyncio.Task[None], Message], answer: Awaitable[Any],
+               task: asyncio.Task[None]) -> None:
+        """Also called for a task that was cancelled before it began."""
+        message = tasks.pop(task)
+        if task.cancelled():
+            if inspect.iscoroutine(answer):
+                answer.close()
+            message.give_up("the agent was closed" if self._owed.closing else
+                            "CancelledError: the handler was cancelled")
+        if tasks is self._tasks:  # else the agent was opened again
+            self._release(message)
+            self._take_news()

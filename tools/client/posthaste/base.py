@@ -5,47 +5,50 @@ from __future__ import annotations
 import functools
 import logging
 import os
-import threading
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from posthaste_client import (
     AGENT, CAPABILITY_ALL, CAPABILITY_ANY, ERROR_NAMES, STRATEGIES, capability_id)
 
 from .capability import Offer, check_name
+from .closing import CLOSE_SECONDS, Owed, Start, when_room, when_sent
 from .core import Answered
 from .credentials import FilePath
 from .errors import Closed, Failed, PosthasteError
 from .frame import FAILURE, INFORM, REQUEST
 from .identity import identify
 from .line import BACKLOG_FULL, Line
+from .offers import Account, Handler, Offers
+from .queries import Provider, Query
 from .receiving import OVERLOADED, Arrival
 from .registration import ENDED
 from .routers import Routers
 from .sending import Done
 
-WAITING_MAX = 100_000          # messages that the program has not taken yet
-WAITING_BYTES_MAX = 256 * 2**20
-NAMES_MAX = 10_000             # capabilities that match a pattern, and were asked for
+HANDLERS_MAX = 10_000
+REASON_MAX = 65_536  # characters of an exception's text that the other side gets
 MTU_MIN, MTU_MAX = 1_280, 9_216
+NO_HANDLER = "the agent has no handler for this request"
 UNKNOWN_CAPABILITY = ERROR_NAMES.index("unknown-capability")
 
 StateCallback = Callable[[str, PosthasteError | None], None]
-Handler = Callable[["Message"], Any]
 log = logging.getLogger("posthaste")
 
 
 class Message:
     """A message from another agent."""
 
-    __slots__ = ("_agent", "arrival", "capability", "answered")
+    __slots__ = ("_agent", "arrival", "capability", "answered", "handler")
 
-    def __init__(self, agent: Base, arrival: Arrival, capability: str = "") -> None:
+    def __init__(self, agent: Base, arrival: Arrival, capability: str = "",
+                 handler: Handler | None = None) -> None:
         self._agent = agent
         self.arrival = arrival
         self.capability = capability  # to which it was addressed; empty: to this agent
         self.answered = False
+        self.handler = handler  # that it is for
 
     @property
     def data(self) -> bytes:
@@ -92,7 +95,7 @@ class Message:
         """Answers with an error if the request is still open."""
         if self.wants_reply and not self.answered:
             try:
-                self.fail(reason)
+                self.fail(reason[:REASON_MAX])
             except Closed:
                 pass  # nobody can answer any more
 
@@ -107,11 +110,14 @@ class Base:
                  lease: float | None = None, port: int = 0, mtu: int = 1500,
                  key_file: FilePath | None = None, secret_file: FilePath | None = None,
                  on_state: StateCallback | None = None,
-                 on_conflict: Callable[[str], None] | None = None) -> None:
+                 on_conflict: Callable[[str], None] | None = None,
+                 handlers_max: int = HANDLERS_MAX) -> None:
         if not routers:
             raise ValueError("name at least one router")
         if not MTU_MIN <= mtu <= MTU_MAX:
             raise ValueError(f"mtu is {MTU_MIN} to {MTU_MAX}")
+        if handlers_max < 1:
+            raise ValueError("handlers_max is at least 1")
         self.id, self._identity = identify(uuid.UUID(id) if isinstance(id, str) else id, key_file,
                                            secret_file)
         self.name = name
@@ -120,53 +126,82 @@ class Base:
         self.on_state = on_state
         self.on_conflict = on_conflict
         self._routers, self._port, self._mtu = routers, port, mtu
-        self._offers: dict[str, tuple[Offer, Handler]] = {}  # by name, or pattern
-        self._names: dict[bytes, str] = {}  # of the capabilities that messages came to, by id
+        self._handlers_max = handlers_max
+        self._offers = Offers(self.id.bytes)
+        self._draining = False
         self._line: Line | None = None
         self._why_closed = "the agent is not open"
         self._awaited: list[tuple[tuple[str, ...], Done]] = []
-        self._waiting = self._waiting_bytes = self._running = 0
-        self._counting = threading.Lock()  # of the messages that wait
+        self._begin_accounts()
+
+    def _begin_accounts(self) -> None:
+        self._work = Account()    # messages for handlers, until these have ended
+        self._unread = Account()  # the others; apart, so that they cannot stop the handlers
+        self._owed = Owed()
 
     # Capabilities.
 
-    def serve(self, capability: str, handler: Handler | None = None) -> Callable[..., Any]:
+    def serve(self, capability: str | uuid.UUID,
+              handler: Handler | None = None) -> Callable[..., Any]:
         """Has `handler` answer the requests to a capability; also a decorator.
 
         `capability` may have a priority and a weight, as NAME@PRIORITY*WEIGHT; or be a pattern,
-        such as "tool/*". The handler takes a Message and returns the answer as bytes. If it raises
-        an exception, the other side gets its text. Raises ValueError if the name is none."""
-        offer = Offer.read(capability)
+        such as "tool/*"; or be the agent's `id`, for the messages to it. The handler takes a
+        Message and returns the answer as bytes. If it raises an exception, the other side gets its
+        text. Raises ValueError if the name is none."""
+        offer = self._offer(capability)
         if handler is None:
             return functools.partial(self.serve, capability)
-        self._offers[offer.name] = offer, handler
-        if offer.pattern is None:
-            self._names[capability_id(offer.name).bytes] = offer.name
-        if self._line is not None:
-            self._register()
+        if offer is None:
+            self._offers.of_id = handler
+        else:
+            self._offers.add(offer, handler)
+            if self._line is not None:
+                self._register()
         return handler
 
-    def _capability_of(self, arrival: Arrival) -> tuple[str, Handler | None]:
-        """The name of the capability that a message was sent to, and who answers."""
-        if arrival.destination == self.id.bytes:
-            return "", None
-        name = arrival.name or self._names.get(arrival.destination, "")
-        if name in self._offers:
-            return name, self._offers[name][1]
-        return name, next((handler for offer, handler in [*self._offers.values()]
-                           if offer.matches(name)), None)
+    def _offer(self, capability: str | uuid.UUID) -> Offer | None:
+        """None: the agent's id."""
+        if not isinstance(capability, uuid.UUID):
+            return Offer.read(capability)
+        if capability != self.id:
+            raise ValueError(f"{capability} is not the id of this agent")
+        return None
+
+    def _withdraw(self, capability: str | uuid.UUID) -> bool:
+        """True: the router must be told."""
+        if (offer := self._offer(capability)) is None:
+            self._offers.of_id = None
+            return False
+        self._offers.withdraw(offer.name)
+        return self._line is not None
+
+    def _register_again(self, done: Done) -> None:
+        self._register(done, self._draining)
+
+    def _query(self, capability: str, unavailable: bool, timeout: float,
+               found: dict[uuid.UUID, Provider], done: Done) -> None:
+        check_name(capability)
+        with self.line as (core, now):
+            if core.ended:
+                raise Closed(core.ended)
+            core.queries.start(Query(capability, unavailable, now + timeout, done, found))
 
     def _refusal(self, destination: bytes, name: str) -> int:
-        """An error code if a message to this destination cannot be taken now; 0: it can."""
-        if self._waiting >= WAITING_MAX or self._waiting_bytes >= WAITING_BYTES_MAX:
+        """An error code if a message to this destination cannot be taken now; 0: it can. After
+        OVERLOADED the sender tries again, and the router may choose another provider."""
+        capability = self._offers.name_of(destination, name)
+        if self._owed.closing:
             return OVERLOADED
-        if name and destination not in self._names:
-            if len(self._names) >= NAMES_MAX + len(self._offers):
-                self._names = {capability_id(each).bytes: each for each in self._offers}
-            self._names[destination] = name
-        # Only the sender knows which name it means if a pattern covers it.
-        known = destination == self.id.bytes or destination in self._names
-        return 0 if known else UNKNOWN_CAPABILITY
+        if capability is None:
+            return UNKNOWN_CAPABILITY
+        if self._offers.handler(capability) is not None:
+            return OVERLOADED if self._work.full else 0
+        return OVERLOADED if self._unread.full or self._offers.withdrawn_handler(capability) else 0
+
+    def _load(self) -> tuple[int, int]:
+        """Per mille, and the depth of the queue: handlers that run, and messages that wait."""
+        return min(1000, self._work.count), self._work.count
 
     # Registration.
 
@@ -185,7 +220,7 @@ class Base:
         self._check_unopened()
         self.state = "new"
         self._awaited.clear()
-        self._waiting = self._waiting_bytes = 0
+        self._begin_accounts()
         self._line = Line(self.id.bytes, routers, self._mtu, self._changed, self._accept,
                           self._refusal, self._disown)
         return self._line
@@ -193,27 +228,28 @@ class Base:
     def _disown(self) -> None:
         """Runs in the child of a fork. The agent and its messages remain the parent's."""
         self._line = None
-        self._counting = threading.Lock()
+        self._begin_accounts()
         self.state = "forked"
         self._why_closed = (f"the agent belongs to process {os.getppid()}, which opened it before "
                             "fork(); create a new Agent in this process")
 
     def _register(self, done: Done | None = None, draining: bool = False) -> None:
         """Registers, also what has changed. Calls done() when the router has acknowledged it."""
-        offers = [offer for offer, _ in self._offers.values()]
+        offers = [offer for offer, _ in [*self._offers.offered.values()]]
         if self.state in ENDED:
             raise Closed(f"the agent is {self.state}")
         with self.line as (core, now):
             registration = core.registration
+            if registration.state == "closing":
+                raise Closed("the agent is closing")
             registration.identity = self._identity
             registration.on_conflict = functools.partial(self._call, self._conflict)
             registration.name = self.name
             registration.lease_ms = None if self.lease is None else round(self.lease * 1000)
             registration.capabilities = [each.text for each in offers if each.pattern is None]
             registration.patterns = [each.text for each in offers if each.pattern is not None]
-            registration.draining = draining
-            registration.load = (lambda: (min(1000, self._running), self._running)) \
-                if offers else None
+            registration.draining = self._draining = draining
+            registration.load = self._load if offers else None
             if done is not None:
                 registration.acknowledged.append(done)
             registration.start(now)
@@ -271,25 +307,54 @@ class Base:
                 self._awaited.append((states, done))
 
     def _when_sent(self, done: Done) -> None:
-        """Calls done() when all messages have arrived or failed."""
-        with self.line as (core, now):
-            core.send_packs(now)
-            core.deliveries.when_idle(lambda: done(None))
+        when_sent(self.line, done)
 
     def _must_wait_for_room(self) -> bool:
         """Whether a message that is sent only once must wait for the socket."""
         return len(self.line.backlog.datagrams) >= BACKLOG_FULL
 
-    def _when_room(self, done: Done, below: int = BACKLOG_FULL) -> None:
-        """Calls done() when fewer datagrams than this wait for the socket."""
-        line = self.line
-        with line:
-            line.backlog.when_below(below, lambda: done(None))
+    def _when_room(self, done: Done) -> None:
+        when_room(self.line, BACKLOG_FULL, done)
+
+    # Closing.
+
+    def _begin_closing(self) -> bool:
+        """Takes no more messages. False: another call of close() has begun."""
+        with self.line:
+            begun, self._owed.closing = self._owed.closing, True
+        return not begun
+
+    def _when_ended(self, done: Done) -> None:
+        self._when(ENDED, done)
+
+    def _turn_away(self, messages: list[Message]) -> None:
+        """Of messages that the program has not begun or not finished."""
+        for message in messages:
+            message.give_up("the agent was closed")
+        if dropped := sum(not message.wants_reply for message in messages):
+            log.warning("closed with %d messages that the program has not handled", dropped)
+
+    def _closing_steps(self, timeout: float) -> Iterator[tuple[Start, float]]:
+        """What to wait for, and for how long."""
+        if self._line is not None:
+            yield from self._owed.steps(self._line, timeout, lambda: self._register(draining=True))
+            yield self._deregister, CLOSE_SECONDS
 
     def _deregister(self, done: Done) -> None:
         self._when(("closed",), done)
         with self.line as (core, now):
             core.registration.end(now)
+
+    def _end_closing(self) -> None:
+        """Ends the calls that still wait, also if close() was interrupted."""
+        try:
+            if self._line is not None:
+                with self._line as (core, now):
+                    if core.registration.state not in ("closing", *ENDED):
+                        core.registration.end(now)
+                    core.registration.abandon()
+        finally:
+            self._hang_up()
 
     # Messages.
 
@@ -317,31 +382,56 @@ class Base:
 
     def _send(self, to: uuid.UUID | str, data: bytes, *, done: Done | None, timeout: float,
               conversation: int | None = None, strategy: str = "sticky",
-              to_all: bool = False, traceparent: str | None = None) -> None:
+              to_all: bool = False, traceparent: str | None = None, posted: bool = False) -> None:
+        """posted: the caller does not wait for done()."""
         if to_all and done is not None:
             raise ValueError("a message to all providers cannot be acknowledged")
         data = as_bytes(data)
         with self.line as (core, now):
-            core.send(data=data, now=now, done=done, timeout=timeout, conversation=conversation,
-                      traceparent=traceparent, **destination(to, strategy, to_all))
+            owed = self._owed
+
+            def watch() -> Done:
+                owed.messages += 1
+                return functools.partial(owed.message_ended, to, data, done)
+
+            where = destination(to, strategy, to_all)
+            if posted:
+                core.check(data)
+            core.send(data=data, now=now, done=watch() if posted else done, timeout=timeout,
+                      conversation=conversation, traceparent=traceparent, watch=watch, **where)
 
     def answer(self, arrival: Arrival, data: bytes, performative: int) -> None:
         with self.line as (core, now):
-            core.reply(arrival, data, now, lambda error: None, performative)
+            core.reply(arrival, data, now, self._owed.answer_ended, performative)
 
     def _accept(self, arrival: Arrival) -> None:
-        with self._counting:
-            self._waiting += 1
-            self._waiting_bytes += len(arrival.data)
-        self._arrived(arrival)
+        if self._owed.closing:  # its first fragments came before
+            self._turn_away([Message(self, arrival)])
+            return
+        offers = self._offers
+        capability = offers.name_of(arrival.destination, arrival.name)
+        handler = offers.handler(capability) or offers.withdrawn_handler(capability)
+        (self._unread if handler is None else self._work).change(1, len(arrival.data))
+        self._arrived(Message(self, arrival, capability or "", handler))
 
-    def _taken(self, arrival: Arrival) -> None:
-        """The program has it now."""
-        with self._counting:
-            self._waiting -= 1
-            self._waiting_bytes -= len(arrival.data)
+    def _release(self, message: Message) -> None:
+        """Its handler has ended, or receive() has returned it."""
+        account = self._unread if message.handler is None else self._work
+        account.change(-1, -len(message.arrival.data))
 
-    def _arrived(self, arrival: Arrival) -> None:
+    def _failed(self, message: Message, error: BaseException) -> None:
+        """A handler has ended with an exception."""
+        if self._line is None:
+            return  # the handler may have closed the agent
+        if not isinstance(error, (KeyboardInterrupt, SystemExit)):
+            log.error("the handler of %s failed", message.capability or self.id, exc_info=error)
+        try:
+            text = str(error)
+        except Exception:
+            text = ""
+        message.give_up(f"{type(error).__name__}: {text}")
+
+    def _arrived(self, message: Message) -> None:
         raise NotImplementedError
 
     def _call(self, function: Callable[..., None], *arguments: Any) -> None:

@@ -4,21 +4,24 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import functools
 import logging
 import select
-import signal
 import threading
 import time
 import uuid
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from .agent import CLOSE_SECONDS, OPEN_SECONDS
-from .base import Base, Message
+from .agent import OPEN_SECONDS
+from .base import NO_HANDLER, Base, Message
+from .closing import CLOSE_SECONDS, DELIVER_SECONDS, interrupts
 from .errors import Closed, NoAnswer, PosthasteError
+from .queries import Provider
 from .receiving import Arrival
 from .registration import ENDED
 from .sending import Done
+from .signals import SIGNALS
 
 LEAD_SECONDS = 0.05  # the longest wait for a datagram: signals and other threads change things too
 FOLLOW_SECONDS = 1.0
@@ -51,6 +54,30 @@ class Outcome:
             raise self.error
 
 
+class Posted(Outcome):
+    """The outcome of post(). A failure that the program never hears of is logged."""
+
+    __slots__ = ("told",)
+
+    def __init__(self, agent: Agent) -> None:
+        super().__init__(agent)
+        self.told = False
+
+    def settle(self, error: PosthasteError | None) -> None:
+        self.told = self.agent._owed.closing  # close() tells
+        super().settle(error)
+
+    def result(self, timeout: float | None = None) -> None:
+        try:
+            super().result(timeout)
+        finally:
+            self.told = self.done
+
+    def __del__(self) -> None:
+        if self.error is not None and not self.told:
+            log.warning("a posted message was not delivered: %s", self.error)
+
+
 class Agent(Base):
     """As posthaste.Agent, with methods that return when they are done.
 
@@ -61,8 +88,8 @@ class Agent(Base):
         self.open()
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, _: object = None, error: object = None, *__: object) -> None:
+        self._close(CLOSE_SECONDS if interrupts(error) else DELIVER_SECONDS, error is None)
 
     def open(self, timeout: float = OPEN_SECONDS) -> None:
         """Registers. Raises IdInUse or another Refused, NoAnswer if no router answers, or OSError
@@ -71,10 +98,12 @@ class Agent(Base):
         routers = self._find_routers()
         routers.wait(timeout)
         line = self._open(routers)
-        self._inbox: collections.deque[Arrival] = collections.deque()
+        self._inbox: collections.deque[Message] = collections.deque()
+        self._current: Message | None = None  # whose handler runs
         self._leader = threading.Lock()  # of the thread that serves the line for all
         self._followers: dict[threading.Event, Callable[[], object]] = {}  # the others that wait
         self._told_to_end = False
+        self._closer: int | None = None  # the thread that is in close()
         self._poll = select.poll()
         self._poll.register(line.socket, select.POLLIN)
         try:
@@ -92,19 +121,51 @@ class Agent(Base):
         self._leader = threading.Lock()
         self._followers = {}
 
-    def close(self) -> None:
+    def close(self, timeout: float = DELIVER_SECONDS) -> None:
         """Deregisters, after messages on their way have arrived. Requests that nobody has taken
-        fail at the other side."""
+        fail at the other side.
+
+        Waits `timeout` seconds for messages, and at most one more for the router. Raises
+        Undelivered, after it has closed, for messages that no other call waits for."""
+        self._close(timeout, True)
+
+    def _close(self, timeout: float, raising: bool) -> None:
         if self._line is None:
             return
+        if not self._begin_closing():
+            if self._closer != threading.get_ident():  # else from a signal handler or a callback
+                self._try(self._when_ended, timeout + CLOSE_SECONDS)
+            return
+        self._closer = threading.get_ident()
+        owed, finished = self._owed, False
         try:
-            while self._inbox:
-                Message(self, self._inbox.popleft()).give_up("the agent was closed")
-            for start in (self._when_sent, lambda done: self._when_room(done, 1), self._deregister):
-                with contextlib.suppress(NoAnswer, Closed):
-                    self._await(start, CLOSE_SECONDS)
+            self._turn_away([*iter(self._next_message, None)])
+            if (current := self._current) is not None:
+                current.give_up("the agent was closed")
+            for start, seconds in self._closing_steps(timeout):
+                self._try(start, seconds)
+            finished = True
         finally:
-            self._hang_up()
+            self._end_closing()
+            owed.tell(raising and finished)
+
+    def _next_message(self) -> Message | None:
+        try:
+            return self._inbox.popleft()
+        except IndexError:  # also if another thread was faster
+            return None
+
+    def withdraw(self, capability: str | uuid.UUID, timeout: float = OPEN_SECONDS) -> None:
+        """As Agent.withdraw() for asyncio."""
+        if self._withdraw(capability):
+            self._await(self._register_again, timeout)
+
+    def providers(self, capability: str, *, unavailable: bool = False,
+                  timeout: float = OPEN_SECONDS) -> list[Provider]:
+        """As Agent.providers() for asyncio."""
+        found: dict[uuid.UUID, Provider] = {}
+        self._await(functools.partial(self._query, capability, unavailable, timeout, found))
+        return [*found.values()]
 
     def drain(self, timeout: float = 30.0) -> None:
         """Takes no new conversations, and waits until messages on their way have arrived. What has
@@ -165,39 +226,46 @@ class Agent(Base):
         start(outcome.settle)
         outcome.result(timeout)
 
-    def run(self) -> None:
+    def _try(self, start: Callable[[Done], None], timeout: float) -> None:
+        with contextlib.suppress(PosthasteError):
+            self._await(start, timeout)
+
+    def run(self, drain_timeout: float | None = None) -> None:
         """Serves until the program is told to end, by SIGINT or SIGTERM; then drains and closes.
-        The handlers run one after the other, in this thread. Raises Closed if another host has
-        registered the id."""
-        def end(*_: object) -> None:
+        Another SIGINT raises KeyboardInterrupt. The handlers run one after the other, in this
+        thread; none is begun later than `drain_timeout` seconds after draining has begun. Raises
+        Closed if another host has registered the id."""
+        def end() -> None:
             self._told_to_end = True
 
-        with self:
-            if threading.current_thread() is threading.main_thread():
-                for number in (signal.SIGINT, signal.SIGTERM):
-                    signal.signal(number, end)
+        with contextlib.ExitStack() as signals, self:  # they are handled during close(), too
+            signals.enter_context(SIGNALS.calling(end))
             while not self._told_to_end:
                 self.wait(lambda: self._inbox or self._told_to_end or self.state in ENDED)
-                if self._inbox:
-                    self._handle(self._inbox.popleft())
+                if (message := self._next_message()) is not None:
+                    self._handle(message)
                 elif self.state in ENDED:
                     raise Closed(f"the agent's id is {self.state}")
+            until = time.monotonic() + (FOREVER if drain_timeout is None else drain_timeout)
             with contextlib.suppress(NoAnswer):
                 self._await(lambda done: self._register(done, draining=True), CLOSE_SECONDS)
-            while self._inbox:
-                self._handle(self._inbox.popleft())
+            while time.monotonic() < until and (message := self._next_message()) is not None:
+                self._handle(message)
 
-    def _handle(self, arrival: Arrival) -> None:
-        self._taken(arrival)
-        capability, handler = self._capability_of(arrival)
-        if handler is None:
-            return
-        message = Message(self, arrival, capability)
+    def _handle(self, message: Message) -> None:
+        self._current = message
         try:
-            message.settle(handler(message))
-        except Exception as error:
-            log.exception("the handler of %s failed", capability)
-            message.give_up(f"{type(error).__name__}: {error}")
+            if message.handler is None:
+                message.give_up(NO_HANDLER)
+            else:
+                message.settle(message.handler(message))
+        except BaseException as error:
+            self._failed(message, error)
+            if isinstance(error, (KeyboardInterrupt, SystemExit)):
+                raise
+        finally:
+            self._current = None
+            self._release(message)
 
     def request(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float = 30.0,
                 conversation: int | None = None, strategy: str = "sticky",
@@ -206,8 +274,12 @@ class Agent(Base):
         outcome = Outcome(self)
         key = self._request(to, data, timeout, conversation, strategy, outcome.answered,
                             traceparent)
-        if not self.wait(lambda: outcome.done, timeout) or outcome.answer is None:
-            self._forget(key)
+        try:
+            self.wait(lambda: outcome.done, timeout)
+        finally:
+            if not outcome.done:
+                self._forget(key)
+        if outcome.answer is None:
             raise NoAnswer(f"no answer from {to} in {timeout} s")
         return self._result(outcome.answer)
 
@@ -227,8 +299,8 @@ class Agent(Base):
 
     def post(self, to: uuid.UUID | str, data: bytes, *, timeout: float = 30.0) -> Outcome:
         """Sends an acknowledged message without waiting: its result() waits until it arrived."""
-        outcome = Outcome(self)
-        self._send(to, data, done=outcome.settle, timeout=timeout)
+        outcome = Posted(self)
+        self._send(to, data, done=outcome.settle, timeout=timeout, posted=True)
         return outcome
 
     def receive(self, timeout: float | None = None) -> Message | None:
@@ -237,10 +309,9 @@ class Agent(Base):
         until = None if timeout is None else time.monotonic() + timeout
         while True:
             if self.wait(lambda: self._inbox or self.state in ENDED, timeout):
-                with contextlib.suppress(IndexError):  # another thread was faster
-                    arrival = self._inbox.popleft()
-                    self._taken(arrival)
-                    return Message(self, arrival, self._capability_of(arrival)[0])
+                if (message := self._next_message()) is not None:
+                    self._release(message)
+                    return message
                 if self.state in ENDED:
                     raise Closed(f"the agent is {self.state}")
             if until is not None and (timeout := until - time.monotonic()) <= 0:
@@ -255,8 +326,8 @@ class Agent(Base):
             if self.state != "closed":
                 raise
 
-    def _arrived(self, arrival: Arrival) -> None:
-        self._inbox.append(arrival)
+    def _arrived(self, message: Message) -> None:
+        self._inbox.append(message)
 
     def _call(self, function: Callable[..., None], *arguments: Any) -> None:
         function(*arguments)

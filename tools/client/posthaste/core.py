@@ -14,9 +14,10 @@ from .errors import Closed, PosthasteError, TooLarge
 from .frame import (
     ACKNOWLEDGE, FAILURE, INFORM, PACKED, REPORT, REQUEST, TAG_ROOM, Frame, Record, decode_reports,
     encode_record, name_tlv, padded)
+from .queries import Queries
 from .receiving import Arrival, Arrivals
 from .registration import ENDED, Changed, Registration, reason_of
-from .sending import MESSAGE_BYTES_MAX, TOO_LARGE, Deliveries, Delivery, Done
+from .sending import MESSAGE_BYTES_MAX, TOO_LARGE, Deliveries, Delivery, Done, ignore
 from .tracing import trace_flag, trace_tlv
 
 UNAUTHORISED = ERROR_NAMES.index("unauthorised")
@@ -24,6 +25,7 @@ UNAUTHORISED = ERROR_NAMES.index("unauthorised")
 HEADER_ROOM = 64
 PACK_SECONDS = 0.0002  # a message that follows another one this soon waits for others
 ASK_SECONDS = 1.0  # between two questions whether an agent reports messages
+TIMEOUT_SLACK = 0.01  # seconds by which the timeouts of messages in one frame may differ
 KNOWN_MAX = 10_000  # agents
 
 Answered = Callable[[Arrival | PosthasteError], None]
@@ -39,14 +41,15 @@ class Request(NamedTuple):
 class Pack:
     """Small messages to one agent that will leave in one frame."""
 
-    __slots__ = ("records", "bytes", "first", "done", "due_at")
+    __slots__ = ("records", "bytes", "first", "done", "due_at", "timeout")
 
-    def __init__(self, first: Record, due_at: float) -> None:
+    def __init__(self, first: Record, due_at: float, timeout: float) -> None:
         self.first = first
         self.records: list[bytes] = []
         self.bytes = 0
         self.done: list[Done] = []
         self.due_at = due_at
+        self.timeout = timeout  # of all its messages
 
 
 class Core:
@@ -66,6 +69,7 @@ class Core:
                                      self.registration.tag_room)
         self.arrivals = Arrivals(agent, self.outbox.append, self._accept, refusal)
         self.accept = accept
+        self.queries = Queries(agent, self.outbox.append)
         self.requests: dict[tuple[int, int], Request] = {}
         self.packs: dict[tuple[bytes, bool], Pack] = {}
         self.sent_at: dict[bytes, float] = {}   # agents that unpack, and when a frame went there
@@ -87,9 +91,11 @@ class Core:
                 for done in pack.done:
                     done(reason)
             self.deliveries.end(reason)
+            self.queries.end(reason)
         self.changed(state, error)
 
-    def _check(self, data: bytes) -> None:
+    def check(self, data: bytes) -> None:
+        """Raises Closed or TooLarge if the message cannot be sent."""
         if self.ended:
             raise Closed(self.ended)
         if len(data) > MESSAGE_BYTES_MAX:
@@ -105,7 +111,7 @@ class Core:
                 conversation: int | None = None, addressing: int = AGENT, capability: str = "",
                 timeout: float = 30.0, traceparent: str | None = None) -> tuple[int, int]:
         """Asks, and calls `answered` once. Returns the key for forget()."""
-        self._check(data)
+        self.check(data)
         key = random_id() if conversation is None else conversation, self.next_message()
 
         def done(error: PosthasteError | None) -> None:
@@ -125,9 +131,15 @@ class Core:
         if (request := self.requests.pop(key, None)) is not None:
             self.deliveries.abandon(request.delivery, now)
 
+    def end_requests(self, error: PosthasteError, now: float) -> None:
+        """Waits for no answer any more."""
+        for key, request in [*self.requests.items()][::-1]:  # so that none is launched first
+            self.forget(key, now)
+            request.answered(error)
+
     def reply(self, to: Arrival, data: bytes, now: float, done: Done,
               performative: int = INFORM) -> None:
-        self._check(data)
+        self.check(data)
         self.arrivals.replied(to.source, to.conversation, to.message)
         self.deliveries.start(Delivery(to.source, data, to.conversation, to.message, done,
                                        performative=performative,
@@ -135,9 +147,11 @@ class Core:
 
     def send(self, destination: bytes, data: bytes, now: float, *, done: Done | None = None,
              conversation: int | None = None, addressing: int = AGENT, capability: str = "",
-             timeout: float = 30.0, traceparent: str | None = None) -> None:
-        """One message without a reply. With `done` it is acknowledged."""
-        self._check(data)
+             timeout: float = 30.0, traceparent: str | None = None,
+             watch: Callable[[], Done] = lambda: ignore) -> None:
+        """One message without a reply. With `done` it is acknowledged, and ends by its timeout.
+        Without, a long one is sent as long as it makes progress; watch() gives its Done."""
+        self.check(data)
         if conversation is None:
             conversation = self.own if addressing == AGENT else random_id()
         record = Record(data, 0, conversation, self.next_message())
@@ -153,11 +167,11 @@ class Core:
             self.send_packs(now)  # it has a frame of its own, and must not overtake them
         if addressing == AGENT and len(data) + 20 <= pack_room and destination in self.sent_at and \
                 not trace:
-            self._pack(destination, record, done, now, pack_room)
+            self._pack(destination, record, done, now, pack_room, timeout)
         elif done is not None or len(data) > room:
             self.deliveries.start(
                 Delivery(destination, data, conversation, record.message,
-                         done or (lambda error: None), addressing=addressing,
+                         done or watch(), addressing=addressing, patient=done is None,
                          capability=capability, timeout=timeout, trace=trace), now)
         else:
             flags = self._question(destination, now) if addressing == AGENT else 0
@@ -175,16 +189,17 @@ class Core:
         return ACKNOWLEDGE
 
     def _pack(self, destination: bytes, record: Record, done: Done | None, now: float,
-              room: int) -> None:
+              room: int, timeout: float) -> None:
         """Puts a message into the next frame to the agent. Leaves at once if none went before."""
         key = destination, done is not None
         pack = self.packs.get(key)
-        if pack is not None and pack.bytes + len(record.data) + 20 > room:
+        if pack is not None and (pack.bytes + len(record.data) + 20 > room or
+                                 done is not None and abs(pack.timeout - timeout) > TIMEOUT_SLACK):
             self._send_pack(key, now)
             pack = None
         if pack is None:
             soon = now - self.sent_at[destination] < PACK_SECONDS
-            pack = self.packs[key] = Pack(record, now + PACK_SECONDS if soon else now)
+            pack = self.packs[key] = Pack(record, now + PACK_SECONDS if soon else now, timeout)
         like = pack.first._replace(message=(pack.first.message + len(pack.records)) % 2**64)
         pack.records.append(encode_record(record, like))
         pack.bytes += len(pack.records[-1])
@@ -207,8 +222,8 @@ class Core:
             def done(error: PosthasteError | None) -> None:
                 for each in pack.done:
                     each(error)
-            self.deliveries.start(Delivery(destination, data, *pack.first[2:], done, flags=PACKED),
-                                  now)
+            self.deliveries.start(Delivery(destination, data, *pack.first[2:], done, flags=PACKED,
+                                           timeout=pack.timeout, patient=False), now)
         else:
             self.outbox.append(Frame(destination, self.agent, data, flags=PACKED,
                                      conversation=pack.first.conversation,
@@ -233,7 +248,8 @@ class Core:
                 self.arrivals.frame(frame, now)
         elif frame.source != ROUTER_ID.bytes or frame.type not in (ACK, ERROR, COOKIE, QUERY_REPLY):
             raise Malformed(f"type {frame.type} from an agent")
-        elif not self.registration.answer(frame, now) and frame.type == ERROR:
+        elif not self.registration.answer(frame, now) and \
+                not self.queries.answer(frame, now) and frame.type == ERROR:
             self.deliveries.refused(frame.conversation, frame.message, frame.performative,
                                     reason_of(frame), now)
             if frame.performative == UNAUTHORISED:
@@ -261,6 +277,8 @@ class Core:
                 self._send_pack(key, now)
             else:
                 times.append(pack.due_at)
+        if self.queries.open:
+            times.append(self.queries.due(now))
         times += self.registration.due(now), self.deliveries.due(now), self.arrivals.due(now)
         return min([at for at in times if at is not None], default=None)
 

@@ -2,7 +2,9 @@
 """What can go wrong, as exceptions. All derive from PosthasteError."""
 from __future__ import annotations
 
-from typing import Any
+import uuid
+from collections.abc import Sequence
+from typing import Any, NamedTuple
 
 from posthaste_client import ERROR_NAMES, error_name
 
@@ -20,7 +22,23 @@ class Failed(PosthasteError):
 
 
 class Closed(PosthasteError):
-    """The agent was closed, or another process has registered its id."""
+    """The agent was closed, another process has registered its id, or it was opened before this
+    process was forked."""
+
+
+class Unsent(NamedTuple):
+    """A message that is not known to have arrived, and why."""
+    to: uuid.UUID | str
+    data: bytes
+    error: PosthasteError
+
+
+class Undelivered(PosthasteError):
+    """The agent is closed now, but `messages` are not known to have arrived."""
+
+    def __init__(self, text: str, messages: Sequence[Unsent] = ()) -> None:
+        super().__init__(text)
+        self.messages = [*messages]
 
 
 class IdentityError(PosthasteError):

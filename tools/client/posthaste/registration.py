@@ -161,6 +161,11 @@ class Registration:
             self.state = "closing"
             self._ask(DEREGISTER, b"", now)
 
+    def abandon(self) -> None:
+        """Ends without the router's answer."""
+        if self.state not in ENDED:
+            self._close("closed", None)
+
     def due(self, now: float) -> float | None:
         """Sends what is due. Returns when to call it next."""
         if self.next_at is None or now < self.next_at:

@@ -33,6 +33,10 @@ TRANSIENT = {ERROR_NAMES.index(name) for name in
 Done = Callable[[PosthasteError | None], None]
 
 
+def ignore(error: PosthasteError | None) -> None:
+    """A Done for messages whose end does not matter."""
+
+
 @dataclasses.dataclass(slots=True, eq=False)
 class Delivery:
     """One message, and how far it is."""
@@ -45,7 +49,8 @@ class Delivery:
     performative: int = 0
     flags: int = 0
     capability: str = ""  # its name, for routers and agents that know it only by a pattern
-    timeout: float = 30.0  # seconds without any progress
+    timeout: float = 30.0  # seconds
+    patient: bool = True  # the timeout begins anew with each progress
     trace: bytes = b""  # the TLV with its trace context
     named: bool = False
     holder: bytes = b""  # the agent that has some of the fragments; it gets the others
@@ -101,6 +106,7 @@ class Deliveries:
         self.timers: list[tuple[float, int, Delivery]] = []
         self.numbers = itertools.count()
         self.idle: list[Callable[[], None]] = []
+        self.progress = 0  # grows with each report of something new
 
     def start(self, delivery: Delivery, now: float) -> None:
         path = self.paths.get(delivery.destination)
@@ -127,7 +133,7 @@ class Deliveries:
 
     def _schedule(self, delivery: Delivery, at: float) -> None:
         delivery.again_at = at
-        heapq.heappush(self.timers, (at, next(self.numbers), delivery))
+        heapq.heappush(self.timers, (min(at, delivery.deadline), next(self.numbers), delivery))
 
     # Fragments.
 
@@ -202,7 +208,9 @@ class Deliveries:
         delivery.again_at = now + delivery.wait
         if report.received + report.granted > delivery.progress:
             delivery.progress = report.received + report.granted
-            delivery.deadline = now + delivery.timeout
+            self.progress += 1
+            if delivery.patient:
+                delivery.deadline = now + delivery.timeout
 
     def arrived(self, delivery: Delivery, now: float) -> None:
         """A reply came: the request has arrived."""
@@ -237,6 +245,8 @@ class Deliveries:
         path = delivery.path
         assert path is not None
         delivery.path = None  # timers that are left do nothing
+        delivery.data = b""  # and keep no memory
+        done, delivery.done = delivery.done, ignore
         if delivery.flying:
             same = self.flying[delivery.key]
             same.remove(delivery)
@@ -244,12 +254,13 @@ class Deliveries:
                 del self.flying[delivery.key]
             path.flying -= 1
             if error is None:
+                self.progress += 1
                 path.window = min(WINDOW_MAX, path.window + 1 / path.window)
         while path.waiting and path.flying < path.window:
             following = path.waiting.popleft()
             if following.path is not None:
                 self._launch(following, now)
-        delivery.done(error)
+        done(error)
         if not self.flying:
             self._tell_idle()
 
@@ -273,16 +284,16 @@ class Deliveries:
             delivery = heapq.heappop(self.timers)[2]
             if delivery.path is None:
                 continue
-            if delivery.again_at > now:
-                self._schedule(delivery, delivery.again_at)
-            elif now >= delivery.deadline:
+            if now >= delivery.deadline:
                 self._finish(delivery, now, NoAnswer("nobody has reported the message"))
+            elif delivery.again_at > now:
+                self._schedule(delivery, delivery.again_at)
             elif delivery.flying:
                 path = delivery.path
                 path.window = max(WINDOW_MIN, path.window / 2)
                 delivery.wait = min(WAIT_MAX, delivery.wait * 2)
                 self._repeat(delivery)
-                self._schedule(delivery, min(now + delivery.wait, delivery.deadline))
+                self._schedule(delivery, now + delivery.wait)
         return self.timers[0][0] if self.timers else None
 
     def _repeat(self, delivery: Delivery) -> None:
@@ -296,7 +307,7 @@ class Deliveries:
     def abandon(self, delivery: Delivery, now: float) -> None:
         """The caller waits no longer."""
         if delivery.path is not None:
-            delivery.done = lambda error: None
+            delivery.done = ignore
             self._finish(delivery, now, NoAnswer("given up"))
 
     def end(self, error: PosthasteError) -> None:

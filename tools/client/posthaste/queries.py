@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Questions to the router: which agents have a capability."""
+from __future__ import annotations
+
+import dataclasses
+import os
+import uuid
+from collections.abc import Callable
+from typing import NamedTuple
+
+import posthaste_client
+from posthaste_client import (
+    ERROR, QUERY, QUERY_REPLY, ROUTER_ID, TLV_CAPABILITY, TLV_CURSOR, TLV_PROVIDER, TLV_QUERY_FLAGS,
+    decode_tlvs, encode_tlvs)
+
+from .errors import NoAnswer, PosthasteError, refusal
+from .frame import Frame
+from .registration import TRY_SECONDS, reason_of
+from .sending import TRANSIENT, UNKNOWN_CAPABILITY, Done
+
+PAGE_BYTES = 1_024  # a reply is no longer than its query
+DISCOVER_SECONDS = 0.1  # for a router that knows no provider to ask the other routers
+ALL_STATES = 1  # flag of a query
+
+
+class Provider(NamedTuple):
+    """An agent that has a capability."""
+    agent: uuid.UUID
+    priority: int
+    weight: int
+    load_per_mille: int
+    state: str   # "running", "draining" or "stopped"
+    router: str  # its name; empty: the router that was asked
+
+
+@dataclasses.dataclass(slots=True)
+class Query:
+    name: str
+    unavailable: bool  # those are listed too
+    deadline: float
+    done: Done
+    found: dict[uuid.UUID, Provider]
+    cursor: bytes = bytes(4)
+    again_at: float = 0.0
+    denied: bool = False  # the router has said once that nobody has it
+
+
+class Queries:
+    """Asks for page after page, and repeats each question until the deadline."""
+
+    def __init__(self, agent: bytes, emit: Callable[[bytes], None]) -> None:
+        self.agent = agent
+        self.emit = emit
+        self.conversation = int.from_bytes(os.urandom(8), "big")
+        self.message = 0
+        self.open: dict[int, Query] = {}  # by message id
+
+    def start(self, query: Query, at: float = 0.0) -> None:
+        """due() sends it, not before this time."""
+        self.message += 1
+        query.again_at = at
+        self.open[self.message] = query
+
+    def answer(self, frame: Frame, now: float) -> bool:
+        """Takes a frame of the router. False: it belongs to no query. Raises Malformed."""
+        if frame.conversation != self.conversation:
+            return False
+        query = self.open.get(frame.message)
+        if query is not None and frame.type == QUERY_REPLY:
+            cursor = b""
+            for kind, value in decode_tlvs(bytes(frame.payload)):
+                if kind == TLV_PROVIDER:
+                    told = posthaste_client.Provider.decode(value)
+                    query.found[told.agent] = Provider(*dataclasses.astuple(told))
+                elif kind == TLV_CURSOR:
+                    cursor = bytes(value)
+            del self.open[frame.message]
+            query.cursor = cursor
+            self.start(query) if cursor else query.done(None)
+        elif query is not None and frame.type == ERROR and frame.performative not in TRANSIENT:
+            del self.open[frame.message]
+            if frame.performative != UNKNOWN_CAPABILITY:
+                query.done(refusal(frame.performative, reason_of(frame)))
+            elif query.denied or now + 2 * DISCOVER_SECONDS > query.deadline:
+                query.done(None)
+            else:
+                query.denied = True
+                self.start(query, now + DISCOVER_SECONDS)
+        return True
+
+    def due(self, now: float) -> float | None:
+        """Sends what is due. Returns when to call it next."""
+        for message, query in [*self.open.items()]:
+            if now >= query.deadline:
+                self.open.pop(message).done(NoAnswer("the router does not answer"))
+            elif now >= query.again_at:
+                query.again_at = min(now + TRY_SECONDS, query.deadline)
+                flags = ALL_STATES if query.unavailable else 0
+                tlvs = encode_tlvs([(TLV_CAPABILITY, query.name.encode()),
+                                    (TLV_CURSOR, query.cursor), (TLV_QUERY_FLAGS, bytes((flags,)))])
+                self.emit(Frame(ROUTER_ID.bytes, self.agent, tlvs.ljust(PAGE_BYTES, b"\0"),
+                                type=QUERY, conversation=self.conversation,
+                                message=message).encode())
+        return min((query.again_at for query in self.open.values()), default=None)
+
+    def end(self, error: PosthasteError) -> None:
+        queries, self.open = self.open, {}
+        for query in queries.values():
+            query.done(error)

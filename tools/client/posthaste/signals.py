@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""SIGINT and SIGTERM, while agents wait to be told to end."""
+from __future__ import annotations
+
+import contextlib
+import os
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from typing import Any
+
+NUMBERS = signal.SIGINT, signal.SIGTERM
+
+
+class Signals:
+    """The first signal tells all listeners. Another SIGINT raises KeyboardInterrupt. The program's
+    own handlers are back when the last listener has gone, and in the child of a fork."""
+
+    def __init__(self) -> None:
+        self._listeners: list[Callable[[], None]] = []
+        self._untold: list[Callable[[], None]] = []
+        self._earlier: dict[int, Any] = {}
+
+    @contextlib.contextmanager
+    def calling(self, listener: Callable[[], None]) -> Iterator[None]:
+        """Does nothing outside the main thread, since only that one can handle signals."""
+        if threading.current_thread() is not threading.main_thread():
+            yield
+            return
+        self._listeners.append(listener)
+        self._untold.append(listener)
+        try:
+            if not self._earlier:
+                self._earlier = {number: signal.signal(number, self._take) for number in NUMBERS}
+            yield
+        finally:
+            self._listeners = [each for each in self._listeners if each is not listener]
+            self._untold = [each for each in self._untold if each is not listener]
+            if not self._listeners:
+                self.restore()
+
+    def _take(self, number: int, _: object) -> None:
+        untold, self._untold = self._untold, []
+        for listener in untold:
+            listener()
+        if not untold and number == signal.SIGINT:
+            raise KeyboardInterrupt
+
+    def restore(self) -> None:
+        earlier, self._earlier = self._earlier, {}
+        self._listeners, self._untold = [], []
+        for number, handler in earlier.items():
+            if signal.getsignal(number) == self._take:  # else the program has set another one
+                signal.signal(number, signal.SIG_DFL if handler is None else handler)
+
+
+SIGNALS = Signals()
+os.register_at_fork(after_in_child=SIGNALS.restore)
