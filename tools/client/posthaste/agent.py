@@ -266,8 +266,8 @@ class Agent(Base):
 
         key = self._request(to, data, timeout, conversation, strategy,
                             lambda answer: self._call(answered, answer), traceparent)
-        timer = self._loop.call_later(timeout, answered, NoAnswer(f"no answer from {to} in "
-                                                                  f"{timeout} s"))
+        timer = self._loop.call_later(
+            timeout, lambda: answered(NoAnswer(f"no answer from {to} in {timeout} s")))
         try:
             answer = await future
         finally:
@@ -388,7 +388,7 @@ class Agent(Base):
         assert message.handler is not None
         try:
             answer = message.handler(message)
-            if inspect.isawaitable(answer):
+            if not isinstance(answer, bytes) and inspect.isawaitable(answer):
                 task = self._loop.create_task(self._finish(message, answer))
                 self._tasks[task] = message
                 task.add_done_callback(functools.partial(self._ended, self._tasks, answer))

@@ -271,16 +271,17 @@ class Core:
 
     def due(self, now: float) -> float | None:
         """Does what is due. Returns when to call it next, None: after the next event."""
-        times: list[float | None] = []
-        for key, pack in [*self.packs.items()]:
-            if pack.due_at <= now:
-                self._send_pack(key, now)
-            else:
-                times.append(pack.due_at)
-        if self.queries.open:
-            times.append(self.queries.due(now))
-        times += self.registration.due(now), self.deliveries.due(now), self.arrivals.due(now)
-        return min([at for at in times if at is not None], default=None)
+        first = self._packs_due(now) if self.packs else None
+        for at in (self.registration.due(now), self.deliveries.due(now), self.arrivals.due(now),
+                   self.queries.due(now) if self.queries.open else None):
+            if at is not None and (first is None or at < first):
+                first = at
+        return first
+
+    def _packs_due(self, now: float) -> float | None:
+        for key in [key for key, pack in self.packs.items() if pack.due_at <= now]:
+            self._send_pack(key, now)
+        return min((pack.due_at for pack in self.packs.values()), default=None)
 
 
 def random_id() -> int:
