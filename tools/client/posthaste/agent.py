@@ -121,7 +121,7 @@ class Agent(Base):
 
     def _serve(self) -> None:
         if self._line is not None:
-            self._line.serve()
+            self._line.serve(polled=True)
             self._take_news()
 
     def _disown(self) -> None:

@@ -7,8 +7,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from posthaste_client import (
-    ACK, AGENT, CAPABILITY_ALL, COOKIE, ERROR, ERROR_NAMES, MESSAGE, QUERY_REPLY, ROUTER_ID,
-    Malformed)
+    ACK, AGENT, CAPABILITY_ALL, COOKIE, ERROR, ERROR_NAMES, MESSAGE, QUERY_REPLY, Malformed)
 
 from .errors import Closed, PosthasteError, TooLarge
 from .frame import (
@@ -16,7 +15,7 @@ from .frame import (
     encode_record, name_tlv, padded)
 from .queries import Queries
 from .receiving import Arrival, Arrivals
-from .registration import ENDED, Changed, Registration, reason_of
+from .registration import ENDED, ROUTER, Changed, Registration, reason_of
 from .sending import MESSAGE_BYTES_MAX, TOO_LARGE, Deliveries, Delivery, Done, ignore
 from .tracing import trace_flag, trace_tlv
 
@@ -77,6 +76,7 @@ class Core:
         # Of all messages to agents, so that packed ones need no ids of their own.
         self.own = random_id()
         self.message = random_id()
+        self.message_frames = 0  # that have come
         self.ended = ""  # why nothing can be sent any more
 
     def _changed(self, state: str, error: PosthasteError | None) -> None:
@@ -235,6 +235,7 @@ class Core:
         """Takes a datagram. Raises Malformed."""
         frame = Frame.decode(data)
         if frame.type == MESSAGE:
+            self.message_frames += 1
             if frame.destination == self.agent and \
                     frame.flags & (PACKED | ACKNOWLEDGE | REPORT) and \
                     frame.source not in self.sent_at:
@@ -246,7 +247,7 @@ class Core:
                     self.deliveries.reported(frame.source, report, now)
             else:
                 self.arrivals.frame(frame, now)
-        elif frame.source != ROUTER_ID.bytes or frame.type not in (ACK, ERROR, COOKIE, QUERY_REPLY):
+        elif frame.source != ROUTER or frame.type not in (ACK, ERROR, COOKIE, QUERY_REPLY):
             raise Malformed(f"type {frame.type} from an agent")
         elif not self.registration.answer(frame, now) and \
                 not self.queries.answer(frame, now) and frame.type == ERROR:

@@ -20,8 +20,8 @@ class Guarded(Protocol):
     due: float | None
     attended: bool  # the program has served it since the guard has
 
-    def stand_in(self) -> bool:
-        """Serves the socket. False: it is closed, or another thread has it."""
+    def stand_in(self, readable: bool) -> bool:
+        """Serves the socket, unless another thread has it. True: more is likely to come soon."""
 
     def forked(self) -> None:
         """Called in the child of a fork."""
@@ -46,7 +46,7 @@ class Guard:
             now = time.monotonic()
             for line in lines:
                 if line.descriptor in ready or (due := line.due) is not None and due <= now:
-                    if self._serve(line):
+                    if self._serve(line, line.descriptor in ready):
                         active[line.descriptor] = line
             active = self._follow(active, now + GUARD_SECONDS)
 
@@ -64,7 +64,7 @@ class Guard:
             for descriptor, due in times.items():
                 if descriptor in ready or due <= now:
                     line = lines[descriptor]
-                    if not line.attended and self._serve(line):
+                    if not line.attended and self._serve(line, descriptor in ready):
                         active[descriptor] = line
                     else:
                         poll.unregister(descriptor)
@@ -73,9 +73,9 @@ class Guard:
         return active
 
     @staticmethod
-    def _serve(line: Guarded) -> bool:
+    def _serve(line: Guarded, readable: bool) -> bool:
         try:
-            return line.stand_in()
+            return line.stand_in(readable)
         except BaseException:  # also sys.exit() in a callback: other agents need this thread
             log.exception("an agent could not be served")
             return False

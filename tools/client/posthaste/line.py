@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from posthaste_client import MESSAGE, Malformed
+from posthaste_client import ACK, MESSAGE, REGISTER, Malformed
 
 from .core import Core
 from .errors import PosthasteError
@@ -154,8 +154,9 @@ class Line:
             self.due = due
             self.plan(due)
 
-    def serve(self) -> None:
-        """Takes the datagrams at hand, and does what is due. Does not wait."""
+    def serve(self, polled: bool = False) -> None:
+        """Takes the datagrams at hand, and does what is due. Does not wait. polled: the caller
+        comes back while the socket is readable, so the ack of a heartbeat needs no second read."""
         with self._lock:
             self.attended = True
             if self.closed:
@@ -166,6 +167,8 @@ class Line:
                     datagram, origin = self.socket.recvfrom(DATAGRAM_MAX)
                     if origin == self.router or self._is_router(origin):
                         self._core.datagram(datagram, now)
+                        if polled and datagram[TYPE_AT] == ACK:
+                            break
                     else:
                         self.foreign += 1
                 except BlockingIOError:
@@ -179,14 +182,21 @@ class Line:
     def _is_router(self, origin: Address) -> bool:
         return any(origin[:2] == address[:2] for address in self.addresses)
 
-    def stand_in(self) -> bool:
-        """serve(), for the guard."""
+    def stand_in(self, readable: bool) -> bool:
+        """serve(), for the guard. True: more is likely to come soon; not so after a heartbeat."""
         if not self._lock.acquire(blocking=False):
             return False
         try:
-            self.serve()
+            messages = self._core.message_frames
+            if readable:
+                self.serve(polled=True)
+            elif not self.closed:
+                self._settle(time.monotonic())
             self.attended = False
-            return not self.closed
+            return not self.closed and (
+                self._core.message_frames != messages or bool(self.backlog.datagrams) or
+                bool(self._core.deliveries.flying) or self._core.registration.kind == REGISTER and
+                bool(self._core.registration.request))
         finally:
             self._lock.release()
 

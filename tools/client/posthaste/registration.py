@@ -16,6 +16,7 @@ from .errors import Closed, NoAnswer, PosthasteError, refusal
 from .frame import TAG_ROOM, Frame
 from .identity import PROOF_ROOM, Identity, Session
 
+ROUTER = ROUTER_ID.bytes
 HEARTBEAT_SECONDS = 1.0  # so that a restarted router is noticed soon; a third of a short lease
 TRIES = 4  # datagrams without an answer until another router is tried
 TRY_SECONDS = 0.25
@@ -124,14 +125,16 @@ class Registration:
         """Makes the datagram of the request, with a new message id."""
         self.message += 1
         payload = self.tlvs
-        frame = Frame(ROUTER_ID.bytes, self.agent, payload, type=self.kind,
-                      conversation=self.conversation, message=self.message)
         if self.identity is not None and self.kind != HEARTBEAT:
             payload = self.identity.key_tlv + payload if self.offered is None else \
-                self.identity.prove(frame, self.offered)
-        self.request = frame._replace(payload=payload + bytes(REASON_ROOM)).encode()
+                self.identity.prove(self._frame(payload), self.offered)
+        self.request = self._frame(payload + bytes(REASON_ROOM)).encode()
         if self.session is not None and self.kind == HEARTBEAT:
             self.request = self.session.tag(self.request)
+
+    def _frame(self, payload: bytes) -> Frame:
+        return Frame(ROUTER, self.agent, payload, self.kind, 0, 0, 0, self.conversation,
+                     self.message)
 
     def _may_be_held(self) -> bool:
         return self.kind == REGISTER and (self.offered is not None or self.identity is None)
@@ -265,7 +268,7 @@ class Registration:
         if self.kind == DEREGISTER:
             self._close("closed", None)
             return
-        told = dict(decode_tlvs(bytes(frame.payload)))
+        told = dict(decode_tlvs(bytes(frame.payload))) if frame.payload else {}
         if self.kind == HEARTBEAT and told.get(TLV_STATE) == bytes((STATES["draining"],)):
             self._leave(now)
             return
