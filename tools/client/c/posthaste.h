@@ -175,8 +175,8 @@ ph_agent* ph_open(const char* routers, const ph_options* options);
 /* The same with an identity, which may be NULL. errno is EINVAL if a file cannot be used. */
 ph_agent* ph_open_as(const char* routers, const ph_options* options, const ph_identity* identity);
 /* No signal interrupts the calls of an agent that was opened by the two link names above, since
- * programs of version 1.0 do not expect it. Programs that are compiled with this header get the two
- * below instead, unless they define PH_NO_INTERRUPTS. */
+ * programs that were built for d627855 do not expect it. Programs that are compiled with this
+ * header get the two below instead, unless they define PH_NO_INTERRUPTS. */
 ph_agent* ph_open_interruptible(const char* routers, const ph_options* options);
 ph_agent* ph_open_as_interruptible(const char* routers,
                                    const ph_options* options,
