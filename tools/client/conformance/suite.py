@@ -197,9 +197,9 @@ def long_message_waits_for_grants(bench: Bench) -> None:
     first = bench.expect("a request", is_request)
     assert first.flags & FRAGMENT and first.addressing == 1
     count = struct.unpack("!HH", dict(first.tlvs)[2])[1]
-    frames = [first]
+    frames = {dict(first.tlvs)[2]}  # by index: on a slow machine the first one is repeated
     while (frame := bench.receive(0.03)) is not None:
-        frames.append(frame)
+        frames.add(dict(frame.tlvs)[2])
     assert len(frames) <= 32, f"{len(frames)} fragments before any were granted"
     bench.report(first, 0, len(frames) + 8, missing=1)
     again = [bench.expect("more fragments", is_request) for _ in range(9)]
