@@ -46,6 +46,6 @@ def test_calls_end_by_their_timeout_while_the_socket_is_full(program, lab):
     with router, Scenario(*host.command(program, "full_socket", "127.0.0.1", router.port),
                           seconds=15) as scenario:
         scenario.expect("open")
-        host.run(*"tc qdisc add dev lo root tbf rate 8kbit burst 2000 limit 100000000".split())
-        scenario.go_on()
-        scenario.finish()
+        with host.throttled("lo", "8kbit"):
+            scenario.go_on()
+            scenario.finish()

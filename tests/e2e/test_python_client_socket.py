@@ -138,8 +138,8 @@ with posthaste.blocking.Agent(ROUTER) as agent, posthaste.blocking.Agent(ROUTER)
 
 
 def test_a_full_socket_loses_nothing_in_a_program_with_many_files(hosts: TwoHosts) -> None:
-    hosts.hosts["a"].run("tc", *"qdisc add dev eth0 root tbf rate 10mbit burst 8k limit 8m".split())
-    assert Program(hosts, "a", SMALL_SOCKET + """
+    with hosts.hosts["a"].throttled("eth0", "10mbit", "8k"):
+        assert Program(hosts, "a", SMALL_SOCKET + """
     for number in range(200):
         agent.send(other.id, b"%1400d" % number)
     agent.close()
@@ -157,9 +157,9 @@ def test_calls_end_by_their_timeouts_while_the_socket_is_full(hosts: TwoHosts) -
     input()
 """)
     assert program.line() == "open"
-    hosts.hosts["a"].run("tc", *"qdisc add dev eth0 root tbf rate 1kbit burst 2k limit 8m".split())
-    program.go_on()
-    assert program.line() == "NoAnswer NoAnswer"
+    with hosts.hosts["a"].throttled("eth0", "1kbit"):
+        program.go_on()
+        assert program.line() == "NoAnswer NoAnswer"
 
 
 def test_many_agents_share_threads_and_all_are_served(hosts: TwoHosts) -> None:

@@ -9,7 +9,7 @@ import socket
 import struct
 import subprocess
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 CLONE_NEWNET = 0x40000000
 SIOCGIFFLAGS, SIOCSIFFLAGS = 0x8913, 0x8914
@@ -109,6 +109,18 @@ class Namespace:
                 if os.path.exists(path):  # a kernel without IPv6 has none of it to switch off
                     with open(path, "w", encoding="ascii") as stream:
                         stream.write(value)
+
+    @contextlib.contextmanager
+    def throttled(self, interface: str, rate: str, burst: str = "2k") -> Iterator[None]:
+        """Within it, the interface sends at this rate and queues the rest. The queue is emptied at
+        the end: its packets would keep the namespace alive, and its ICMP errors would fill the
+        buffer that all namespaces share, so that the machine sends no more of them."""
+        self.run("tc", "qdisc", "add", "dev", interface, "root", "tbf", "rate", rate,
+                 "burst", burst, "limit", "100m")
+        try:
+            yield
+        finally:
+            self.run("tc", "qdisc", "del", "dev", interface, "root")
 
     def disable_ipv6(self) -> None:
         """Keeps the kernel from sending anything by itself on the interfaces of a router."""
