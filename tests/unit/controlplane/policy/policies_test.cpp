@@ -71,9 +71,7 @@ TEST_F(policies, there_are_none_at_first) {
 }
 
 TEST_F(policies, come_with_the_start_or_a_reload_and_go) {
-    auto built = build_policies(source({{"p", "cat"}}));
-    ASSERT_TRUE(built.has_value());
-    all.replace(*built);
+    all.replace(build_policies(source({{"p", "cat"}})).value());
     EXPECT_TRUE(all.turn());
     EXPECT_EQ(all.current()->rule_count(), 1U);
     EXPECT_TRUE(reload({{"p", "cat"}, {"q", "dog"}}));
