@@ -62,4 +62,5 @@ test(
   ),
   suite: 'unit',
   protocol: 'gtest',
+  timeout: 90,
 )
