@@ -104,6 +104,23 @@ const routing::WireHeader* FrameIo::message_of(unsigned worker,
     return header;
 }
 
+void FrameIo::offer_to_hold(unsigned worker,
+                            const Punted& punted,
+                            std::uint64_t now_ms,
+                            const Keeper& keep) {
+    routing::FrameView view;
+    const routing::WireHeader* const header = message_of(worker, punted, view);
+    if (header == nullptr) {
+        return;
+    }
+    HeldFrame held = held_frame(punted.frame, punted.ingress, now_ms);
+    held.adjacency = punted.adjacency;
+    held.lifetime_ms = header->lifetime_ms;
+    if (const Drop why = keep(held, header->destination); why != Drop::none) {
+        drop_answered(punted.frame, punted.ingress, why, now_ms);
+    }
+}
+
 void FrameIo::finish(const Punted& punted, Drop why) {
     if (why != Drop::none) {
         drop(punted.frame, punted.ingress, why);

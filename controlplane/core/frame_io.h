@@ -71,6 +71,15 @@ class FrameIo final : public Module {
                                                         const dataplane::Punted& punted,
                                                         routing::FrameView& view);
 
+    // Decides whether a message may wait. none: it keeps the frame; otherwise the drop reason.
+    using Keeper =
+        std::function<routing::Drop(const HeldFrame& frame, const routing::AgentId& destination)>;
+    // Offers a frame of PuntClass::hold to `keep`. A refused one is dropped, with an error reply.
+    void offer_to_hold(unsigned worker,
+                       const dataplane::Punted& punted,
+                       std::uint64_t now_ms,
+                       const Keeper& keep);
+
     // Counts a frame that was answered or learnt from.
     void note_consumed(std::uint16_t ingress) { ++counters_[ingress].consumed; }
 

@@ -71,7 +71,13 @@ NeighboursModule::NeighboursModule(const Parts& parts)
     parts.io.receive(
         dataplane::PuntClass::hold,
         [this](unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms) {
-            serve_hold(worker, punted, now_ms);
+            parts_.io.offer_to_hold(
+                worker,
+                punted,
+                now_ms,
+                [this, now_ms](const HeldFrame& frame, const routing::AgentId&) {
+                    return hold(frame, now_ms);
+                });
             return true;
         });
 }
@@ -139,24 +145,13 @@ void NeighboursModule::serve_neighbour(const dataplane::Punted& punted, std::uin
 }
 
 // Holds a frame whose next hop has no MAC address yet.
-void NeighboursModule::serve_hold(unsigned worker,
-                                  const dataplane::Punted& punted,
-                                  std::uint64_t now_ms) {
-    routing::FrameView view;
-    const routing::WireHeader* const header = parts_.io.message_of(worker, punted, view);
-    if (header == nullptr) {
-        return;
-    }
-    HeldFrame held = held_frame(punted.frame, punted.ingress, now_ms);
-    held.adjacency = punted.adjacency;
-    held.lifetime_ms = header->lifetime_ms;
-    const Drop why =
-        parts_.io.has_room_to_hold(held.ingress) ? neighbours_.hold(held, now_ms) : Drop::hold_full;
+Drop NeighboursModule::hold(const HeldFrame& frame, std::uint64_t now_ms) {
+    const Drop why = parts_.io.has_room_to_hold(frame.ingress) ? neighbours_.hold(frame, now_ms)
+                                                               : Drop::hold_full;
     if (why == Drop::none) {
-        parts_.io.note_held(held.ingress);
-    } else {
-        parts_.io.drop_answered(punted.frame, punted.ingress, why, now_ms);
+        parts_.io.note_held(frame.ingress);
     }
+    return why;
 }
 
 void NeighboursModule::serve_neighbour_output(std::uint64_t now_ms) {

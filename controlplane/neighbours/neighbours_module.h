@@ -70,7 +70,7 @@ class NeighboursModule final : public Module {
   private:
     void follow_port(std::uint16_t port, PortChange change, std::uint64_t now_ms);
     void serve_neighbour(const dataplane::Punted& punted, std::uint64_t now_ms);
-    void serve_hold(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms);
+    [[nodiscard]] routing::Drop hold(const HeldFrame& frame, std::uint64_t now_ms);
     void serve_neighbour_output(std::uint64_t now_ms);
 
     Parts parts_;

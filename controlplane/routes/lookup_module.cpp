@@ -136,7 +136,13 @@ LookupModule::LookupModule(const Parts& parts)
             if (punted.adjacency != routing::kNoAdjacency) {
                 return false;
             }
-            serve_hold(worker, punted, now_ms);
+            parts_.io.offer_to_hold(
+                worker,
+                punted,
+                now_ms,
+                [this, now_ms](const HeldFrame& frame, const routing::AgentId& agent) {
+                    return hold_for_route(agent, frame, now_ms);
+                });
             return true;
         });
     auto expected = read_warm_list(warm_path(parts.config));
@@ -188,21 +194,6 @@ void LookupModule::stop() {
 }
 
 // Holds a frame whose agent is unknown here.
-void LookupModule::serve_hold(unsigned worker,
-                              const dataplane::Punted& punted,
-                              std::uint64_t now_ms) {
-    routing::FrameView view;
-    const routing::WireHeader* const header = parts_.io.message_of(worker, punted, view);
-    if (header == nullptr) {
-        return;
-    }
-    HeldFrame held = held_frame(punted.frame, punted.ingress, now_ms);
-    held.lifetime_ms = header->lifetime_ms;
-    if (const Drop why = hold_for_route(header->destination, held, now_ms); why != Drop::none) {
-        parts_.io.drop_answered(punted.frame, punted.ingress, why, now_ms);
-    }
-}
-
 Drop LookupModule::hold_for_route(const routing::AgentId& agent,
                                   const HeldFrame& frame,
                                   std::uint64_t now_ms) {

@@ -79,7 +79,6 @@ class LookupModule final : public Module {
     [[nodiscard]] Outcome rekey();
 
   private:
-    void serve_hold(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms);
     [[nodiscard]] routing::Drop hold_for_route(const routing::AgentId& agent,
                                                const HeldFrame& frame,
                                                std::uint64_t now_ms);
