@@ -92,13 +92,12 @@ bool Ports::poll(Phase phase, std::uint64_t now_ms) {
     return false;
 }
 
-// Replaces the whole state, so modules that contribute come after this one.
 void Ports::contribute(dataplane::ForwardingState& state) const {
     std::vector<PortStatus> statuses;
     for (const PortSlot& slot : ports_) {
         statuses.emplace_back(status_of(*slot.device)).up = slot.up;
     }
-    state = configured_state(parts_.config, statuses);
+    write_configured(state, parts_.config, statuses);
 }
 
 void Ports::add_names(ValueKind kind, std::vector<std::string>& names) const {

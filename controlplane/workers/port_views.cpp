@@ -56,13 +56,19 @@ PortStatus status_of(const dataplane::Port& port) {
 dataplane::ForwardingState configured_state(const Config& config,
                                             std::span<const PortStatus> ports) {
     dataplane::ForwardingState forwarding;
+    write_configured(forwarding, config, ports);
+    return forwarding;
+}
+
+void write_configured(dataplane::ForwardingState& forwarding,
+                      const Config& config,
+                      std::span<const PortStatus> ports) {
     forwarding.local_first = config.capabilities.local_first;
     forwarding.fan_out_max = config.capabilities.fan_out_max;
     forwarding.ports.reserve(ports.size());
     for (std::size_t i = 0; i < ports.size(); ++i) {
         forwarding.ports.push_back(view_of(config.ports[i], config.dataplane, ports[i]));
     }
-    return forwarding;
 }
 
 }  // namespace posthaste::controlplane

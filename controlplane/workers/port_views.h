@@ -32,4 +32,9 @@ struct PortStatus {
 [[nodiscard]] dataplane::ForwardingState configured_state(const Config& config,
                                                           std::span<const PortStatus> ports);
 
+// The same into a state without ports. Its other members stay.
+void write_configured(dataplane::ForwardingState& forwarding,
+                      const Config& config,
+                      std::span<const PortStatus> ports);
+
 }  // namespace posthaste::controlplane
