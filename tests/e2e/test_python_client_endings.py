@@ -192,3 +192,17 @@ def test_an_asyncio_agent_says_what_did_not_arrive_but_hides_no_exception(hosts:
                     await agent.close()
         say(outcome(asyncio.run, main(None)), outcome(asyncio.run, main(posthaste.Failed())))
         """, stderr=subprocess.DEVNULL).lines() == ["Undelivered Failed"]
+
+
+def test_a_caller_that_closes_at_once_reports_its_last_answer(hosts: TwoHosts) -> None:
+    assert Program(hosts, "a", """
+        import logging
+        posthaste.receiving.REPORT_WAIT = 60  # so that only close() can send the report in time
+        logging.getLogger("posthaste").addHandler(logging.StreamHandler(sys.stdout))
+        async def main():
+            async with posthaste.Agent(ROUTER) as provider:
+                provider.serve(provider.id, lambda message: b"done")
+                async with posthaste.Agent(ROUTER) as caller:
+                    say((await caller.request(provider.id)).data)
+        asyncio.run(main())
+        """).lines() == ["b'done'"]

@@ -343,7 +343,7 @@ class Base:
     def _deregister(self, done: Done) -> None:
         self._when(("closed",), done)
         with self.line as (core, now):
-            core.registration.end(now)
+            core.end(now)
 
     def _end_closing(self) -> None:
         """Ends the calls that still wait, also if close() was interrupted."""
@@ -351,7 +351,7 @@ class Base:
             if self._line is not None:
                 with self._line as (core, now):
                     if core.registration.state not in ("closing", *ENDED):
-                        core.registration.end(now)
+                        core.end(now)
                     core.registration.abandon()
         finally:
             self._hang_up()

@@ -131,6 +131,11 @@ class Core:
         if (request := self.requests.pop(key, None)) is not None:
             self.deliveries.abandon(request.delivery, now)
 
+    def end(self, now: float) -> None:
+        """Deregisters. Reports leave first, or their senders would repeat what has arrived."""
+        self.arrivals.report_all()
+        self.registration.end(now)
+
     def end_requests(self, error: PosthasteError, now: float) -> None:
         """Waits for no answer any more."""
         for key, request in [*self.requests.items()][::-1]:  # so that none is launched first

@@ -319,6 +319,11 @@ class Arrivals:
         for source in [*self.reports]:
             self._send_reports(source)
 
+    def report_all(self) -> None:
+        """Also sends the reports that wait for a reply."""
+        self._report_later(float("inf"))
+        self.flush()
+
     def due(self, now: float) -> float | None:
         """Asks again for what is missing. Returns when to call it next."""
         if not (self.later or self.transfers or self.reports):
