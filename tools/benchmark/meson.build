@@ -64,3 +64,9 @@ executable(
   'message_stream.cpp',
   dependencies: client,
 )
+executable(
+  'client-agents',
+  'client_agents.cpp',
+  dependencies: [client, threads],
+)
+executable('path-relay', 'path_relay.cpp')

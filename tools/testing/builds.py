@@ -99,7 +99,8 @@ PROGRAMS = ("controlplane/posthaste", "tools/posthastectl",
             "tools/client/conformance/client-adapter", "tools/client/examples/example-greeter-c",
             "tools/client/examples/example-hello-c", "tools/client/examples/example-hello-cpp")
 BENCHMARKS = ("tools/benchmark/posthaste-bench", "tools/benchmark/request-timer",
-              "tools/benchmark/message-stream")
+              "tools/benchmark/message-stream", "tools/benchmark/client-agents",
+              "tools/benchmark/path-relay")
 # As users run it, but with assertions: the programs, and tests whose worth grows with their number.
 OPTIMIZED = Build(
     ROOT / "build", "g++", (*UNITY, "-Ddebug=false"),

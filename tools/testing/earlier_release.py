@@ -21,6 +21,9 @@ RELEASE = "d627855319b224d4ead1dff276375c1114cd9ad7"
 PROGRAMS = ("controlplane/posthaste", "tools/posthastectl")
 # The options that compile fastest. What lcores run is optimised all the same.
 QUICK = ("--buildtype=release", "-Doptimization=0", "--unity=on", "--unity-size=40")
+# As Meson compiles the client library in a release.
+LIBRARY_FLAGS = ("-std=c11", "-O3", "-DNDEBUG", "-D_GNU_SOURCE", "-pthread", "-fPIC", "-shared",
+                 "-Wl,-soname,libposthaste.so.1")
 # These would make a kept build depend on who asked for it first.
 COMPILER_VARIABLES = ("CC", "CXX", "CC_LD", "CXX_LD", "CFLAGS", "CXXFLAGS", "CPPFLAGS", "LDFLAGS")
 
@@ -112,6 +115,23 @@ def compile_into(folder: pathlib.Path, name: str, optimized: bool, jobs: int, lo
         (tree / "finished").rename(folder)
     finally:
         shutil.rmtree(tree, ignore_errors=True)
+
+
+def clients_of(folder: pathlib.Path, commit: str = RELEASE) -> pathlib.Path:
+    """Makes an empty folder look like a checkout of a commit with a release build, as far as the
+    client libraries go, and returns it. Compiles for a few seconds."""
+    def run(*command: str | pathlib.Path) -> None:
+        if subprocess.run(command, stdout=2, check=False).returncode != 0:
+            raise BuildFailure(f"{commit[:12]}: failed: {' '.join(map(str, command))}")
+
+    archive, sources = folder / "client.tar", folder / "tools/client/c"
+    library = folder / "build-release/tools/client/c"
+    library.mkdir(parents=True)
+    run("git", "-C", ROOT, "archive", "--output", archive, full_name(commit), "tools/client")
+    run("tar", "--directory", folder, "--extract", "--file", archive)
+    run("cc", *LIBRARY_FLAGS, "-I", sources, "-o", library / "libposthaste.so.1",
+        *sorted(sources.glob("*.c")), "-lcrypto", "-luuid")
+    return folder
 
 
 def main() -> int:

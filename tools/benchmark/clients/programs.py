@@ -1,0 +1,107 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Starts the providers and callers of agents.py and client_agents.cpp, and talks to them."""
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import select
+import subprocess
+import sys
+import time
+from typing import NamedTuple, TypeVar
+
+from lab.laboratory import Laboratory
+from lab.namespaces import Namespace
+
+PYTHON_CLIENTS = ("asyncio", "blocking")
+CLIENTS = (*PYTHON_CLIENTS, "C")
+START_SECONDS = 60.0
+GRACE_SECONDS = 10.0  # beyond the timeout of a request
+FOREVER = 1e6
+AnyProgram = TypeVar("AnyProgram", bound="Program")
+
+
+class Libraries(NamedTuple):
+    """The folders of the Python package and of libposthaste.so."""
+    python: pathlib.Path
+    c: pathlib.Path
+
+    @classmethod
+    def of(cls, checkout: pathlib.Path, build: pathlib.Path | None = None) -> Libraries:
+        build = build or checkout / "build-release"
+        found = cls((checkout / "tools/client").resolve(), (build / "tools/client/c").resolve())
+        for path in (found.python / "posthaste", found.c / "libposthaste.so.1"):
+            if not path.exists():  # the programs would take another one without a word
+                raise FileNotFoundError(f"{path} is missing")
+        return found
+
+
+class Result(NamedTuple):
+    """Of a round of requests."""
+    answered: int
+    failed: int
+    error: str
+    seconds: float
+    median: float  # seconds of an answered request
+
+    def failures(self) -> str:
+        return f"{self.failed} failed: {self.error}" if self.failed else ""
+
+
+class Program:
+    """A provider or a caller that is registered. Leaving `with` kills it."""
+
+    def __init__(self, lab: Laboratory, host: Namespace, libraries: Libraries, client: str,
+                 *words: object) -> None:
+        script = str(pathlib.Path(__file__).with_name("agents.py"))
+        command = ([str(lab.build / "tools/benchmark/client-agents")] if client == "C" else
+                   [sys.executable, "-B", script, client])
+        self.name = f"the {client} program '{words[0]}'"
+        self.process = subprocess.Popen(
+            host.command(*command, *words), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            bufsize=0, start_new_session=True,
+            env={**os.environ, "PYTHONPATH": str(libraries.python),
+                 "LD_LIBRARY_PATH": str(libraries.c)})
+        lab.processes.append(self.process)
+        self._patience = 0.0
+        self.line(START_SECONDS)
+
+    def __enter__(self: AnyProgram) -> AnyProgram:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.process.kill()
+        self.process.communicate()
+
+    def prints_within(self, seconds: float) -> bool:
+        """True at once if it prints a line or ends."""
+        assert self.process.stdout is not None
+        return bool(select.select([self.process.stdout], [], [], seconds)[0])
+
+    def line(self, seconds: float) -> bytes:
+        assert self.process.stdout is not None
+        if not self.prints_within(seconds):
+            raise TimeoutError(f"{self.name} said nothing for {seconds:.0f} s")
+        if not (line := self.process.stdout.readline()):
+            raise RuntimeError(f"{self.name} ended with status {self.process.wait()}")
+        return line
+
+    def cpu_seconds(self) -> float:
+        """Of all its threads, in the kernel too."""
+        return time.clock_gettime(~self.process.pid << 3 | 2)  # as clock_getcpuclockid() makes it
+
+    def begin(self, requests: int, size: int, *, timeout: float, at_once: int = 1,
+              seconds: float = FOREVER) -> None:
+        """Begins a round of a caller. No request is begun after `seconds`."""
+        assert self.process.stdin is not None
+        self.process.stdin.write(f"{requests} {at_once} {size} {seconds} {timeout}\n".encode())
+        self._patience = min(seconds + timeout, requests // at_once * timeout) + GRACE_SECONDS
+
+    def result(self) -> Result:
+        return Result(**json.loads(self.line(self._patience)))
+
+    def ask(self, requests: int, size: int, *, timeout: float, at_once: int = 1,
+            seconds: float = FOREVER) -> Result:
+        self.begin(requests, size, timeout=timeout, at_once=at_once, seconds=seconds)
+        return self.result()
