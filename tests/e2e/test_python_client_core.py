@@ -9,9 +9,9 @@ import pytest
 
 import python_programs  # noqa: F401  (puts the package on the path)
 import posthaste
-from posthaste import receiving
-from posthaste.core import Core
-from posthaste.frame import ACKNOWLEDGE, Frame
+from posthaste import receiving, transfer
+from posthaste.core import Core, Destination
+from posthaste.frame import ACKNOWLEDGE, EXTENDED, Frame
 
 RECEIVER = bytes(15) + b"r"
 STEP = 0.01
@@ -37,7 +37,7 @@ class World:
     def send(self, data: bytes, timeout: float = 30.0) -> Core:
         """An acknowledged message of a new agent."""
         sender = self.add(len(self.cores).to_bytes(16, "little"))
-        sender.send(RECEIVER, data, self.now, done=self.results.append, timeout=timeout)
+        sender.send(Destination(RECEIVER), data, self.now, done=self.results.append, timeout=timeout)
         return sender
 
     def step(self, seconds: float = STEP) -> None:
@@ -58,7 +58,7 @@ class World:
 
 @pytest.fixture(name="world")
 def world_with_little_room(monkeypatch: pytest.MonkeyPatch) -> World:
-    monkeypatch.setattr(receiving, "OPEN_BYTES_MAX", ROOM)
+    monkeypatch.setattr(transfer, "OPEN_BYTES_MAX", ROOM)
     return World()
 
 
@@ -97,13 +97,16 @@ def test_shorter_messages_do_not_starve_a_long_one(world: World) -> None:
 
 
 def test_a_message_costs_the_same_after_many_others() -> None:
-    arrivals = receiving.Arrivals(RECEIVER, lambda _: None, lambda *_: None, lambda *_: 0)
+    core = Core(RECEIVER, 1_472, 1, lambda *_: None, lambda _: None, lambda _: None, lambda *_: 0)
     numbers = itertools.count()
     costs = []
     for _ in range(13):
         start = time.thread_time()
         for number in itertools.islice(numbers, 10_000):
-            arrivals.frame(Frame(RECEIVER, bytes(16), flags=ACKNOWLEDGE, message=number), 0.0)
+            core.datagram(Frame(RECEIVER, bytes(16), flags=ACKNOWLEDGE | EXTENDED,
+                                message=number).encode(), 0.0)
+            core.due(0.0)
+            core.outbox.clear()
         costs.append(time.thread_time() - start)
     assert sorted(costs[7:])[3] < 2 * sorted(costs[:6])[3], costs
 

@@ -81,6 +81,12 @@ ph_address ph_to_any(const char* capability, ph_strategy strategy) {
     return to_capability(capability, (uint8_t)(TO_ANY | strategy << 4));
 }
 
+ph_address ph_to_provider(ph_id provider, const char* capability) {
+    ph_address to = to_capability(capability, TO_AGENT);
+    to.id = provider;
+    return to;
+}
+
 ph_address ph_to_all(const char* capability) {
     return to_capability(capability, TO_ALL);
 }

@@ -55,10 +55,10 @@ static uint64_t work(ph_agent* agent, uint64_t now) {
     if (all_sent(agent)) {
         waiters_wake(agent, FOR_CHANGE);
     }
-    if (on_the_way > ON_THE_WAY_MAX || out->blocked) {
-        atomic_store(&agent->full, true);
-    } else if (on_the_way <= ON_THE_WAY_MAX / 2 && atomic_load(&agent->full)) {
-        atomic_store(&agent->full, false);
+    atomic_store_explicit(
+        &agent->full, on_the_way > ON_THE_WAY_MAX || out->blocked, memory_order_relaxed);
+    if (agent->core->deliveries.has_room || (was_blocked && !out->blocked)) {
+        agent->core->deliveries.has_room = false;
         waiters_wake(agent, FOR_ROOM);
     }
     return earlier(due, waiters_due(agent, now));
@@ -101,20 +101,38 @@ ph_error unstage(ph_agent* agent) {
     return error;
 }
 
+/* For how long a datagram has been in the socket, by the time that the kernel has noted. */
+static uint64_t waited(const struct msghdr* message, uint64_t real_now) {
+    const struct cmsghdr* const noted = CMSG_FIRSTHDR(message);
+    struct timeval at;
+    if (noted == NULL || noted->cmsg_level != SOL_SOCKET || noted->cmsg_type != SCM_TIMESTAMP) {
+        return 0;
+    }
+    memcpy(&at, CMSG_DATA(noted), sizeof at);
+    return real_now - earlier(real_now, (uint64_t)at.tv_sec * 1000000 + (uint64_t)at.tv_usec);
+}
+
 static void receive_all(ph_agent* agent, int socket) {
     uint8_t(*const buffer)[DATAGRAM_MAX] = agent->buffer;
     struct mmsghdr message[BATCH];
     struct iovec part[BATCH];
+    _Alignas(struct cmsghdr) uint8_t control[BATCH][CMSG_SPACE(sizeof(struct timeval))];
+    const bool stale = now_us() > agent->empty_at + STALE_MS * MS;
     for (unsigned i = 0; i < BATCH; ++i) {
         part[i] = (struct iovec){buffer[i], DATAGRAM_MAX};
-        message[i] = (struct mmsghdr){.msg_hdr = {.msg_iov = &part[i], .msg_iovlen = 1}};
+        message[i] = (struct mmsghdr){.msg_hdr = {.msg_iov = &part[i],
+                                                  .msg_iovlen = 1,
+                                                  .msg_control = stale ? control[i] : NULL,
+                                                  .msg_controllen = stale ? sizeof *control : 0}};
     }
     const int count = recvmmsg(socket, message, BATCH, MSG_DONTWAIT, NULL);
     pthread_mutex_lock(&agent->lock);
-    const uint64_t now = now_us();
+    const uint64_t now = now_us(), real_now = stale ? clock_us(CLOCK_REALTIME) : 0;
     for (int i = 0; i < count; ++i) {
-        ph_core_input(agent->core, buffer[i], message[i].msg_len, now);
+        const uint64_t late = earlier(waited(&message[i].msg_hdr, real_now), now - agent->empty_at);
+        ph_core_input_late(agent->core, buffer[i], message[i].msg_len, now - late, now);
     }
+    agent->empty_at = count < BATCH ? now : agent->empty_at;
     settle(agent, now);
     pthread_mutex_unlock(&agent->lock);
 }

@@ -16,10 +16,10 @@ enum {
     ADDRESSES_MAX = 8, /* of one name */
     BATCH = 64,        /* datagrams of one system call */
     DATAGRAM_MAX = 9216,
-    ON_THE_WAY_MAX = 4 << 20, /* bytes; then ph_send() waits until half has arrived */
-    SOCKET_BYTES = 4 << 20,   /* asked for; the system may grant less */
+    SOCKET_BYTES = 4 << 20, /* asked for; the system may grant less */
     STAGE_BYTES = 16 << 10,
     STAGE_US = 200, /* a message that follows another one sooner waits for others */
+    STALE_MS = 50,  /* since the socket was empty; then a request's deadline may be near */
     OPEN_MS = 10000,
     ADDRESS_MS = 1250, /* a silent router is left after 1 s */
     SILENCE_MS =
@@ -118,6 +118,7 @@ struct ph_agent {
     bool forked; /* this is the copy in a child: it has no thread, and its locks may be held */
     bool interruptible;
     uint8_t (*buffer)[DATAGRAM_MAX]; /* the thread's, for one batch */
+    uint64_t empty_at;               /* when it last found no more datagrams */
     struct sockets sockets;
     int wake;  /* for the thread */
     int ready; /* readable while messages wait */
@@ -133,6 +134,7 @@ struct ph_agent {
     struct stored_list inbox; /* messages for the program */
     pthread_mutex_t taking;   /* of `taken`, so that receiving threads seldom take the other lock */
     struct stored_list taken; /* from the inbox, all at once */
+    size_t taken_bytes;       /* of messages from there, that the core still counts */
     struct waiter* waiters;
     struct observer observer;
     uint64_t alarm_at; /* no waiter has an earlier deadline */
@@ -142,10 +144,14 @@ struct ph_agent {
     bool closing;   /* the thread ends */
 };
 
-static inline uint64_t now_us(void) {
+static inline uint64_t clock_us(clockid_t clock) {
     struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
+    clock_gettime(clock, &now);
     return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
+static inline uint64_t now_us(void) {
+    return clock_us(CLOCK_MONOTONIC);
 }
 
 static inline struct timespec time_of(uint64_t us) {
@@ -207,6 +213,8 @@ void sockets_send(ph_agent* agent);
 void waiter_add(ph_agent* agent, struct waiter* waiter);
 /* Gives up the lock until the waiter is woken. False: a signal came first. */
 bool waiter_sleep(struct waiter* waiter);
+/* For one that has been added, and will not sleep. */
+void waiter_remove(struct waiter* waiter);
 /* Both of these. PH_OK: look again whether the wait is over. PH_NO_ANSWER: the deadline has passed.
  * Or PH_INTERRUPTED. */
 ph_error await(ph_agent* agent, enum topic topic, uint64_t deadline);
@@ -231,6 +239,15 @@ void observer_tell(ph_agent* agent);
 void observer_join(ph_agent* agent);
 
 /* --- agent_messages.c --- */
+static inline bool is_open(ph_agent* agent) {
+    return !atomic_load(&agent->ended) && !atomic_load(&agent->ending);
+}
+
+/* Why a request cannot be made. Else it sends the messages that must leave before it. */
+ph_error prepare_request(ph_agent* agent,
+                         const ph_address* to,
+                         size_t bytes,
+                         const ph_context* context);
 /* With the lock. The core ends each request in time. The ticket 0 means that memory is short. */
 ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_message** answer);
 /* Answers the requests that the program has not received with an error. */

@@ -9,7 +9,7 @@
 struct losses {
     size_t count;
     ph_error error;
-    struct delivery* kept; /* those that failed while the agent ended */
+    struct link kept; /* those that failed while the agent ended */
 };
 
 /* From now on the agent takes no messages, from the program or from others. */
@@ -26,17 +26,20 @@ static void begin_to_end(ph_agent* agent) {
 }
 
 /* Gives up what is still on its way, and begins to deregister. With the lock. */
-static struct losses give_up(ph_agent* agent) {
+static void give_up(ph_agent* agent, struct losses* losses) {
     struct deliveries* const all = &agent->core->deliveries;
     const uint64_t now = now_us();
+    requests_cancel(agent->core, now);
     core_ended(agent->core);
-    const struct losses losses = {all->lost, all->lost_error, all->failed};
-    all->failed = NULL;
+    *losses = (struct losses){.count = all->lost, .error = all->lost_error};
+    list_clear(&losses->kept);
+    for (struct link* at; (at = list_take(&all->failed)) != NULL;) {
+        list_prepend(&losses->kept, at); /* they have ended from the last to the first */
+    }
     all->lost = 0;
     all->lost_error = PH_OK;
     ph_core_end(agent->core, now);
     settle(agent, now);
-    return losses;
 }
 
 static void await_deregistration(ph_agent* agent, uint64_t deadline) {
@@ -58,13 +61,13 @@ static void tell_each(const struct delivery* delivery, ph_undelivered* undeliver
     }
 }
 
-static void tell_and_free(struct delivery* first, ph_undelivered* undelivered, void* context) {
-    for (struct delivery* next = NULL; first != NULL; first = next) {
-        next = first->next;
+static void tell_and_free(struct link* kept, ph_undelivered* undelivered, void* context) {
+    for (struct link* at; (at = list_take(kept)) != NULL;) {
+        struct delivery* const delivery = OWNER(at, struct delivery, in_core);
         if (undelivered != NULL) {
-            tell_each(first, undelivered, context);
+            tell_each(delivery, undelivered, context);
         }
-        free(first);
+        delivery_delete(delivery);
     }
 }
 
@@ -79,10 +82,11 @@ ph_error ph_finish(ph_agent* agent, int timeout_ms, ph_undelivered* undelivered,
     while (waited == PH_OK && !all_sent(agent)) {
         waited = await(agent, FOR_CHANGE, deadline);
     }
-    const struct losses losses = give_up(agent);
+    struct losses losses;
+    give_up(agent, &losses);
     await_deregistration(agent, waited == PH_OK ? deadline : 0);
     pthread_mutex_unlock(&agent->lock);
-    tell_and_free(losses.kept, undelivered, context);
+    tell_and_free(&losses.kept, undelivered, context);
     if (waited == PH_INTERRUPTED) {
         errno = EINTR;
         return waited;
@@ -120,11 +124,12 @@ void ph_end(ph_agent* agent) {
             deadline = deadline_in(SILENCE_MS);
         }
     }
-    const struct losses losses = give_up(agent);
+    struct losses losses;
+    give_up(agent, &losses);
     await_deregistration(agent, NEVER);
     if (losses.count != 0) {
         say_losses(&agent->core->identity, &losses);
     }
     pthread_mutex_unlock(&agent->lock);
-    tell_and_free(losses.kept, NULL, NULL);
+    tell_and_free(&losses.kept, NULL, NULL);
 }

@@ -1,28 +1,45 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How the threads of a program send and receive messages through an agent with a socket. */
 #include <errno.h>
+#include <limits.h>
 
 #include "agent.h"
 
-static bool is_open(ph_agent* agent) {
-    return !atomic_load(&agent->ended) && !atomic_load(&agent->ending);
+enum { TAKEN_BYTES_MAX = 256 << 10 }; /* then the core learns of the room */
+
+static bool has_room(ph_core* core, const ph_address* to) {
+    const struct path* const path = path_find(core, &to->id);
+    return !core->out.blocked && core->deliveries.bytes <= ALL_ON_THE_WAY_MAX &&
+           (path == NULL || path->bytes <= ON_THE_WAY_MAX);
 }
 
 /* Waits while very much is on its way. Without any lock, so that all else goes on. Returns why no
  * message can be sent. */
-static ph_error await_room(ph_agent* agent) {
+static ph_error await_room(ph_agent* agent, const ph_address* to) {
     if (agent->forked) {
         return PH_FORKED;
     }
     ph_error error = PH_OK;
-    if (atomic_load(&agent->full)) {
+    if (atomic_load_explicit(&agent->full, memory_order_relaxed)) {
         pthread_mutex_lock(&agent->lock);
-        while (error == PH_OK && atomic_load(&agent->full) && is_open(agent)) {
+        while (error == PH_OK && !has_room(agent->core, to) && is_open(agent)) {
             error = await(agent, FOR_ROOM, NEVER);
         }
         pthread_mutex_unlock(&agent->lock);
     }
     return is_open(agent) ? error : PH_CLOSED;
+}
+
+ph_error prepare_request(ph_agent* agent,
+                         const ph_address* to,
+                         size_t bytes,
+                         const ph_context* context) {
+    const ph_error error = agent->forked ? PH_FORKED : request_error(to, bytes, context);
+    if (error != PH_OK || !is_open(agent)) {
+        return error != PH_OK ? error : PH_CLOSED;
+    }
+    unstage_all(agent);
+    return PH_OK;
 }
 
 ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_message** answer) {
@@ -71,26 +88,16 @@ ph_error ph_request_in(ph_agent* agent,
                        int timeout_ms,
                        ph_message** answer) {
     *answer = NULL;
-    if (agent->forked) {
-        return PH_FORKED;
+    ph_error error = prepare_request(agent, &to, bytes, context);
+    if (error != PH_OK) {
+        return error;
     }
-    struct trace trace;
-    if (!trace_from_text(&trace, context != NULL ? context->traceparent : NULL)) {
-        return PH_INVALID;
-    }
-    if (message_error(&to, bytes) != PH_OK || to.addressing == TO_ALL) {
-        return to.addressing == TO_ALL ? PH_INVALID : message_error(&to, bytes);
-    }
-    if (!is_open(agent)) {
-        return PH_CLOSED;
-    }
-    unstage_all(agent);
     const uint64_t timeout = timeout_of(timeout_ms);
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
     const uint64_t ticket =
         ph_core_request_in(agent->core, &to, data, bytes, context, timeout, now);
-    const ph_error error = await_answer(agent, ticket, now, answer);
+    error = await_answer(agent, ticket, now, answer);
     pthread_mutex_unlock(&agent->lock);
     return error;
 }
@@ -107,9 +114,9 @@ static bool put_on_stage(
     struct stage* stage, const ph_address* to, const void* data, size_t bytes, ph_flags flags) {
     const uint32_t length = (uint32_t)bytes;
     /* What may be refused goes to the core at once. */
-    if (to->addressing != TO_AGENT || bytes > STAGE_BYTES / 8 ||
-        stage->used + sizeof length + bytes > STAGE_BYTES || flags != stage->flags ||
-        !same_id(&to->id, &stage->to.id)) {
+    if (to->addressing != TO_AGENT || is_for_offer(to) || is_for_offer(&stage->to) ||
+        bytes > STAGE_BYTES / 8 || stage->used + sizeof length + bytes > STAGE_BYTES ||
+        flags != stage->flags || !same_id(&to->id, &stage->to.id)) {
         return false;
     }
     memcpy(stage->bytes + stage->used, &length, sizeof length);
@@ -122,7 +129,7 @@ static bool put_on_stage(
 
 ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes, ph_flags flags) {
     struct stage* const stage = &agent->stage;
-    ph_error error = await_room(agent);
+    ph_error error = await_room(agent, &to);
     if (error != PH_OK) {
         return error;
     }
@@ -166,7 +173,7 @@ ph_error ph_send_in(ph_agent* agent,
                     size_t bytes,
                     const ph_context* context,
                     ph_flags flags) {
-    ph_error error = await_room(agent);
+    ph_error error = await_room(agent, &to);
     if (error != PH_OK) {
         return error;
     }
@@ -196,27 +203,46 @@ ph_error ph_flush(ph_agent* agent, int timeout_ms) {
     return error != PH_OK ? error : waited;
 }
 
-/* A message that has come. */
-static ph_message* take(ph_agent* agent) {
+static ph_message* take_any(ph_agent* agent) {
     pthread_mutex_lock(&agent->taking);
     if (agent->taken.first == NULL) {
         pthread_mutex_lock(&agent->lock);
         stored_append(&agent->taken, &agent->inbox);
-        agent->core->inbox_bytes = 0;
         atomic_store(&agent->has_taken, agent->taken.first != NULL);
         pthread_mutex_unlock(&agent->lock);
     }
     ph_message* const message = stored_take(&agent->taken);
-    if (message != NULL && agent->taken.first == NULL) {
-        atomic_store(&agent->has_taken, false);
+    agent->taken_bytes += message != NULL ? inbox_room(message) : 0;
+    if (message != NULL && (agent->taken.first == NULL || agent->taken_bytes >= TAKEN_BYTES_MAX)) {
+        atomic_store(&agent->has_taken, agent->taken.first != NULL);
         pthread_mutex_lock(&agent->lock);
-        if (agent->inbox.first == NULL) {
+        agent->core->inbox_bytes -= agent->taken_bytes;
+        agent->taken_bytes = 0;
+        if (agent->taken.first == NULL && agent->inbox.first == NULL) {
             clear_fd(agent->ready);
         }
         pthread_mutex_unlock(&agent->lock);
     }
     pthread_mutex_unlock(&agent->taking);
     return message;
+}
+
+/* A message that has come, and that its sender has not given up. */
+static ph_message* take(ph_agent* agent) {
+    ph_message* message;
+    while ((message = take_any(agent)) != NULL && ph_remaining_ms(message) == 0) {
+        ph_free(message);
+    }
+    return message;
+}
+
+int ph_remaining_ms(const ph_message* request) {
+    const uint64_t deadline = ph_core_deadline(request);
+    if (deadline == NEVER) {
+        return -1;
+    }
+    const uint64_t now = now_us();
+    return deadline > now ? (int)earlier((deadline - now + MS - 1) / MS, INT_MAX) : 0;
 }
 
 ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
@@ -243,26 +269,40 @@ ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
     return message;
 }
 
-static ph_error answer(
-    ph_agent* agent, const ph_message* request, const void* data, size_t bytes, bool failed) {
+static ph_error answer(ph_agent* agent,
+                       const ph_message* request,
+                       const void* data,
+                       size_t bytes,
+                       const ph_header* headers,
+                       bool failed) {
     if (agent->forked) {
         return PH_FORKED;
     }
     unstage_all(agent);
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
-    const ph_error error = ph_core_reply(agent->core, request, data, bytes, failed, now);
+    const ph_error error =
+        failed ? ph_core_reply(agent->core, request, data, bytes, true, now)
+               : ph_core_reply_with(agent->core, request, data, bytes, headers, now);
     settle(agent, now);
     pthread_mutex_unlock(&agent->lock);
     return error;
 }
 
 ph_error ph_reply(ph_agent* agent, const ph_message* request, const void* data, size_t bytes) {
-    return answer(agent, request, data, bytes, false);
+    return answer(agent, request, data, bytes, NULL, false);
+}
+
+ph_error ph_reply_with(ph_agent* agent,
+                       const ph_message* request,
+                       const void* data,
+                       size_t bytes,
+                       const ph_header* headers) {
+    return answer(agent, request, data, bytes, headers, false);
 }
 
 ph_error ph_fail(ph_agent* agent, const ph_message* request, const char* reason) {
-    return answer(agent, request, reason, strlen(reason), true);
+    return answer(agent, request, reason, strlen(reason), NULL, true);
 }
 
 static void refuse_requests_in(ph_core* core, struct stored_list* list, uint64_t now) {

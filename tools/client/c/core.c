@@ -20,6 +20,10 @@ uint64_t random_id(ph_core* core) {
     return core->random[--core->random_left];
 }
 
+uint64_t jitter(ph_core* core, uint64_t time) {
+    return time - time * (random_id(core) % 256) / 1024;
+}
+
 static bool set_options(ph_core* core, const ph_options* options) {
     struct registration* const r = &core->registration;
     if (options->name != NULL && (r->name = strdup(options->name)) == NULL) {
@@ -48,8 +52,14 @@ ph_core* ph_core_new_as(const ph_options* options,
     core->id = options->id;
     core->own = random_id(core);
     core->number = random_id(core);
-    core->peers.seed = random_id(core);
-    core->deliveries.check_at = core->arrivals.check_at = core->requests_check_at = NEVER;
+    core->seed = random_id(core);
+    core->incarnation = (uint32_t)(random_id(core) % UINT32_MAX) + 1;
+    core->now = now;
+    core->registration.last_round_trip = NEVER;
+    list_clear(&core->searches);
+    list_clear(&core->stream_list);
+    paths_open(&core->deliveries);
+    arrivals_open(&core->arrivals);
     core->deliveries.datagram_bytes = mtu - IP_UDP;
     core->registration.routers = routers != 0 ? routers : 1;
     core->registration.conversation = random_id(core);
@@ -64,9 +74,9 @@ ph_core* ph_core_new_as(const ph_options* options,
 
 void ph_core_delete(ph_core* core) {
     core_ended(core);
-    free(core->deliveries.table);
-    arrivals_delete(core);
-    peers_delete(&core->peers);
+    deliveries_close(core);
+    arrivals_close(core);
+    streams_close(core);
     ph_event event;
     while (ph_core_event(core, &event)) {
         ph_free(event.message);
@@ -80,8 +90,8 @@ void ph_core_delete(ph_core* core) {
 
 void core_ended(ph_core* core) {
     core->ended = true;
-    peers_flush(core, 0); /* so that packed messages fail like the others */
-    requests_due(core, NEVER);
+    packs_due(core, NEVER, core->now); /* so that packed messages fail like the others */
+    reports_flush(core, core->now);
     deliveries_end(core);
     queries_due(core, NEVER);
     offers_settled(core, PH_CLOSED);
@@ -127,11 +137,15 @@ bool core_event(ph_core* core, const ph_event* event) {
 bool ph_core_event(ph_core* core, ph_event* event) {
     struct queued* const queued = core->first_event;
     if (queued == NULL) {
-        *event = (ph_event){.kind = PH_MESSAGE, .message = stored_take(&core->messages)};
-        if (event->message != NULL) {
+        *event = (ph_event){.kind = PH_MESSAGE};
+        while ((event->message = stored_take(&core->messages)) != NULL) {
             core->inbox_bytes -= inbox_room(event->message);
+            if (ph_core_deadline(event->message) > core->now) {
+                return true;
+            }
+            ph_free(event->message);
         }
-        return event->message != NULL;
+        return false;
     }
     core->first_event = queued->next;
     *event = queued->event;
@@ -144,6 +158,8 @@ struct block* block_new(unsigned messages, size_t bytes) {
     if (block != NULL) {
         atomic_init(&block->messages, messages);
         block->tally = NULL;
+        block->job = NULL;
+        block->header_bytes = 0;
         block->capability[0] = 0;
     }
     return block;
@@ -178,15 +194,12 @@ ph_message* message_in(struct block* block,
     return &stored->message;
 }
 
-static struct stored* stored_of(ph_message* message) {
-    return (struct stored*)((char*)message - offsetof(struct stored, message));
-}
-
 void ph_free(ph_message* message) {
     if (message != NULL) {
-        struct block* const block = stored_of(message)->block;
+        struct block* const block = block_of(message);
         if (atomic_fetch_sub_explicit(&block->messages, 1, memory_order_acq_rel) == 1) {
             tally_release(block->tally);
+            job_release(block->job);
             free(block);
         }
     }
@@ -197,7 +210,7 @@ bool ph_wants_reply(const ph_message* message) {
 }
 
 const char* ph_capability(const ph_message* message) {
-    return stored_of((ph_message*)message)->block->capability;
+    return block_of(message)->capability;
 }
 
 ph_error message_error(const ph_address* to, size_t bytes) {
@@ -209,27 +222,33 @@ ph_error message_error(const ph_address* to, size_t bytes) {
     return bytes > MESSAGE_MAX ? PH_TOO_LARGE : PH_OK;
 }
 
-void message_arrived(ph_core* core, ph_message* message, uint64_t now) {
-    if (request_answered(core, message, now)) {
-        return;
-    }
-    if (is_answer(message->performative)) {
-        ph_free(message); /* the request waits no longer */
-        return;
-    }
-    struct stored* const stored = stored_of(message);
-    if (ph_wants_reply(message) && stored->block->tally == NULL) {
-        stored->block->tally = core->offers.requests;
-        atomic_fetch_add_explicit(&core->offers.requests->holders, 1, memory_order_relaxed);
-    }
-    core->inbox_bytes += inbox_room(message);
-    stored_append(&core->messages, &(struct stored_list){stored, stored});
-}
-
 /* --- datagrams and time --- */
 
 bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t now) {
+    return ph_core_input_late(core, datagram, bytes, now, now);
+}
+
+static void take_message(ph_core* core, const struct frame* frame, uint64_t came_at, uint64_t now) {
+    struct path* const peer = path_get(core, &frame->from);
+    if (peer == NULL) {
+        return;
+    }
+    peer->basic = (frame->flags & EXTENDED) == 0;
+    peer->incarnation = peer->basic ? 0 : peer->incarnation;
+    peer->gone = false;
+    peer->unpacks |= !peer->basic || ((frame->flags & (PACKED | ACKNOWLEDGE | REPORT)) != 0 &&
+                                      same_id(&frame->to, &core->id));
+    if ((frame->flags & REPORT) != 0) {
+        reports_frame(core, frame, peer, now);
+    } else {
+        arrivals_frame(core, frame, came_at, now);
+    }
+}
+
+bool ph_core_input_late(
+    ph_core* core, const void* datagram, size_t bytes, uint64_t came_at, uint64_t now) {
     struct frame frame;
+    core->now = now;
     if (!frame_read(&frame, datagram, bytes)) {
         return false;
     }
@@ -239,7 +258,7 @@ bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t n
             return true;
         }
         if (frame.type != TYPE_ACK && frame.type != TYPE_ERROR && frame.type != TYPE_COOKIE) {
-            return false;
+            return frame.type == TYPE_QUERY_REPLY; /* its query has ended */
         }
         if (frame.type == TYPE_ERROR && frame.performative == PH_CONFLICT &&
             same_id(&frame.to, &core->id)) {
@@ -247,40 +266,30 @@ bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t n
         } else if (frame.conversation == core->registration.conversation) {
             registration_answer(core, &frame, now);
         } else if (frame.type == TYPE_ERROR) {
-            deliveries_refused(core, &frame, now);
+            errors_frame(core, &frame, now);
             if (frame.performative == PH_UNAUTHORISED) { /* perhaps the router has started anew */
                 registration_check(core, now);
             }
         }
         return true;
     }
-    if (same_id(&frame.to, &core->id) && (frame.flags & (PACKED | ACKNOWLEDGE | REPORT)) != 0) {
-        struct peer* const peer = peer_get(&core->peers, &frame.from);
-        if (peer != NULL) {
-            peer->unpacks = true;
-        }
-    }
-    if ((frame.flags & REPORT) != 0) {
-        deliveries_reports(core, &frame, now);
-    } else {
-        arrivals_frame(core, &frame, now);
-    }
+    take_message(core, &frame, came_at, now);
     return true;
 }
 
 uint64_t ph_core_due(ph_core* core, uint64_t now) {
-    /* The others may start deliveries, and arrivals may leave reports to peers. */
-    const uint64_t due[] = {registration_due(core, now),
-                            requests_due(core, now),
-                            queries_due(core, now),
-                            arrivals_due(core, now),
-                            peers_due(core, now),
-                            deliveries_due(core, now)};
-    uint64_t next = NEVER;
-    for (unsigned i = 0; i < sizeof due / sizeof *due; ++i) {
-        next = due[i] < next ? due[i] : next;
-    }
-    return next;
+    core->now = now;
+    uint64_t next = earlier(registration_due(core, now), packs_due(core, now, now));
+    next = earlier(next, arrivals_due(core, now));
+    queries_due(core, now); /* those that end may start probes, and deliveries may start queries */
+    next = earlier(next, deliveries_due(core, now));
+    searches_due(core, now);
+    return earlier(next, queries_due(core, now));
+}
+
+bool ph_may_have_arrived(ph_error error) {
+    return error == PH_OK || error == PH_NO_ANSWER || error == PH_FAILED || error == PH_CLOSED ||
+           error == PH_INTERRUPTED || error == PH_GONE || error == PH_PENDING;
 }
 
 const char* ph_error_text(ph_error error) {
@@ -309,7 +318,12 @@ const char* ph_error_text(ph_error error) {
         "id in use",
         "the key file, the secret file or the id cannot be used",
         "interrupted by a signal",
-        "the agent belongs to the parent process; open one after fork"};
+        "the agent belongs to the parent process; open one after fork",
+        "the destination has ended or restarted; the message may have arrived",
+        "the router of the destination cannot be reached",
+        "the provider's client is too old for this",
+        "the caller waits no longer",
+        "nothing has come yet"};
     if ((unsigned)error < sizeof kCodes / sizeof *kCodes) {
         return kCodes[error];
     }

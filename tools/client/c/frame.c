@@ -24,6 +24,7 @@ bool frame_read(struct frame* frame, const uint8_t* datagram, size_t bytes) {
     frame->performative = datagram[4];
     frame->addressing = datagram[5];
     frame->flags = read16(datagram + 8);
+    frame->lifetime_ms = read32(datagram + 12);
     memcpy(&frame->to, datagram + 16, sizeof frame->to);
     memcpy(&frame->from, datagram + 32, sizeof frame->from);
     frame->conversation = read64(datagram + 48);
@@ -46,6 +47,17 @@ const uint8_t* tlv_find(const uint8_t* tlvs, size_t bytes, uint8_t type, size_t*
         }
     }
     return NULL;
+}
+
+size_t write_name(const ph_address* to, uint8_t* tlvs) {
+    const size_t length = strlen(to->capability);
+    if (length == 0) {
+        return 0;
+    }
+    tlvs[0] = TLV_NAME;
+    tlvs[1] = (uint8_t)length;
+    memcpy(tlvs + 2, to->capability, length);
+    return 2 + length;
 }
 
 uint8_t* output_frame(ph_core* core, const struct frame* frame) {
@@ -77,6 +89,7 @@ uint8_t* output_frame(ph_core* core, const struct frame* frame) {
     at[7] = 8;      /* hop limit */
     write16(at + 8, frame->flags);
     write16(at + 10, (uint16_t)frame->bytes);
+    write32(at + 12, frame->lifetime_ms);
     memcpy(at + 16, &frame->to, sizeof frame->to);
     memcpy(at + 32, &frame->from, sizeof frame->from);
     write64(at + 48, frame->conversation);

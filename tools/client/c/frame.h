@@ -15,8 +15,10 @@
 enum {
     HEADER = 64,
     MESSAGE_MAX = 10 << 20,
-    DATAGRAM_SMALL = 1232, /* fits any IPv6 network */
-    FIRST_FRAGMENTS = 32,  /* sent before the receiver has said anything */
+    DATAGRAM_SMALL = 1232,  /* fits any IPv6 network */
+    FIRST_FRAGMENTS = 32,   /* sent before the receiver has said anything */
+    FRAGMENTS_AHEAD = 8000, /* of the first missing one; so many bits fit a report */
+    HEADERS_MAX = 16384,
 };
 
 enum { TYPE_MESSAGE = 1, TYPE_REGISTER = 16, TYPE_HEARTBEAT, TYPE_DEREGISTER, TYPE_QUERY };
@@ -27,11 +29,36 @@ enum { TO_AGENT, TO_ANY, TO_ALL, TO_NOWHERE };
 
 enum { WANT_ERROR = 1, TRACE = 2, FRAGMENT = 16, PACKED = 32, ACKNOWLEDGE = 64, REPORT = 128 };
 
+enum { EXTENDED = 256, REPEATED = 512, PROBE = 1024, HEADERS = 2048, PART = 32768 };
+
+enum { ATTEMPT_SHIFT = 12, ATTEMPT_MAX = 7, ATTEMPT_BITS = ATTEMPT_MAX << ATTEMPT_SHIFT };
+
+/* Flags of a router's errors and query replies. */
+enum { UNREACHABLE = 512, UNSETTLED = 1024, ID_TAKEN = 2048, FINAL = 32768 };
+
+/* Error codes that have no name in posthaste.h. */
+#define MALFORMED ((ph_error)6)
+#define RATE_LIMITED ((ph_error)8)
+#define DRAINING ((ph_error)9)
+#define OVERLOADED ((ph_error)10)
+#define SUPERSEDED ((ph_error)13)
+
+/* What a report says of a message. */
+enum { TAKEN = 1, HELD, PARTIAL, REFUSED, NOT_SEEN, READY };
+
+enum { REPORT_BYTES = 22, RUN_BYTES = 8, DELAY_UNIT = 10 /* microseconds */ };
+
+enum { ASK = 1, CANCEL, PROBE_BYTES = 9 }; /* what a probe wants, and its payload */
+
+enum { ALL_STATES = 1, ONLY_UNAVAILABLE = 4 }; /* flags of a query */
+
 enum { FAILURE = 0x07, INFORM = 0x08, REQUEST = 0x13 }; /* FIPA00069 */
 
 enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_TRACE = 3, TLV_TAG = 4, TLV_ERROR = 5, TLV_ADDS = 42 };
 
-enum { TLVS_MAX = 144 }; /* bytes: the longest name, a trace context, and a fragment */
+enum { TLV_ORDER = 7, TLV_PART = 8, ORDER_BYTES = 12, PART_BYTES = 12, FRAGMENT_BYTES = 4 };
+
+enum { TLVS_MAX = 160 }; /* bytes: the longest name, a trace context, an order and a fragment */
 
 enum { NAME_MAX_BYTES = 100, PATTERN_MAX_BYTES = 200 };
 
@@ -58,12 +85,27 @@ static inline uint64_t earlier(uint64_t a, uint64_t b) {
     return a < b ? a : b;
 }
 
+static inline uint64_t latest(uint64_t a, uint64_t b) {
+    return a > b ? a : b;
+}
+
+/* Whether a turn of a run comes before another one (RFC 1982). */
+static inline bool precedes(uint32_t first, uint32_t second) {
+    return (uint32_t)(second - first - 1) < UINT32_MAX / 2;
+}
+
+/* Whether it is for a capability of one agent. */
+static inline bool is_for_offer(const ph_address* to) {
+    return to->addressing == TO_AGENT && to->capability[0] != 0;
+}
+
 /* A frame; its parts lie in the datagram. */
 struct frame {
     ph_id to;
     ph_id from;
     uint64_t conversation;
     uint64_t number;
+    uint32_t lifetime_ms;
     uint16_t flags;
     uint8_t type;
     uint8_t performative;
@@ -74,15 +116,25 @@ struct frame {
     size_t bytes;
 };
 
+static inline unsigned attempt_of(const struct frame* frame) {
+    return frame->flags >> ATTEMPT_SHIFT & ATTEMPT_MAX;
+}
+
 /* --- frame.c --- */
 /* Stands for the router that an agent is attached to. */
 ph_id router_id(void);
 bool frame_read(struct frame* frame, const uint8_t* datagram, size_t bytes);
 /* Finds a TLV; returns its value, or NULL. */
 const uint8_t* tlv_find(const uint8_t* tlvs, size_t bytes, uint8_t type, size_t* length);
+/* Writes the name of a capability as a TLV; returns its length. */
+size_t write_name(const ph_address* to, uint8_t* tlvs);
 
 static inline uint16_t read16(const uint8_t* at) {
     return (uint16_t)(at[0] << 8 | at[1]);
+}
+
+static inline uint32_t read32(const uint8_t* at) {
+    return (uint32_t)read16(at) << 16 | read16(at + 2);
 }
 
 static inline uint64_t read64(const uint8_t* at) {

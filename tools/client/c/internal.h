@@ -4,7 +4,7 @@
 
 #include <stdatomic.h>
 
-#include "frame.h"
+#include "arrival.h"
 #include "identity.h"
 
 /* --- address.c --- */
@@ -19,6 +19,10 @@ struct offer {
 bool is_name(const char* name, size_t length);
 /* False: the text is malformed. */
 bool offer_from_text(struct offer* offer, const char* text);
+
+/* --- pattern.c --- */
+/* Whether a name matches a pattern with the wildcards *, **, ? and [ ]. */
+bool pattern_matches(const char* pattern, const char* name);
 
 /* --- offers.c --- */
 struct offer_list {
@@ -37,6 +41,7 @@ struct offers {
     bool changing;              /* the router has not answered a change yet */
     bool draining;
     struct asked_name* asked; /* names that came with messages; NULL until there is a pattern */
+    char said[NAME_MAX_BYTES + 1]; /* by the last frame to the agent's id */
     struct tally* requests;
     bool load_set; /* by the program */
     uint16_t load;
@@ -54,13 +59,20 @@ uint8_t* write_load(const struct offers* offers, uint8_t* at);
 /* Tells the program how its changes went. After an error they are undone. */
 void offers_settled(ph_core* core, ph_error error);
 /* The name of the capability that a frame is for; empty if there is none. NULL: only a pattern can
- * cover it, and the sender must say the name. */
+ * cover it, and the sender must say the name; or it names one that the agent does not offer. */
 const char* offers_name_of(ph_core* core, const struct frame* frame);
+ph_id offers_id_of(const ph_core* core, const char* name);
 
 /* --- query.c --- */
 /* False: the frame answers no query. */
 bool query_answer(ph_core* core, const struct frame* frame, uint64_t now);
 void query_forget(ph_core* core, uint64_t ticket);
+/* The list of the searches that wait for a query with these flags, which has not been sent yet.
+ * NULL: one is running, or there is no memory. */
+struct link* query_for_searches(ph_core* core,
+                                const ph_address* to,
+                                uint8_t flags,
+                                uint64_t deadline);
 /* With the time NEVER it ends all, since the agent is closed. */
 uint64_t queries_due(ph_core* core, uint64_t now);
 
@@ -80,116 +92,6 @@ void output_put_back(ph_core* core, const uint8_t* datagram);
 /* Whether a datagram goes to the router that the agent is leaving. */
 bool output_is_for_old_router(const ph_core* core, const uint8_t* datagram);
 
-/* --- peer.c: an agent or a capability that messages go to --- */
-struct delivery;
-
-/* Small messages that will leave in one frame. */
-struct pack {
-    uint8_t* bytes;
-    size_t used;
-    unsigned records;
-    uint64_t number; /* of the first message */
-    uint64_t due_at;
-};
-
-struct peer {
-    ph_id id;
-    struct peer* next;         /* with the same hash */
-    struct peer* next_waiting; /* with packs or reports */
-    bool waits;
-    bool unpacks;      /* it has shown that it knows this protocol */
-    uint64_t asked_at; /* whether it does */
-    uint64_t sent_at;
-    struct pack pack[2]; /* messages without and with acknowledgement */
-    float window;        /* deliveries that may be on their way */
-    unsigned flying;
-    struct delivery *first, *last; /* that wait until others have arrived */
-    uint8_t* reports;
-    size_t report_bytes;
-    uint64_t report_at;
-};
-
-struct peers {
-    struct peer** table;
-    unsigned count;
-    struct peer* waiting;
-    uint64_t seed;
-};
-
-struct peer* peer_find(struct peers* peers, const ph_id* id);
-/* Finds the peer, or adds it. NULL: no memory. */
-struct peer* peer_get(struct peers* peers, const ph_id* id);
-void peer_wait(struct peers* peers, struct peer* peer);
-void peers_delete(struct peers* peers);
-
-/* --- delivery.c: messages on their way; each is sent again until it is reported --- */
-struct delivery {
-    struct delivery *next, *previous; /* on their way, or waiting */
-    struct delivery* same;            /* with the same hash */
-    struct peer* peer;
-    ph_address to;
-    struct trace trace;
-    uint64_t conversation, number;
-    uint8_t performative;
-    uint16_t flags;
-    bool named; /* the frames have the capability's name */
-    bool flying;
-    bool held; /* the holder has some of the fragments, and gets the others */
-    ph_id holder;
-    unsigned count, fragment_bytes, sent;
-    unsigned datagram_bytes; /* for which it was divided */
-    unsigned progress;       /* what the receiver has reported last */
-    unsigned frames;         /* sent since the name was added, or the message divided anew */
-    unsigned stale;          /* and before: their errors mean nothing any more */
-    uint64_t stale_until;
-    uint64_t wait, again_at, deadline, timeout;
-    unsigned records; /* messages in it, if it is packed */
-    ph_error error;   /* in the list of failed ones */
-    size_t bytes;
-    uint8_t data[];
-};
-
-struct deliveries {
-    struct delivery* first;  /* on their way */
-    struct delivery** table; /* by conversation and number */
-    size_t bytes;
-    unsigned count;
-    uint64_t check_at; /* nothing is due before */
-    unsigned datagram_bytes;
-    size_t packed_bytes; /* of acknowledged messages that wait for others */
-    uint64_t progress;   /* grows when messages or fragments are reported */
-    size_t lost;         /* messages since ph_core_failure() */
-    ph_error lost_error; /* of the first one */
-    bool keeps_failed;   /* for ph_finish() */
-    struct delivery *failed, *last_failed;
-};
-
-/* --- arrival.c: messages from other agents --- */
-struct transfer;
-
-struct seen {
-    uint64_t* hash;
-    size_t size, count;
-    uint64_t since;
-};
-
-enum { EARLY_MAX = 64 };
-
-/* Of a message whose last fragment came first. The others then come to the agent's id. */
-struct first_address {
-    uint64_t hash;
-    ph_id to;
-};
-
-struct arrivals {
-    struct transfer* transfers;
-    unsigned transfer_count;
-    size_t open_bytes;
-    struct seen seen[2]; /* now, and before */
-    struct first_address early[EARLY_MAX];
-    uint64_t check_at;
-};
-
 /* A message and its place in a list. ph_free() takes the message. */
 struct stored {
     struct stored* next;
@@ -201,10 +103,16 @@ struct stored {
 struct block {
     atomic_uint messages; /* that were not freed yet */
     struct tally* tally;  /* if it has a request */
+    struct job* job;      /* of that, if its caller has the flag EXTENDED */
+    size_t header_bytes;  /* behind the data of its only message */
     struct trace trace;
     char capability[NAME_MAX_BYTES + 1];
     struct stored stored[];
 };
+
+static inline struct block* block_of(const ph_message* message) {
+    return OWNER(message, struct stored, message)->block;
+}
 
 struct stored_list {
     struct stored *first, *last;
@@ -236,11 +144,26 @@ struct queued {
     ph_event event;
 };
 
-struct request;
+/* The parts of an answer that wait for the program. */
+struct stream {
+    struct entry entry;
+    struct link link;
+    uint64_t ticket;
+    struct stored_list parts;
+    size_t count, bytes;
+    bool begun;           /* the request cannot be repeated any more */
+    struct frame refused; /* for lack of room; without flags: none was */
+    bool ended;
+    ph_error error;
+    ph_message* answer;
+};
 
-enum { REQUEST_BUCKETS = 4096, RANDOM_IDS = 32 };
+enum { RANDOM_IDS = 32 };
 
-enum { INBOX_MAX = 64 << 20 }; /* bytes of messages that the program has not taken */
+/* Bytes of messages that the program has not taken. The simulation is built with less. */
+#ifndef PH_INBOX_MAX
+#define PH_INBOX_MAX (64 << 20)
+#endif
 
 /* What a message counts in the inbox. */
 static inline size_t inbox_room(const ph_message* message) {
@@ -266,6 +189,12 @@ struct registration {
     unsigned tries;
     unsigned refusals; /* for a while */
     uint64_t next_at, interval;
+    unsigned silent;   /* routers that have not answered, in a row */
+    uint64_t asked_at; /* of the first copy of the request, until its first answer */
+    uint64_t round_trip, last_round_trip; /* to the router; the lesser of the last two */
+    uint64_t registered_at;               /* of the last ack of a register */
+    uint64_t joined_at;      /* of the last one after a router had lost the agent, or a move */
+    bool returning;          /* the next one is such */
     uint64_t restarts_until; /* a router shuts down, and may be back before this time */
     uint64_t conflict_heartbeat_at, conflict_notice_at; /* not before */
     unsigned cookies;                                   /* that came for the request */
@@ -279,15 +208,21 @@ struct ph_core {
     ph_id id;
     struct identity identity;
     struct output out;
-    struct peers peers;
     struct deliveries deliveries;
     struct arrivals arrivals;
     struct registration registration;
     struct offers offers;
     struct query* queries;
+    struct link searches; /* that wait for a query */
+    bool searches_changed;
+    struct table streams;
+    struct link stream_list;
     struct queued *first_event, *last_event; /* answers and states */
     struct stored_list messages;
     size_t inbox_bytes; /* of `messages`, and of those that ph_agent has taken from there */
+    uint64_t now;       /* of the last datagram or ph_core_due() */
+    uint64_t seed;      /* of hashes */
+    uint32_t incarnation;
     uint64_t number;
     uint64_t own; /* conversation of all messages to agents, so that packed ones need no ids */
     uint64_t random[RANDOM_IDS];
@@ -295,8 +230,6 @@ struct ph_core {
     ph_error failure;
     bool closing; /* takes no messages but answers */
     bool ended;   /* sends no messages */
-    uint64_t requests_check_at;
-    struct request* requests[REQUEST_BUCKETS];
 };
 
 /* The next message id; never 0, so it can be a ticket. */
@@ -306,6 +239,8 @@ static inline uint64_t next_ticket(ph_core* core) {
 
 /* An id that others cannot guess. */
 uint64_t random_id(ph_core* core);
+/* Three quarters of the time, up to all of it. Agents that failed together drift apart. */
+uint64_t jitter(ph_core* core, uint64_t time);
 /* Nothing can be sent or answered any more. */
 void core_ended(ph_core* core);
 
@@ -320,56 +255,43 @@ ph_message* message_in(struct block* block,
                        const struct frame* frame,
                        const uint8_t* data,
                        size_t bytes);
-/* Gives a message to the program, or to the request that it answers. */
-void message_arrived(ph_core* core, ph_message* message, uint64_t now);
 /* What is wrong with a message before it is sent. */
 ph_error message_error(const ph_address* to, size_t bytes);
 
+/* --- headers.c --- */
+bool headers_are_valid(const ph_header* headers);
+/* What they add to a payload. */
+size_t headers_bytes(const ph_header* headers);
+void write_headers(const ph_header* headers, uint8_t* to);
+/* Takes them off the end of the data. False: they are malformed. */
+bool split_headers(ph_message* message);
+
 /* --- request.c --- */
-void request_failed(ph_core* core, uint64_t number, ph_error error);
-/* Takes a message if it answers a request. */
-bool request_answered(ph_core* core, ph_message* message, uint64_t now);
-uint64_t requests_due(ph_core* core, uint64_t now);
+/* What is wrong with a request before it is sent. */
+ph_error request_error(const ph_address* to, size_t bytes, const ph_context* context);
+/* Takes over the answer. */
+void request_ended(ph_core* core,
+                   const struct delivery* request,
+                   ph_error error,
+                   ph_message* answer);
+/* Tells the providers of all open requests that nobody will wait for the answers. */
+void requests_cancel(ph_core* core, uint64_t now);
+/* OVERLOADED while too many parts wait. */
+ph_error stream_refusal(struct stream* stream, const struct frame* part);
+void stream_add(ph_core* core, struct stream* stream, ph_message* part);
+void streams_close(ph_core* core);
 
-/* --- send.c: sends the packs and reports that are due --- */
-uint64_t peers_due(ph_core* core, uint64_t now);
+/* --- send.c --- */
+/* Sends the packs that are due; with the time NEVER all. */
+uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now);
+/* So that a message in a frame of its own does not overtake them. */
+void packs_send_to(ph_core* core, const ph_id* agent, uint64_t now);
 
-/* Sends them all now. */
-void peers_flush(ph_core* core, uint64_t now);
-
-/* Writes the name of a capability as a TLV; returns its length. */
-size_t write_name(const ph_address* to, uint8_t* tlvs);
-
-/* Takes over the delivery. */
-void delivery_start(ph_core* core, struct delivery* delivery, uint64_t now);
-struct delivery* delivery_new(const ph_address* to, const void* data, size_t bytes);
-/* One that `agent` can have got; NULL: any. */
-struct delivery* delivery_find(ph_core* core,
-                               uint64_t conversation,
-                               uint64_t number,
-                               const ph_id* agent);
-/* The caller waits no longer. */
-void delivery_abandon(ph_core* core, uint64_t conversation, uint64_t number, uint64_t now);
-void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, uint64_t now);
-void deliveries_reports(ph_core* core, const struct frame* frame, uint64_t now);
-void deliveries_refused(ph_core* core, const struct frame* frame, uint64_t now);
-uint64_t deliveries_due(ph_core* core, uint64_t now);
-/* Counts messages that were accepted and will not arrive. */
-void deliveries_lost(ph_core* core, size_t messages, ph_error error);
-/* Ends all, since the agent is closed. */
-void deliveries_end(ph_core* core);
-
-uint64_t seen_hash(const ph_core* core, const struct frame* frame);
-bool seen_before(const ph_core* core, uint64_t hash);
-void seen_add(ph_core* core, uint64_t hash, uint64_t now);
-
-void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t now);
-void arrivals_replied(ph_core* core, const ph_message* request);
-/* Sends the reports that are due. */
-void arrivals_report(ph_core* core, struct peer* peer);
-uint64_t arrivals_due(ph_core* core, uint64_t now);
-void arrivals_delete(ph_core* core);
-
+/* --- registration.c --- */
+/* For how long the router has had the agent's offers without a change. */
+uint64_t offered_time(const ph_core* core, uint64_t now);
+/* Whether the router may just have started. Newer routers say so themselves. */
+bool is_unsettled(const ph_core* core, uint64_t now);
 void registration_start(ph_core* core, uint64_t now);
 void registration_answer(ph_core* core, const struct frame* frame, uint64_t now);
 void registration_conflict(ph_core* core, const struct frame* frame, uint64_t now);

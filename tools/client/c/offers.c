@@ -198,10 +198,37 @@ static const char* offered_name(const struct offer_list* list, const ph_id* id) 
     return NULL;
 }
 
+/* The name that a frame to the agent's id has, if the agent offers it. */
+static const char* name_said(struct offers* offers, const struct frame* frame) {
+    size_t length = 0;
+    const char* const said =
+        (const char*)tlv_find(frame->tlvs, frame->tlv_bytes, TLV_NAME, &length);
+    if (said == NULL || (frame->flags & EXTENDED) == 0) {
+        return "";
+    }
+    if (!is_name(said, length)) {
+        return NULL;
+    }
+    *(char*)mempcpy(offers->said, said, length) = 0;
+    for (size_t i = 0; i < offers->wanted.count; ++i) {
+        const struct offer* const offer = &offers->wanted.each[i];
+        if (offer->pattern ? pattern_matches(offer->name, offers->said)
+                           : strcmp(offer->name, offers->said) == 0) {
+            return offers->said;
+        }
+    }
+    return NULL;
+}
+
+ph_id offers_id_of(const ph_core* core, const char* name) {
+    const struct offer* const offer = find(&core->offers.wanted, name);
+    return offer != NULL ? offer->id : ph_to_all(name).id;
+}
+
 const char* offers_name_of(ph_core* core, const struct frame* frame) {
     const struct offers* const offers = &core->offers;
-    if (same_id(&frame->to, &core->id) || is_answer(frame->performative)) {
-        return "";
+    if (same_id(&frame->to, &core->id)) {
+        return frame->tlv_bytes != 0 ? name_said(&core->offers, frame) : "";
     }
     const char* name = offered_name(&offers->wanted, &frame->to);
     if (name == NULL) { /* it may just have been withdrawn */
@@ -211,7 +238,7 @@ const char* offers_name_of(ph_core* core, const struct frame* frame) {
         return name != NULL ? name : "";
     }
     struct asked_name* const asked =
-        &offers->asked[(hash_id(&frame->to, core->peers.seed) >> 32) % ASKED_NAMES];
+        &offers->asked[(hash_id(&frame->to, core->seed) >> 32) % ASKED_NAMES];
     size_t length = 0;
     const char* const said =
         (const char*)tlv_find(frame->tlvs, frame->tlv_bytes, TLV_NAME, &length);

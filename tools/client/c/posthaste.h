@@ -48,8 +48,16 @@ typedef enum ph_error {
     PH_ID_IN_USE = 106,   /* a living agent with another key holds this id */
     PH_IDENTITY = 107,    /* the key file, the secret file or the id cannot be used */
     PH_INTERRUPTED = 108, /* by a signal; a request may have arrived */
-    PH_FORKED = 109       /* the agent was opened before fork(), by the parent */
+    PH_FORKED = 109,      /* the agent was opened before fork(), by the parent */
+    PH_GONE = 110,        /* the destination has ended or restarted; the message may have arrived */
+    PH_UNREACHABLE = 111, /* the destination's router could not be reached until the timeout */
+    PH_UNSUPPORTED = 112, /* the provider's client is too old for ph_to_provider() */
+    PH_CANCELLED = 113,   /* the caller waits no longer for the answer */
+    PH_PENDING = 114      /* the next part of an answer has not come yet */
 } ph_error;
+
+/* False: no program has got the message, so it can be sent again without harm. */
+bool ph_may_have_arrived(ph_error error);
 
 /* The name of an error, in English. */
 const char* ph_error_text(ph_error error);
@@ -84,12 +92,30 @@ typedef enum ph_strategy {
 /* The address of one provider of a capability. */
 ph_address ph_to_any(const char* capability, ph_strategy strategy);
 
+/* The address of a capability at one of its providers. */
+ph_address ph_to_provider(ph_id provider, const char* capability);
+
+/* A list of headers ends with one whose name is NULL. Names and values have 16 KiB together. */
+typedef struct ph_header {
+    const char* name;
+    const char* value;
+} ph_header;
+
+/* When a request that a provider may have begun goes to another one. */
+typedef enum ph_repeat {
+    PH_IF_GONE, /* the default */
+    PH_NEVER,
+    PH_IF_SILENT /* for 2 s */
+} ph_repeat;
+
 /* Options of one request or message. */
 typedef struct ph_context {
-    /* Routers keep a conversation with its provider. 0: a message to a capability, and each
+    /* A conversation keeps its provider and its order. 0: a message to a capability, and each
      * request, is a conversation of its own. Choose a number that others cannot guess. */
     uint64_t conversation;
-    const char* traceparent; /* see ph_request_traced() */
+    const char* traceparent;  /* see ph_request_traced() */
+    const ph_header* headers; /* of a request; may be NULL */
+    ph_repeat repeat;         /* of a request */
 } ph_context;
 
 typedef struct ph_provider {
@@ -141,6 +167,12 @@ bool ph_wants_reply(const ph_message* message);
 /* The name of the capability that a message from the library was sent to, also if a pattern covers
  * it. Empty: it was sent to the agent's id. Valid until ph_free(). */
 const char* ph_capability(const ph_message* message);
+
+/* The headers of a request, an answer or a part from the library, valid until ph_free(). NULL: it
+ * has none with this name. */
+const char* ph_header_value(const ph_message* message, const char* name);
+/* Goes through all of them. Begin with a header whose name is NULL. False: there are no more. */
+bool ph_next_header(const ph_message* message, ph_header* header);
 
 enum { PH_TRACEPARENT_BYTES = 56 };
 
@@ -212,7 +244,8 @@ ph_error ph_request(ph_agent* agent,
                     size_t bytes,
                     int timeout_ms,
                     ph_message** answer);
-/* Sends a message of up to 10 MiB without an answer. Waits while very much is on its way. */
+/* Sends a message of up to 10 MiB without an answer. Waits while 4 MiB are on their way to this
+ * destination, or 64 MiB to all. */
 ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes, ph_flags flags);
 /* The same two with a W3C trace context, "00-TRACE-PARENT-FLAGS"; NULL or empty: none. If it is
  * sampled, `posthastectl trace` follows the message over all routers. PH_INVALID: malformed. */
@@ -243,15 +276,66 @@ ph_error ph_send_in(ph_agent* agent,
                     size_t bytes,
                     const ph_context* context,
                     ph_flags flags);
+/* Asks for an answer in parts. The provider waits while they are not taken. The timeout is for all
+ * of them. After its first part a request is not repeated. */
+typedef struct ph_stream ph_stream;
+ph_error ph_request_stream(ph_agent* agent,
+                           ph_address to,
+                           const void* data,
+                           size_t bytes,
+                           const ph_context* context,
+                           int timeout_ms,
+                           ph_stream** stream);
+/* Waits for the next part, which is the caller's to free. PH_OK and NULL: the answer is complete.
+ * After PH_FAILED the part has the text. After PH_INTERRUPTED it may be called again. */
+ph_error ph_next_part(ph_stream* stream, ph_message** part);
+/* Deletes the stream, and cancels its request if that is still open. Call it before ph_close(). */
+void ph_close_stream(ph_stream* stream);
+
+typedef struct ph_gathered {
+    ph_id provider;
+    ph_error error;
+    ph_message* answer; /* as from ph_request() */
+} ph_gathered;
+
+/* Asks each of ph_providers(), and returns its answer or its error by the timeout. */
+ph_error ph_gather(ph_agent* agent,
+                   const char* capability,
+                   const void* data,
+                   size_t bytes,
+                   const ph_context* context,
+                   int timeout_ms,
+                   ph_gathered** results,
+                   size_t* count);
+/* Frees the array and its answers. */
+void ph_free_gathered(ph_gathered* results, size_t count);
 /* Waits until all acknowledged messages have arrived. Returns the first error since the last call.
  */
 ph_error ph_flush(ph_agent* agent, int timeout_ms);
 /* The next message, which is the caller's to free. -1: waits forever. NULL: errno is ETIMEDOUT if
  * none came in time, EINTR after a signal, or ESHUTDOWN if the agent is closed or another host has
- * its id. Up to 64 MiB of messages wait; after that, senders try again later. */
+ * its id. Up to 64 MiB of messages wait; after that, senders try again later. Requests whose
+ * callers wait no longer are left out. */
 ph_message* ph_receive(ph_agent* agent, int timeout_ms);
 /* Answers a request. */
 ph_error ph_reply(ph_agent* agent, const ph_message* request, const void* data, size_t bytes);
+/* The same with headers, which may be NULL. */
+ph_error ph_reply_with(ph_agent* agent,
+                       const ph_message* request,
+                       const void* data,
+                       size_t bytes,
+                       const ph_header* headers);
+/* Sends a part of the answer; ph_reply() or ph_fail() ends it. Waits while the caller is behind.
+ * PH_CANCELLED: it waits no longer. A caller that has not asked for parts gets them joined with the
+ * answer, and without their headers. `request` must be from the library, and not freed. */
+ph_error ph_reply_part(ph_agent* agent,
+                       const ph_message* request,
+                       const void* data,
+                       size_t bytes,
+                       const ph_header* headers);
+/* For how long the caller of a request from ph_receive() will still wait. 0: it has given up, and
+ * an answer is dropped. -1: that is not known. */
+int ph_remaining_ms(const ph_message* request);
 /* Answers a request with an error text. */
 ph_error ph_fail(ph_agent* agent, const ph_message* request, const char* reason);
 /* A file descriptor that is readable while messages wait. -1 in a child of fork(). */
@@ -288,12 +372,12 @@ ph_error ph_on_state(ph_agent* agent, ph_state_changed* changed, void* context);
 /* --- the protocol without sockets: datagrams and the time go in, datagrams come out --- */
 typedef struct ph_core ph_core;
 
-typedef enum ph_event_kind { PH_MESSAGE, PH_ANSWER, PH_STATE, PH_CHANGED } ph_event_kind;
+typedef enum ph_event_kind { PH_MESSAGE, PH_ANSWER, PH_STATE, PH_CHANGED, PH_PARTS } ph_event_kind;
 
 typedef struct ph_event {
     ph_event_kind kind;
     ph_error error;      /* of an answer, a state or a change */
-    uint64_t ticket;     /* answer: what ph_core_request() returned */
+    uint64_t ticket;     /* answer, parts: of ph_core_request() or ph_core_stream() */
     ph_state state;      /* state */
     ph_message* message; /* message, answer; the caller frees it */
 } ph_event;
@@ -310,6 +394,9 @@ void ph_core_delete(ph_core* core);
 ph_id ph_core_id(const ph_core* core);
 /* Takes a datagram that came. False: it is no frame for an agent. */
 bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t now);
+/* The same for one that has waited in the socket, so that a request's deadline is right. */
+bool ph_core_input_late(
+    ph_core* core, const void* datagram, size_t bytes, uint64_t came_at, uint64_t now);
 /* Does what is due. Call it after the other functions, and at the time that it returns. */
 uint64_t ph_core_due(ph_core* core, uint64_t now);
 /* The next datagram to be sent, valid until another function is called, and the index of its
@@ -330,6 +417,7 @@ uint64_t ph_core_request(ph_core* core,
                          size_t bytes,
                          uint64_t timeout,
                          uint64_t now);
+/* Waits no longer for a request or a stream, and tells its provider so. */
 void ph_core_forget(ph_core* core, uint64_t ticket, uint64_t now);
 ph_error ph_core_reply(ph_core* core,
                        const ph_message* request,
@@ -373,6 +461,32 @@ ph_error ph_core_send_in(ph_core* core,
                          const ph_context* context,
                          ph_flags flags,
                          uint64_t now);
+/* See ph_request_stream(). After the event PH_PARTS, call ph_core_next_part() until it returns
+ * PH_PENDING or the end. */
+uint64_t ph_core_stream(ph_core* core,
+                        const ph_address* to,
+                        const void* data,
+                        size_t bytes,
+                        const ph_context* context,
+                        uint64_t timeout,
+                        uint64_t now);
+ph_error ph_core_next_part(ph_core* core, uint64_t ticket, ph_message** part, uint64_t now);
+/* See ph_reply_with() and ph_reply_part(). Send the next part when ph_core_has_room(). */
+ph_error ph_core_reply_with(ph_core* core,
+                            const ph_message* request,
+                            const void* data,
+                            size_t bytes,
+                            const ph_header* headers,
+                            uint64_t now);
+ph_error ph_core_reply_part(ph_core* core,
+                            const ph_message* request,
+                            const void* data,
+                            size_t bytes,
+                            const ph_header* headers,
+                            uint64_t now);
+bool ph_core_has_room(const ph_core* core, const ph_message* request);
+/* Until when the caller of a request waits. 0: it has given up. UINT64_MAX: that is not known. */
+uint64_t ph_core_deadline(const ph_message* request);
 /* See ph_offer(), ph_withdraw() and ph_drain(). After PH_OK, the event PH_CHANGED has the router's
  * answer to all changes since the previous one. */
 ph_error ph_core_offer(ph_core* core, const char* capability, uint64_t now);

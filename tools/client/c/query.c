@@ -4,7 +4,7 @@
 
 #include "internal.h"
 
-enum { TLV_PROVIDER = 38, TLV_CURSOR, PROVIDER_BYTES = 24, PROVIDERS_MAX = 100000 };
+enum { TLV_PROVIDER = 38, TLV_CURSOR, TLV_FLAGS, PROVIDER_BYTES = 24, PROVIDERS_MAX = 100000 };
 
 enum { PAGE_BYTES = 1024 }; /* a reply is never longer than its query */
 
@@ -16,6 +16,9 @@ struct query {
     uint64_t deadline, again_at, wait;
     ph_provider* providers;
     size_t count;
+    uint8_t flags;
+    struct link searches; /* that wait for it, if it has no ticket */
+    bool unsettled;       /* the list may be incomplete */
 };
 
 static const uint64_t kWaitFirst = 250 * MS, kWaitMax = 1000 * MS;
@@ -25,6 +28,7 @@ static void send_query(ph_core* core, struct query* query, uint64_t wait, uint64
                                 .from = core->id,
                                 .conversation = query->conversation,
                                 .number = query->cursor,
+                                .flags = EXTENDED,
                                 .type = TYPE_QUERY,
                                 .bytes = PAGE_BYTES};
     uint8_t* at = output_frame(core, &frame);
@@ -33,25 +37,51 @@ static void send_query(ph_core* core, struct query* query, uint64_t wait, uint64
         at += write_name(&query->to, at);
         *at++ = TLV_CURSOR;
         *at++ = 4;
-        write32(at, query->cursor);
+        at = write32(at, query->cursor);
+        if (query->flags != 0) {
+            memcpy(at, (uint8_t[]){TLV_FLAGS, 1, query->flags}, 3);
+        }
     }
     query->wait = wait;
-    query->again_at = now + wait;
+    query->again_at = now + jitter(core, wait);
+}
+
+static struct query* new_query(ph_core* core, const ph_address* to, uint64_t deadline) {
+    struct query* const query = malloc(sizeof *query);
+    if (query != NULL) {
+        *query = (struct query){.next = core->queries,
+                                .to = *to,
+                                .conversation = random_id(core),
+                                .deadline = deadline};
+        list_clear(&query->searches);
+        core->queries = query;
+    }
+    return query;
+}
+
+struct link* query_for_searches(ph_core* core,
+                                const ph_address* to,
+                                uint8_t flags,
+                                uint64_t deadline) {
+    struct query* query = core->queries;
+    while (query != NULL &&
+           (query->ticket != 0 || query->flags != flags || !same_id(&query->to.id, &to->id))) {
+        query = query->next;
+    }
+    if (query == NULL && (query = new_query(core, to, deadline)) != NULL) {
+        query->flags = flags;
+    }
+    return query != NULL && query->wait == 0 ? &query->searches : NULL;
 }
 
 uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now) {
     const ph_address to = ph_to_all(capability);
-    struct query* const query = to.addressing == TO_ALL ? malloc(sizeof *query) : NULL;
+    struct query* const query =
+        to.addressing == TO_ALL ? new_query(core, &to, later(now, timeout)) : NULL;
     if (query == NULL) {
         return 0;
     }
-    const uint64_t ticket = next_ticket(core);
-    *query = (struct query){.next = core->queries,
-                            .to = to,
-                            .ticket = ticket,
-                            .conversation = random_id(core),
-                            .deadline = later(now, timeout)};
-    core->queries = query;
+    const uint64_t ticket = query->ticket = next_ticket(core);
     if (core->ended) {
         queries_due(core, NEVER);
     } else {
@@ -68,7 +98,19 @@ static void delete_query(struct query** at) {
 }
 
 static void end(ph_core* core, struct query** at, ph_error error) {
-    const struct query* const query = *at;
+    struct query* const query = *at;
+    if (query->ticket == 0) {
+        static const ph_provider kNobody;
+        const ph_provider* const listed = query->count != 0 ? query->providers : &kNobody;
+        searches_listed(core,
+                        &query->searches,
+                        error == PH_OK ? listed : NULL,
+                        query->count,
+                        query->unsettled,
+                        core->now);
+        delete_query(at);
+        return;
+    }
     const size_t bytes = query->count * sizeof *query->providers;
     struct block* const block = error == PH_OK ? block_new(1, bytes) : NULL;
     ph_event event = {.kind = PH_ANSWER, .ticket = query->ticket, .error = error};
@@ -121,6 +163,9 @@ bool query_answer(ph_core* core, const struct frame* frame, uint64_t now) {
     if (query == NULL || frame->number != query->cursor) {
         return query != NULL;
     }
+    query->unsettled |= (frame->flags & EXTENDED) != 0
+                            ? (frame->flags & (UNSETTLED | UNREACHABLE)) != 0
+                            : is_unsettled(core, now);
     if (frame->type == TYPE_ERROR && !is_transient(frame->performative)) {
         const bool nobody = frame->performative == PH_UNKNOWN_CAPABILITY;
         end(core, at, nobody ? PH_OK : (ph_error)frame->performative);
@@ -128,7 +173,7 @@ bool query_answer(ph_core* core, const struct frame* frame, uint64_t now) {
         const ph_error error = take_page(query, frame);
         size_t bytes = 0;
         const uint8_t* const cursor = tlv_find(frame->data, frame->bytes, TLV_CURSOR, &bytes);
-        const uint32_t next = bytes == 4 ? (uint32_t)read16(cursor) << 16 | read16(cursor + 2) : 0;
+        const uint32_t next = bytes == 4 ? read32(cursor) : 0;
         if (error != PH_OK || next <= query->cursor) {
             end(core, at, error);
         } else {
@@ -141,7 +186,7 @@ bool query_answer(ph_core* core, const struct frame* frame, uint64_t now) {
 
 void query_forget(ph_core* core, uint64_t ticket) {
     for (struct query** at = &core->queries; *at != NULL; at = &(*at)->next) {
-        if ((*at)->ticket == ticket) {
+        if ((*at)->ticket == ticket && ticket != 0) {
             delete_query(at);
             return;
         }
@@ -157,7 +202,7 @@ uint64_t queries_due(ph_core* core, uint64_t now) {
             continue;
         }
         if (now >= query->again_at) {
-            send_query(core, query, earlier(2 * query->wait, kWaitMax), now);
+            send_query(core, query, earlier(latest(2 * query->wait, kWaitFirst), kWaitMax), now);
         }
         next = earlier(next, earlier(query->again_at, query->deadline));
         at = &query->next;

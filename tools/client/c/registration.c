@@ -13,7 +13,10 @@ enum {
 };
 
 static const uint64_t kHeartbeat = 1000 * MS; /* so that a restarted router is noticed soon */
-static const uint64_t kTry = REGISTER_TRY_MS * MS, kRefused = 500 * MS;
+static const uint64_t kRefused = 500 * MS;
+/* The wait doubles each time that all routers are silent. */
+static const uint64_t kTry = REGISTER_TRY_MS * MS, kTryMax = 1000 * MS;
+static const uint64_t kSettle = 2500 * MS; /* after a router's start, until its agents are back */
 /* After a router has said that it shuts down, for so long it is asked more often. */
 static const uint64_t kRestart = 10000 * MS, kRestartTry = 100 * MS;
 /* At least, between two conflicts that get a heartbeat, and two that the program is told of. */
@@ -25,6 +28,27 @@ static bool may_be_held(const ph_core* core) {
 
 static uint64_t pause_of(const ph_core* core, uint64_t pause, uint64_t now) {
     return now < core->registration.restarts_until ? kRestartTry : pause;
+}
+
+/* A longer wait does not keep the agent from its other routers for long. */
+static unsigned tries_max(const ph_core* core) {
+    const struct registration* const r = &core->registration;
+    if (may_be_held(core)) {
+        return HELD_TRIES;
+    }
+    return r->silent < r->routers || r->asked == TYPE_DEREGISTER ? TRIES : TRIES / 2;
+}
+
+uint64_t offered_time(const ph_core* core, uint64_t now) {
+    const struct registration* const r = &core->registration;
+    const bool changing =
+        r->state != PH_REGISTERED || r->returning || (r->asked != 0 && r->asked != TYPE_HEARTBEAT);
+    return changing ? 0 : now - r->registered_at;
+}
+
+bool is_unsettled(const ph_core* core, uint64_t now) {
+    const struct registration* const r = &core->registration;
+    return r->returning || (r->joined_at != 0 && now < r->joined_at + kSettle);
 }
 
 static void changed(ph_core* core, ph_state state, ph_error error) {
@@ -50,6 +74,7 @@ static void send_request(ph_core* core) {
                                 .from = core->id,
                                 .conversation = r->conversation,
                                 .number = r->number,
+                                .flags = EXTENDED,
                                 .type = r->asked,
                                 .bytes = r->request_bytes};
     uint8_t* const data = output_frame(core, &frame);
@@ -62,12 +87,15 @@ static void try_again(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     send_request(core);
     ++r->tries;
-    r->next_at = now + (may_be_held(core) ? kTry : pause_of(core, kTry, now));
+    const uint64_t backed_off = earlier(kTry << earlier(r->silent / r->routers, 8), kTryMax);
+    const uint64_t wait = may_be_held(core) ? kTry : pause_of(core, backed_off, now);
+    r->next_at = now + latest(jitter(core, wait), r->round_trip * 3 / 2);
 }
 
 /* Makes the payload of the request, for a new message id. */
-static void encode_request(ph_core* core) {
+static void encode_request(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
+    r->asked_at = now;
     ++r->number;
     const struct frame frame = {.from = core->id,
                                 .conversation = r->conversation,
@@ -87,7 +115,7 @@ static void ask(ph_core* core, uint8_t type, uint64_t now) {
     r->asked = type;
     r->tries = r->cookies = 0;
     core->identity.offered.tags = TAG_NOTHING;
-    encode_request(core);
+    encode_request(core, now);
     try_again(core, now);
 }
 
@@ -152,7 +180,8 @@ void ph_core_end(ph_core* core, uint64_t now) {
     if (r->asked == TYPE_DEREGISTER) {
         return;
     }
-    peers_flush(core, now);
+    packs_due(core, NEVER, now);
+    reports_flush(core, now);
     if (r->moving && r->state == PH_REGISTERED) { /* the old router has the registration */
         r->router = r->joined;
         r->moving = false;
@@ -165,7 +194,7 @@ static void ask_next(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     if (r->state == PH_REGISTERED || r->state == PH_LOST) {
         ++r->epoch; /* a session at another router outranks the one that may be left */
-        r->moving = true;
+        r->moving = r->returning = true;
     }
     r->router = (r->router + 1) % r->routers;
     ++r->moves;
@@ -173,6 +202,7 @@ static void ask_next(ph_core* core, uint64_t now) {
 }
 
 static void next_router(ph_core* core, uint64_t now) {
+    ++core->registration.silent;
     if (core->registration.state == PH_REGISTERED) {
         changed(core, PH_LOST, PH_NO_ANSWER);
     }
@@ -201,7 +231,7 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
         } else {
             registration_start(core, now);
         }
-    } else if (r->tries < (may_be_held(core) ? HELD_TRIES : TRIES)) {
+    } else if (r->tries < tries_max(core)) {
         try_again(core, now);
     } else if (r->asked == TYPE_DEREGISTER) {
         changed(core, PH_ENDED, PH_OK);
@@ -250,7 +280,7 @@ static void return_cookie(ph_core* core, const struct frame* frame, uint64_t now
         !identity_take_cookie(&core->identity, &core->id, frame)) {
         return;
     }
-    encode_request(core);
+    encode_request(core, now);
     if (++r->cookies == 1) {
         r->tries = 0;
         try_again(core, now);
@@ -259,32 +289,39 @@ static void return_cookie(ph_core* core, const struct frame* frame, uint64_t now
     }
 }
 
-static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
-    struct registration* const r = &core->registration;
+/* Routers without the flag EXTENDED say it only in their reason. */
+static bool is_taken(const struct frame* frame) {
     size_t bytes = 0;
     const uint8_t* const text = tlv_find(frame->data, frame->bytes, TLV_ERROR, &bytes);
-    const unsigned code = frame->performative;
+    if ((frame->flags & EXTENDED) != 0) {
+        return (frame->flags & ID_TAKEN) != 0;
+    }
+    return begins(text, bytes, "another host has registered") ||
+           begins(text, bytes, "registered at another router") || begins(text, bytes, "id in use");
+}
+
+static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
+    struct registration* const r = &core->registration;
+    const ph_error code = frame->performative;
     if (asked == TYPE_DEREGISTER) {
         changed(core, PH_ENDED, PH_OK);
-    } else if (code == 13 || /* superseded */
-               begins(text, bytes, "another host has registered") ||
-               begins(text, bytes, "registered at another router")) {
+    } else if (code == SUPERSEDED || (asked == TYPE_HEARTBEAT && is_taken(frame))) {
         tell_reason(core, PH_CLOSED, frame);
         changed(core, PH_TAKEN, PH_CLOSED);
-    } else if (code >= 8 && code <= 10) { /* rate-limited, draining, overloaded: for a while */
+    } else if (code == RATE_LIMITED || code == DRAINING || code == OVERLOADED) { /* for a while */
         ++r->refusals;
-        if (code == 9 && r->refusals % r->routers != 0) {
+        if (code == DRAINING && r->refusals % r->routers != 0) {
             ask_next(core, now); /* until all have refused: then a pause */
             return;
         }
         r->asked = asked; /* the same again */
         r->tries = r->cookies = 0;
-        r->next_at = now + pause_of(core, kRefused, now);
+        r->next_at = now + jitter(core, pause_of(core, kRefused, now));
     } else if (asked == TYPE_HEARTBEAT) {
-        registration_start(core, now); /* the router has forgotten the agent */
+        r->returning = true; /* the router has forgotten the agent */
+        registration_start(core, now);
     } else {
-        const bool in_use = code == PH_UNAUTHORISED && begins(text, bytes, "id in use");
-        const ph_error error = in_use ? PH_ID_IN_USE : (ph_error)code;
+        const ph_error error = is_taken(frame) ? PH_ID_IN_USE : code;
         tell_reason(core, error, frame);
         if (core->offers.changing) { /* the previous offers may still be welcome */
             offers_settled(core, error);
@@ -300,6 +337,13 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
     if (frame->number != r->number || r->asked == 0) {
         return; /* to a request that was repeated */
     }
+    r->silent = 0;
+    if (r->asked_at <= now &&
+        (frame->type == TYPE_COOKIE || !may_be_held(core) || r->last_round_trip == NEVER)) {
+        r->round_trip = earlier(now - r->asked_at, r->last_round_trip);
+        r->last_round_trip = now - r->asked_at;
+    }
+    r->asked_at = NEVER;
     if (frame->type == TYPE_COOKIE) {
         return_cookie(core, frame, now);
         return;
@@ -327,7 +371,7 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
         r->moving = false;
         const uint8_t* const lease = tlv_find(frame->data, frame->bytes, 33, &bytes);
         if (lease != NULL && bytes == 4) {
-            const uint64_t third = ((uint64_t)read16(lease) << 16 | read16(lease + 2)) * MS / 3;
+            const uint64_t third = read32(lease) * MS / 3;
             r->interval = third != 0 && third < kHeartbeat ? third : kHeartbeat;
         }
         if (r->offered < core->offers.wanted.count) {
@@ -336,6 +380,9 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
             ask_offers(core, r->tlvs + 2, now);
             return;
         }
+        r->registered_at = now;
+        r->joined_at = r->returning ? now : r->joined_at;
+        r->returning = false;
         offers_settled(core, PH_OK);
     }
     r->next_at = now + (r->interval != 0 ? r->interval : kHeartbeat);

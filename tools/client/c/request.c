@@ -1,61 +1,177 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Requests and their answers. */
+/* Requests, and the parts of their answers that wait for the program. */
 #include <stdlib.h>
 
 #include "internal.h"
 
-/* A request whose answer is awaited. */
-struct request {
-    struct request* next; /* with the same hash */
-    uint64_t conversation, number;
-    uint64_t deadline;
-    bool any; /* whoever has the capability may answer; otherwise only this agent */
-    ph_id agent;
-};
+static const uint64_t kCancel = 5000 * MS; /* for how long a cancellation is repeated */
 
-static struct request** find(ph_core* core, uint64_t number) {
-    struct request** at = &core->requests[number % REQUEST_BUCKETS];
-    while (*at != NULL && (*at)->number != number) {
-        at = &(*at)->next;
+static struct stream* find_stream(const ph_core* core, uint64_t ticket) {
+    struct entry* const found = table_find(&core->streams, hash_add(0, ticket), NULL);
+    return found != NULL ? OWNER(found, struct stream, entry) : NULL; /* the hash is one to one */
+}
+
+static void delete_stream(ph_core* core, struct stream* stream) {
+    table_remove(&core->streams, &stream->entry);
+    list_remove(&stream->link);
+    for (ph_message* part; (part = stored_take(&stream->parts)) != NULL;) {
+        ph_free(part);
     }
-    return at;
+    ph_free(stream->answer);
+    free(stream);
 }
 
-/* Ends a request with an error or an answer. */
-static void end(ph_core* core, struct request** at, ph_error error, ph_message* answer) {
-    struct request* const request = *at;
-    const ph_event event = {
-        .kind = PH_ANSWER, .ticket = request->number, .error = error, .message = answer};
-    *at = request->next;
-    free(request);
-    core_event(core, &event);
+void streams_close(ph_core* core) {
+    for (struct link* at; (at = list_take(&core->stream_list)) != NULL;) {
+        delete_stream(core, OWNER(at, struct stream, link));
+    }
+    free(core->streams.buckets);
 }
 
-void request_failed(ph_core* core, uint64_t number, ph_error error) {
-    struct request** const at = find(core, number);
-    if (*at != NULL) {
-        end(core, at, error, NULL);
+static void tell_news(ph_core* core, const struct stream* stream) {
+    if (stream->count == 0) {
+        core_event(core, &(ph_event){.kind = PH_PARTS, .ticket = stream->ticket});
     }
 }
 
-bool request_answered(ph_core* core, ph_message* message, uint64_t now) {
-    struct request** const at = find(core, message->number);
-    const struct request* const request = *at;
-    if (request == NULL || request->conversation != message->conversation ||
-        !(request->any || same_id(&request->agent, &message->from))) {
-        return false;
+ph_error stream_refusal(struct stream* stream, const struct frame* part) {
+    if (stream->count < PARTS_MAX && stream->bytes < PART_BYTES_MAX) {
+        return PH_OK;
     }
-    const ph_error error = message->performative == FAILURE ? PH_FAILED : PH_OK;
-    end(core, at, error, message);
-    /* The answer says that the request has arrived. */
-    struct delivery* const delivery =
-        delivery_find(core, message->conversation, message->number, NULL);
-    if (delivery != NULL && !delivery->flying) {
-        delivery->deadline = 0; /* it ends when its turn comes */
-    } else if (delivery != NULL) {
-        delivery_finish(core, delivery, PH_OK, now);
+    stream->refused = (struct frame){.from = part->from,
+                                     .conversation = part->conversation,
+                                     .number = part->number,
+                                     .flags = EXTENDED};
+    return OVERLOADED;
+}
+
+void stream_add(ph_core* core, struct stream* stream, ph_message* part) {
+    struct stored* const stored = OWNER(part, struct stored, message);
+    tell_news(core, stream);
+    stored_append(&stream->parts, &(struct stored_list){stored, stored});
+    ++stream->count;
+    stream->bytes += part->bytes;
+    stream->begun = true;
+}
+
+ph_error ph_core_next_part(ph_core* core, uint64_t ticket, ph_message** part, uint64_t now) {
+    struct stream* const stream = find_stream(core, ticket);
+    *part = stream != NULL ? stored_take(&stream->parts) : NULL;
+    if (*part != NULL) {
+        --stream->count;
+        stream->bytes -= (*part)->bytes;
+        if (stream->refused.flags != 0 && stream->count <= PARTS_MAX / 2 &&
+            stream->bytes <= PART_BYTES_MAX / 2) {
+            report(core, &stream->refused, READY, NULL, 0, 0, now);
+            stream->refused.flags = 0;
+        }
+        return PH_OK;
     }
-    return true;
+    if (stream == NULL || !stream->ended) {
+        return stream == NULL ? PH_OK : PH_PENDING;
+    }
+    const ph_error error = stream->error;
+    const ph_message* const answer = stream->answer;
+    if (answer != NULL && (error != PH_OK || answer->bytes + block_of(answer)->header_bytes != 0)) {
+        *part = stream->answer;
+        stream->answer = NULL;
+    }
+    delete_stream(core, stream);
+    return error;
+}
+
+static void tell_end(
+    ph_core* core, uint64_t ticket, struct stream* stream, ph_error error, ph_message* answer) {
+    if (stream == NULL) {
+        core_event(
+            core,
+            &(ph_event){.kind = PH_ANSWER, .ticket = ticket, .error = error, .message = answer});
+        return;
+    }
+    stream->ended = true;
+    stream->error = error;
+    stream->answer = answer;
+    tell_news(core, stream);
+}
+
+void request_ended(ph_core* core,
+                   const struct delivery* request,
+                   ph_error error,
+                   ph_message* answer) {
+    if (error != PH_CANCELLED) {
+        error = answer != NULL && answer->performative == FAILURE ? PH_FAILED : error;
+        tell_end(core, request->number, request->stream, error, answer);
+    }
+}
+
+ph_error request_error(const ph_address* to, size_t bytes, const ph_context* context) {
+    struct trace trace;
+    if (to->addressing == TO_ALL ||
+        (context != NULL &&
+         (!trace_from_text(&trace, context->traceparent) || !headers_are_valid(context->headers) ||
+          (unsigned)context->repeat > PH_IF_SILENT))) {
+        return PH_INVALID;
+    }
+    return message_error(to, bytes);
+}
+
+static struct stream* new_stream(ph_core* core, uint64_t ticket) {
+    struct stream* const stream = calloc(1, sizeof *stream);
+    if (stream != NULL) {
+        stream->ticket = ticket;
+        table_add(&core->streams, &stream->entry, hash_add(0, ticket));
+        list_append(&core->stream_list, &stream->link);
+    }
+    return stream;
+}
+
+static uint64_t start_request(ph_core* core,
+                              const ph_address* to,
+                              const void* data,
+                              size_t bytes,
+                              const ph_context* context,
+                              uint64_t timeout,
+                              bool in_parts,
+                              uint64_t now) {
+    const ph_context given = context != NULL ? *context : (ph_context){0};
+    if (request_error(to, bytes, context) != PH_OK) {
+        return 0;
+    }
+    packs_send_to(core, &to->id, now);
+    const uint64_t ticket = next_ticket(core);
+    struct stream* const stream = in_parts ? new_stream(core, ticket) : NULL;
+    if (in_parts && stream == NULL) {
+        return 0;
+    }
+    if (core->ended) {
+        tell_end(core, ticket, stream, PH_CLOSED, NULL);
+        return ticket;
+    }
+    struct sequence* const sequence =
+        given.conversation != 0 ? sequence_get(core, to, given.conversation) : NULL;
+    struct delivery* const request = sequence != NULL || given.conversation == 0
+                                         ? delivery_new(A_REQUEST, to, data, bytes, given.headers)
+                                         : NULL;
+    if (request != NULL) {
+        request->conversation = given.conversation != 0 ? given.conversation : random_id(core);
+        request->number = ticket;
+        request->performative = REQUEST;
+        request->flags |= in_parts ? PART : 0;
+        request->deadline = later(now, timeout);
+        request->sequence = sequence;
+        request->stream = stream;
+        request->repeat = given.repeat;
+        request->careful =
+            request->header_bytes != 0 || given.repeat == PH_NEVER || is_for_offer(to);
+        trace_from_text(&request->trace, given.traceparent);
+    }
+    if (request != NULL && delivery_start(core, request, now)) {
+        return ticket;
+    }
+    if (stream != NULL) {
+        delete_stream(core, stream);
+    }
+    return 0;
 }
 
 uint64_t ph_core_request(ph_core* core,
@@ -64,7 +180,7 @@ uint64_t ph_core_request(ph_core* core,
                          size_t bytes,
                          uint64_t timeout,
                          uint64_t now) {
-    return ph_core_request_in(core, to, data, bytes, NULL, timeout, now);
+    return start_request(core, to, data, bytes, NULL, timeout, false, now);
 }
 
 uint64_t ph_core_request_traced(ph_core* core,
@@ -74,8 +190,8 @@ uint64_t ph_core_request_traced(ph_core* core,
                                 const char* traceparent,
                                 uint64_t timeout,
                                 uint64_t now) {
-    return ph_core_request_in(
-        core, to, data, bytes, &(ph_context){.traceparent = traceparent}, timeout, now);
+    return start_request(
+        core, to, data, bytes, &(ph_context){.traceparent = traceparent}, timeout, false, now);
 }
 
 uint64_t ph_core_request_in(ph_core* core,
@@ -85,103 +201,52 @@ uint64_t ph_core_request_in(ph_core* core,
                             const ph_context* context,
                             uint64_t timeout,
                             uint64_t now) {
-    const ph_context given = context != NULL ? *context : (ph_context){0};
-    struct trace trace;
-    if (!trace_from_text(&trace, given.traceparent)) {
-        return 0;
+    return start_request(core, to, data, bytes, context, timeout, false, now);
+}
+
+uint64_t ph_core_stream(ph_core* core,
+                        const ph_address* to,
+                        const void* data,
+                        size_t bytes,
+                        const ph_context* context,
+                        uint64_t timeout,
+                        uint64_t now) {
+    return start_request(core, to, data, bytes, context, timeout, true, now);
+}
+
+/* Tells the provider that nobody waits for the answer. */
+static void cancel(ph_core* core, const struct delivery* request, uint64_t now) {
+    if (may_have_arrived(request) && request->deadline > now) {
+        struct delivery* const probe =
+            probe_new(core, TELLS, request, request->held ? &request->path->id : NULL, CANCEL);
+        if (probe != NULL) {
+            probe->deadline = earlier(request->deadline, now + kCancel);
+            delivery_start(core, probe, now);
+        }
     }
-    if (message_error(to, bytes) != PH_OK || to->addressing == TO_ALL) {
-        return 0;
-    }
-    struct request* const request = malloc(sizeof *request);
-    struct delivery* const delivery = request != NULL ? delivery_new(to, data, bytes) : NULL;
-    if (delivery == NULL) {
-        free(request);
-        return 0;
-    }
-    const uint64_t ticket = next_ticket(core);
-    delivery->conversation = given.conversation != 0 ? given.conversation : random_id(core);
-    delivery->number = ticket;
-    delivery->performative = REQUEST;
-    delivery->timeout = timeout;
-    delivery->trace = trace;
-    struct request** const bucket = &core->requests[ticket % REQUEST_BUCKETS];
-    *request = (struct request){.next = *bucket,
-                                .conversation = delivery->conversation,
-                                .number = ticket,
-                                .deadline = later(now, timeout),
-                                .any = to->addressing != TO_AGENT,
-                                .agent = to->id};
-    *bucket = request;
-    if (request->deadline < core->requests_check_at) {
-        core->requests_check_at = request->deadline;
-    }
-    if (core->ended) {
-        end(core, bucket, PH_CLOSED, NULL);
-        free(delivery);
-    } else {
-        delivery_start(core, delivery, now);
-    }
-    return ticket;
 }
 
 void ph_core_forget(ph_core* core, uint64_t ticket, uint64_t now) {
-    struct request** const at = find(core, ticket);
-    struct request* const request = *at;
-    if (request != NULL) {
-        *at = request->next;
-        delivery_abandon(core, request->conversation, ticket, now);
-        free(request);
+    struct entry* const found = table_find(&core->deliveries.by_ticket, hash_add(0, ticket), NULL);
+    struct stream* const stream = find_stream(core, ticket);
+    if (found != NULL) {
+        struct delivery* const request = OWNER(found, struct delivery, by_ticket);
+        cancel(core, request, now);
+        delivery_finish(core, request, PH_CANCELLED, NULL, now);
     } else {
         query_forget(core, ticket);
     }
+    if (stream != NULL) {
+        delete_stream(core, stream);
+    }
 }
 
-ph_error ph_core_reply(ph_core* core,
-                       const ph_message* request,
-                       const void* data,
-                       size_t bytes,
-                       bool failed,
-                       uint64_t now) {
-    const ph_address to = ph_to_agent(request->from);
-    if (core->ended) {
-        return PH_CLOSED;
-    }
-    if (bytes > MESSAGE_MAX) {
-        return PH_TOO_LARGE;
-    }
-    struct delivery* const delivery = delivery_new(&to, data, bytes);
-    if (delivery == NULL) {
-        return PH_NO_MEMORY;
-    }
-    arrivals_replied(core, request);
-    delivery->conversation = request->conversation;
-    delivery->number = request->number;
-    delivery->performative = failed ? FAILURE : INFORM;
-    delivery_start(core, delivery, now);
-    return PH_OK;
-}
-
-/* Ends the requests whose time is over; with the time NEVER all, since the agent is closed. */
-uint64_t requests_due(ph_core* core, uint64_t now) {
-    if (now < core->requests_check_at) {
-        return core->requests_check_at;
-    }
-    core->requests_check_at = NEVER;
-    for (unsigned i = 0; i < REQUEST_BUCKETS; ++i) {
-        for (struct request** at = &core->requests[i]; *at != NULL;) {
-            const struct request* const request = *at;
-            if (now >= request->deadline) {
-                const uint64_t conversation = request->conversation, number = request->number;
-                end(core, at, now == NEVER ? PH_CLOSED : PH_NO_ANSWER, NULL);
-                delivery_abandon(core, conversation, number, now);
-                continue;
-            }
-            if (request->deadline < core->requests_check_at) {
-                core->requests_check_at = request->deadline;
-            }
-            at = &(*at)->next;
+void requests_cancel(ph_core* core, uint64_t now) {
+    const struct link* const open = &core->deliveries.open;
+    for (const struct link* at = open->previous; at != open; at = at->previous) {
+        const struct delivery* const delivery = OWNER(at, struct delivery, in_core);
+        if (delivery->role == A_REQUEST) {
+            cancel(core, delivery, now);
         }
     }
-    return core->requests_check_at;
 }

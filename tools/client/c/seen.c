@@ -27,11 +27,9 @@ static void seen_put(struct seen* seen, uint64_t hash) {
     ++seen->count;
 }
 
-uint64_t seen_hash(const ph_core* core, const struct frame* frame) {
-    const uint64_t source = hash_id(&frame->from, core->peers.seed);
-    return ((source ^ frame->conversation) * UINT64_C(0x9e3779b97f4a7c15) ^ frame->number) *
-               UINT64_C(0xd6e8feb86659fd93) |
-           1;
+uint64_t hash_key(const ph_core* core, const ph_id* from, uint64_t conversation, uint64_t number) {
+    const uint64_t hash = hash_add(hash_add(hash_id(from, core->seed), conversation), number);
+    return (hash ^ hash >> 29) | 1;
 }
 
 /* Two tables take turns, so that each message is remembered for a while. */

@@ -4,29 +4,42 @@
 
 #include "internal.h"
 
-enum { RECORD_ROOM = 20 };
+enum { RECORD_ROOM = 20, ORDER_ROOM = 16 };
 
 static const uint64_t kPackWait = 200;      /* a message that follows this soon waits for others */
 static const uint64_t kAskPeer = 1000 * MS; /* between two questions whether an agent reports */
 
 /* The router may ask for tags before a pack has arrived. */
-static size_t pack_room(const ph_core* core) {
-    return core->deliveries.datagram_bytes - HEADER - TAG_ROOM;
+static size_t pack_room(const ph_core* core, bool acknowledge) {
+    return core->deliveries.datagram_bytes - HEADER - TAG_ROOM - (acknowledge ? ORDER_ROOM : 0);
 }
 
-static void send_pack(ph_core* core, struct peer* peer, bool acknowledge, uint64_t now) {
+/* Takes over an acknowledged message. */
+static bool start_message(ph_core* core, struct delivery* message, bool ordered, uint64_t now) {
+    message->patience = PATIENCE_MS * MS;
+    message->deadline = now + message->patience;
+    if (ordered &&
+        (message->sequence = sequence_get(core, &message->to, message->conversation)) == NULL) {
+        delivery_delete(message);
+        return false;
+    }
+    return delivery_start(core, message, now);
+}
+
+static void send_pack(ph_core* core, struct path* peer, bool acknowledge, uint64_t now) {
     struct pack* const pack = &peer->pack[acknowledge];
     const ph_address to = ph_to_agent(peer->id);
-    peer->sent_at = now;
+    peer->packed_at = now;
     if (acknowledge) {
-        struct delivery* const delivery = delivery_new(&to, pack->bytes, pack->used);
+        struct delivery* const delivery =
+            delivery_new(FOR_PROGRAM, &to, pack->bytes, pack->used, NULL);
         if (delivery != NULL) {
             delivery->conversation = core->own;
             delivery->number = pack->number;
-            delivery->flags = PACKED;
+            delivery->flags |= PACKED;
             delivery->records = pack->records;
-            delivery_start(core, delivery, now);
-        } else {
+        }
+        if (delivery == NULL || !start_message(core, delivery, true, now)) {
             deliveries_lost(core, pack->records, PH_NO_MEMORY);
         }
         core->deliveries.packed_bytes -= pack->used;
@@ -35,7 +48,7 @@ static void send_pack(ph_core* core, struct peer* peer, bool acknowledge, uint64
                                     .from = core->id,
                                     .conversation = core->own,
                                     .number = pack->number,
-                                    .flags = PACKED,
+                                    .flags = PACKED | EXTENDED,
                                     .type = TYPE_MESSAGE,
                                     .bytes = pack->used};
         uint8_t* const data = output_frame(core, &frame);
@@ -47,23 +60,24 @@ static void send_pack(ph_core* core, struct peer* peer, bool acknowledge, uint64
 }
 
 static ph_error pack_message(ph_core* core,
-                             struct peer* peer,
+                             struct path* peer,
                              const void* data,
                              size_t bytes,
                              bool acknowledge,
                              uint64_t now) {
     struct pack* const pack = &peer->pack[acknowledge];
-    const size_t room = pack_room(core);
+    const size_t room = pack_room(core, acknowledge);
     if (pack->bytes == NULL && (pack->bytes = malloc(room)) == NULL) {
         return PH_NO_MEMORY;
     }
+    const uint64_t number = next_ticket(core);
     if (pack->used + bytes + 2 > room ||
-        (pack->records != 0 && pack->number + pack->records != core->number)) {
+        (pack->records != 0 && pack->number + pack->records != number)) {
         send_pack(core, peer, acknowledge, now);
     }
     if (pack->records == 0) {
-        pack->number = core->number;
-        pack->due_at = now - peer->sent_at < kPackWait ? now + kPackWait : now;
+        pack->number = number;
+        pack->due_at = now - peer->packed_at < kPackWait ? now + kPackWait : now;
     }
     write16(pack->bytes + pack->used, (uint16_t)bytes);
     if (bytes != 0) {
@@ -74,14 +88,13 @@ static ph_error pack_message(ph_core* core,
     core->deliveries.packed_bytes += acknowledge ? bytes + 2 : 0;
     if (pack->due_at <= now) {
         send_pack(core, peer, acknowledge, now);
-    } else {
-        peer_wait(&core->peers, peer);
+    } else if (!is_listed(&peer->packing)) {
+        list_append(&core->deliveries.packing, &peer->packing);
     }
     return PH_OK;
 }
 
-/* Sends the messages that wait for others, so that one in a frame of its own does not overtake. */
-static void send_packs(ph_core* core, struct peer* peer, uint64_t now) {
+static void send_packs(ph_core* core, struct path* peer, uint64_t now) {
     for (int acknowledge = 0; acknowledge < 2; ++acknowledge) {
         if (peer->pack[acknowledge].records != 0) {
             send_pack(core, peer, acknowledge != 0, now);
@@ -89,9 +102,36 @@ static void send_packs(ph_core* core, struct peer* peer, uint64_t now) {
     }
 }
 
+void packs_send_to(ph_core* core, const ph_id* agent, uint64_t now) {
+    struct path* const peer =
+        list_is_empty(&core->deliveries.packing) ? NULL : path_find(core, agent);
+    if (peer != NULL) {
+        send_packs(core, peer, now);
+    }
+}
+
+/* A message that is sent once follows the acknowledged ones of its conversation. NULL: it goes to
+ * the capability. */
+static const struct path* provider_of(ph_core* core,
+                                      const ph_address* to,
+                                      uint64_t conversation,
+                                      uint64_t now) {
+    struct sequence* const sequence = sequence_find(core, &to->id, conversation);
+    struct path* const peer =
+        sequence != NULL && sequence->held ? path_get(core, &sequence->holder) : NULL;
+    if (peer != NULL && peer->gone && first_open(sequence) == NULL) {
+        sequence->held = false;
+        return NULL;
+    }
+    if (peer != NULL) {
+        ping(core, peer, now);
+    }
+    return peer;
+}
+
 /* The first message asks whether the agent reports messages, and so unpacks them. */
-static uint16_t question_flag(struct peer* peer, uint64_t now) {
-    if (peer == NULL || (peer->asked_at != 0 && now - peer->asked_at < kAskPeer)) {
+static uint16_t question_flag(struct path* peer, uint64_t now) {
+    if (peer == NULL || peer->unpacks || (peer->asked_at != 0 && now - peer->asked_at < kAskPeer)) {
         return 0;
     }
     peer->asked_at = now;
@@ -122,40 +162,43 @@ static ph_error send_message(ph_core* core,
     if (to->addressing == TO_ALL && (acknowledge || bytes > room)) {
         return acknowledge ? PH_INVALID : PH_TOO_LARGE;
     }
-    ++core->number;
-    struct peer* peer = NULL;
-    if (to->addressing == TO_AGENT) {
-        peer = peer_get(&core->peers, &to->id);
-        if (peer != NULL && (trace->present || conversation != 0)) {
-            send_packs(core, peer, now);
-        } else if (peer != NULL && peer->unpacks && bytes + RECORD_ROOM <= pack_room(core)) {
-            return pack_message(core, peer, data, bytes, acknowledge, now);
-        }
+    struct path* const peer = to->addressing == TO_AGENT ? path_get(core, &to->id) : NULL;
+    if (peer != NULL && peer->unpacks && tlv_bytes == 0 && conversation == 0 &&
+        bytes + RECORD_ROOM <= pack_room(core, acknowledge)) {
+        return pack_message(core, peer, data, bytes, acknowledge, now);
     }
+    if (peer != NULL) {
+        send_packs(core, peer, now);
+    }
+    const bool ordered = conversation != 0 || to->addressing == TO_AGENT;
     if (conversation == 0) {
-        conversation = peer != NULL ? core->own : random_id(core);
+        conversation = to->addressing == TO_AGENT ? core->own : random_id(core);
     }
     if (acknowledge || bytes > room) {
-        struct delivery* const delivery = delivery_new(to, data, bytes);
+        struct delivery* const delivery = delivery_new(FOR_PROGRAM, to, data, bytes, NULL);
         if (delivery == NULL) {
             return PH_NO_MEMORY;
         }
         delivery->conversation = conversation;
-        delivery->number = core->number;
+        delivery->number = next_ticket(core);
         delivery->trace = *trace;
-        delivery_start(core, delivery, now);
-        return PH_OK;
+        delivery->careful = is_for_offer(to);
+        return start_message(core, delivery, ordered, now) ? PH_OK : PH_NO_MEMORY;
     }
-    const struct frame frame = {.to = to->id,
-                                .from = core->id,
-                                .conversation = conversation,
-                                .number = core->number,
-                                .flags = (uint16_t)(question_flag(peer, now) | trace_flag(trace)),
-                                .type = TYPE_MESSAGE,
-                                .addressing = to->addressing,
-                                .tlvs = tlvs,
-                                .tlv_bytes = tlv_bytes,
-                                .bytes = bytes};
+    const struct path* const provider = ordered && (to->addressing & 15) == TO_ANY
+                                            ? provider_of(core, to, conversation, now)
+                                            : NULL;
+    const struct frame frame = {
+        .to = provider != NULL ? provider->id : to->id,
+        .from = core->id,
+        .conversation = conversation,
+        .number = next_ticket(core),
+        .flags = (uint16_t)(EXTENDED | question_flag(peer, now) | trace_flag(trace)),
+        .type = TYPE_MESSAGE,
+        .addressing = provider != NULL ? TO_AGENT : to->addressing,
+        .tlvs = tlvs,
+        .tlv_bytes = tlv_bytes,
+        .bytes = bytes};
     uint8_t* const at = output_frame(core, &frame);
     if (at == NULL) {
         return PH_NO_MEMORY;
@@ -196,42 +239,30 @@ ph_error ph_core_send_in(ph_core* core,
                          uint64_t now) {
     const ph_context given = context != NULL ? *context : (ph_context){0};
     struct trace trace;
-    if (!trace_from_text(&trace, given.traceparent)) {
+    if (!trace_from_text(&trace, given.traceparent) || given.headers != NULL) {
         return PH_INVALID;
     }
     return send_message(core, to, data, bytes, &trace, given.conversation, flags, now);
 }
 
-void peers_flush(ph_core* core, uint64_t now) {
-    for (struct peer* peer = core->peers.waiting; peer != NULL; peer = peer->next_waiting) {
-        send_packs(core, peer, now);
-        arrivals_report(core, peer);
-    }
-}
-
-uint64_t peers_due(ph_core* core, uint64_t now) {
-    uint64_t next = NEVER;
-    struct peer* peer = core->peers.waiting;
-    core->peers.waiting = NULL;
-    while (peer != NULL) {
-        struct peer* const following = peer->next_waiting;
-        peer->waits = false;
-        if (peer->report_bytes != 0 && peer->report_at <= now) {
-            arrivals_report(core, peer);
-        }
-        uint64_t due = peer->report_bytes != 0 ? peer->report_at : NEVER;
+uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now) {
+    const struct link* const all = &core->deliveries.packing;
+    uint64_t first = NEVER;
+    for (struct link *at = all->next, *next; at != all; at = next) {
+        struct path* const peer = OWNER(at, struct path, packing);
+        uint64_t due = NEVER;
+        next = at->next;
         for (int acknowledge = 0; acknowledge < 2; ++acknowledge) {
-            struct pack* const pack = &peer->pack[acknowledge];
-            if (pack->records != 0 && pack->due_at <= now) {
+            const struct pack* const pack = &peer->pack[acknowledge];
+            if (pack->records != 0 && pack->due_at <= until) {
                 send_pack(core, peer, acknowledge != 0, now);
             }
-            due = pack->records != 0 && pack->due_at < due ? pack->due_at : due;
+            due = earlier(due, pack->records != 0 ? pack->due_at : NEVER);
         }
-        if (due != NEVER) {
-            peer_wait(&core->peers, peer);
-            next = due < next ? due : next;
+        if (due == NEVER) {
+            list_remove(at);
         }
-        peer = following;
+        first = earlier(first, due);
     }
-    return next;
+    return first;
 }

@@ -7,8 +7,9 @@
 
 static int new_socket(int family) {
     const int fd = socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    const int bytes = SOCKET_BYTES;
+    const int bytes = SOCKET_BYTES, yes = 1;
     if (fd >= 0) {
+        setsockopt(fd, SOL_SOCKET, SO_TIMESTAMP, &yes, sizeof yes);
         setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
         setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes);
     }

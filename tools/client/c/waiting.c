@@ -19,7 +19,7 @@ void waiter_add(ph_agent* agent, struct waiter* waiter) {
     }
 }
 
-static void remove_waiter(struct waiter* waiter) {
+void waiter_remove(struct waiter* waiter) {
     if (waiter->listed) {
         struct waiter** at = &waiter->agent->waiters;
         while (*at != waiter) {
@@ -34,7 +34,7 @@ static void remove_waiter(struct waiter* waiter) {
 static void cancelled(void* argument) {
     struct waiter* const waiter = argument;
     pthread_mutex_lock(&waiter->agent->lock);
-    remove_waiter(waiter);
+    waiter_remove(waiter);
     pthread_mutex_unlock(&waiter->agent->lock);
     ph_free(waiter->answer);
 }
@@ -48,7 +48,7 @@ bool waiter_sleep(struct waiter* waiter) {
     } while (!woken && (waiter->ignores_signals || !waiter->agent->interruptible));
     pthread_cleanup_pop(0);
     pthread_mutex_lock(&waiter->agent->lock);
-    remove_waiter(waiter);
+    waiter_remove(waiter);
     return woken;
 }
 
@@ -92,7 +92,7 @@ void waiters_wake(ph_agent* agent, enum topic topic) {
 }
 
 void waiters_answer(ph_agent* agent, const ph_event* event) {
-    const enum topic topic = event->kind == PH_ANSWER ? FOR_ANSWER : FOR_ROUTER;
+    const enum topic topic = event->kind == PH_CHANGED ? FOR_ROUTER : FOR_ANSWER;
     for (struct waiter** at = &agent->waiters; *at != NULL;) {
         if ((*at)->topic != topic || (*at)->ticket != event->ticket) {
             at = &(*at)->next;

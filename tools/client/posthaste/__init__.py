@@ -7,15 +7,15 @@
 posthaste.blocking.Agent is the same without asyncio."""
 from . import blocking
 from .agent import Agent
-from .base import Message
 from .errors import (
-    Closed, Failed, IdentityError, IdInUse, NoAnswer, NoProvider, PosthasteError, Refused, TooLarge,
-    Undelivered, UnknownAgent)
+    Closed, Failed, Gone, IdentityError, IdInUse, NoAnswer, NoProvider, PosthasteError, Refused,
+    TooLarge, Undelivered, UnknownAgent, Unsupported)
 from .identity import key_id
+from .message import Message
 from .queries import Provider
 from .tracing import new_traceparent
 
-__all__ = ["Agent", "Closed", "Failed", "IdInUse", "IdentityError", "Message", "NoAnswer",
+__all__ = ["Agent", "Closed", "Failed", "Gone", "IdInUse", "IdentityError", "Message", "NoAnswer",
            "NoProvider", "PosthasteError", "Provider", "Refused", "TooLarge", "Undelivered",
-           "UnknownAgent", "blocking", "key_id", "new_traceparent"]
+           "UnknownAgent", "Unsupported", "blocking", "key_id", "new_traceparent"]
 __version__ = "1.0.0"

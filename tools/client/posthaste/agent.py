@@ -10,22 +10,28 @@ import inspect
 import threading
 import time
 import uuid
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator
 from typing import Any
 
-from .base import NO_HANDLER, Base, Message
+from .base import NO_HANDLER, Base, destination
 from .closing import CLOSE_SECONDS, DELIVER_SECONDS, interrupts
-from .errors import Closed, NoAnswer, PosthasteError
+from .delivery import Done
+from .errors import Closed, NoAnswer, PosthasteError, with_delivery
+from .headers import Headers
+from .message import Message
+from .offers import Cancellable
 from .queries import Provider
 from .receiving import Arrival
 from .registration import ENDED
-from .sending import Done
 from .signals import SIGNALS
+from .streams import Parts
 
 OPEN_SECONDS = 10.0
 TIMER_SECONDS_MAX = 0.2
 TURN_SECONDS = 0.01  # for plain handlers in a row; then the loop has its turn
 RECEIVE_SECONDS = 1.0  # for the first receive() beside run(); then requests need a handler
+
+Yielded = Generator[bytes, None, None] | AsyncGenerator[bytes, None]
 
 
 class Agent(Base):
@@ -68,6 +74,7 @@ class Agent(Base):
         self._loop = asyncio.get_running_loop()
         self._thread = threading.get_ident()
         self._timer: asyncio.TimerHandle | None = None
+        self._planning = False  # the guard has asked the loop to set its timer
         self._messages: asyncio.Queue[Message | None] = asyncio.Queue()  # None: no more will come
         self._tasks: dict[asyncio.Task[None], Message] = {}
         self._news: collections.deque[Message] = collections.deque()
@@ -103,11 +110,18 @@ class Agent(Base):
             await self._wait(start, timeout)
 
     def _plan(self, due: float | None) -> None:
-        """Has the loop serve the line at this time, or before. Other threads leave it to the line's
-        guard. So do distant times, such as those of heartbeats: the guard takes them in batches."""
-        if threading.get_ident() != self._thread or due is None or \
-                self._timer is not None and self._timer.when() <= due or \
-                due > time.monotonic() + TIMER_SECONDS_MAX:
+        """Has the loop serve the line at this time, or before. An idle agent leaves distant times,
+        such as those of heartbeats, to the line's guard, which takes them in batches."""
+        if due is None or self._line is None or \
+                self._timer is not None and self._timer.when() <= due:
+            return
+        busy = self._line.is_busy()
+        if threading.get_ident() != self._thread:
+            if busy and not self._planning:
+                self._planning = True
+                self._call_soon(self._plan_again)
+            return
+        if not busy and due > time.monotonic() + TIMER_SECONDS_MAX:
             return
         if self._timer is not None:
             self._timer.cancel()
@@ -116,6 +130,10 @@ class Agent(Base):
     def _on_time(self) -> None:
         self._timer = None
         self._serve()
+        self._plan_again()
+
+    def _plan_again(self) -> None:
+        self._planning = False
         if self._line is not None:
             self._plan(self._line.due)
 
@@ -248,14 +266,19 @@ class Agent(Base):
 
     async def request(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float = 30.0,
                       conversation: int | None = None, strategy: str = "sticky",
-                      traceparent: str | None = None) -> Message:
+                      traceparent: str | None = None, headers: Headers | None = None,
+                      repeat: str = "if-gone") -> Message:
         """Asks an agent, or one that has a capability, and returns the answer.
 
         Each request is a conversation of its own, unless `conversation` is given: those of one
-        conversation go to the same provider. strategy: "sticky", "priority", "weighted" or
-        "least-loaded"; how routers choose the provider. Raises NoProvider, UnknownAgent, Refused;
-        Failed if the other side's handler failed; NoAnswer after `timeout` seconds; Closed.
+        conversation go to the same provider, in order. strategy: "sticky", "priority", "weighted"
+        or "least-loaded"; how routers choose the provider. Raises NoProvider, UnknownAgent,
+        Refused; Failed if the other side's handler failed; NoAnswer after `timeout` seconds; Gone;
+        Closed. The provider learns of the timeout, and of a cancellation of this call.
 
+        repeat: when a request that a provider may have begun goes to another one: "never",
+        "if-gone", or "if-silent" for 2 s.
+        headers: text for the provider's `message.headers`.
         traceparent: a W3C trace context for the receiver. If it is sampled, `posthastectl trace`
         follows the message over all routers."""
         future = asyncio.get_running_loop().create_future()
@@ -264,17 +287,65 @@ class Agent(Base):
             if not future.done():
                 future.set_result(answer)
 
-        key = self._request(to, data, timeout, conversation, strategy,
-                            lambda answer: self._call(answered, answer), traceparent)
-        timer = self._loop.call_later(
-            timeout, lambda: answered(NoAnswer(f"no answer from {to} in {timeout} s")))
+        request = self._request(destination(to, strategy, False), data, timeout, conversation,
+                                lambda answer: self._call(answered, answer), traceparent, headers,
+                                repeat)
         try:
             answer = await future
+        except BaseException:
+            self._forget(request)
+            raise
+        return self._result(answer, to, timeout)
+
+    async def stream(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float = 30.0,
+                     conversation: int | None = None, strategy: str = "sticky",
+                     traceparent: str | None = None, headers: Headers | None = None,
+                     repeat: str = "if-gone") -> AsyncGenerator[Message, None]:
+        """As request(), but yields the parts of the answer as they come. The provider waits while
+        they are not taken. `timeout` is for all of them. Closing the generator cancels the request.
+        After its first part a request is not repeated."""
+        news = asyncio.Event()
+        end: list[Arrival | PosthasteError] = []
+
+        def answered(answer: Arrival | PosthasteError) -> None:
+            end.append(answer)
+            self._call(news.set)
+
+        parts = Parts(lambda: self._call(news.set))
+        request = self._request(destination(to, strategy, False), data, timeout, conversation,
+                                answered, traceparent, headers, repeat, parts)
+        try:
+            while not end or parts.waiting:
+                if parts.waiting:
+                    yield self._next_part(parts)
+                else:
+                    await news.wait()
+                    news.clear()
         finally:
-            timer.cancel()
-            if not future.done() or future.cancelled() or isinstance(future.result(), NoAnswer):
-                self._forget(key)
-        return self._result(answer)
+            self._forget(request)
+        if (last := self._result(end[0], to, timeout)).data or last.headers:
+            yield last
+
+    async def gather(self, capability: str, data: bytes = b"", *, timeout: float = 30.0,
+                     traceparent: str | None = None, headers: Headers | None = None
+                     ) -> dict[uuid.UUID, Message | PosthasteError]:
+        """Asks each of providers(), and returns its answer or its error by the timeout."""
+        until = time.monotonic() + timeout
+        providers = await self.providers(capability, timeout=timeout)
+        answers: asyncio.Queue[tuple[uuid.UUID, Arrival | PosthasteError]] = asyncio.Queue()
+        with contextlib.ExitStack() as stack:
+            requests = [stack.callback(self._forget, request) for request in self._ask_each(
+                providers, capability, data, until, traceparent, headers,
+                lambda *answer: self._call(answers.put_nowait, answer))]
+            ended = [await answers.get() for _ in requests]
+        return {agent: self._outcome(answer, agent, timeout) for agent, answer in ended}
+
+    async def reply_part(self, request: Message, data: bytes) -> bool:
+        """Sends a part of the answer; `request.reply()` ends it. Waits while the caller is behind.
+        False: the caller waits no longer."""
+        request.add_part(data)
+        await self._wait(functools.partial(self._when_parts_room, request))
+        return not request.cancelled
 
     async def send(self, to: uuid.UUID | str, data: bytes, *, acknowledge: bool = False,
                    timeout: float = 30.0, conversation: int | None = None,
@@ -298,7 +369,7 @@ class Agent(Base):
             try:
                 await self._wait(self._when_room, until - time.monotonic())
             except asyncio.TimeoutError:
-                raise NoAnswer(f"not sent: the socket was full for {timeout} s") from None
+                raise with_delivery(NoAnswer(f"not sent: no room for {timeout} s"), False) from None
         start(None)
 
     async def receive(self, timeout: float | None = None) -> Message | None:
@@ -307,16 +378,19 @@ class Agent(Base):
         if self._messages.empty():
             self.line.serve()
             self._take_news()
-        try:
-            message = await asyncio.wait_for(self._messages.get(), timeout) \
-                if self._messages.empty() else self._messages.get_nowait()
-        except asyncio.TimeoutError:
-            return None
-        if message is None:
-            self._messages.put_nowait(None)  # for other tasks that wait
-            raise Closed(f"the agent is {self.state}")
-        self._release(message)
-        return message
+        until = None if timeout is None else time.monotonic() + timeout
+        while True:
+            try:
+                message = self._messages.get_nowait() if not self._messages.empty() else \
+                    await asyncio.wait_for(self._messages.get(), until and until - time.monotonic())
+            except asyncio.TimeoutError:
+                return None
+            if message is None:
+                self._messages.put_nowait(None)  # for other tasks that wait
+                raise Closed(f"the agent is {self.state}")
+            self._release(message)
+            if not message.cancelled:
+                return message
 
     async def __aiter__(self) -> AsyncIterator[Message]:
         """All messages until the program closes the agent."""
@@ -335,7 +409,7 @@ class Agent(Base):
         else:
             self._call_soon(function, *arguments)
 
-    def _call_soon(self, function: Callable[..., None], *arguments: Any) -> None:
+    def _call_soon(self, function: Callable[..., object], *arguments: Any) -> None:
         with contextlib.suppress(RuntimeError):  # the loop is closed
             self._loop.call_soon_threadsafe(function, *arguments)
 
@@ -387,12 +461,13 @@ class Agent(Base):
     def _handle(self, message: Message) -> None:
         assert message.handler is not None
         try:
-            answer = message.handler(message)
-            if not isinstance(answer, bytes) and inspect.isawaitable(answer):
-                task = self._loop.create_task(self._finish(message, answer))
-                self._tasks[task] = message
-                task.add_done_callback(functools.partial(self._ended, self._tasks, answer))
-                return
+            answer: Any = None if message.cancelled else message.handler(message)
+            if not isinstance(answer, bytes):
+                if inspect.isgenerator(answer) or inspect.isasyncgen(answer):
+                    answer = self._send_parts(message, answer)
+                if inspect.isawaitable(answer):
+                    self._begin_task(message, answer)
+                    return
             message.settle(answer)
         except BaseException as error:
             self._failed(message, error)
@@ -401,6 +476,23 @@ class Agent(Base):
                 self._pause_handlers()
                 raise
         self._release(message)
+
+    def _begin_task(self, message: Message, answer: Awaitable[Any]) -> None:
+        task = self._loop.create_task(self._finish(message, answer))
+        self._tasks[task] = message
+        task.add_done_callback(functools.partial(self._ended, self._tasks, answer))
+        if isinstance(message.handler, Cancellable) and (job := message.arrival.job) is not None:
+            job.on_cancel = lambda: self._call_soon(task.cancel)
+            if (remaining := message.remaining) is not None:
+                timer = self._loop.call_later(remaining, task.cancel)
+                task.add_done_callback(lambda _: timer.cancel())
+
+    async def _send_parts(self, message: Message, parts: Yielded) -> None:
+        async with contextlib.aclosing(as_async(parts)) as each:
+            async for part in each:
+                if not await self.reply_part(message, part):
+                    return
+                await asyncio.sleep(0)  # a generator that never waits must not stop the loop
 
     async def _finish(self, message: Message, answer: Awaitable[Any]) -> None:
         try:
@@ -425,3 +517,12 @@ class Agent(Base):
         if tasks is self._tasks:  # else the agent was opened again
             self._release(message)
             self._take_news()
+
+
+def as_async(parts: Yielded) -> AsyncGenerator[bytes, None]:
+    async def each(plain: Generator[bytes, None, None]) -> AsyncGenerator[bytes, None]:
+        with contextlib.closing(plain):
+            for part in plain:
+                yield part
+
+    return each(parts) if isinstance(parts, Generator) else parts

@@ -5,102 +5,38 @@ from __future__ import annotations
 import functools
 import logging
 import os
+import time
 import uuid
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from posthaste_client import (
-    AGENT, CAPABILITY_ALL, CAPABILITY_ANY, ERROR_NAMES, STRATEGIES, capability_id)
+from posthaste_client import AGENT, CAPABILITY_ALL, CAPABILITY_ANY, STRATEGIES, capability_id
 
 from .capability import Offer, check_name
 from .closing import CLOSE_SECONDS, Owed, Start, when_room, when_sent
-from .core import Answered
+from .core import Answered, Destination
 from .credentials import FilePath
-from .errors import Closed, Failed, PosthasteError
-from .frame import FAILURE, INFORM, REQUEST
+from .delivery import REPEATS, Delivery, Done
+from .errors import Closed, Failed, NoAnswer, PosthasteError, with_delivery
+from .frame import DRAINING, FAILURE, OVERLOADED, UNKNOWN_CAPABILITY
+from .headers import Headers, encode_headers
 from .identity import identify
 from .line import BACKLOG_FULL, Line
-from .offers import Account, Handler, Offers
+from .message import Message, as_bytes
+from .offers import Account, Cancellable, Handler, Offers
 from .queries import Provider, Query
-from .receiving import OVERLOADED, Arrival
+from .receiving import Arrival
 from .registration import ENDED
 from .routers import Routers
-from .sending import Done
+from .streams import Parts
 
 HANDLERS_MAX = 10_000
-REASON_MAX = 65_536  # characters of an exception's text that the other side gets
 MTU_MIN, MTU_MAX = 1_280, 9_216
+POSTED_MAX, POSTED_BYTES_MAX = 100_000, 64 * 2**20  # then messages that no call waits for must wait
 NO_HANDLER = "the agent has no handler for this request"
-UNKNOWN_CAPABILITY = ERROR_NAMES.index("unknown-capability")
 
 StateCallback = Callable[[str, PosthasteError | None], None]
 log = logging.getLogger("posthaste")
-
-
-class Message:
-    """A message from another agent."""
-
-    __slots__ = ("_agent", "arrival", "capability", "answered", "handler")
-
-    def __init__(self, agent: Base, arrival: Arrival, capability: str = "",
-                 handler: Handler | None = None) -> None:
-        self._agent = agent
-        self.arrival = arrival
-        self.capability = capability  # to which it was addressed; empty: to this agent
-        self.answered = False
-        self.handler = handler  # that it is for
-
-    @property
-    def data(self) -> bytes:
-        return self.arrival.data
-
-    @property
-    def source(self) -> uuid.UUID:
-        """The agent that sent it."""
-        return uuid.UUID(bytes=self.arrival.source)
-
-    @property
-    def conversation(self) -> int:
-        return self.arrival.conversation
-
-    @property
-    def traceparent(self) -> str | None:
-        """Its W3C trace context, if it has one. The answer gets the same."""
-        return self.arrival.traceparent
-
-    @property
-    def wants_reply(self) -> bool:
-        return self.arrival.performative == REQUEST
-
-    def reply(self, data: bytes) -> None:
-        """Answers a request, once. The answer is sent again until it arrives."""
-        self._answer(as_bytes(data), INFORM)
-
-    def fail(self, reason: str) -> None:
-        """Answers a request with an error: the other side raises Failed."""
-        self._answer(reason.encode(errors="replace"), FAILURE)
-
-    def _answer(self, data: bytes, performative: int) -> None:
-        if self.answered:
-            raise ValueError("the request has its answer already")
-        self._agent.answer(self.arrival, data, performative)
-        self.answered = True
-
-    def settle(self, answer: bytes | None) -> None:
-        """Answers with what a handler has returned, unless it has answered itself."""
-        if self.wants_reply and not self.answered:
-            self.reply(b"" if answer is None else answer)
-
-    def give_up(self, reason: str) -> None:
-        """Answers with an error if the request is still open."""
-        if self.wants_reply and not self.answered:
-            try:
-                self.fail(reason[:REASON_MAX])
-            except Closed:
-                pass  # nobody can answer any more
-
-    def __repr__(self) -> str:
-        return f"<Message of {len(self.data)} bytes from {self.source}>"
 
 
 class Base:
@@ -141,21 +77,24 @@ class Base:
 
     # Capabilities.
 
-    def serve(self, capability: str | uuid.UUID,
-              handler: Handler | None = None) -> Callable[..., Any]:
+    def serve(self, capability: str | uuid.UUID, handler: Handler | None = None, *,
+              cancellable: bool = False) -> Callable[..., Any]:
         """Has `handler` answer the requests to a capability; also a decorator.
 
         `capability` may have a priority and a weight, as NAME@PRIORITY*WEIGHT; or be a pattern,
         such as "tool/*"; or be the agent's `id`, for the messages to it. The handler takes a
         Message and returns the answer as bytes. If it raises an exception, the other side gets its
-        text. Raises ValueError if the name is none."""
+        text. A generator yields the answer in parts; it is closed when its caller waits no longer.
+        cancellable: the task of an async handler is cancelled then, too.
+        Raises ValueError if the name is none."""
         offer = self._offer(capability)
         if handler is None:
-            return functools.partial(self.serve, capability)
+            return functools.partial(self.serve, capability, cancellable=cancellable)
+        served: Handler = Cancellable(handler) if cancellable else handler
         if offer is None:
-            self._offers.of_id = handler
+            self._offers.of_id = served
         else:
-            self._offers.add(offer, handler)
+            self._offers.add(offer, served)
             if self._line is not None:
                 self._register()
         return handler
@@ -188,16 +127,19 @@ class Base:
             core.queries.start(Query(capability, unavailable, now + timeout, done, found))
 
     def _refusal(self, destination: bytes, name: str) -> int:
-        """An error code if a message to this destination cannot be taken now; 0: it can. After
-        OVERLOADED the sender tries again, and the router may choose another provider."""
-        capability = self._offers.name_of(destination, name)
+        """An error code if a message to this destination cannot be taken now; 0: it can."""
+        offers = self._offers
         if self._owed.closing:
-            return OVERLOADED
-        if capability is None:
+            return DRAINING
+        if (capability := offers.name_of(destination, name)) is None:
             return UNKNOWN_CAPABILITY
-        if self._offers.handler(capability) is not None:
+        if offers.handler(capability) is not None:
             return OVERLOADED if self._work.full else 0
-        return OVERLOADED if self._unread.full or self._offers.withdrawn_handler(capability) else 0
+        if capability and destination == offers.agent:
+            return UNKNOWN_CAPABILITY
+        if offers.withdrawn_handler(capability):
+            return DRAINING
+        return OVERLOADED if self._unread.full else 0
 
     def _load(self) -> tuple[int, int]:
         """Per mille, and the depth of the queue: handlers that run, and messages that wait."""
@@ -263,7 +205,7 @@ class Base:
     @property
     def line(self) -> Line:
         if self._line is None:
-            raise Closed(self._why_closed)
+            raise with_delivery(Closed(self._why_closed), False)
         return self._line
 
     def _hang_up(self) -> None:
@@ -310,18 +252,26 @@ class Base:
         when_sent(self.line, done)
 
     def _must_wait_for_room(self) -> bool:
-        """Whether a message that is sent only once must wait for the socket."""
-        return len(self.line.backlog.datagrams) >= BACKLOG_FULL
+        """Whether a message that no call waits for must wait: for the socket, or for those before
+        it."""
+        return len(self.line.backlog.datagrams) >= BACKLOG_FULL or \
+            self._owed.messages >= POSTED_MAX or self._owed.bytes >= POSTED_BYTES_MAX
 
     def _when_room(self, done: Done) -> None:
-        when_room(self.line, BACKLOG_FULL, done)
+        """Calls done() when there may be room."""
+        with self.line:
+            if self._owed.messages >= POSTED_MAX or self._owed.bytes >= POSTED_BYTES_MAX:
+                self._owed.waiting.append(done)
+            else:
+                when_room(self.line, BACKLOG_FULL, done)
 
     # Closing.
 
     def _begin_closing(self) -> bool:
         """Takes no more messages. False: another call of close() has begun."""
-        with self.line:
+        with self.line as (core, _):
             begun, self._owed.closing = self._owed.closing, True
+            core.deliveries.closing = True
         return not begun
 
     def _when_ended(self, done: Done) -> None:
@@ -358,27 +308,57 @@ class Base:
 
     # Messages.
 
-    def _request(self, to: uuid.UUID | str, data: bytes, timeout: float, conversation: int | None,
-                 strategy: str, answered: Answered, traceparent: str | None) -> tuple[int, int]:
-        """Returns the key for _forget()."""
-        data = as_bytes(data)
+    def _request(self, to: Destination, data: bytes, timeout: float, conversation: int | None,
+                 answered: Answered, traceparent: str | None, headers: Headers | None, repeat: str,
+                 parts: Parts | None = None) -> Delivery:
+        """Calls answered() by the timeout, unless _forget() is called."""
+        if repeat not in REPEATS:
+            raise ValueError(f"repeat is one of {', '.join(REPEATS)}")
+        data, block = as_bytes(data), encode_headers(headers) if headers else b""
         with self.line as (core, now):
-            return core.request(data=data, answered=answered, now=now, conversation=conversation,
-                                timeout=timeout, traceparent=traceparent,
-                                **destination(to, strategy, False))
+            return core.request(to, data, answered, now, conversation=conversation, timeout=timeout,
+                                traceparent=traceparent, headers=block, repeat=REPEATS[repeat],
+                                parts=parts)
 
-    def _result(self, answer: Arrival | PosthasteError) -> Message:
+    def _result(self, answer: Arrival | PosthasteError, to: uuid.UUID | str,
+                timeout: float) -> Message:
         """The answer to a request; raises what went wrong."""
         if isinstance(answer, PosthasteError):
+            if type(answer) is NoAnswer:
+                answer.args = (f"no answer from {to} in {timeout} s: {answer}",)
             raise answer
-        if answer.performative == FAILURE:
+        if answer.frame.performative == FAILURE:
             raise Failed(answer.data.decode(errors="replace"))
         return Message(self, answer)
 
-    def _forget(self, key: tuple[int, int]) -> None:
+    def _outcome(self, answer: Arrival | PosthasteError, to: uuid.UUID,
+                 timeout: float) -> Message | PosthasteError:
+        try:
+            return self._result(answer, to, timeout)
+        except PosthasteError as error:
+            return error
+
+    def _ask_each(self, providers: list[Provider], capability: str, data: bytes, until: float,
+                  traceparent: str | None, headers: Headers | None,
+                  answered: Callable[[uuid.UUID, Arrival | PosthasteError], None]
+                  ) -> Iterator[Delivery]:
+        for provider in providers:
+            if provider.agent != self.id:
+                yield self._request(Destination(provider.agent.bytes, AGENT, capability), data,
+                                    until - time.monotonic(), None,
+                                    functools.partial(answered, provider.agent), traceparent,
+                                    headers, "if-gone")
+
+    def _next_part(self, parts: Parts) -> Message:
+        if self._line is None:
+            return Message(self, parts.take()[0])
+        with self._line as (core, now):
+            return Message(self, core.next_part(parts, now))
+
+    def _forget(self, request: Delivery) -> None:
         if self._line is not None:
             with self._line as (core, now):
-                core.forget(key, now)
+                core.forget(request, now)
 
     def _send(self, to: uuid.UUID | str, data: bytes, *, done: Done | None, timeout: float,
               conversation: int | None = None, strategy: str = "sticky",
@@ -392,24 +372,31 @@ class Base:
 
             def watch() -> Done:
                 owed.messages += 1
+                owed.bytes += len(data)
                 return functools.partial(owed.message_ended, to, data, done)
 
             where = destination(to, strategy, to_all)
             if posted:
                 core.check(data)
-            core.send(data=data, now=now, done=watch() if posted else done, timeout=timeout,
-                      conversation=conversation, traceparent=traceparent, watch=watch, **where)
+            core.send(where, data, now, done=watch() if posted else done, timeout=timeout,
+                      conversation=conversation, traceparent=traceparent, watch=watch)
 
-    def answer(self, arrival: Arrival, data: bytes, performative: int) -> None:
+    def answer(self, arrival: Arrival, data: bytes, performative: int, headers: bytes,
+               last: bool) -> None:
         with self.line as (core, now):
-            core.reply(arrival, data, now, self._owed.answer_ended, performative)
+            core.reply(arrival, data, now, self._owed.answer_ended, performative, headers, last)
+
+    def _when_parts_room(self, message: Message, done: Done) -> None:
+        """Calls done() when the next part of an answer may follow, or nobody waits for it."""
+        with self.line:
+            if (job := message.arrival.job) is not None and job.is_full():
+                job.on_room = lambda: done(None)
+            else:
+                done(None)
 
     def _accept(self, arrival: Arrival) -> None:
-        if self._owed.closing:  # its first fragments came before
-            self._turn_away([Message(self, arrival)])
-            return
         offers = self._offers
-        capability = offers.name_of(arrival.destination, arrival.name)
+        capability = offers.name_of(arrival.frame.destination, arrival.name)
         handler = offers.handler(capability) or offers.withdrawn_handler(capability)
         (self._unread if handler is None else self._work).change(1, len(arrival.data))
         self._arrived(Message(self, arrival, capability or "", handler))
@@ -440,22 +427,14 @@ class Base:
 
 
 @functools.lru_cache(maxsize=1_000)
-def destination(to: uuid.UUID | str, strategy: str, to_all: bool) -> dict[str, Any]:
-    """Arguments of Core.request() and Core.send()."""
+def destination(to: uuid.UUID | str, strategy: str, to_all: bool) -> Destination:
     if strategy not in STRATEGIES:
         raise ValueError(f"a strategy is one of {', '.join(STRATEGIES)}")
     if isinstance(to, str):
         try:
-            return {"destination": uuid.UUID(to).bytes, "addressing": AGENT}
+            return Destination(uuid.UUID(to).bytes)
         except ValueError:
             check_name(to)
         addressing = CAPABILITY_ALL if to_all else CAPABILITY_ANY | STRATEGIES[strategy] << 4
-        return {"destination": capability_id(to).bytes, "addressing": addressing, "capability": to}
-    return {"destination": to.bytes, "addressing": AGENT}
-
-
-def as_bytes(data: bytes) -> bytes:
-    """What was given as a message; it is kept until it has arrived."""
-    if not isinstance(data, (bytes, bytearray, memoryview)):
-        raise TypeError(f"a message is bytes, not {type(data).__name__}")
-    return bytes(data)
+        return Destination(capability_id(to).bytes, addressing, to)
+    return Destination(to.bytes)

@@ -10,18 +10,21 @@ import select
 import threading
 import time
 import uuid
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from typing import Any
 
 from .agent import OPEN_SECONDS
-from .base import NO_HANDLER, Base, Message
+from .base import NO_HANDLER, Base, destination
 from .closing import CLOSE_SECONDS, DELIVER_SECONDS, interrupts
-from .errors import Closed, NoAnswer, PosthasteError
+from .delivery import Done
+from .errors import Closed, NoAnswer, PosthasteError, with_delivery
+from .headers import Headers
+from .message import Message
 from .queries import Provider
 from .receiving import Arrival
 from .registration import ENDED
-from .sending import Done
 from .signals import SIGNALS
+from .streams import Parts
 
 LEAD_SECONDS = 0.05  # the longest wait for a datagram: signals and other threads change things too
 FOLLOW_SECONDS = 1.0
@@ -32,19 +35,15 @@ log = logging.getLogger("posthaste")
 class Outcome:
     """What a thread waits for."""
 
-    __slots__ = ("agent", "done", "error", "answer")
+    __slots__ = ("agent", "done", "error")
 
     def __init__(self, agent: Agent) -> None:
         self.agent = agent
         self.done = False
         self.error: PosthasteError | None = None
-        self.answer: Arrival | PosthasteError | None = None
 
     def settle(self, error: PosthasteError | None) -> None:
         self.error, self.done = error, True
-
-    def answered(self, answer: Arrival | PosthasteError) -> None:
-        self.answer, self.done = answer, True
 
     def result(self, timeout: float | None = None) -> None:
         """Waits until it is done, and raises its error. Raises NoAnswer after the timeout."""
@@ -257,8 +256,13 @@ class Agent(Base):
         try:
             if message.handler is None:
                 message.give_up(NO_HANDLER)
-            else:
-                message.settle(message.handler(message))
+            elif not message.cancelled:
+                answer = message.handler(message)
+                if not isinstance(answer, bytes) and isinstance(answer, Generator):
+                    with contextlib.closing(answer):
+                        all(self.reply_part(message, part) for part in answer)
+                    answer = None
+                message.settle(answer)
         except BaseException as error:
             self._failed(message, error)
             if isinstance(error, (KeyboardInterrupt, SystemExit)):
@@ -269,38 +273,81 @@ class Agent(Base):
 
     def request(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float = 30.0,
                 conversation: int | None = None, strategy: str = "sticky",
-                traceparent: str | None = None) -> Message:
+                traceparent: str | None = None, headers: Headers | None = None,
+                repeat: str = "if-gone") -> Message:
         """As Agent.request() for asyncio."""
-        outcome = Outcome(self)
-        key = self._request(to, data, timeout, conversation, strategy, outcome.answered,
-                            traceparent)
+        end: list[Arrival | PosthasteError] = []
+        request = self._request(destination(to, strategy, False), data, timeout, conversation,
+                                end.append, traceparent, headers, repeat)
         try:
-            self.wait(lambda: outcome.done, timeout)
+            self.wait(end.__len__)
         finally:
-            if not outcome.done:
-                self._forget(key)
-        if outcome.answer is None:
-            raise NoAnswer(f"no answer from {to} in {timeout} s")
-        return self._result(outcome.answer)
+            if not end:
+                self._forget(request)
+        return self._result(end[0], to, timeout)
+
+    def stream(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float = 30.0,
+               conversation: int | None = None, strategy: str = "sticky",
+               traceparent: str | None = None, headers: Headers | None = None,
+               repeat: str = "if-gone") -> Generator[Message, None, None]:
+        """As Agent.stream() for asyncio."""
+        end: list[Arrival | PosthasteError] = []
+        parts = Parts(lambda: None)
+        request = self._request(destination(to, strategy, False), data, timeout, conversation,
+                                end.append, traceparent, headers, repeat, parts)
+        try:
+            while self.wait(lambda: end or parts.waiting) and parts.waiting:
+                yield self._next_part(parts)
+        finally:
+            self._forget(request)
+        if (last := self._result(end[0], to, timeout)).data or last.headers:
+            yield last
+
+    def gather(self, capability: str, data: bytes = b"", *, timeout: float = 30.0,
+               traceparent: str | None = None, headers: Headers | None = None
+               ) -> dict[uuid.UUID, Message | PosthasteError]:
+        """As Agent.gather() for asyncio."""
+        until = time.monotonic() + timeout
+        answers: dict[uuid.UUID, Arrival | PosthasteError] = {}
+        with contextlib.ExitStack() as stack:
+            requests = [stack.callback(self._forget, request) for request in self._ask_each(
+                self.providers(capability, timeout=timeout), capability, data, until, traceparent,
+                headers, answers.__setitem__)]
+            self.wait(lambda: len(answers) == len(requests))
+        return {agent: self._outcome(answer, agent, timeout) for agent, answer in answers.items()}
+
+    def reply_part(self, request: Message, data: bytes) -> bool:
+        """As Agent.reply_part() for asyncio."""
+        request.add_part(data)
+        self._await(functools.partial(self._when_parts_room, request))
+        return not request.cancelled
+
+    def _await_room(self, timeout: float) -> None:
+        if self._must_wait_for_room() and not self.wait(
+                lambda: self._line is None or not self._must_wait_for_room(), timeout):
+            raise with_delivery(NoAnswer(f"not sent: no room for {timeout} s"), False)
 
     def send(self, to: uuid.UUID | str, data: bytes, *, acknowledge: bool = False,
              timeout: float = 30.0, conversation: int | None = None, strategy: str = "sticky",
              to_all: bool = False, traceparent: str | None = None) -> None:
         """As Agent.send() for asyncio."""
         outcome = Outcome(self) if acknowledge else None
-        if not acknowledge and self._must_wait_for_room() and not self.wait(
-                lambda: self._line is None or not self._must_wait_for_room(), timeout):
-            raise NoAnswer(f"not sent: the socket was full for {timeout} s")
+        if not acknowledge:
+            self._await_room(timeout)
         self._send(to, data, done=None if outcome is None else outcome.settle, timeout=timeout,
                    conversation=conversation, strategy=strategy, to_all=to_all,
                    traceparent=traceparent)
         if outcome is not None:
             outcome.result()
 
-    def post(self, to: uuid.UUID | str, data: bytes, *, timeout: float = 30.0) -> Outcome:
-        """Sends an acknowledged message without waiting: its result() waits until it arrived."""
+    def post(self, to: uuid.UUID | str, data: bytes, *, timeout: float = 30.0,
+             conversation: int | None = None) -> Outcome:
+        """Sends an acknowledged message: its result() waits until it arrived. The call itself
+        waits only while 64 MiB or 100 000 such messages are on their way."""
+        self._await_room(timeout)
         outcome = Posted(self)
-        self._send(to, data, done=outcome.settle, timeout=timeout, posted=True)
+        self._send(to, data, done=outcome.settle, timeout=timeout, conversation=conversation,
+                   posted=True)
         return outcome
 
     def receive(self, timeout: float | None = None) -> Message | None:
@@ -311,8 +358,9 @@ class Agent(Base):
             if self.wait(lambda: self._inbox or self.state in ENDED, timeout):
                 if (message := self._next_message()) is not None:
                     self._release(message)
-                    return message
-                if self.state in ENDED:
+                    if not message.cancelled:
+                        return message
+                elif self.state in ENDED:
                     raise Closed(f"the agent is {self.state}")
             if until is not None and (timeout := until - time.monotonic()) <= 0:
                 return None

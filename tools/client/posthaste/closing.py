@@ -9,9 +9,9 @@ import time
 import uuid
 from collections.abc import Callable, Iterator
 
+from .delivery import Done
 from .errors import Closed, PosthasteError, Undelivered, Unsent
 from .line import Line
-from .sending import Done
 
 CLOSE_SECONDS = 1.0  # for each short step, and for all messages when the program is interrupted
 DELIVER_SECONDS = 30.0
@@ -27,13 +27,17 @@ class Owed:
 
     def __init__(self) -> None:
         self.closing = False
-        self.messages = 0  # on their way; without answers
+        self.messages = self.bytes = 0  # on their way; without answers
+        self.waiting: list[Done] = []  # until one of them ends
         self.lost: list[Unsent] = []  # while closing
         self.lost_answers = 0
 
     def message_ended(self, to: uuid.UUID | str, data: bytes, done: Done | None,
                       error: PosthasteError | None) -> None:
         self.messages -= 1
+        self.bytes -= len(data)
+        while self.waiting:
+            self.waiting.pop()(None)
         if error is not None and self.closing:
             self.lost.append(Unsent(to, data, error))
         elif error is not None and done is None:
@@ -54,12 +58,12 @@ class Owed:
         sent = functools.partial(when_sent, line)
         yield sent, min(timeout, CLOSE_SECONDS)
         with line as (core, now):
-            core.end_requests(Closed("the agent was closed"), now)
+            core.end_requests("the agent was closed", now)
         deliveries, progress = core.deliveries, -1
-        if deliveries.flying and now < until:
+        if deliveries.unreported and now < until:
             with contextlib.suppress(Closed):
                 drain()  # it takes longer: routers should choose other providers
-        while deliveries.flying and (self.messages or deliveries.progress != progress) and \
+        while deliveries.unreported and (self.messages or deliveries.progress != progress) and \
                 (left := until - time.monotonic()) > 0:
             progress = deliveries.progress
             yield sent, min(left, QUIET_SECONDS)
@@ -83,7 +87,7 @@ class Owed:
 def when_sent(line: Line, done: Done) -> None:
     """Calls done() when all messages have arrived or failed."""
     with line as (core, now):
-        core.send_packs(now)
+        core.packs.send_all(now)
         core.deliveries.when_idle(lambda: done(None))
 
 

@@ -14,10 +14,10 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from .agent import Agent
-from .base import Message
 from .errors import NoAnswer, PosthasteError
+from .frame import MESSAGE_BYTES_MAX
 from .identity import key_id
-from .sending import MESSAGE_BYTES_MAX
+from .message import Message
 from .tracing import new_traceparent
 
 EPILOG = """examples:

@@ -4,21 +4,49 @@ from __future__ import annotations
 
 import uuid
 from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from posthaste_client import ERROR_NAMES, error_name
 
 
 class PosthasteError(Exception):
-    """Something about a message or a registration failed."""
+    """Something about a message or a registration failed.
+
+    `delivered` is False if no program has got the message, so that it can be sent again without
+    harm; True if one has; None if that is not known."""
+
+    delivered: bool | None = None
+
+
+Error = TypeVar("Error", bound=PosthasteError)
+
+
+def with_delivery(error: Error, delivered: bool | None) -> Error:
+    error.delivered = delivered
+    return error
 
 
 class NoAnswer(PosthasteError, TimeoutError):
-    """Nobody answered in time. The message may have arrived all the same."""
+    """Nobody answered in time. The message may have arrived all the same: see `delivered`."""
+
+
+class Gone(NoAnswer):
+    """The destination has ended or restarted, or a policy has begun to drop the message. An earlier
+    copy may have arrived. `code` is the router's error."""
+
+    code = 0
 
 
 class Failed(PosthasteError):
     """The other agent received the request, and its handler failed. The text is its reason."""
+
+    delivered = True
+
+
+class Unsupported(PosthasteError):
+    """The provider's client is too old to take a request for a capability by its id."""
+
+    delivered = False
 
 
 class Closed(PosthasteError):
@@ -46,7 +74,9 @@ class IdentityError(PosthasteError):
 
 
 class Refused(PosthasteError):
-    """A router or the other agent answered with an error code."""
+    """A router or the other agent answered with an error code. No program has got the message."""
+
+    delivered = False
 
     def __init__(self, code: int, detail: str = "") -> None:
         super().__init__(error_name(code) + (f": {detail}" if detail else ""))
@@ -82,6 +112,4 @@ CLASSES: dict[str, type[Refused]] = {
 def refusal(code: int, detail: str = "") -> Refused:
     """The exception for an error code of the wire format."""
     name = ERROR_NAMES[code] if code < len(ERROR_NAMES) else ""
-    if name == "unauthorised" and detail.startswith("id in use"):
-        return IdInUse(code, detail)
     return CLASSES.get(name, Refused)(code, detail)

@@ -5,15 +5,37 @@ The formats are described in routing/wire-format.md and routing/agent-protocol.m
 from __future__ import annotations
 
 import struct
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from posthaste_client import (
-    FRAGMENT, HEADER, HEADER_BYTES, MAGIC, MESSAGE, VERSION, Malformed, decode_tlvs, encode_tlvs)
+    ERROR_NAMES, HEADER, HEADER_BYTES, MAGIC, MESSAGE, VERSION, Malformed, encode_tlvs)
 
-PACKED, ACKNOWLEDGE, REPORT = 32, 64, 128  # flags between agents
+# Flags of messages.
+PACKED, ACKNOWLEDGE, REPORT, EXTENDED = 32, 64, 128, 256
+REPEATED, PROBE, HEADERS, PART = 512, 1024, 2048, 32768
+ATTEMPT_SHIFT, ATTEMPT_MAX = 12, 7
+# Flags of a router's errors and query replies.
+UNREACHABLE, UNSETTLED, ID_TAKEN, FINAL = 512, 1024, 2048, 32768
+
+(UNKNOWN_AGENT, UNKNOWN_CAPABILITY, NO_PROVIDER, UNAUTHORISED, RATE_LIMITED, DRAINING, OVERLOADED,
+ TOO_LARGE, SUPERSEDED) = map(ERROR_NAMES.index, (
+     "unknown-agent", "unknown-capability", "no-available-provider", "unauthorised",
+     "rate-limited", "draining", "overloaded", "too-large", "superseded"))
+# Errors of routers after which the same frame may well arrive a little later.
+TRANSIENT = {ERROR_NAMES.index("lifetime"), UNAUTHORISED, RATE_LIMITED, DRAINING, OVERLOADED}
+
 FAILURE, INFORM, REQUEST = 0x07, 0x08, 0x13  # performatives (FIPA00069)
-TLV_NAME, TLV_FRAGMENT = 1, 2
+ANSWERS = (INFORM, FAILURE)
+TAKEN, HELD, PARTIAL, REFUSED, NOT_SEEN, READY = range(1, 7)  # what a report says of a message
+ASK, CANCEL = 1, 2  # what a probe wants
+TLV_NAME, TLV_FRAGMENT, TLV_ORDER, TLV_PART = 1, 2, 7, 8
+MESSAGE_BYTES_MAX = 10 * 2**20
+FIRST_FRAGMENTS = 32  # sent before the receiver has said anything
+FRAGMENTS_AHEAD = 8_000  # of the first missing one; so many bits fit a report
+DATAGRAM_SMALL = 1_232  # fits any IPv6 network
+NUMBERS = 2**32  # of the messages of a run; then they begin at 0 again
+DELAY_UNIT = 0.000_01  # seconds, in a report
 PRIORITY_NORMAL = 5 << 4
 HOP_LIMIT = 8
 TAG_ROOM = 16  # bytes that a tag adds to a header
@@ -21,63 +43,84 @@ TAG_ROOM = 16  # bytes that a tag adds to a header
 RECORD = struct.Struct("!H")
 RECORD_IDS = struct.Struct("!HBQQ")
 OWN_IDS = 0x8000  # in a record's length: performative, conversation and message id follow
-REPORT_HEAD = struct.Struct("!QQHHBB")
+IDS = struct.Struct("!QQ")  # conversation id and message id
+REPORT_HEAD = struct.Struct("!QQBBHH")  # ids, state, attempt, delay, length of the details
+BASIC_REPORT_HEAD = struct.Struct("!QQHHBB")
 RANGE = struct.Struct("!HH")
+WORD = struct.Struct("!I")
+RUN = struct.Struct("!II")  # in a report: a run, and the number that is next in it
+PROBE_PAYLOAD = struct.Struct("!BQ")  # what it wants, and the id of the message
 FRAGMENT_TLV = struct.Struct("!BBHH")
+ORDER_TLV = struct.Struct("!BBIII")  # type, length, run, number, floor
+ORDER = struct.Struct("!III")
+PART_VALUE = struct.Struct("!QI")  # the id of the request, the incarnation of its provider
 
 
 class Frame(NamedTuple):
-    """One datagram. `payload` may be a view of the datagram."""
+    """One datagram."""
     destination: bytes
     source: bytes
-    payload: bytes | memoryview = b""
+    payload: bytes = b""
     type: int = MESSAGE
     performative: int = 0
     addressing: int = 0  # with the strategy in the high nibble
-    flags: int = 0
+    flags: int = EXTENDED
     conversation: int = 0
     message: int = 0
     tlvs: bytes = b""
+    lifetime_ms: int = 0
+    key: bytes = b""  # of a frame that came: source, conversation id and message id
 
     def encode(self) -> bytes:
         tlvs = self.tlvs.ljust(padded(self.tlvs), b"\0")
         return HEADER.pack(
             MAGIC, VERSION << 4 | (HEADER_BYTES + len(tlvs)) // 16, self.type, self.performative,
-            self.addressing, PRIORITY_NORMAL, HOP_LIMIT, self.flags, len(self.payload), 0,
-            self.destination, self.source, self.conversation, self.message) + tlvs + self.payload
+            self.addressing, PRIORITY_NORMAL, HOP_LIMIT, self.flags, len(self.payload),
+            self.lifetime_ms, self.destination, self.source, self.conversation,
+            self.message) + tlvs + self.payload
 
     @classmethod
     def decode(cls, data: bytes) -> Frame:
         if len(data) < HEADER_BYTES:
             raise Malformed(f"{len(data)} bytes, the header has {HEADER_BYTES}")
-        (magic, length, kind, performative, addressing, _, _, flags, payload, _, destination,
+        (magic, length, kind, performative, addressing, _, _, flags, payload, lifetime, destination,
          source, conversation, message) = HEADER.unpack_from(data)
         header = (length & 15) * 16
         if magic != MAGIC or length >> 4 != VERSION or header < HEADER_BYTES or \
                 header + payload != len(data):
             raise Malformed("no Posthaste frame of version 1")
-        return cls(destination, source, memoryview(data)[header:], kind, performative, addressing,
-                   flags, conversation, message, data[HEADER_BYTES:header])
+        # The constructor of a NamedTuple takes twice as long.
+        return tuple.__new__(cls, (
+            destination, source, data[header:], kind, performative, addressing, flags, conversation,
+            message, data[HEADER_BYTES:header], lifetime, data[32:HEADER_BYTES]))
 
-    def fragment(self) -> tuple[int, int]:
-        """Index and count; (0, 1) for a whole message."""
-        if self.flags & FRAGMENT:
-            for kind, value in decode_tlvs(self.tlvs):
-                if kind == TLV_FRAGMENT and len(value) == RANGE.size:
-                    index, count = RANGE.unpack(value)
-                    if index < count:
-                        return index, count
-            raise Malformed("a fragment without index and count")
-        return 0, 1
+    @property
+    def attempt(self) -> int:
+        return self.flags >> ATTEMPT_SHIFT & ATTEMPT_MAX
+
+
+def read_tlvs(tlvs: bytes) -> dict[int, bytes]:
+    """The first value of each type. Raises Malformed."""
+    found: dict[int, bytes] = {}
+    at, size = 0, len(tlvs)
+    while at + 1 < size and (kind := tlvs[at]):
+        end = at + 2 + tlvs[at + 1]
+        if end > size:
+            raise Malformed("a TLV runs past the end")
+        if kind not in found:
+            found[kind] = tlvs[at + 2:end]
+        at = end
+    return found
+
+
+def precedes(first: int, second: int) -> bool:
+    """Whether a number of a run comes before another one (RFC 1982)."""
+    return 0 < (second - first) % NUMBERS < NUMBERS // 2
 
 
 def padded(tlvs: bytes) -> int:
     """The room that TLVs take in a header."""
     return -(-len(tlvs) // 16) * 16
-
-
-def fragment_tlv(index: int, count: int) -> bytes:
-    return FRAGMENT_TLV.pack(TLV_FRAGMENT, RANGE.size, index, count)
 
 
 def name_tlv(name: str) -> bytes:
@@ -86,7 +129,7 @@ def name_tlv(name: str) -> bytes:
 
 class Record(NamedTuple):
     """One of several messages in a frame."""
-    data: bytes | memoryview
+    data: bytes
     performative: int
     conversation: int
     message: int
@@ -102,7 +145,7 @@ def encode_record(record: Record, like: Record) -> bytes:
 
 def decode_records(frame: Frame) -> Iterator[Record]:
     """The messages of a frame with the flag PACKED."""
-    data = memoryview(frame.payload)
+    data = frame.payload
     at, number = 0, 0
     while at < len(data):
         if at + RECORD.size > len(data):
@@ -124,8 +167,21 @@ def decode_records(frame: Frame) -> Iterator[Record]:
         at, number = at + length, number + 1
 
 
-class Report(NamedTuple):
-    """What a receiver says of a message: complete if `received` is the number of its fragments."""
+def decode_reports(payload: bytes) -> Iterator[tuple[int, int, int, int, int, bytes]]:
+    """Conversation id, message id, state, attempt, delay and details of each report."""
+    at, size = 0, len(payload)
+    while at < size:
+        if at + REPORT_HEAD.size > size:
+            raise Malformed("a report is cut short")
+        conversation, message, state, attempt, delay, length = REPORT_HEAD.unpack_from(payload, at)
+        at += REPORT_HEAD.size + length
+        if at > size:
+            raise Malformed("a report lacks its details")
+        yield conversation, message, state, attempt, delay, payload[at - length:at]
+
+
+class BasicReport(NamedTuple):
+    """A report of a frame without the flag EXTENDED."""
     conversation: int
     message: int
     received: int = 1  # fragments without a gap, from the first on
@@ -133,23 +189,22 @@ class Report(NamedTuple):
     code: int = 0      # an error code: the message is not accepted
     missing: tuple[tuple[int, int], ...] = ()  # (first, count) of gaps
 
-
-def encode_reports(reports: Iterable[Report]) -> bytes:
-    return b"".join(
-        REPORT_HEAD.pack(*report[:5], len(report.missing)) +
-        b"".join(RANGE.pack(*gap) for gap in report.missing) for report in reports)
+    def encode(self) -> bytes:
+        return BASIC_REPORT_HEAD.pack(*self[:5], len(self.missing)) + \
+            b"".join(RANGE.pack(*gap) for gap in self.missing)
 
 
-def decode_reports(payload: bytes | memoryview) -> Iterator[Report]:
+def decode_basic_reports(payload: bytes) -> Iterator[BasicReport]:
     at = 0
     while at < len(payload):
-        if at + REPORT_HEAD.size > len(payload):
+        if at + BASIC_REPORT_HEAD.size > len(payload):
             raise Malformed("a report is cut short")
-        conversation, message, received, granted, code, gaps = REPORT_HEAD.unpack_from(payload, at)
-        at += REPORT_HEAD.size
+        conversation, message, received, granted, code, gaps = \
+            BASIC_REPORT_HEAD.unpack_from(payload, at)
+        at += BASIC_REPORT_HEAD.size
         if at + gaps * RANGE.size > len(payload):
             raise Malformed("a report lacks gaps")
-        yield Report(conversation, message, received, granted, code,
-                     tuple((first, count) for first, count in
-                           RANGE.iter_unpack(payload[at:at + gaps * RANGE.size])))
+        yield BasicReport(conversation, message, received, granted, code,
+                          tuple((first, count) for first, count in
+                                RANGE.iter_unpack(payload[at:at + gaps * RANGE.size])))
         at += gaps * RANGE.size

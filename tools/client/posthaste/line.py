@@ -4,7 +4,11 @@ they compute, a guard thread does, so that the registration lasts and messages a
 from __future__ import annotations
 
 import collections
+import contextlib
+import fcntl
 import socket
+import struct
+import sys
 import threading
 import time
 from collections.abc import Callable
@@ -13,17 +17,20 @@ from posthaste_client import ACK, MESSAGE, REGISTER, Malformed
 
 from .core import Core
 from .errors import PosthasteError
+from .frame import REQUEST
 from .guard import GUARDS
 from .receiving import Arrival
 from .routers import Address, Routers, ip_udp_bytes
 
 RECEIVE_MAX = 64  # datagrams taken before reports and replies leave
 DATAGRAM_MAX = 65_535
-TYPE_AT = 3  # of the frame's type, in its header
+TYPE_AT, PERFORMATIVE_AT = 3, 4  # in a frame's header
 SOCKET_BYTES = 4 * 2**20  # asked for; the system may grant less
 BACKLOG_FULL = 64  # datagrams; then send() waits with messages that are sent only once
 BACKLOG_MAX = 4_096  # further ones are dropped, and their messages are sent again
 BACKLOG_SECONDS = 0.001  # until a full socket is tried again
+STALE_SECONDS = 0.05  # since the socket was empty; then a request's deadline may be near
+SIOCGSTAMP, TIMEVAL = 0x8906, struct.Struct("ll")  # socket(7)
 
 
 class Backlog:
@@ -92,6 +99,17 @@ class Line:
         if routers.named:
             self._core.registration.searching = self._renew_addresses
         self._lock = threading.RLock()
+        self._empty_at = time.monotonic()
+        self._waited(0.0)  # the first call makes the kernel note the times
+
+    def _waited(self, longest: float) -> float:
+        """For how long the last datagram has been in the socket."""
+        if sys.platform == "linux":
+            with contextlib.suppress(OSError):
+                seconds, micro = TIMEVAL.unpack(
+                    fcntl.ioctl(self.descriptor, SIOCGSTAMP, bytes(TIMEVAL.size)))
+                return float(max(0.0, min(longest, time.time() - seconds - micro / 1e6)))
+        return 0.0
 
     def guard(self) -> None:
         """Has a guard serve the line from now on."""
@@ -99,9 +117,9 @@ class Line:
 
     def _move(self, router: int) -> None:
         self.router = self.addresses[router]
-        deliveries = self._core.deliveries
-        deliveries.datagram_bytes = min(deliveries.datagram_bytes,
-                                        self._mtu - ip_udp_bytes(self.router))
+        transmitter = self._core.deliveries.transmitter
+        transmitter.datagram_bytes = min(transmitter.datagram_bytes,
+                                         self._mtu - ip_udp_bytes(self.router))
 
     def _renew_addresses(self) -> None:
         """The routers in use stay in the list, even if their names have other addresses now."""
@@ -116,7 +134,8 @@ class Line:
     def __enter__(self) -> tuple[Core, float]:
         """The Core and the time, for one thread at a time. What it sends leaves at the end."""
         self._lock.acquire()
-        return self._core, time.monotonic()
+        now = self._core.deliveries.now = time.monotonic()
+        return self._core, now
 
     def __exit__(self, *_: object) -> None:
         try:
@@ -162,22 +181,30 @@ class Line:
             if self.closed:
                 return
             now = time.monotonic()
+            stale = now - self._empty_at > STALE_SECONDS
             for _ in range(RECEIVE_MAX):
                 try:
                     datagram, origin = self.socket.recvfrom(DATAGRAM_MAX)
                     if origin == self.router or self._is_router(origin):
-                        self._core.datagram(datagram, now)
+                        late = stale and datagram[PERFORMATIVE_AT:][:1] == bytes((REQUEST,))
+                        self._core.datagram(datagram, now,
+                                            self._waited(now - self._empty_at) if late else 0.0)
                         if polled and datagram[TYPE_AT] == ACK:
                             break
                     else:
                         self.foreign += 1
                 except BlockingIOError:
+                    self._empty_at = now
                     break
                 except Malformed:
                     self.malformed += 1
                 except OSError:
                     pass  # an ICMP error for an earlier datagram
             self._settle(now)
+
+    def is_busy(self) -> bool:
+        """Whether messages are on their way, or requests wait for their answers."""
+        return bool(self._core.deliveries.open)
 
     def _is_router(self, origin: Address) -> bool:
         return any(origin[:2] == address[:2] for address in self.addresses)
@@ -195,7 +222,7 @@ class Line:
             self.attended = False
             return not self.closed and (
                 self._core.message_frames != messages or bool(self.backlog.datagrams) or
-                bool(self._core.deliveries.flying) or self._core.registration.kind == REGISTER and
+                self.is_busy() or self._core.registration.kind == REGISTER and
                 bool(self._core.registration.request))
         finally:
             self._lock.release()

@@ -11,7 +11,7 @@ from posthaste_client import capability_id
 from .capability import Offer
 
 if TYPE_CHECKING:
-    from .base import Message  # noqa: F401  (Handler names it)
+    from .message import Message  # noqa: F401  (Handler names it)
 
 HELD_MAX = 100_000  # messages in one Account
 HELD_BYTES_MAX = 256 * 2**20
@@ -19,6 +19,16 @@ NAMES_MAX = 10_000  # capabilities that match a pattern, and were asked for
 WITHDRAWN_MAX = 256
 
 Handler = Callable[["Message"], Any]
+
+
+class Cancellable:
+    """A handler that may be interrupted when its caller waits no longer."""
+
+    def __init__(self, handler: Handler) -> None:
+        self.handler = handler
+
+    def __call__(self, message: Message) -> Any:
+        return self.handler(message)
 
 
 class Account:
@@ -67,7 +77,7 @@ class Offers:
         """The capability with this id, given the name in the frame, if any. Empty: the agent
         itself. None: only the sender knows which name it means, since a pattern covers it."""
         if destination == self.agent:
-            return ""
+            return name
         if not name:
             return self.names.get(destination)
         if destination not in self.names:

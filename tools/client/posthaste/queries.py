@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import os
 import uuid
 from collections.abc import Callable
 from typing import NamedTuple
@@ -13,14 +12,15 @@ from posthaste_client import (
     ERROR, QUERY, QUERY_REPLY, ROUTER_ID, TLV_CAPABILITY, TLV_CURSOR, TLV_PROVIDER, TLV_QUERY_FLAGS,
     decode_tlvs, encode_tlvs)
 
+from .delivery import Done
 from .errors import NoAnswer, PosthasteError, refusal
-from .frame import Frame
-from .registration import TRY_SECONDS, reason_of
-from .sending import TRANSIENT, UNKNOWN_CAPABILITY, Done
+from .frame import EXTENDED, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED, Frame
+from .registration import TRY_SECONDS, TRY_SECONDS_MAX, reason_of
+from .timers import NEVER, Random, jitter
 
 PAGE_BYTES = 1_024  # a reply is no longer than its query
 DISCOVER_SECONDS = 0.1  # for a router that knows no provider to ask the other routers
-ALL_STATES = 1  # flag of a query
+ALL_STATES, ONLY_UNAVAILABLE = 1, 4  # flags of a query
 
 
 class Provider(NamedTuple):
@@ -43,22 +43,27 @@ class Query:
     cursor: bytes = bytes(4)
     again_at: float = 0.0
     denied: bool = False  # the router has said once that nobody has it
+    only_unavailable: bool = False  # routers of earlier releases list all
+    extended: bool = False  # the router has this flag
+    unsettled: bool = False  # it says that the list may be incomplete
+    wait: float = TRY_SECONDS
 
 
 class Queries:
     """Asks for page after page, and repeats each question until the deadline."""
 
-    def __init__(self, agent: bytes, emit: Callable[[bytes], None]) -> None:
+    def __init__(self, agent: bytes, emit: Callable[[bytes], None], random: Random) -> None:
         self.agent = agent
         self.emit = emit
-        self.conversation = int.from_bytes(os.urandom(8), "big")
+        self.random = random
+        self.conversation = random()
         self.message = 0
         self.open: dict[int, Query] = {}  # by message id
 
     def start(self, query: Query, at: float = 0.0) -> None:
         """due() sends it, not before this time."""
         self.message += 1
-        query.again_at = at
+        query.again_at, query.wait = at, TRY_SECONDS
         self.open[self.message] = query
 
     def answer(self, frame: Frame, now: float) -> bool:
@@ -66,6 +71,9 @@ class Queries:
         if frame.conversation != self.conversation:
             return False
         query = self.open.get(frame.message)
+        if query is not None:
+            query.extended = bool(frame.flags & EXTENDED)
+            query.unsettled |= bool(frame.flags & (UNSETTLED | UNREACHABLE))
         if query is not None and frame.type == QUERY_REPLY:
             cursor = b""
             for kind, value in decode_tlvs(bytes(frame.payload)):
@@ -88,20 +96,21 @@ class Queries:
                 self.start(query, now + DISCOVER_SECONDS)
         return True
 
-    def due(self, now: float) -> float | None:
+    def due(self, now: float) -> float:
         """Sends what is due. Returns when to call it next."""
         for message, query in [*self.open.items()]:
             if now >= query.deadline:
                 self.open.pop(message).done(NoAnswer("the router does not answer"))
             elif now >= query.again_at:
-                query.again_at = min(now + TRY_SECONDS, query.deadline)
-                flags = ALL_STATES if query.unavailable else 0
+                query.again_at = min(now + jitter(query.wait, self.random), query.deadline)
+                query.wait = min(TRY_SECONDS_MAX, 2 * query.wait)
+                flags = ALL_STATES * query.unavailable | ONLY_UNAVAILABLE * query.only_unavailable
                 tlvs = encode_tlvs([(TLV_CAPABILITY, query.name.encode()),
                                     (TLV_CURSOR, query.cursor), (TLV_QUERY_FLAGS, bytes((flags,)))])
                 self.emit(Frame(ROUTER_ID.bytes, self.agent, tlvs.ljust(PAGE_BYTES, b"\0"),
                                 type=QUERY, conversation=self.conversation,
                                 message=message).encode())
-        return min((query.again_at for query in self.open.values()), default=None)
+        return min((query.again_at for query in self.open.values()), default=NEVER)
 
     def end(self, error: PosthasteError) -> None:
         queries, self.open = self.open, {}

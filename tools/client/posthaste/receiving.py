@@ -1,349 +1,403 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Messages from other agents: fragments are put together, repetitions left out, and what has
-arrived is reported to the sender."""
+"""Messages from other agents: fragments are put together, repetitions left out, the order is
+restored, and what has arrived is reported to the sender."""
 from __future__ import annotations
 
-import collections
-import dataclasses
 from collections.abc import Callable
+from typing import Protocol
 
-from posthaste_client import ERROR_NAMES, FRAGMENT, decode_tlvs
+from posthaste_client import FRAGMENT, Malformed
 
 from .frame import (
-    ACKNOWLEDGE, FAILURE, INFORM, PACKED, REPORT, REQUEST, TLV_NAME, Frame, Report, decode_records,
-    encode_reports)
-from .sending import FIRST_FRAGMENTS, MESSAGE_BYTES_MAX
+    ACKNOWLEDGE, ANSWERS, ASK, CANCEL, DRAINING, EXTENDED, HEADERS, HELD, IDS, NOT_SEEN, NUMBERS,
+    ORDER, OVERLOADED, PACKED, PART, PARTIAL, PROBE, PROBE_PAYLOAD, RANGE, REFUSED, REPEATED,
+    REQUEST, TAKEN, TLV_FRAGMENT, TLV_NAME, TLV_ORDER, TOO_LARGE, WORD, BasicReport, Frame,
+    decode_records, precedes, read_tlvs)
+from .headers import split_headers
+from .jobs import Job, Jobs
+from .ordering import Order, Orders
+from .reporting import Reporter
+from .timers import NEVER
 from .tracing import traceparent_in
+from .transfer import ASK_AGAIN, PAYLOAD_BYTES_MAX, STALLED, Room, Transfer
 
-Key = tuple[bytes, int, int]  # source, conversation id, message id
-
-REMEMBERED = 65_536  # messages, so that repetitions are recognised
-OPEN_BYTES_MAX = 64 * 2**20  # of messages that are not complete
-SHORT_BYTES = 4 * 2**20  # beyond that, for messages that need no grant
+REMEMBERED = 65_536  # messages at least, so that repetitions are recognised
 FRAGMENT_BYTES_MAX = 9_216
-STALLED = 2.0  # seconds without a fragment, after which a message may lose its room
-GRANTED = 64  # fragments on their way at a time, of all messages: what a socket's buffer holds
-GAPS_MAX = 32  # in one report
-GAP_AGE = 3  # later fragments that make a gap a loss
-ASK_AGAIN = 0.01  # seconds until missing fragments are asked for again; doubles
-ASK_MAX, GIVE_UP = 1.0, 30.0
-REPORT_WAIT = 0.005  # a reply within this time makes a report unnecessary
-ANSWERED_SOON = (REQUEST, INFORM, FAILURE)  # their reports wait for the reply, or for each other
-REPORTS_MAX = 16  # reports that wait make a frame; also the number that fits one
 TRANSFERS_MAX = 1_024  # messages that are not complete
-TOO_LARGE = ERROR_NAMES.index("too-large")
-OVERLOADED = ERROR_NAMES.index("overloaded")
+GIVE_UP = 30.0  # seconds of silence, after which incomplete and early messages are dropped
+REPORT_WAIT = 0.005  # an answer within this time makes a report unnecessary
+FRAGMENTS_WAIT, FRAGMENTS_REPORTED = 0.001, 8  # a report follows after this time, or so many
+ANSWERED_SOON = (REQUEST, *ANSWERS)  # their reports wait for the answer, or for each other
+FENCE = b"!"  # after a key: the message is taken only if it comes to this agent's id
+NO_TLVS: dict[int, bytes] = {}
+# For basic senders.
+GRANTED = 64  # fragments on their way at a time, of all messages: what a socket's buffer holds
+GAP_AGE = 3  # later fragments that make a gap a loss
+ASK_MAX = 1.0
 
 
-@dataclasses.dataclass(slots=True)
 class Arrival:
     """A message as it came."""
-    source: bytes
-    destination: bytes
-    data: bytes
-    performative: int
-    conversation: int
-    message: int
-    name: str = ""  # of the capability, if the frame has it
+
+    name = ""  # of the capability, if the frame has it
     traceparent: str | None = None
+    headers: dict[str, str] | None = None
+    job: Job | None = None  # of a request whose caller has the flag EXTENDED
+
+    def __init__(self, frame: Frame, data: bytes) -> None:
+        self.frame = frame
+        self.data = data
 
 
-def name_of(frame: Frame) -> str:
-    """The capability's name, if the frame has it."""
-    name = dict(decode_tlvs(frame.tlvs)).get(TLV_NAME, b"") if frame.tlvs else b""
-    return name.decode(errors="replace")
+class Program(Protocol):
+    """Where messages go."""
+
+    def refusal(self, frame: Frame, name: str) -> int:
+        """An error code if the message cannot be taken now, or 0."""
+
+    def accept(self, arrival: Arrival, now: float) -> None: ...
+
+    def offered_seconds(self, now: float) -> float:
+        """For how long routers have known the agent's offers."""
 
 
-class Transfer:
-    """A message of which some fragments have arrived."""
-
-    __slots__ = ("first", "count", "parts", "received", "highest", "gap", "held", "bytes", "room",
-                 "granted", "asked_at", "wait", "progress_at")
-
-    def __init__(self, first: Frame, count: int, now: float) -> None:
-        self.first = first  # later ones may go to the agent instead of the capability
-        self.count = count
-        self.progress_at = self.asked_at = now
-        self.wait = ASK_AGAIN
-        self.clear()
-
-    def clear(self) -> None:
-        """Drops all fragments."""
-        self.parts: list[bytes | None] = []
-        self.received = 0  # without a gap
-        self.highest = -1
-        self.gap = self.count  # the first missing fragment that was not asked for yet
-        self.held = 0
-        self.bytes = 0
-        self.room = 0  # bytes that are reserved for it; 0: it waits for room
-        self.granted = min(FIRST_FRAGMENTS, self.count)
-
-    def add(self, index: int, part: bytes, now: float) -> None:
-        self.parts[index] = part
-        self.held += 1
-        self.bytes += len(part)
-        if index > self.highest + 1:
-            self.gap = min(self.gap, self.highest + 1)
-        self.highest = max(self.highest, index)
-        self.progress_at = now
-        self.wait = ASK_AGAIN
-        while self.received < self.count and self.parts[self.received] is not None:
-            self.received += 1
-
-    def due_at(self, senders: int) -> float:
-        """When to ask for missing fragments, or to give up. Its fragments queue behind those of
-        the other senders, so it waits longer among many."""
-        if not self.room:
-            return self.progress_at + GIVE_UP
-        return max(self.progress_at, self.asked_at) + min(ASK_MAX, self.wait * senders)
-
-    def gaps(self, at: int, end: int) -> tuple[tuple[int, int], ...]:
-        """(first, count) of the fragments from `at` to before `end` that are missing."""
-        found: list[tuple[int, int]] = []
-        while at < end and len(found) < GAPS_MAX:
-            if self.parts[at] is None:
-                first = at
-                while at < end and self.parts[at] is None:
-                    at += 1
-                found.append((first, at - first))
-            else:
-                at += 1
-        return tuple(found)
-
-
-class Room:
-    """The memory for messages that are not complete. A message gets room for all its fragments or
-    none, so each one that was begun can be finished."""
+class Seen:
+    """The keys of the last messages. Two sets take turns, so the cost stays the same."""
 
     def __init__(self) -> None:
-        self.holders: set[Transfer] = set()
-        self.bytes = 0
-        # Room is kept for the first message that found none, or shorter ones would starve it.
-        self.next_key: Key | None = None
-        self.next_bytes = 0
-        self.next_until = 0.0
-        self.reclaim_at = 0.0  # no holder is stalled before
+        self.new: set[bytes] = set()
+        self.old: set[bytes] = set()
 
-    def reserve(self, key: Key, transfer: Transfer, fragment_bytes: int, now: float) -> bool:
-        """False: there is no room now, and the sender must try again."""
-        wanted = min(transfer.count * fragment_bytes, MESSAGE_BYTES_MAX + fragment_bytes) + \
-            8 * transfer.count  # the list of the parts
-        if key == self.next_key or now >= self.next_until:
-            self.next_key, self.next_bytes = None, 0
-        short = transfer.count <= FIRST_FRAGMENTS
-        limit = OPEN_BYTES_MAX + (SHORT_BYTES if short else -self.next_bytes)
-        if self.bytes + wanted > limit:
-            self._reclaim(now)
-        if self.bytes + wanted > limit:
-            if self.next_key is None and not short:
-                self.next_key, self.next_bytes, self.next_until = key, wanted, now + STALLED
-            return False
-        self.holders.add(transfer)
-        self.bytes += wanted
-        transfer.room = wanted
-        transfer.parts = [None] * transfer.count
-        transfer.bytes = 8 * transfer.count
-        return True
+    def __contains__(self, key: bytes) -> bool:
+        return key in self.new or key in self.old
 
-    def release(self, transfer: Transfer) -> None:
-        self.holders.discard(transfer)
-        self.bytes -= transfer.room
-        transfer.clear()
-
-    def _reclaim(self, now: float) -> None:
-        """Takes the room of silent senders. One that comes back is asked for everything again."""
-        if now >= self.reclaim_at:
-            for transfer in [each for each in self.holders if now - each.progress_at >= STALLED]:
-                self.release(transfer)
-            self.reclaim_at = min((each.progress_at for each in self.holders),
-                                  default=now) + STALLED
+    def add(self, key: bytes) -> None:
+        if len(self.new) >= REMEMBERED:
+            self.old, self.new = self.new, set()
+        self.new.add(key)
 
 
 class Arrivals:
-    """`accept` takes messages. `refusal` returns an error code if one for this destination and name
-    cannot be taken, or 0. `emit` takes datagrams."""
+    """`emit` takes datagrams."""
 
-    def __init__(self, agent: bytes, emit: Callable[[bytes], None],
-                 accept: Callable[[Arrival, float], None],
-                 refusal: Callable[[bytes, str], int]) -> None:
+    def __init__(self, agent: bytes, incarnation: int, emit: Callable[[bytes], None],
+                 jobs: Jobs, program: Program) -> None:
         self.agent = agent
-        self.emit = emit
-        self.accept = accept
-        self.refusal = refusal
-        self.seen: set[Key] = set()
-        self.seen_order: collections.deque[Key] = collections.deque()
-        self.transfers: dict[Key, Transfer] = {}
+        self.program = program
+        self.reporter = Reporter(agent, incarnation, emit)
+        self.seen = Seen()
+        self.jobs = jobs
+        self.orders = Orders()
+        self.transfers: dict[bytes, Transfer] = {}
         self.room = Room()
-        self.check_at = 0.0  # no transfer has something due before
-        self.reports: dict[bytes, dict[tuple[int, int], Report]] = {}
-        self.later: dict[Key, float] = {}  # reports that wait for a reply
+        self.check_at = NEVER  # nothing is due before, but for reports
 
-    def frame(self, frame: Frame, now: float) -> None:
-        key = frame.source, frame.conversation, frame.message
-        if frame.flags & FRAGMENT:
-            self._fragment(key, frame, now)
-        elif frame.flags & ACKNOWLEDGE and key in self.seen:
-            self._report(key, Report(frame.conversation, frame.message))
-        elif not self._refuse(key, frame):
-            self._deliver(frame, now)
-            if frame.flags & ACKNOWLEDGE:
-                self._remember(key)
-                if frame.performative not in ANSWERED_SOON:
-                    self._report(key, Report(frame.conversation, frame.message))
-                    return
-                self.later[key] = now + REPORT_WAIT
-                if len(self.later) >= REPORTS_MAX:
-                    self._report_later(now + REPORT_WAIT)
+    def frame(self, frame: Frame, now: float, came_at: float) -> None:
+        """`came_at`: when the host has got it. Raises Malformed."""
+        flags, key = frame.flags, frame.key
+        if not flags & EXTENDED and flags >= EXTENDED:
+            frame = frame._replace(flags=(flags := flags % EXTENDED))  # the others need that one
+        tlvs = read_tlvs(frame.tlvs) if frame.tlvs else NO_TLVS
+        if not flags & (ACKNOWLEDGE | FRAGMENT):
+            if not self.program.refusal(frame, self._name(frame, tlvs)):
+                self._deliver(frame, tlvs, now, came_at)
+            return
+        if flags & PROBE:
+            self._probe(frame, tlvs, now)
+            return
+        order, number = None, 0
+        if len(value := tlvs.get(TLV_ORDER, b"")) == ORDER.size and flags & EXTENDED:
+            run, number, floor = ORDER.unpack(value)
+            order = self.orders.find(frame, run, floor, now)
+            if order.early:
+                self._release(order, now)
+            if precedes(number, order.next):
+                self.reporter.add(frame, TAKEN, now, order.details())
+                return
+            if number in order.early:
+                self.reporter.add(frame, HELD, now)
+                return
+        if key in self.seen or key in self.jobs:
+            self._repetition(frame, tlvs, order, number, now)
+        elif flags & FRAGMENT:
+            self._fragment(frame, tlvs, order, number, now, came_at)
+        elif self._admit(frame, tlvs, order is not None and number != order.next, now):
+            self._complete(frame, tlvs, order, number, now, came_at)
 
-    def _refuse(self, key: Key, frame: Frame) -> bool:
-        """Reports why a message cannot be taken. Without room it reports nothing: then the sender
-        tries again."""
-        if frame.performative in (INFORM, FAILURE):
-            return False  # a request waits for it
-        code = self.refusal(frame.destination, name_of(frame))
-        if code not in (0, OVERLOADED) and frame.flags & ACKNOWLEDGE:
-            self._report(key, Report(frame.conversation, frame.message, 0, 0, code))
-        return code != 0
+    def _name(self, frame: Frame, tlvs: dict[int, bytes]) -> str:
+        """Only an extended sender means the capability if it sends a name to the agent's id."""
+        if TLV_NAME not in tlvs or frame.destination == self.agent and not frame.flags & EXTENDED:
+            return ""
+        return tlvs[TLV_NAME].decode(errors="replace")
 
-    def _deliver(self, frame: Frame, now: float) -> None:
-        if frame.flags & PACKED:
-            for record in [*decode_records(frame)]:  # all or none
-                self.accept(Arrival(frame.source, frame.destination, bytes(record.data),
-                                    *record[1:]), now)
+    def _repetition(self, frame: Frame, tlvs: dict[int, bytes], order: Order | None, number: int,
+                    now: float) -> None:
+        if order is not None:  # in a new run; it only takes its turn
+            self._complete(frame._replace(payload=b""), tlvs, order, number, now, now)
+        elif frame.flags & (FRAGMENT | EXTENDED) == FRAGMENT:
+            count = position(tlvs)[1]
+            self.reporter.add_basic(
+                frame, BasicReport(frame.conversation, frame.message, count, count), now)
         else:
-            self.accept(Arrival(frame.source, frame.destination, bytes(frame.payload),
-                                frame.performative, frame.conversation, frame.message,
-                                name_of(frame), traceparent_in(frame.tlvs)), now)
+            self.reporter.add(frame, TAKEN, now)
 
-    def _remember(self, key: Key) -> None:
-        self.seen.add(key)
-        self.seen_order.append(key)
-        if len(self.seen_order) > REMEMBERED:
-            self.seen.discard(self.seen_order.popleft())
+    def _admit(self, frame: Frame, tlvs: dict[int, bytes], early: bool, now: float) -> bool:
+        """Whether a new message is taken. If not, the sender is told why."""
+        if frame.flags & REPEATED or \
+                frame.destination != self.agent and frame.key + FENCE in self.seen:
+            self.seen.add(frame.key + FENCE)
+            offered_ms = min(NUMBERS - 1, int(self.program.offered_seconds(now) * 1_000))
+            self.reporter.add(frame, NOT_SEEN, now, WORD.pack(offered_ms))
+            return False
+        code = self.program.refusal(frame, self._name(frame, tlvs) if tlvs else "")
+        if early and not code and not self.orders.has_room():
+            self.orders.drop_silent(now - STALLED)
+            code = 0 if self.orders.has_room() else OVERLOADED
+        if code:
+            self._refuse(frame, code, now)
+        return not code
+
+    def _refuse(self, frame: Frame, code: int, now: float) -> None:
+        """A basic sender gives up after any refusal, and tries again after silence."""
+        if frame.flags & EXTENDED:
+            self.reporter.add(frame, REFUSED, now, bytes((code,)))
+        elif code not in (OVERLOADED, DRAINING):
+            self.reporter.add_basic(
+                frame, BasicReport(frame.conversation, frame.message, 0, 0, code), now)
+
+    # Whole messages.
+
+    def _complete(self, message: Frame, tlvs: dict[int, bytes], order: Order | None, number: int,
+                  now: float, came_at: float, attempt: int | None = None) -> None:
+        if order is not None and number != order.next:
+            self.orders.hold(order, number, message, came_at)
+            self.check_at = min(self.check_at, now + GIVE_UP)
+            self.reporter.add(message, HELD, now, attempt=attempt)
+            return
+        wait = REPORT_WAIT if message.performative in ANSWERED_SOON and \
+            not message.flags & (FRAGMENT | PART) else 0.0
+        if order is None:
+            self._deliver(message, tlvs, now, came_at)
+            self.seen.add(message.key)
+            self.reporter.add(message, TAKEN, now, b"", wait, attempt)
+            return
+        self._take_turn(order, message, tlvs, now, came_at)
+        if order.early:
+            wait = 0.0
+            self._release(order, now)
+        self.reporter.add(message, TAKEN, now, order.details(), wait, attempt)
+
+    def _take_turn(self, order: Order, message: Frame, tlvs: dict[int, bytes], now: float,
+                   came_at: float) -> None:
+        if message.key not in self.seen and message.key not in self.jobs:
+            self._deliver(message, tlvs, now, came_at)
+            self.seen.add(message.key)
+        order.next = (order.next + 1) % NUMBERS
+
+    def _release(self, order: Order, now: float) -> None:
+        """Hands over the early messages whose turn it is, even if the program is full by now."""
+        last = None
+        while (early := self.orders.take(order, order.next)) is not None:
+            message, came_at = early
+            tlvs = read_tlvs(message.tlvs)
+            if self.program.refusal(message, self._name(message, tlvs)) not in (0, OVERLOADED):
+                self.orders.drop(order)
+                break
+            self._take_turn(order, message, tlvs, now, came_at)
+            last = message
+        if last is not None:
+            self.reporter.add(last, TAKEN, now, order.details(), attempt=0)
+
+    def _deliver(self, message: Frame, tlvs: dict[int, bytes], now: float, came_at: float) -> None:
+        flags = message.flags
+        if flags & PACKED:
+            for data, performative, conversation, number in [*decode_records(message)]:
+                self.program.accept(Arrival(tuple.__new__(Frame, (
+                    message.destination, message.source, b"", message.type, performative, 0, 0,
+                    conversation, number, b"", 0, b"")), data), now)
+            return
+        arrival = Arrival(message, message.payload)
+        if tlvs:
+            arrival.name = self._name(message, tlvs)
+            arrival.traceparent = traceparent_in(tlvs)
+        if flags & HEADERS:
+            arrival.data, arrival.headers = split_headers(message.payload)
+        if message.performative == REQUEST and flags & EXTENDED:
+            deadline = came_at + message.lifetime_ms / 1_000 if message.lifetime_ms else NEVER
+            arrival.job = self.jobs.add(message.key, deadline, now)
+            if flags & PART:
+                arrival.job.takes_parts = True
+        self.program.accept(arrival, now)
+
+    # Probes.
+
+    def _probe(self, frame: Frame, tlvs: dict[int, bytes], now: float) -> None:
+        if len(frame.payload) < PROBE_PAYLOAD.size:
+            # The sender looks for a provider, or wants to know whether this agent lives.
+            if frame.destination != self.agent and \
+                    self.program.refusal(frame, self._name(frame, tlvs)) == DRAINING:
+                self._refuse(frame, DRAINING, now)
+                return
+        else:
+            wanted, message = PROBE_PAYLOAD.unpack_from(frame.payload)
+            key = frame.source + IDS.pack(frame.conversation, message)
+            if wanted == CANCEL:
+                self.seen.add(key)
+                if key in self.transfers:
+                    self._forget(key)
+                if (job := self.jobs.pop(key, None)) is not None:
+                    job.cancel()
+            elif wanted == ASK and (key in self.seen or key in self.jobs):
+                self.reporter.add(frame._replace(message=message), TAKEN, now, attempt=0)
+                return
+            elif wanted == ASK:
+                self.seen.add(key + FENCE)
+                if key in self.transfers:
+                    self._forget(key)
+        self.reporter.add(frame, TAKEN, now)
 
     # Fragments.
 
-    def _fragment(self, key: Key, frame: Frame, now: float) -> None:
-        index, count = frame.fragment()
-        if key in self.seen:
-            self._report(key, Report(frame.conversation, frame.message, count, count))
-            return
+    def _fragment(self, frame: Frame, tlvs: dict[int, bytes], order: Order | None, number: int,
+                  now: float, came_at: float) -> None:
+        index, count = position(tlvs)
         if not frame.payload:
             return  # no sender has a reason for it
-        if len(frame.payload) * (count - 1) > MESSAGE_BYTES_MAX:
-            self._report(key, Report(frame.conversation, frame.message, 0, 0, TOO_LARGE))
+        transfer = self.transfers.get(frame.key)
+        if transfer is None or not transfer.room or transfer.count != count:
+            transfer = self._begin(frame, tlvs, order is not None and number != order.next, now)
+            if transfer is None:
+                return
+        if frame.flags & REPEATED and transfer.parts[index] is None:
+            if frame.destination != self.agent:
+                self._forget(frame.key)
+            self._admit(frame, tlvs, False, now)
             return
-        transfer = self._transfer(key, frame, index, count, now)
-        if transfer is None:
-            return  # the sender tries again
+        urgent = True
+        if index == 0:
+            transfer.attempt = frame.attempt
         if transfer.parts[index] is None:
             if transfer.bytes + len(frame.payload) > transfer.room:  # their lengths differ
-                self._forget(key)
-                self._report(key, Report(frame.conversation, frame.message, 0, 0, TOO_LARGE))
+                self._forget(frame.key)
+                self._refuse(frame, TOO_LARGE, now)
                 return
-            transfer.add(index, bytes(frame.payload), now)
-            self.check_at = min(self.check_at, now + ASK_AGAIN)
+            transfer.unreported += 1
+            urgent = index != transfer.highest + 1 or transfer.unreported >= FRAGMENTS_REPORTED
+            transfer.add(index, frame.payload, now)
         if transfer.held == count:
-            self._complete(key, transfer, now)
-            return
-        granted = min(count, transfer.received + max(8, GRANTED // len(self.room.holders)))
+            self._join(transfer, frame, order, number, now, came_at)
+        elif frame.flags & EXTENDED:
+            self.reporter.add(frame, PARTIAL, now, transfer, 0.0 if urgent else FRAGMENTS_WAIT,
+                              transfer.attempt)
+        else:
+            self._grant(transfer, now)
+
+    def _begin(self, frame: Frame, tlvs: dict[int, bytes], early: bool,
+               now: float) -> Transfer | None:
+        """The message that a fragment belongs to, if it gets room."""
+        index, count = position(tlvs)
+        transfer = self.transfers.get(frame.key)
+        if transfer is not None and (transfer.count != count or frame.flags & EXTENDED):
+            self._forget(frame.key)  # the sender has divided it anew, or it has lost its room
+            transfer = None
+        if len(frame.payload) * (count - 1) > PAYLOAD_BYTES_MAX:
+            self._refuse(frame, TOO_LARGE, now)
+            return None
+        if transfer is None:
+            if not self._admit(frame, tlvs, early, now):
+                return None
+            transfer = Transfer(frame, count, now)
+        # The last fragment does not tell how long the others are.
+        length = len(frame.payload) if index < count - 1 else \
+            max(len(frame.payload), FRAGMENT_BYTES_MAX)
+        if len(self.transfers) >= TRANSFERS_MAX:
+            for key in [key for key, each in self.transfers.items()
+                        if now - each.progress_at >= STALLED and each is not transfer]:
+                self._forget(key)
+        if len(self.transfers) >= TRANSFERS_MAX // (2 if early else 1) or \
+                not self.room.reserve(transfer, length, early, now):
+            self._refuse(frame, OVERLOADED, now)
+            return None
+        self.transfers[frame.key] = transfer
+        self.check_at = min(self.check_at, now + GIVE_UP)
+        return transfer
+
+    def _join(self, transfer: Transfer, last: Frame, order: Order | None, number: int, now: float,
+              came_at: float) -> None:
+        """It is delivered even if the program has no room now. Here it would keep out the answers
+        that the program may need before it can take more."""
+        count = transfer.count
+        message = transfer.first._replace(payload=b"".join(filter(None, transfer.parts)),
+                                          lifetime_ms=last.lifetime_ms)
+        self._forget(last.key)
+        tlvs = read_tlvs(message.tlvs)
+        code = self.program.refusal(message, self._name(message, tlvs))
+        if code not in (0, OVERLOADED):
+            if message.flags & EXTENDED:
+                self.reporter.add(message, REFUSED, now, bytes((code,)), attempt=transfer.attempt)
+        elif message.flags & EXTENDED:
+            self._complete(message, tlvs, order, number, now, came_at, transfer.attempt)
+        else:
+            self._deliver(message, tlvs, now, came_at)
+            self.seen.add(message.key)
+            self.reporter.add_basic(
+                message, BasicReport(message.conversation, message.message, count, count), now)
+
+    def _forget(self, key: bytes) -> None:
+        transfer = self.transfers.pop(key)
+        self.reporter.withdraw(transfer.first.source, *IDS.unpack_from(key, 16))
+        self.room.release(transfer)
+
+    # A basic sender waits for grants, and repeats only what it is asked for.
+
+    def _grant(self, transfer: Transfer, now: float) -> None:
+        self.check_at = min(self.check_at, now + ASK_AGAIN)
+        granted = min(transfer.count, transfer.received + max(8, GRANTED // len(self.room.holders)))
         missing: tuple[tuple[int, int], ...] = ()
         if transfer.highest - transfer.gap >= GAP_AGE:
             missing = transfer.gaps(transfer.gap,
                                     min(transfer.highest, max(transfer.granted, granted)))
-            transfer.gap = count
-        if missing or granted - transfer.granted >= 8 or granted == count > transfer.granted:
+            transfer.gap = transfer.count
+        if missing or granted - transfer.granted >= 8 or \
+                granted == transfer.count > transfer.granted:
             transfer.granted = max(transfer.granted, granted)
-            self._report(key, Report(key[1], key[2], transfer.received, transfer.granted, 0,
-                                     missing))
+            self._ask(transfer, missing, now)
 
-    def _transfer(self, key: Key, frame: Frame, index: int, count: int,
-                  now: float) -> Transfer | None:
-        """The message that a fragment belongs to, if it has room."""
-        transfer = self.transfers.get(key)
-        if transfer is not None and transfer.count != count:
-            self._forget(key)  # the sender has divided it anew
-            transfer = None
-        if transfer is None:
-            if len(self.transfers) >= TRANSFERS_MAX or self._refuse(key, frame):
-                return None
-            transfer = Transfer(frame, count, now)
-        if not transfer.room:
-            # The last fragment does not tell how long the others are.
-            length = len(frame.payload) if index < count - 1 else \
-                max(len(frame.payload), FRAGMENT_BYTES_MAX)
-            if not self.room.reserve(key, transfer, length, now):
-                return None
-            self.transfers[key] = transfer
-        return transfer
+    def _ask(self, transfer: Transfer, missing: tuple[tuple[int, int], ...], now: float) -> None:
+        first = transfer.first
+        report = BasicReport(first.conversation, first.message, transfer.received, transfer.granted,
+                             0, missing)
+        self.reporter.add_basic(first, report, now)
 
-    def _complete(self, key: Key, transfer: Transfer, now: float) -> None:
-        """It is delivered even if the program has no room now. Here it would keep out the answers
-        that the program may need before it can take more."""
-        data = b"".join(part for part in transfer.parts if part is not None)
-        self._forget(key)
-        self._deliver(transfer.first._replace(payload=data), now)
-        self._remember(key)
-        self._report(key, Report(key[1], key[2], transfer.count, transfer.count))
+    def due(self, now: float) -> float:
+        """Sends reports, and drops what was given up. Returns when to call it next."""
+        if now >= self.check_at:
+            self._check(now)
+        at = self.reporter.due(now)
+        return at if at < self.check_at else self.check_at
 
-    def _forget(self, key: Key) -> None:
-        self.room.release(self.transfers.pop(key))
-
-    # Reports.
-
-    def _report(self, key: Key, report: Report) -> None:
-        source, *ids = key
-        waiting = self.reports.setdefault(source, {})
-        if (earlier := waiting.get((ids[0], ids[1]))) is not None and earlier.missing:
-            report = report._replace(missing=(earlier.missing + report.missing)[:GAPS_MAX])
-        waiting[ids[0], ids[1]] = report
-        if len(waiting) >= REPORTS_MAX:
-            self._send_reports(source)
-
-    def _report_later(self, until: float) -> None:
-        for key in [key for key, at in self.later.items() if at <= until]:
-            del self.later[key]
-            self._report(key, Report(key[1], key[2]))
-
-    def _send_reports(self, source: bytes) -> None:
-        reports = self.reports.pop(source)
-        self.emit(Frame(source, self.agent, encode_reports(reports.values()),
-                        flags=REPORT).encode())
-
-    def replied(self, source: bytes, conversation: int, message: int) -> None:
-        """A reply is on its way, which tells as much as a report."""
-        self.later.pop((source, conversation, message), None)
-
-    def flush(self) -> None:
-        """Sends the reports that wait. Call it after all datagrams at hand."""
-        for source in [*self.reports]:
-            self._send_reports(source)
-
-    def report_all(self) -> None:
-        """Also sends the reports that wait for a reply."""
-        self._report_later(float("inf"))
-        self.flush()
-
-    def due(self, now: float) -> float | None:
-        """Asks again for what is missing. Returns when to call it next."""
-        if not (self.later or self.transfers or self.reports):
-            return None
-        self._report_later(now)
-        if self.transfers and now >= self.check_at:
-            self._ask_again(now)
-        self.flush()
-        times = [*self.later.values(), self.check_at] if self.transfers else self.later.values()
-        return min(times, default=None)
-
-    def _ask_again(self, now: float) -> None:
+    def _check(self, now: float) -> None:
+        self.orders.drop_silent(now - GIVE_UP)
+        self.check_at = now + GIVE_UP if self.orders.holding or self.transfers else NEVER
+        # The fragments of one sender queue behind those of the others.
         senders = max(1, sum(now - each.progress_at < STALLED for each in self.room.holders))
         for key, transfer in [*self.transfers.items()]:
             if now >= transfer.progress_at + GIVE_UP:
                 self._forget(key)
-            elif now >= transfer.due_at(senders):
-                transfer.wait = min(ASK_MAX, transfer.wait * 2)
-                transfer.asked_at = now
-                self._report(key, Report(key[1], key[2], transfer.received, transfer.granted, 0,
-                                         transfer.gaps(transfer.received, transfer.granted)))
-        self.check_at = min((each.due_at(senders) for each in self.transfers.values()),
-                            default=now)
+            elif transfer.room and not transfer.first.flags & EXTENDED:
+                at = max(transfer.progress_at, transfer.asked_at) + \
+                    min(ASK_MAX, transfer.wait * senders)
+                if now >= at:
+                    transfer.wait = min(ASK_MAX, transfer.wait * 2)
+                    transfer.asked_at, at = now, now + min(ASK_MAX, transfer.wait * senders)
+                    self._ask(transfer, transfer.gaps(transfer.received, transfer.granted), now)
+                self.check_at = min(self.check_at, at)
+
+
+def position(tlvs: dict[int, bytes]) -> tuple[int, int]:
+    """Index and count of a fragment. Raises Malformed."""
+    if len(value := tlvs.get(TLV_FRAGMENT, b"")) == RANGE.size:
+        index, count = RANGE.unpack(value)
+        if index < count:
+            return index, count
+    raise Malformed("a fragment without index and count")

@@ -2,7 +2,6 @@
 """An agent's registration: made, kept while the agent lives, and made again after a loss."""
 from __future__ import annotations
 
-import os
 import struct
 from collections.abc import Callable, Sequence
 
@@ -12,14 +11,17 @@ from posthaste_client import (
     TLV_SESSION, TLV_STATE, Malformed, decode_tlvs, encode_offer, encode_pattern, encode_tlvs,
     split_tlvs)
 
-from .errors import Closed, NoAnswer, PosthasteError, refusal
-from .frame import TAG_ROOM, Frame
+from .errors import Closed, IdInUse, NoAnswer, PosthasteError, refusal
+from .frame import (
+    DRAINING, EXTENDED, ID_TAKEN, OVERLOADED, RATE_LIMITED, SUPERSEDED, TAG_ROOM, Frame)
 from .identity import PROOF_ROOM, Identity, Session
+from .timers import NEVER, Random, jitter
 
 ROUTER = ROUTER_ID.bytes
 HEARTBEAT_SECONDS = 1.0  # so that a restarted router is noticed soon; a third of a short lease
 TRIES = 4  # datagrams without an answer until another router is tried
-TRY_SECONDS = 0.25
+TRY_SECONDS, TRY_SECONDS_MAX = 0.25, 1.0  # the wait doubles each time that all routers are silent
+SETTLE_SECONDS = 2.5  # after a router's start, until its agents have registered again
 HELD_TRIES = 10  # of a register that the router may hold for 1.5 s, while it asks the id's holder
 COOKIES_MAX = 12  # for one request; each repetition may get one
 CONFLICT_HEARTBEAT_SECONDS = 0.1  # at least, between two heartbeats that answer conflicts
@@ -29,13 +31,10 @@ RESTART_SECONDS = 10.0
 RESTART_TRY_SECONDS = 0.1
 REFUSED_SECONDS = 0.5  # until a request is repeated that was refused for a while
 CONFLICT = ERROR_NAMES.index("conflict")
-DRAINING = ERROR_NAMES.index("draining")
-SUPERSEDED = ERROR_NAMES.index("superseded")
-# Refusals that end by themselves.
-FOR_A_WHILE = {DRAINING, *map(ERROR_NAMES.index, ("rate-limited", "overloaded"))}
+FOR_A_WHILE = {DRAINING, RATE_LIMITED, OVERLOADED}  # refusals that end by themselves
 ENDED = ("refused", "taken", "closed")  # states that last
-# How a router's reason begins if another process has this agent's id now.
-TAKEN_OVER = ("another host has registered", "registered at another router")
+# Routers without the flag EXTENDED begin their reason so, instead of setting ID_TAKEN.
+TAKEN_REASONS = ("another host has registered", "registered at another router", "id in use")
 
 Changed = Callable[[str, PosthasteError | None], None]
 
@@ -48,7 +47,8 @@ class Registration:
     called with it when messages should go there."""
 
     def __init__(self, agent: bytes, emit: Callable[[bytes], None], routers: int,
-                 changed: Changed, moved: Callable[[int], None]) -> None:
+                 changed: Changed, moved: Callable[[int], None], random: Random) -> None:
+        self.random = random
         self.agent = agent
         self.emit = emit
         self.routers = routers
@@ -74,7 +74,7 @@ class Registration:
         self.load: Callable[[], tuple[int, int]] | None = None  # per mille, and queue depth
         # Called once when all that was registered is acknowledged, or refused.
         self.acknowledged: list[Callable[[PosthasteError | None], None]] = []
-        self.conversation = int.from_bytes(os.urandom(8), "big")
+        self.conversation = random()
         self.message = 0
         self.request = b""     # the datagram that waits for an answer
         self.kind = 0          # its type
@@ -85,6 +85,13 @@ class Registration:
         self.next_at: float | None = None
         self.interval = HEARTBEAT_SECONDS
         self.restarts_until = 0.0  # a router shuts down, and may be back before this time
+        self.silent = 0  # routers that have not answered, in a row
+        self.asked_at = NEVER  # of the first copy of the request, until its first answer
+        self.round_trip = 0.0  # to the router; the lesser of the last two, since frames get lost
+        self.last_round_trip = NEVER
+        self.registered_at = 0.0  # of the last ack of a register
+        self.joined_at = -NEVER  # of the last one after a router had lost the agent, or a move
+        self.returning = False  # the next one is such
 
     # Messages.
 
@@ -96,6 +103,16 @@ class Registration:
         """The datagram of a message, with a tag if its router asks for one."""
         session = self.session
         return session.tag(message) if session is not None and session.tags_messages else message
+
+    def offered_seconds(self, now: float) -> float:
+        """For how long the router has had the agent's offers without a change."""
+        changing = self.state != "registered" or self.returning or \
+            self.request and self.kind != HEARTBEAT
+        return 0.0 if changing else now - self.registered_at
+
+    def is_unsettled(self, now: float) -> bool:
+        """Whether the router may just have started. Newer routers say so themselves."""
+        return self.returning or now < self.joined_at + SETTLE_SECONDS
 
     # Requests.
 
@@ -118,12 +135,13 @@ class Registration:
         self.kind, self.tlvs = kind, tlvs
         self.offered = None
         self.tries = self.cookies = 0
-        self._encode()
+        self._encode(now)
         self._try(now)
 
-    def _encode(self) -> None:
+    def _encode(self, now: float) -> None:
         """Makes the datagram of the request, with a new message id."""
         self.message += 1
+        self.asked_at = now
         payload = self.tlvs
         if self.identity is not None and self.kind != HEARTBEAT:
             payload = self.identity.key_tlv + payload if self.offered is None else \
@@ -133,16 +151,27 @@ class Registration:
             self.request = self.session.tag(self.request)
 
     def _frame(self, payload: bytes) -> Frame:
-        return Frame(ROUTER, self.agent, payload, self.kind, 0, 0, 0, self.conversation,
+        return Frame(ROUTER, self.agent, payload, self.kind, 0, 0, EXTENDED, self.conversation,
                      self.message)
 
     def _may_be_held(self) -> bool:
-        return self.kind == REGISTER and (self.offered is not None or self.identity is None)
+        return self.kind == REGISTER and (self.offered is not None or
+                                          self.identity is None and self.silent < self.routers)
 
     def _try(self, now: float) -> None:
         self.tries += 1
-        self.next_at = now + (TRY_SECONDS if self._may_be_held() else self._pause(TRY_SECONDS, now))
+        wait = TRY_SECONDS if self._may_be_held() else self._pause(self._backed_off(), now)
+        self.next_at = now + max(jitter(wait, self.random), 1.5 * self.round_trip)
         self.emit(self.request)
+
+    def _backed_off(self) -> float:
+        return min(TRY_SECONDS_MAX, TRY_SECONDS * 2.0**min(self.silent // self.routers, 8))
+
+    def _tries_max(self) -> int:
+        """A longer wait does not keep the agent from its other routers for long."""
+        if self._may_be_held():
+            return HELD_TRIES
+        return TRIES if self.silent < self.routers or self.state == "closing" else TRIES // 2
 
     def _pause(self, seconds: float, now: float) -> float:
         return RESTART_TRY_SECONDS if now < self.restarts_until else seconds
@@ -178,7 +207,7 @@ class Registration:
                 self._heartbeat(now)
             else:
                 self.start(now)
-        elif self.tries < (HELD_TRIES if self._may_be_held() else TRIES):
+        elif self.tries < self._tries_max():
             self._try(now)
         elif self.state == "closing":
             self._close("closed", None)
@@ -187,6 +216,7 @@ class Registration:
         return self.next_at
 
     def _next_router(self, now: float) -> None:
+        self.silent += 1
         if self.state == "registered":
             self.epoch += 1  # a session at another router outranks the one that may be left
             self.state = "lost"
@@ -196,6 +226,7 @@ class Registration:
     def _ask_next(self, now: float) -> None:
         if self.state == "registered":
             self.epoch += 1  # a session at another router outranks the one here
+        self.returning |= self.state != "new"
         self.searching()
         self.router = (self.router + 1) % self.routers
         self.start(now)
@@ -220,6 +251,12 @@ class Registration:
             return False
         if frame.message != self.message or not self.request:
             return True  # to a request that was repeated
+        self.silent = 0
+        if self.asked_at <= now and (frame.type == COOKIE or not self._may_be_held() or
+                                     self.last_round_trip == NEVER):
+            self.round_trip = min(now - self.asked_at, self.last_round_trip)
+            self.last_round_trip = now - self.asked_at
+        self.asked_at = NEVER
         if frame.type == COOKIE:
             self._cookie(frame, now)
             return True
@@ -233,9 +270,9 @@ class Registration:
             else:
                 self.request = request
                 self.tries = self.cookies = 0
-                self.next_at = now + self._pause(REFUSED_SECONDS, now)
+                self.next_at = now + jitter(self._pause(REFUSED_SECONDS, now), self.random)
         else:
-            self._refused(frame.performative, reason_of(frame), now)
+            self._refused(frame, now)
         return True
 
     def _cookie(self, frame: Frame, now: float) -> None:
@@ -245,7 +282,7 @@ class Registration:
             return
         self.offered = self.identity.session(self.agent, frame)
         self.cookies += 1
-        self._encode()
+        self._encode(now)
         if self.cookies == 1:
             self.tries = 0
             self._try(now)
@@ -281,6 +318,9 @@ class Registration:
             if self.parts:
                 self._ask(REGISTER, self.parts.pop(0), now)
                 return
+            self.registered_at = now
+            if self.returning:
+                self.joined_at, self.returning = now, False
             self._tell(None)
             if self.joined != self.router:
                 self.joined = self.router
@@ -295,16 +335,19 @@ class Registration:
         for callback in acknowledged:
             callback(error)
 
-    def _refused(self, code: int, reason: str, now: float) -> None:
-        error = refusal(code, reason)
+    def _refused(self, frame: Frame, now: float) -> None:
+        code, reason = frame.performative, reason_of(frame)
+        taken = frame.flags & ID_TAKEN if frame.flags & EXTENDED else \
+            reason.startswith(TAKEN_REASONS)
         if self.kind == DEREGISTER:
             self._close("closed", None)
-        elif code == SUPERSEDED or reason.startswith(TAKEN_OVER):
+        elif code == SUPERSEDED or taken and self.kind == HEARTBEAT:
             self._close("taken", Closed(reason))
         elif self.kind == HEARTBEAT:
-            self.start(now)  # the router has forgotten the agent
+            self.returning = True  # the router has forgotten the agent
+            self.start(now)
         else:
-            self._close("refused", error)
+            self._close("refused", IdInUse(code, reason) if taken else refusal(code, reason))
 
     def _close(self, state: str, error: PosthasteError | None) -> None:
         self.state = state

@@ -1,324 +1,439 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Messages on their way to other agents. Each is sent again until its receiver reports it.
-
-A message that does not fit one frame is sent in fragments: some at once, the others when the
-receiver grants them."""
+"""The life of acknowledged messages and requests: their order, their provider, and their end."""
 from __future__ import annotations
 
 import collections
-import dataclasses
-import heapq
-import itertools
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from typing import Any
 
-from posthaste_client import AGENT, ERROR_NAMES, FRAGMENT, HEADER_BYTES, WANT_ERROR
+from posthaste_client import AGENT, error_name
 
-from .errors import NoAnswer, PosthasteError, refusal
-from .frame import ACKNOWLEDGE, TAG_ROOM, Frame, Report, fragment_tlv, name_tlv, padded
-from .tracing import trace_flag
+from .delivery import (
+    EARLY, ENDED, IN_HAND, REPEAT_IF_SILENT, REPEAT_NEVER, RESTING, WAITING, Delivery, Done,
+    Sequence, ignore)
+from .errors import Gone, NoAnswer, PosthasteError, Refused, Unsupported, refusal, with_delivery
+from .frame import (
+    ACKNOWLEDGE, EXTENDED, HEADERS, INFORM, NO_PROVIDER, NUMBERS, PROBE, UNKNOWN_AGENT,
+    UNKNOWN_CAPABILITY)
+from .path import Path, Paths
+from .registration import Registration
+from .timers import NEVER, Random
+from .transmitting import Transmitter
 
-MESSAGE_BYTES_MAX = 10 * 2**20
-FIRST_FRAGMENTS = 32  # sent before the receiver has said anything
-WAIT_FIRST, WAIT_MAX = 0.05, 1.0  # seconds until a message is sent again
-WINDOW_FIRST, WINDOW_MIN, WINDOW_MAX = 32.0, 4.0, 128.0  # messages on their way to one destination
-PATHS_MAX = 10_000  # then those that are not in use are forgotten
-DATAGRAM_SMALL = 1_232  # fits any IPv6 network
-STALE_SECONDS = 0.2  # errors may come so late after the frames that they are about
-UNKNOWN_CAPABILITY = ERROR_NAMES.index("unknown-capability")
-TOO_LARGE = ERROR_NAMES.index("too-large")
-# Errors of routers after which the same message may well arrive a little later.
-TRANSIENT = {ERROR_NAMES.index(name) for name in
-             ("lifetime", "unauthorised", "rate-limited", "draining", "overloaded")}
-
-Done = Callable[[PosthasteError | None], None]
-
-
-def ignore(error: PosthasteError | None) -> None:
-    """A Done for messages whose end does not matter."""
-
-
-@dataclasses.dataclass(slots=True, eq=False)
-class Delivery:
-    """One message, and how far it is."""
-    destination: bytes
-    data: bytes
-    conversation: int
-    message: int
-    done: Done
-    addressing: int = AGENT
-    performative: int = 0
-    flags: int = 0
-    capability: str = ""  # its name, for routers and agents that know it only by a pattern
-    timeout: float = 30.0  # seconds
-    patient: bool = True  # the timeout begins anew with each progress
-    trace: bytes = b""  # the TLV with its trace context
-    named: bool = False
-    holder: bytes = b""  # the agent that has some of the fragments; it gets the others
-    count: int = 1       # fragments
-    fragment_bytes: int = 0
-    datagram_bytes: int = 0  # for which it was divided
-    sent: int = 0        # fragments that were sent at least once
-    progress: int = 0    # what the receiver has reported last
-    frames: int = 0      # sent since the name was added, or the message divided anew
-    stale: int = 0       # and before: their errors mean nothing any more
-    stale_until: float = 0.0
-    wait: float = WAIT_FIRST
-    again_at: float = 0.0
-    deadline: float = 0.0
-    path: Path | None = None  # None: it has ended
-    flying: bool = False
-
-    @property
-    def key(self) -> tuple[int, int]:
-        return self.conversation, self.message
-
-    def may_be_at(self, agent: bytes) -> bool:
-        """Whether a report of this agent can be about it."""
-        return agent == (self.holder or self.destination) or \
-            not self.holder and self.addressing != AGENT
-
-
-class Path:
-    """How many messages may be on their way to one destination. Grows while all arrive."""
-
-    __slots__ = ("window", "flying", "waiting")
-
-    def __init__(self) -> None:
-        self.window = WINDOW_FIRST
-        self.flying = 0
-        self.waiting: collections.deque[Delivery] = collections.deque()
+SEQUENCES_MAX = 65_536  # then the one that has been idle for the longest time is forgotten
+FRESH_SECONDS = 0.02  # most messages end so soon, and need no timer for their deadline
+WATCH_SECONDS = 0.5  # between two pings to a provider that has requests in hand
+SILENCE_SECONDS = 2.0  # then a request with REPEAT_IF_SILENT goes to another provider
+NAME_AT_ONCE = 0.05  # seconds to the router; then a second round trip for the name is too slow
+ABSENT = (UNKNOWN_AGENT, UNKNOWN_CAPABILITY, NO_PROVIDER)
 
 
 class Deliveries:
-    """All messages that wait for a report. `emit` takes datagrams, which then grow by
-    tag_room() bytes."""
+    """All messages that wait for a report or an answer. `silent` is told of a request that may go
+    to another provider now."""
 
-    def __init__(self, agent: bytes, emit: Callable[[bytes], None], datagram_bytes: int,
-                 tag_room: Callable[[], int]) -> None:
-        self.agent = agent
-        self.emit = emit
-        self.tag_room = tag_room
-        self.datagram_bytes = datagram_bytes
-        self.paths: dict[bytes, Path] = {}
+    def __init__(self, emit: Callable[[bytes], None], registration: Registration,
+                 datagram_bytes: int, random: Random,
+                 silent: Callable[[Delivery, float], None]) -> None:
+        self.registration = registration
+        self.random = random
+        self.silent = silent
+        self.transmitter = Transmitter(emit, registration, datagram_bytes, random, self.admit)
+        self.timers = self.transmitter.timers
+        self.paths = Paths()
         # By conversation and message id. Answers have the ids of the request, which another agent
         # chose; so two may have the same.
-        self.flying: dict[tuple[int, int], list[Delivery]] = {}
-        self.timers: list[tuple[float, int, Delivery]] = []
-        self.numbers = itertools.count()
-        self.idle: list[Callable[[], None]] = []
+        self.open: dict[tuple[int, int], Delivery] = {}
+        self.sequences: collections.OrderedDict[tuple[bytes, int], Sequence] = \
+            collections.OrderedDict()
+        self.message = random()
+        self.unreported = 0  # messages that have not arrived, without probes
+        self.unreported_bytes = 0
         self.progress = 0  # grows with each report of something new
+        self.now = 0.0  # of the frame or timer that is being handled
+        self.closing = False
+        self._fresh: list[Delivery] = []
+        self._fresh_until = NEVER
+        self._idle: list[Callable[[], None]] = []
+
+    def next_message(self, count: int = 1) -> int:
+        """The first of so many message ids."""
+        first = (self.message + 1) % 2**64
+        self.message = (self.message + count) % 2**64
+        return first
+
+    def sequence(self, destination: bytes, addressing: int, conversation: int) -> Sequence:
+        key = destination, conversation
+        if (sequence := self.sequences.get(key)) is not None:
+            self.sequences.move_to_end(key)
+            return sequence
+        for _ in range(min(2, len(self.sequences) - SEQUENCES_MAX + 1)):
+            oldest, unused = self.sequences.popitem(last=False)
+            if unused.open or unused.waiting:
+                self.sequences[oldest] = unused
+        sequence = self.sequences[key] = Sequence(destination if addressing == AGENT else b"",
+                                                  self.random())
+        return sequence
+
+    # The way out.
 
     def start(self, delivery: Delivery, now: float) -> None:
-        path = self.paths.get(delivery.destination)
-        if path is None:
-            if len(self.paths) >= PATHS_MAX:
-                self.paths = {key: at for key, at in self.paths.items() if at.flying or at.waiting}
-            path = self.paths[delivery.destination] = Path()
-        delivery.path = path
-        delivery.deadline = now + delivery.timeout
-        if path.flying < path.window and not path.waiting:
-            self._launch(delivery, now)
+        key = delivery.conversation, delivery.message
+        if key in self.open:
+            delivery.same = self.open[key]
+        self.open[key] = delivery
+        if not delivery.flags & PROBE:
+            self.unreported += 1
+            self.unreported_bytes += len(delivery.data)
+        if delivery.deadline < now + FRESH_SECONDS:
+            self.timers.set(delivery, delivery.deadline)
         else:
-            path.waiting.append(delivery)
-            self._schedule(delivery, delivery.deadline)
-
-    def _launch(self, delivery: Delivery, now: float) -> None:
-        assert delivery.path is not None
-        delivery.path.flying += 1
-        delivery.flying = True
-        self.flying.setdefault(delivery.key, []).append(delivery)
-        self._divide(delivery)
-        self._send_until(delivery, FIRST_FRAGMENTS)
-        self._schedule(delivery, now + delivery.wait)
-
-    def _schedule(self, delivery: Delivery, at: float) -> None:
-        delivery.again_at = at
-        heapq.heappush(self.timers, (min(at, delivery.deadline), next(self.numbers), delivery))
-
-    # Fragments.
-
-    def _tlvs(self, delivery: Delivery) -> bytes:
-        name = name_tlv(delivery.capability) if delivery.named and not delivery.holder else b""
-        return name + delivery.trace
-
-    def _fits(self, delivery: Delivery) -> bool:
-        """Whether the message needs only one frame."""
-        header = HEADER_BYTES + self.tag_room() + padded(self._tlvs(delivery))
-        return header + len(delivery.data) <= delivery.datagram_bytes
-
-    def _divide(self, delivery: Delivery) -> None:
-        """Decides into how many fragments the message is divided."""
-        delivery.holder = b""
-        delivery.sent = delivery.progress = 0
-        delivery.datagram_bytes = self.datagram_bytes
-        if self._fits(delivery):
-            delivery.count = 1
+            if not self._fresh:
+                self._fresh_until = now + FRESH_SECONDS
+            self._fresh.append(delivery)
+        if delivery.sequence is None:
+            self.launch(delivery, delivery.first_holder(), now)
         else:
-            # Fragments keep their length, also if the next router asks for tags.
-            header = HEADER_BYTES + TAG_ROOM + padded(self._tlvs(delivery) + fragment_tlv(0, 0))
-            delivery.fragment_bytes = self.datagram_bytes - header
-            delivery.count = -(-len(delivery.data) // delivery.fragment_bytes)
+            delivery.sequence.waiting[delivery] = None
+            self.admit(delivery.sequence, now)
 
-    def _send(self, delivery: Delivery, index: int) -> None:
-        data: bytes | memoryview = delivery.data
-        flags = delivery.flags | ACKNOWLEDGE | WANT_ERROR | trace_flag(delivery.trace)
-        tlvs = self._tlvs(delivery)
-        if delivery.count > 1:
-            first = index * delivery.fragment_bytes
-            data = memoryview(data)[first:first + delivery.fragment_bytes]
-            flags |= FRAGMENT
-            tlvs += fragment_tlv(index, delivery.count)
-        delivery.frames += 1
-        self.emit(Frame(delivery.holder or delivery.destination, self.agent, data,
-                        performative=delivery.performative,
-                        addressing=AGENT if delivery.holder else delivery.addressing, flags=flags,
-                        conversation=delivery.conversation, message=delivery.message,
-                        tlvs=tlvs).encode())
+    def admit(self, sequence: Sequence, now: float) -> None:
+        """Launches the messages whose turn it is."""
+        while sequence.waiting and sequence.may_send_next():
+            delivery = sequence.waiting.popitem(last=False)[0]
+            if sequence.holder:
+                sequence.basic = self.paths[sequence.holder].basic
+                if sequence.basic and delivery.addressing != AGENT:
+                    sequence.holder = b""
+            if not sequence.basic:
+                delivery.number = sequence.next_number
+                sequence.next_number = (sequence.next_number + 1) % NUMBERS
+                sequence.open[delivery] = None
+            self.launch(delivery, sequence.holder, now)
 
-    def _send_until(self, delivery: Delivery, end: int) -> None:
-        end = min(end, delivery.count)
-        for index in range(delivery.sent, end):
-            self._send(delivery, index)
-        delivery.sent = max(delivery.sent, end)
-
-    # What comes back.
-
-    def reported(self, source: bytes, report: Report, now: float) -> None:
-        delivery = next((each for each in self.flying.get((report.conversation, report.message), ())
-                         if each.may_be_at(source)), None)
-        if delivery is None:
+    def launch(self, delivery: Delivery, holder: bytes, now: float) -> None:
+        """Begins to send it to an agent, or else to its capability."""
+        delivery.holder = holder
+        path = delivery.path = self.paths[holder or delivery.destination]
+        path.deliveries[delivery] = None
+        if not holder and self.registration.round_trip > NAME_AT_ONCE:
+            path.named = True
+        if delivery.careful and not (holder and path.incarnation):
+            delivery.probe = self.probe(
+                delivery, b"", now, lambda error: self._met(delivery, error), holder)
             return
-        if report.code == UNKNOWN_CAPABILITY:
-            self._refused(delivery, report.code, "", now)
-        elif report.code:
-            self._finish(delivery, now, refusal(report.code))
-        elif report.received >= delivery.count:
-            self._finish(delivery, now)
-        else:
-            self._go_on(delivery, source, report, now)
+        delivery.payload = delivery.data
+        if delivery.headers:
+            delivery.payload += delivery.headers
+            delivery.flags |= HEADERS
+        self.transmitter.start(delivery, path, now)
 
-    def _go_on(self, delivery: Delivery, source: bytes, report: Report, now: float) -> None:
-        """Sends what a receiver lacks, and what it grants."""
-        delivery.holder = source
-        for first, count in report.missing:
-            for index in range(first, min(first + count, delivery.sent)):
-                self._send(delivery, index)
-        self._send_until(delivery, report.granted)
-        delivery.wait = WAIT_FIRST
-        delivery.again_at = now + delivery.wait
-        if report.received + report.granted > delivery.progress:
-            delivery.progress = report.received + report.granted
-            self.progress += 1
-            if delivery.patient:
-                delivery.deadline = now + delivery.timeout
+    def probe(self, about: Delivery, payload: bytes, now: float, done: Done, agent: bytes,
+              deadline: float | None = None) -> Delivery:
+        """Sends a probe to an agent, or else to the provider of a message's conversation."""
+        probe = Delivery(agent or about.destination, payload, about.conversation,
+                         self.next_message(), INFORM,
+                         about.deadline + 1 if deadline is None else deadline, done)
+        probe.flags = ACKNOWLEDGE | EXTENDED | PROBE
+        if not agent:
+            probe.addressing, probe.capability = about.addressing, about.capability
+        self.start(probe, now)
+        return probe
 
-    def arrived(self, delivery: Delivery, now: float) -> None:
-        """A reply came: the request has arrived."""
-        if delivery.path is not None:
-            self._finish(delivery, now)
-
-    def refused(self, conversation: int, message: int, code: int, detail: str, now: float) -> None:
-        """A router could not deliver a frame."""
-        deliveries = self.flying.get((conversation, message))
-        if deliveries and code not in TRANSIENT:
-            self._refused(deliveries[0], code, detail, now)
-
-    def _refused(self, delivery: Delivery, code: int, detail: str, now: float) -> None:
-        if code == TOO_LARGE:
-            self.datagram_bytes = min(self.datagram_bytes, DATAGRAM_SMALL)
-        if code == UNKNOWN_CAPABILITY and delivery.capability and not delivery.named:
-            delivery.named = True
-        elif code != TOO_LARGE or delivery.datagram_bytes <= self.datagram_bytes:
-            if delivery.stale and now < delivery.stale_until:
-                delivery.stale -= 1
-            else:
-                self._finish(delivery, now, refusal(code, detail))
+    def _met(self, delivery: Delivery, error: PosthasteError | None) -> None:
+        """The probe of a careful message has ended."""
+        probe, delivery.probe = delivery.probe, None
+        if probe is not None and isinstance(error, (Refused, Gone)):
+            self.fail(delivery, error.code, self.now)
+        if probe is None or error is not None:
             return
-        delivery.stale = delivery.stale + delivery.frames - 1
-        delivery.stale_until = now + STALE_SECONDS
-        delivery.frames = 0
-        self._divide(delivery)
-        self._send_until(delivery, FIRST_FRAGMENTS)
-        delivery.again_at = now + delivery.wait
+        peer, now = self.paths[probe.holder], self.now
+        self.unbind(delivery)
+        if peer.incarnation:
+            self._keep_provider(delivery, peer)
+            self.launch(delivery, peer.id, now)
+        elif delivery.addressing == AGENT and delivery.capability:
+            self.finish(delivery, Unsupported("the provider's client is too old for this"), now)
+        else:
+            self._keep_provider(delivery, peer)
+            delivery.careful, delivery.headers = False, b""
+            delivery.flags &= ~HEADERS
+            self.launch(delivery, delivery.first_holder(), now)
 
-    def _finish(self, delivery: Delivery, now: float, error: PosthasteError | None = None) -> None:
-        path = delivery.path
-        assert path is not None
-        delivery.path = None  # timers that are left do nothing
-        delivery.data = b""  # and keep no memory
-        done, delivery.done = delivery.done, ignore
+    # Providers.
+
+    def pin(self, delivery: Delivery, peer: Path, now: float) -> None:
+        """Its frames go to this provider from now on."""
+        before = delivery.path
+        assert before is not None
+        self._leave_path(delivery, before)
+        if not peer.trip.smoothed and before.trip.smoothed:
+            peer.trip.sample(before.trip.smoothed, 0.0)
+        delivery.holder, delivery.path = peer.id, peer
+        peer.deliveries[delivery] = None
+        if delivery.state == IN_HAND:
+            self.watch(peer, 1, now)
+        self._keep_provider(delivery, peer)
+
+    @staticmethod
+    def _keep_provider(delivery: Delivery, peer: Path) -> None:
+        sequence = delivery.sequence
+        if sequence is not None and not sequence.holder:
+            sequence.basic = peer.basic
+            sequence.holder = b"" if peer.basic else peer.id
+
+    def _leave_path(self, delivery: Delivery, path: Path) -> None:
+        del path.deliveries[delivery]
+        if path.ready:
+            path.ready.pop(delivery, None)
+        if delivery.state == IN_HAND:
+            path.in_hand -= 1
+        if path.scout is delivery:
+            path.scout = None
+            self.transmitter.stirred[path] = None
+        if delivery.search is not None:
+            delivery.search.end()
+
+    def unbind(self, delivery: Delivery) -> None:
+        """Takes it off its path."""
         if delivery.flying:
-            same = self.flying[delivery.key]
-            same.remove(delivery)
-            if not same:
-                del self.flying[delivery.key]
-            path.flying -= 1
-            if error is None:
-                self.progress += 1
-                path.window = min(WINDOW_MAX, path.window + 1 / path.window)
-        while path.waiting and path.flying < path.window:
-            following = path.waiting.popleft()
-            if following.path is not None:
-                self._launch(following, now)
-        done(error)
-        if not self.flying:
-            self._tell_idle()
+            self.transmitter.ground(delivery)
+        if delivery.path is not None:
+            self._leave_path(delivery, delivery.path)
+            delivery.path = None
+        if (probe := delivery.probe) is not None:
+            delivery.probe = None
+            self.finish(probe, None, self.now)
+        delivery.grounded = False
 
-    def _tell_idle(self) -> None:
-        idle, self.idle = self.idle, []
-        for callback in idle:
-            callback()
+    def redirect(self, deliveries: Iterable[Delivery], gone: Path, code: int, now: float,
+                 to: bytes = b"") -> None:
+        """Sends messages anew, to an agent or else to their capabilities. With a message of a
+        sequence, all its open ones must be given, in their order."""
+        moved: dict[Sequence, list[Delivery]] = {}
+        failed = []
+        for delivery in deliveries:
+            begun = delivery.may_have_arrived()
+            sequence = delivery.sequence
+            if sequence is not None:
+                moved.setdefault(sequence, [])
+            if begun and (delivery.repeat == REPEAT_NEVER or
+                          delivery.parts is not None and delivery.parts.begun):
+                failed.append(delivery)
+                self.unbind(delivery)
+                continue
+            self._reset(delivery, begun)
+            if sequence is None:
+                self.launch(delivery, to, now)
+            else:
+                moved[sequence].append(delivery)
+        for sequence, again in moved.items():
+            if sequence.holder == gone.id:
+                for delivery in sequence.open:
+                    delivery.number = -1
+                sequence.open.clear()
+                sequence.parked.clear()
+                sequence.holder, sequence.run = to, self.random() % NUMBERS
+            for delivery in reversed(again):
+                self._unnumber(delivery, sequence)
+                sequence.waiting[delivery] = None
+                sequence.waiting.move_to_end(delivery, last=False)
+            self.admit(sequence, now)
+        for delivery in failed:
+            self.fail(delivery, code, now)
+
+    def _reset(self, delivery: Delivery, begun: bool) -> None:
+        self.unbind(delivery)
+        if delivery.state == IN_HAND:
+            self.unreported += 1
+            self.unreported_bytes += len(delivery.data)
+        delivery.state, delivery.again_at, delivery.wait = WAITING, NEVER, 0.0
+        delivery.doubt |= begun
+        delivery.whole = delivery.again = False
+        delivery.open = delivery.sent = delivery.arrived = 0
+        delivery.count = delivery.limit = 1
+        delivery.lost = None
+
+    def replace(self, delivery: Delivery, agent: bytes, now: float) -> None:
+        """Sends a request to another provider, although the first one may live."""
+        if delivery.sequence is not None:
+            self._leave_sequence(delivery, delivery.sequence, False, now)
+            delivery.sequence = None
+        self._reset(delivery, delivery.may_have_arrived())
+        delivery.careful, delivery.first_at = True, now
+        self.launch(delivery, agent, now)
+
+    def watch(self, peer: Path, more: int, now: float) -> None:
+        """Pings the provider after a while; and on, while it has requests in hand."""
+        peer.in_hand += more
+        if peer.watch_at == NEVER:
+            peer.watch_at = now + WATCH_SECONDS
+            self.timers.set(peer, peer.watch_at)
+
+    def ping(self, peer: Path, now: float) -> None:
+        """A router's error tells if the agent is gone, and its report if it has restarted."""
+        if peer.ping is None or peer.ping.state == ENDED and \
+                now - peer.ping.first_at >= WATCH_SECONDS / 2:
+            about = Delivery(peer.id, b"", 0, 0, INFORM, now + SILENCE_SECONDS, ignore)
+            peer.ping = self.probe(about, b"", now, ignore, peer.id)
+
+    # The end.
+
+    def take_in_hand(self, request: Delivery, now: float) -> None:
+        assert request.path is not None
+        request.path.ready.pop(request, None)
+        request.state, request.again_at = IN_HAND, NEVER
+        request.whole, request.open = True, request.open | 1
+        self.watch(request.path, 1, now)
+        self._reported(request, True, now)
+
+    def _reported(self, delivery: Delivery, arrived: bool, now: float) -> None:
+        self.unreported -= 1
+        self.unreported_bytes -= len(delivery.data)
+        self.progress += arrived
+        if delivery.sequence is not None:
+            self._leave_sequence(delivery, delivery.sequence, arrived, now)
+
+    @staticmethod
+    def _unnumber(delivery: Delivery, sequence: Sequence) -> None:
+        if delivery.number >= 0:
+            del sequence.open[delivery]
+            sequence.parked.pop(delivery, None)
+            delivery.number = -1
+
+    def _leave_sequence(self, delivery: Delivery, sequence: Sequence, arrived: bool,
+                        now: float) -> None:
+        sequence.waiting.pop(delivery, None)
+        was_first = delivery.number >= 0 and sequence.first() is delivery
+        self._unnumber(delivery, sequence)
+        if was_first and sequence.open and (first := sequence.first()).state == EARLY:
+            # Its report may be lost. Or the receiver must learn that nothing comes before it.
+            self.transmitter.call(first, now, at_once=not arrived, state=EARLY)
+        if sequence.parked:
+            if (first := sequence.first()) in sequence.parked:
+                sequence.parked.move_to_end(first, last=False)
+            for _ in range(min(2, len(sequence.parked)) if arrived or was_first else 0):
+                if (parked := sequence.parked.popitem(last=False)[0]).state == RESTING:
+                    self.transmitter.resend(parked, first=False)
+        if sequence.waiting:
+            self.admit(sequence, now)
+
+    def finish(self, delivery: Delivery, result: Any, now: float) -> None:
+        """Tells its `done` of an error, an answer or None."""
+        if delivery.state == ENDED:
+            return
+        key = delivery.conversation, delivery.message
+        if (before := self.open.pop(key)) is not delivery:
+            self.open[key] = before
+            while before.same is not delivery and before.same is not None:
+                before = before.same
+            before.same = delivery.same
+        elif delivery.same is not None:
+            self.open[key] = delivery.same
+        self.unbind(delivery)
+        state, delivery.state = delivery.state, ENDED
+        delivery.wake_at = NEVER
+        if state != IN_HAND and not delivery.flags & PROBE:
+            self._reported(delivery, not isinstance(result, PosthasteError), now)
+        done, delivery.done = delivery.done, ignore
+        delivery.data = delivery.payload = b""  # its timer may keep the delivery for a while
+        done(result)
+
+    def fail(self, delivery: Delivery, code: int, now: float, detail: str = "") -> None:
+        """Ends a message that cannot arrive any more."""
+        if delivery.delivered() is False:
+            self.finish(delivery, refusal(code, detail), now)
+        else:
+            gone = Gone(f"{error_name(code)}, after the message may have arrived")
+            gone.code = code
+            self.finish(delivery, gone, now)
+
+    def _expire(self, delivery: Delivery, now: float) -> None:
+        sequence = delivery.sequence
+        path = delivery.path or self.paths[sequence and sequence.holder or delivery.destination]
+        behind = sequence is not None and sequence.open and sequence.first() is not delivery
+        if delivery.patience and (behind or not delivery.attempt):
+            heard_at = path.heard_at if sequence is None else sequence.heard_at
+            delivery.deadline = max(delivery.deadline, heard_at + delivery.patience)
+            if delivery.deadline > now:
+                return
+        delivered, code = delivery.delivered(), path.code or delivery.code
+        error: PosthasteError
+        if delivered is False and path.code in ABSENT and not path.unreachable:
+            error = refusal(path.code)
+        else:
+            why = "nobody has reported the message"
+            if delivery.state == IN_HAND:
+                why = "the provider has the request"
+            elif path.code and path.unreachable:
+                why = "its router cannot be reached"
+            elif code:
+                why = f"the last error was {error_name(code)}"
+            error = with_delivery(NoAnswer(why), delivered)
+        self.finish(delivery, error, now)
+
+    def end(self, error: Callable[[], PosthasteError], now: float) -> None:
+        """Ends all messages, the latest first, so that none is launched."""
+        for first in reversed([*self.open.values()]):
+            delivery: Delivery | None = first
+            while delivery is not None:
+                following = delivery.same
+                self.finish(delivery, with_delivery(error(), delivery.delivered()), now)
+                delivery = following
 
     def when_idle(self, callback: Callable[[], None]) -> None:
-        """Calls back when nothing is on its way."""
-        if self.flying:
-            self.idle.append(callback)
-        else:
-            callback()
+        """Has due() call back when all messages have arrived or failed."""
+        self._idle.append(callback)
 
     # Time.
 
-    def due(self, now: float) -> float | None:
-        """Sends again what was not reported in time. Returns when to call it next."""
-        while self.timers and (self.timers[0][0] <= now or self.timers[0][2].path is None):
-            delivery = heapq.heappop(self.timers)[2]
-            if delivery.path is None:
-                continue
-            if now >= delivery.deadline:
-                self._finish(delivery, now, NoAnswer("nobody has reported the message"))
-            elif delivery.again_at > now:
-                self._schedule(delivery, delivery.again_at)
-            elif delivery.flying:
-                path = delivery.path
-                path.window = max(WINDOW_MIN, path.window / 2)
-                delivery.wait = min(WAIT_MAX, delivery.wait * 2)
-                self._repeat(delivery)
-                self._schedule(delivery, now + delivery.wait)
-        return self.timers[0][0] if self.timers else None
+    def _set_timer(self, delivery: Delivery, now: float) -> None:
+        at = min(delivery.deadline, delivery.again_at)
+        if delivery.repeat == REPEAT_IF_SILENT:
+            at = min(at, now + WATCH_SECONDS)
+        self.timers.set(delivery, at)
 
-    def _repeat(self, delivery: Delivery) -> None:
-        if delivery.count == 1 and not self._fits(delivery):  # it needs a tag now
-            self._divide(delivery)
-            self._send_until(delivery, FIRST_FRAGMENTS)
-        else:
-            # The last one shows the receiver what is missing before it.
-            self._send(delivery, delivery.sent - 1)
+    def _wake(self, delivery: Delivery, now: float) -> None:
+        if now >= delivery.deadline:
+            self._expire(delivery, now)
+        if delivery.state == ENDED:
+            return
+        if now >= delivery.again_at:
+            self.transmitter.wake(delivery, now)
+        if delivery.repeat == REPEAT_IF_SILENT and delivery.addressing != AGENT and \
+                delivery.path is not None and delivery.state != RESTING and delivery.first_at:
+            heard_at = delivery.path.heard_at if delivery.holder else 0.0
+            if now - max(heard_at, delivery.first_at) >= SILENCE_SECONDS:
+                self.silent(delivery, now)
+        self._set_timer(delivery, now)
 
-    def abandon(self, delivery: Delivery, now: float) -> None:
-        """The caller waits no longer."""
-        if delivery.path is not None:
-            delivery.done = ignore
-            self._finish(delivery, now, NoAnswer("given up"))
+    def due(self, now: float) -> float:
+        """Sends what is due. Returns when to call it next."""
+        if now >= self._fresh_until:
+            fresh, self._fresh, self._fresh_until = self._fresh, [], NEVER
+            for delivery in fresh:
+                if delivery.state != ENDED:
+                    self._set_timer(delivery, now)
+        stirred, timers = self.transmitter.stirred, self.timers
+        while stirred or timers.first_at <= now:
+            if timers.first_at > now or (item := timers.take(now)) is None:
+                if stirred:
+                    self._serve(stirred.popitem()[0], now)
+            elif isinstance(item, Path):
+                stirred[item] = None
+            else:
+                self._wake(item, now)
+        if self._idle and not self.unreported:
+            idle, self._idle = self._idle, []
+            for callback in idle:
+                callback()
+        return min(timers.first_at, self._fresh_until)
 
-    def end(self, error: PosthasteError) -> None:
-        """Ends all messages with an error."""
-        deliveries = [*itertools.chain(*self.flying.values(),
-                                       *(path.waiting for path in self.paths.values()))]
-        self.flying.clear()
-        self.paths.clear()
-        self.timers.clear()
-        for delivery in deliveries:
-            if delivery.path is not None:
-                delivery.path = None
-                delivery.done(error)
-        self._tell_idle()
+    def _serve(self, path: Path, now: float) -> None:
+        if path.watch_at != NEVER:
+            if now >= path.watch_at:
+                path.watch_at = now + WATCH_SECONDS if path.in_hand else NEVER
+                if path.in_hand:
+                    self.ping(path, now)
+            self.timers.set(path, path.watch_at)
+        self.transmitter.serve(path, now)

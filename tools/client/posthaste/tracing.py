@@ -6,7 +6,7 @@ import os
 import re
 import struct
 
-from posthaste_client import TRACE, decode_tlvs, encode_tlvs
+from posthaste_client import TRACE, encode_tlvs
 
 TLV_TRACE_CONTEXT = 3
 SAMPLED = 1
@@ -35,9 +35,9 @@ def trace_flag(tlv: bytes) -> int:
     return TRACE if tlv and tlv[-1] & SAMPLED else 0
 
 
-def traceparent_in(tlvs: bytes) -> str | None:
+def traceparent_in(tlvs: dict[int, bytes]) -> str | None:
     """None if the TLVs of a header have no valid one."""
-    value = dict(decode_tlvs(tlvs)).get(TLV_TRACE_CONTEXT, b"") if tlvs else b""
+    value = tlvs.get(TLV_TRACE_CONTEXT, b"")
     if len(value) < BINARY.size:
         return None
     version, first, trace, second, parent, third, flags = BINARY.unpack_from(value)

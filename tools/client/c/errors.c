@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What the errors of routers mean for the messages on their way. */
+#include "internal.h"
+
+static const uint64_t kGrace = 150 * MS; /* for the news of a registration to reach all routers */
+static const uint64_t kStale = 200 * MS; /* errors may come so late after their frames */
+
+static bool has_uncertain(const struct sequence* sequence) {
+    for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
+        if (may_have_arrived(OWNER(at, struct delivery, in_sequence))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code, uint64_t now) {
+    while (!list_is_empty(&sequence->waiting)) {
+        delivery_fail(
+            core, OWNER(sequence->waiting.previous, struct delivery, in_sequence), code, now);
+    }
+}
+
+/* The destination does not exist. Not `sure`: the router says the same of one that it cannot
+ * reach. */
+static void verdict(ph_core* core, struct path* path, ph_error code, bool sure, uint64_t now) {
+    struct link failed, moved;
+    list_clear(&failed);
+    list_clear(&moved);
+    path->gone = sure;
+    for (struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
+        struct delivery* const delivery = OWNER(at, struct delivery, in_path);
+        const bool uncertain = may_have_arrived(delivery) && !is_probe(delivery);
+        const bool chosen = delivery->held && is_for_any(delivery);
+        const bool answers = delivery->role != FOR_PROGRAM && delivery->role != A_REQUEST;
+        if (!chosen && delivery->state == SENDING && delivery->open != 0 &&
+            now < delivery->first_at + path_timeout(core, path)) {
+            continue; /* its own error will tell that it was not delivered */
+        }
+        if (!delivery->held && uncertain) {
+            if (delivery->search == NULL && delivery->repeat != PH_NEVER) {
+                search_start(core, delivery, NULL, 0, now);
+            }
+        } else if (sure || !delivery->held || !(uncertain || (answers && !core->closing))) {
+            /* A sequence moves as a whole. */
+            if (!chosen) {
+                list_prepend(&failed, &delivery->picked);
+            } else if (sure || delivery->sequence == NULL || !has_uncertain(delivery->sequence)) {
+                list_append(&moved, &delivery->picked);
+            }
+        }
+    }
+    redirect(core, &moved, path, code, false, now);
+    for (struct link* at; (at = list_take(&failed)) != NULL;) {
+        struct delivery* const delivery = OWNER(at, struct delivery, picked);
+        if (delivery->sequence != NULL) {
+            fail_waiting(core, delivery->sequence, code, now);
+        }
+        delivery_fail(core, delivery, code, now);
+    }
+}
+
+/* The router does not find the destination. One message tries again for all. */
+static void absent(ph_core* core,
+                   struct delivery* delivery,
+                   const struct frame* frame,
+                   uint64_t now) {
+    struct path* const path = delivery->path;
+    const ph_error code = frame->performative;
+    const bool extended = (frame->flags & EXTENDED) != 0;
+    if (code == PH_UNKNOWN_CAPABILITY && !delivery->held && !delivery->named) {
+        path->named = true;
+        resend(core, delivery, true);
+        return;
+    }
+    if (path->scout == NULL) {
+        path->scout = delivery;
+        path->denied_at = NEVER;
+        path->scout_wait = 0;
+    }
+    if (path->scout == delivery) {
+        delivery->wait = path->scout_wait;
+        rest(core, delivery, CALLING, now);
+        path->scout_wait = delivery->wait;
+    } else if (delivery->state != EARLY) {
+        resend(core, delivery, true);
+    }
+    path->code = code;
+    path->unreachable = (frame->flags & UNREACHABLE) != 0;
+    if ((frame->flags & (UNREACHABLE | UNSETTLED)) != 0 || (!extended && is_unsettled(core, now))) {
+        path->denied_at = NEVER;
+        return;
+    }
+    path->denied_at = earlier(path->denied_at, now);
+    const bool stopped = code == PH_NO_PROVIDER && delivery->held;
+    if (stopped || (!extended && delivery->count == 1) ||
+        (path->scout == delivery &&
+         delivery->again_at + core->registration.round_trip > path->denied_at + kGrace)) {
+        verdict(core, path, code, extended || stopped, now);
+    }
+}
+
+static void too_large(ph_core* core, struct delivery* delivery, uint64_t now) {
+    struct deliveries* const all = &core->deliveries;
+    all->datagram_bytes = (unsigned)earlier(all->datagram_bytes, DATAGRAM_SMALL);
+    if (fragment_bytes_of(core, delivery) != delivery->fragment_bytes) {
+        resend(core, delivery, true);
+        divide(core, delivery, now);
+    } else if (now > delivery->divided_at + kStale) {
+        delivery_fail(core, delivery, PH_TOO_LARGE, now);
+    } else if (delivery->state != RESTING) {
+        rest(core, delivery, RESTING, now);
+    }
+}
+
+void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
+    struct delivery* const delivery = delivery_find(core, frame->conversation, frame->number, NULL);
+    /* An error does not name the destination, so it could be about any with these ids. */
+    if (delivery == NULL || delivery->state == WAITING || delivery->state == IN_HAND ||
+        delivery_find(core, frame->conversation, frame->number, delivery) != NULL) {
+        return;
+    }
+    const unsigned attempt = attempt_of(frame);
+    const ph_error code = frame->performative;
+    /* Without an attempt, it may be about a later fragment that was sent again. */
+    if (code == PH_OK ||
+        ((attempt != 0 || !delivery->resent) && !close_attempt(delivery, attempt))) {
+        return;
+    }
+    if (code <= PH_NO_PROVIDER) {
+        absent(core, delivery, frame, now);
+    } else if (code == PH_TOO_LARGE) {
+        too_large(core, delivery, now);
+    } else if ((frame->flags & FINAL) != 0 || !is_transient(code)) {
+        delivery_fail(core, delivery, code < PH_NO_ANSWER ? code : MALFORMED, now);
+    } else if (delivery->state == SENDING) {
+        if (code == OVERLOADED || code == RATE_LIMITED) {
+            count_loss(delivery);
+        }
+        rest(core, delivery, RESTING, now);
+    }
+}

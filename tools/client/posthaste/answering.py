@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Answers and their parts on the way to the caller."""
+from __future__ import annotations
+
+import functools
+
+from posthaste_client import encode_tlvs
+
+from .delivery import Delivery, Done, Sequence
+from .errors import Closed, PosthasteError
+from .frame import PART, PART_VALUE, TLV_PART
+from .jobs import Job, Jobs
+from .receiving import Arrival
+from .sending import Deliveries
+from .timers import NEVER
+from .tracing import trace_flag, trace_tlv
+
+PATIENCE = 30.0  # seconds without a report, if the request has no deadline
+
+
+class Answers:
+    def __init__(self, deliveries: Deliveries, jobs: Jobs, incarnation: int) -> None:
+        self.deliveries = deliveries
+        self.jobs = jobs
+        self.incarnation = incarnation
+        self.bytes = 0  # on their way
+
+    def send(self, to: Arrival, data: bytes, performative: int, headers: bytes, last: bool,
+             done: Done, now: float) -> bool:
+        """The answer; or, to a job that takes parts, a part that is not the `last`. Nothing is sent
+        if the caller waits no longer. True: the answer has begun to leave."""
+        job, frame = to.job, to.frame
+        if job is not None and (job.cancelled or now >= job.deadline):
+            self.jobs.pop(job.key, None)
+            return False
+        answer = Delivery(frame.source, data, frame.conversation, frame.message, performative,
+                          NEVER if job is None else job.deadline,
+                          functools.partial(self._ended, job, len(data), last, done))
+        if to.traceparent:
+            answer.tlvs = trace_tlv(to.traceparent)
+            answer.flags |= trace_flag(answer.tlvs)
+        if answer.deadline == NEVER:
+            answer.deadline, answer.patience = now + PATIENCE, PATIENCE
+        if job is not None and (headers or job.takes_parts):
+            answer.headers = headers
+            if not last:
+                self._make_part(answer, job)
+            answer.sequence = job.sequence
+        self.bytes += len(data)
+        self.deliveries.start(answer, now)
+        return last and answer.sent > 0
+
+    def _make_part(self, answer: Delivery, job: Job) -> None:
+        job.sequence = job.sequence or Sequence(answer.destination, self.deliveries.random())
+        job.parts += 1
+        job.parts_bytes += len(answer.data)
+        answer.tlvs += encode_tlvs([(TLV_PART, PART_VALUE.pack(answer.message, self.incarnation))])
+        answer.message = self.deliveries.next_message()
+        answer.flags |= PART
+
+    def _ended(self, job: Job | None, size: int, last: bool, done: Done,
+               error: PosthasteError | None) -> None:
+        self.bytes -= size
+        if job is None or not job.cancelled:
+            done(error)
+        if job is not None and last:
+            self.jobs.pop(job.key, None)
+        elif job is not None:
+            job.parts -= 1
+            job.parts_bytes -= size
+            if error is None:
+                job.tell_room()
+            elif (sequence := job.sequence) is not None:  # the rest must not arrive without it
+                job.sequence = None
+                job.cancel()
+                for part in reversed([*sequence.open, *sequence.waiting]):
+                    self.deliveries.finish(part, Closed("given up"), self.deliveries.now)

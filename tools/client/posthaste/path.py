@@ -1,0 +1,84 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""What is known of an agent or a capability that frames go to."""
+from __future__ import annotations
+
+import collections
+
+from .congestion import RoundTrip, Window
+from .delivery import Delivery
+from .timers import NEVER
+
+PATHS_MAX = 10_000  # then those that are not in use are forgotten
+REORDERING = 3  # later frames that make a missing one a loss (RFC 9002, 6.1.1)
+
+
+class Sent:
+    """A frame on its way."""
+
+    __slots__ = ("delivery", "path", "index", "number", "at", "repeated")
+
+    def __init__(self, delivery: Delivery, path: Path, index: int, at: float,
+                 repeated: bool) -> None:
+        self.delivery: Delivery | None = delivery  # None: it has arrived, or is lost
+        self.path = path
+        self.index = index
+        self.number = path.next_number
+        self.at = at
+        self.repeated = repeated
+
+
+class Path:
+    """All messages to one destination share its window."""
+
+    basic = False  # the agent's frames lack the flag EXTENDED
+    unpacks = False
+    incarnation = 0  # 0: not known
+    previous_incarnation = 0
+    named = False  # frames to the capability need its name
+    packed_at = 0.0
+    asked_at = -NEVER  # whether it unpacks
+
+    next_number = 0
+    flying = 0  # frames
+    largest_arrived = -1
+    largest_reported = -1  # the receiver has told of all frames before it that it has got
+    reordering = REORDERING
+    timeouts = 0  # in a row
+    sent_at = heard_at = 0.0
+    paced_until = 0.0
+    wake_at = watch_at = NEVER
+
+    scout: Delivery | None = None  # routers refuse the destination; only this one is repeated
+    scout_wait = 0.0
+    denied_at = NEVER  # since when they say that it does not exist
+    code = 0  # of their last error, until a report comes
+    unreachable = False
+    gone = False  # the agent, until a frame of it comes
+    in_hand = 0  # requests
+    ping: Delivery | None = None
+
+    def __init__(self, destination: bytes) -> None:
+        self.id = destination
+        self.trip = RoundTrip()
+        self.window = Window()
+        self.flight: collections.deque[Sent] = collections.deque()
+        self.ready: collections.OrderedDict[Delivery, None] = collections.OrderedDict()
+        self.deliveries: dict[Delivery, None] = {}
+
+
+class Paths(dict[bytes, Path]):
+    """By destination. A missing one is made."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._tidy_at = PATHS_MAX
+
+    def __missing__(self, destination: bytes) -> Path:
+        if len(self) >= self._tidy_at:
+            idle = [path for path in self.values() if not (path.deliveries or path.flying)]
+            idle.sort(key=lambda path: max(path.sent_at, path.heard_at))
+            for path in idle[:PATHS_MAX // 2]:
+                del self[path.id]
+            self._tidy_at = max(PATHS_MAX, len(self) + PATHS_MAX // 2)
+        path = self[destination] = Path(destination)
+        return path

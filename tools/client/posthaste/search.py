@@ -1,0 +1,128 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Finds out whether another provider has a message, before one that has not seen it may begin."""
+from __future__ import annotations
+
+import functools
+
+from posthaste_client import CAPABILITY_ANY
+
+from .delivery import ENDED, Delivery
+from .errors import PosthasteError
+from .frame import ASK, PROBE_PAYLOAD
+from .queries import Queries, Query
+from .sending import ABSENT, Deliveries
+
+QUERY_SECONDS = 2.0
+NEWS_SECONDS = 2.0  # until all routers have heard of a registration
+
+
+class Search:
+    """For one message. `candidate` gets it if no other provider has it."""
+
+    def __init__(self, deliveries: Deliveries, delivery: Delivery, candidate: bytes,
+                 replaces: bool) -> None:
+        self.deliveries = deliveries
+        self.delivery = delivery
+        self.candidate = candidate
+        self.replaces = replaces  # any other provider may begin it
+        self.probes: dict[bytes, Delivery] = {}  # by provider
+        delivery.search = self
+
+    def end(self) -> None:
+        self.delivery.search = None
+        probes, self.probes = self.probes, {}
+        for probe in probes.values():
+            self.deliveries.finish(probe, None, self.deliveries.now)
+
+    def ask(self, providers: list[bytes], now: float) -> None:
+        """A provider that has the message reports it, and that ends the search. The others report
+        the probe, and refuse a late copy from then on."""
+        delivery = self.delivery
+        for agent in providers:
+            self.probes[agent] = self.deliveries.probe(
+                delivery, PROBE_PAYLOAD.pack(ASK, delivery.message), now,
+                functools.partial(self._answered, agent), agent)
+        if not providers:
+            self._conclude(now)
+
+    def _answered(self, agent: bytes, error: PosthasteError | None) -> None:
+        """The provider has not seen the message, or is gone; or else the search has failed."""
+        if self.probes.pop(agent, None) is None:
+            return
+        if error is not None and getattr(error, "code", 0) not in ABSENT:
+            self.end()
+        elif not self.probes:
+            self._conclude(self.deliveries.now)
+
+    def _conclude(self, now: float) -> None:
+        delivery, deliveries = self.delivery, self.deliveries
+        self.end()
+        delivery.open, delivery.doubt = 0, True  # a provider that has left may have had it
+        if self.candidate:
+            deliveries.pin(delivery, deliveries.paths[self.candidate], now)
+        if delivery.path is not None and delivery.path.scout is not delivery:
+            deliveries.transmitter.resend(delivery)
+
+
+class Searches:
+    """Those for one capability share a query. One that fails begins again with the next report."""
+
+    def __init__(self, deliveries: Deliveries, queries: Queries) -> None:
+        self.deliveries = deliveries
+        self.queries = queries
+        self._waiting: dict[str, list[Search]] = {}  # by name, while a query for it runs
+
+    def start(self, delivery: Delivery, candidate: bytes, offered: float, now: float) -> None:
+        """`offered`: seconds for which the candidate has been a provider.
+
+        With consistent hashing, the first copy went to the candidate or to a provider that is not
+        available now, unless the candidate is new. In all other cases every provider is asked."""
+        delivery.asks_everyone |= (
+            delivery.addressing != CAPABILITY_ANY or
+            offered < now - delivery.first_at + NEWS_SECONDS or
+            delivery.first_at < self.deliveries.registration.joined_at)
+        self._add(Search(self.deliveries, delivery, candidate, False), now)
+
+    def replace(self, delivery: Delivery, now: float) -> None:
+        """Finds another provider than the silent one."""
+        if delivery.search is None and (delivery.parts is None or not delivery.parts.begun):
+            delivery.asks_everyone = True
+            self._add(Search(self.deliveries, delivery, delivery.holder, True), now)
+
+    def _add(self, search: Search, now: float) -> None:
+        name = search.delivery.capability
+        if name in self._waiting:
+            self._waiting[name].append(search)
+        else:
+            self._query(name, [search], now)
+
+    def _query(self, name: str, searches: list[Search], now: float) -> None:
+        self._waiting[name] = []
+        query = Query(name, True, now + QUERY_SECONDS,
+                      lambda error: self._listed(query, searches, error), {})
+        query.only_unavailable = not any(each.delivery.asks_everyone for each in searches)
+        self.queries.start(query)
+
+    def _listed(self, query: Query, searches: list[Search], error: PosthasteError | None) -> None:
+        now = self.deliveries.now
+        unsettled = query.unsettled or \
+            not query.extended and self.deliveries.registration.is_unsettled(now)
+        for search in searches:
+            delivery = search.delivery
+            if delivery.search is not search or delivery.state == ENDED:
+                continue
+            others = [each for each in query.found.values() if each.agent.bytes not in
+                      (search.candidate, self.deliveries.registration.agent)]
+            if error is not None or unsettled:
+                delivery.asks_everyone |= unsettled
+                search.end()
+            elif not search.replaces:
+                search.ask([each.agent.bytes for each in others], now)
+            else:
+                search.end()
+                if running := [each.agent.bytes for each in others if each.state == "running"]:
+                    self.deliveries.replace(
+                        delivery, running[self.deliveries.random() % len(running)], now)
+        if following := [each for each in self._waiting.pop(query.name)
+                         if each.delivery.search is each]:
+            self._query(query.name, following, now)

@@ -1,0 +1,383 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Turns deliveries into frames as their windows allow, and finds out which frames are lost."""
+from __future__ import annotations
+
+import math
+from collections.abc import Callable
+
+from posthaste_client import (
+    AGENT, FRAGMENT, HEADER, HEADER_BYTES, MAGIC, MESSAGE, VERSION, WANT_ERROR)
+
+from .congestion import TIMEOUT_MIN, WINDOW_FIRST, WINDOW_MIN
+from .delivery import (
+    CALLING, REPEAT_IF_GONE, REPEAT_NEVER, RESTING, SENDING, Delivery, Sequence)
+from .frame import (
+    ATTEMPT_MAX, ATTEMPT_SHIFT, FIRST_FRAGMENTS, FRAGMENT_TLV, FRAGMENTS_AHEAD, HOP_LIMIT, ORDER,
+    ORDER_TLV, PRIORITY_NORMAL, PROBE, RANGE, REPEATED, REQUEST, TAG_ROOM, TLV_FRAGMENT, TLV_ORDER,
+    name_tlv, padded)
+from .path import Path, Sent
+from .registration import Registration
+from .timers import NEVER, Random, Timers, jitter
+
+ALL = -1  # the bits of all fragments
+TURN = 8  # frames of one message in a row
+BURST_FRAMES, BURST_SECONDS = 4, 0.004  # the larger one may leave without a pause
+PACE_SECONDS = 0.001  # the shortest pause
+IDLE_SECONDS = 10.0  # then a window is as small as at first (RFC 7661)
+TIMEOUT_MAX = 1.0  # unless the round trip is longer
+PERSISTENT = 3  # timeouts in a row, after which the window starts anew (RFC 9002, 7.6)
+REST_FIRST, REST_MAX = 0.01, 0.5
+CALLS_PER_SECOND = 1_000  # to one capability; waits grow beyond TIMEOUT_MAX to keep to it
+REORDERING_MAX = 1_024
+LIFETIME_MAX = (2**32 - 1) // 1_000  # seconds
+
+
+class Transmitter:
+    """`emit` takes datagrams, which then grow by the registration's tag. `sent_whole` is told when
+    a sequence may send its next message."""
+
+    def __init__(self, emit: Callable[[bytes], None], registration: Registration,
+                 datagram_bytes: int, random: Random,
+                 sent_whole: Callable[[Sequence, float], None]) -> None:
+        self.agent = registration.agent
+        self.emit = emit
+        self.registration = registration
+        self.datagram_bytes = datagram_bytes
+        self.random = random
+        self.sent_whole = sent_whole
+        self.timers: Timers[Path | Delivery] = Timers()
+        self.stirred: dict[Path, None] = {}  # serve() must be called for them
+
+    # Frames.
+
+    def _tlvs(self, delivery: Delivery, path: Path) -> bytes:
+        tlvs = delivery.tlvs
+        if delivery.capability and (not delivery.flags & PROBE if delivery.holder else path.named):
+            tlvs = name_tlv(delivery.capability) + tlvs
+        if delivery.number >= 0 and (sequence := delivery.sequence) is not None:
+            tlvs += ORDER_TLV.pack(TLV_ORDER, ORDER.size, sequence.run, delivery.number,
+                                   sequence.first().number)
+        return tlvs
+
+    def _fits(self, delivery: Delivery, tlvs: bytes) -> bool:
+        room = self.datagram_bytes - HEADER_BYTES - len(delivery.payload)
+        return room >= 256 or room >= self.registration.tag_room() + padded(tlvs)
+
+    def fragment_bytes(self, delivery: Delivery) -> int:
+        """Fragments have room for all TLVs that they may need later."""
+        longest = delivery.tlvs + bytes(FRAGMENT_TLV.size)
+        longest += bytes(ORDER_TLV.size) if delivery.sequence else b""
+        longest += name_tlv(delivery.capability) if delivery.capability else b""
+        return self.datagram_bytes - HEADER_BYTES - TAG_ROOM - padded(longest)
+
+    def divide(self, delivery: Delivery, now: float) -> None:
+        delivery.fragment_bytes = self.fragment_bytes(delivery)
+        delivery.count = max(1, -(-len(delivery.payload) // delivery.fragment_bytes))
+        delivery.divided_at = now
+        delivery.sent = delivery.arrived = 0
+        delivery.lost = []
+        path = delivery.path
+        known = path is not None and delivery.holder and path.incarnation
+        delivery.limit = min(delivery.count, FRAGMENTS_AHEAD if known else FIRST_FRAGMENTS)
+
+    def _send(self, delivery: Delivery, path: Path, index: int, now: float) -> None:
+        tlvs = self._tlvs(delivery, path) if delivery.capability or delivery.sequence else \
+            delivery.tlvs
+        if delivery.count == 1 and not self._fits(delivery, tlvs):
+            self.divide(delivery, now)
+        flags, data = delivery.flags, delivery.payload
+        if index == 0:
+            flags |= self._attempt(delivery, path, now)
+        elif index < delivery.sent:
+            flags |= WANT_ERROR  # a policy may drop just this one
+            delivery.resent = True
+        if delivery.count > 1:
+            first = index * delivery.fragment_bytes
+            data = data[first:first + delivery.fragment_bytes]
+            flags |= FRAGMENT
+            tlvs += FRAGMENT_TLV.pack(TLV_FRAGMENT, RANGE.size, index, delivery.count)
+        if index == delivery.sent:
+            delivery.sent += 1
+            if delivery.sent == delivery.count:
+                delivery.whole = True
+        lifetime = 0
+        if delivery.performative == REQUEST:
+            lifetime = max(1, math.ceil(min(delivery.deadline - now, LIFETIME_MAX) * 1_000))
+        if tlvs:
+            tlvs = tlvs.ljust(padded(tlvs), b"\0")
+        self.emit(HEADER.pack(
+            MAGIC, VERSION << 4 | (HEADER_BYTES + len(tlvs)) >> 4, MESSAGE, delivery.performative,
+            AGENT if delivery.holder else delivery.addressing, PRIORITY_NORMAL, HOP_LIMIT, flags,
+            len(data), lifetime, path.id, self.agent, delivery.conversation,
+            delivery.message) + tlvs + data)
+
+    @staticmethod
+    def _attempt(delivery: Delivery, path: Path, now: float) -> int:
+        """Counts a copy of the first frame, and returns its flags. No message is complete without
+        this frame, so errors and reports about it tell whether one can have arrived."""
+        flags = WANT_ERROR
+        if not delivery.open:
+            delivery.first_at, delivery.first_number = now, path.next_number
+        elif delivery.whole and not delivery.flags & PROBE and (
+                delivery.repeat == REPEAT_NEVER or
+                delivery.repeat == REPEAT_IF_GONE and not delivery.holder):
+            flags |= REPEATED
+        if path.named:
+            delivery.named = True
+        attempt = delivery.attempt = delivery.attempt + 1 if delivery.attempt < ATTEMPT_MAX else 2
+        delivery.open |= 1 << attempt | delivery.open >> attempt & 1
+        return flags if path.basic else flags | attempt << ATTEMPT_SHIFT
+
+    def _fly(self, delivery: Delivery, path: Path, index: int, now: float) -> None:
+        sent = delivery.flying[index] = Sent(delivery, path, index, now, index < delivery.sent)
+        self._send(delivery, path, index, now)
+        path.flight.append(sent)
+        path.next_number += 1
+        path.flying += 1
+        path.sent_at = now
+
+    @staticmethod
+    def _may_repeat(delivery: Delivery, path: Path) -> bool:
+        """Basic clients ignore the flag REPEATED."""
+        return delivery.repeat != REPEAT_NEVER or not delivery.may_have_arrived() or \
+            bool(delivery.holder and path.incarnation)
+
+    # The window.
+
+    def enqueue(self, delivery: Delivery, first: bool = False) -> None:
+        """The delivery has something to send."""
+        path = delivery.path
+        assert path is not None
+        delivery.state, delivery.again_at = SENDING, NEVER
+        path.ready[delivery] = None
+        if first:
+            path.ready.move_to_end(delivery, last=False)
+        self.stirred[path] = None
+
+    def start(self, delivery: Delivery, path: Path, now: float) -> None:
+        """Sends a new message at once if nothing else waits."""
+        if path.ready or path.scout or path.flying >= path.window.size or \
+                path.trip.smoothed > BURST_SECONDS or now - path.sent_at > IDLE_SECONDS:
+            self.enqueue(delivery)
+            return
+        delivery.state = SENDING
+        self._fly(delivery, path, 0, now)
+        if not delivery.whole:
+            self.enqueue(delivery)
+        elif path.wake_at > now + TIMEOUT_MIN:
+            self.timers.set(path, self._timeout_at(path))
+
+    def _next_index(self, delivery: Delivery, path: Path) -> int:
+        """-1: it has nothing to send now."""
+        if delivery.again or not delivery.sent:
+            delivery.again = False
+            if self._may_repeat(delivery, path):
+                return 0
+        if delivery.grounded:
+            return -1
+        while delivery.lost:
+            index = delivery.lost.pop()
+            if not delivery.arrived >> index & 1 and index not in delivery.flying:
+                return index
+        return delivery.sent if 0 < delivery.sent < delivery.limit else -1
+
+    def _pump(self, path: Path, now: float) -> None:
+        ready, window = path.ready, path.window
+        if now - path.sent_at > IDLE_SECONDS:
+            window.restart(WINDOW_FIRST)
+        pause = 0.0
+        if path.trip.smoothed > BURST_SECONDS:  # RFC 9002, 7.7
+            pause = path.trip.smoothed / window.size / (2 if window.slow_start else 1.25)
+            path.paced_until = max(path.paced_until, now - max(BURST_SECONDS, BURST_FRAMES * pause))
+        while ready and path.scout is None:
+            if path.flying >= window.size:
+                window.limited = True
+                break
+            if path.paced_until > now:
+                window.limited = True
+                self.timers.set(path, path.paced_until + PACE_SECONDS)
+                break
+            delivery = next(iter(ready))
+            if (index := self._next_index(delivery, path)) < 0:
+                del ready[delivery]
+                continue
+            was_whole = delivery.whole
+            self._fly(delivery, path, index, now)
+            path.paced_until += pause
+            if delivery.sent >= delivery.limit and not delivery.lost:
+                del ready[delivery]
+            elif index % TURN == TURN - 1:
+                ready.move_to_end(delivery)
+            if delivery.whole and not was_whole and delivery.sequence is not None:
+                self.sent_whole(delivery.sequence, now)
+
+    # What arrives.
+
+    def arrived(self, delivery: Delivery, bits: int, attempt: int, delay: float | None,
+                now: float) -> None:
+        """Takes the fragments out of the flight whose bits are set. `attempt`: the last copy of the
+        first frame that came. `delay`: of the report; None: this is known without a report."""
+        flying = delivery.flying
+        if bits == ALL:
+            frames = [*flying.values()]
+            flying.clear()
+        else:
+            frames, new = [], bits & (~delivery.arrived | 1)
+            delivery.arrived |= bits
+            while new:
+                index = new.bit_length() - 1
+                new ^= 1 << index
+                if index in flying:
+                    frames.append(flying.pop(index))
+        newest: Sent | None = None
+        for sent in frames:
+            path, sent.delivery = sent.path, None
+            path.flying -= 1
+            path.timeouts = 0
+            if path.ready or path.flying:
+                self.stirred[path] = None
+            else:
+                path.flight.clear()
+            if sent.repeated and (attempt != delivery.attempt if sent.index == 0 else
+                                  now - sent.at < path.trip.least):
+                if sent.index:  # the first copy was only late
+                    path.reordering = min(REORDERING_MAX, path.reordering + 1)
+                continue
+            path.window.arrived(sent.number, path.next_number, path.trip)
+            if sent.number > path.largest_arrived:
+                path.largest_arrived = sent.number
+                if delay is not None and path.id == delivery.holder:
+                    path.largest_reported = sent.number
+            if newest is None or sent.at > newest.at:
+                newest = sent
+        if newest is not None and (newest.index == 0 or not newest.repeated):
+            newest.path.trip.sample(now - newest.at, delay or 0.0)
+
+    def ground(self, delivery: Delivery) -> None:
+        """Forgets its frames on their way. That is no sign of congestion."""
+        for sent in delivery.flying.values():
+            sent.delivery = None
+            sent.path.flying -= 1
+            self.stirred[sent.path] = None
+        delivery.flying.clear()
+        delivery.grounded = True
+        if delivery.path is not None:
+            delivery.path.ready.pop(delivery, None)
+
+    # Loss.
+
+    def lose(self, sent: Sent, now: float) -> None:
+        delivery, path = sent.delivery, sent.path
+        assert delivery is not None
+        if not delivery.holder:
+            # One provider may be slow and the others well. This is a loss only if a provider says
+            # that it has not seen the message.
+            self.call(delivery, now, at_once=True)
+            return
+        sent.delivery = None
+        del delivery.flying[sent.index]
+        path.flying -= 1
+        path.window.lost(sent.number, path.next_number, path.trip)
+        if sent.index == 0:
+            delivery.again = True
+        elif delivery.lost is not None:
+            delivery.lost.append(sent.index)
+        self.stirred[path] = None
+        self.enqueue(delivery, first=True)
+
+    def _find_losses(self, path: Path, now: float) -> None:
+        flight = path.flight
+        while flight:
+            sent = flight[0]
+            if sent.delivery is not None:
+                if sent.number > path.largest_arrived:
+                    return
+                if path.largest_reported - sent.number < path.reordering and \
+                        (lost_at := sent.at + path.trip.loss_delay()) > now:
+                    self.timers.set(path, lost_at)
+                    return
+                self.lose(sent, now)
+            flight.popleft()
+
+    def timeout(self, path: Path) -> float:
+        return path.trip.timeout(self.registration.round_trip)
+
+    def _timeout_at(self, path: Path) -> float:
+        first = self.timeout(path)
+        if not path.timeouts:
+            return path.sent_at + first
+        return path.sent_at + min(first * 2**min(path.timeouts, 8), max(TIMEOUT_MAX, 2 * first))
+
+    def _time_out(self, path: Path, now: float) -> None:
+        """Nothing was reported for too long. A copy of the oldest message's first frame makes the
+        receiver tell what it has."""
+        path.timeouts += 1
+        if path.timeouts == PERSISTENT:
+            path.window.restart(WINDOW_MIN)
+            path.trip.least = NEVER
+        probed = False
+        for sent in [*path.flight]:
+            if (delivery := sent.delivery) is None:
+                continue
+            if delivery.path is not path or not delivery.holder or \
+                    not self._may_repeat(delivery, path):
+                self.lose(sent, now)
+            elif not probed:
+                probed = True
+                if (first := delivery.flying.pop(0, None)) is not None:
+                    first.delivery = None
+                    first.path.flying -= 1
+                self._fly(delivery, path, 0, now)
+        wait = self._timeout_at(path) - path.sent_at
+        path.sent_at = now - wait + jitter(wait, self.random)
+
+    def serve(self, path: Path, now: float) -> None:
+        """Finds losses, and sends what may be sent."""
+        self._find_losses(path, now)
+        if path.ready:
+            self._pump(path, now)
+        if path.flying and path.wake_at > now:
+            if (at := self._timeout_at(path)) <= now:
+                self._time_out(path, now)
+                self.stirred[path] = None
+            else:
+                self.timers.set(path, at)
+
+    # The timers of deliveries.
+
+    def _wait(self, delivery: Delivery, first: float, longest: float, now: float) -> None:
+        delivery.wait = min(max(first, 2 * delivery.wait), max(longest, 2 * first))
+        delivery.again_at = now + jitter(delivery.wait, self.random)
+        self.timers.set(delivery, delivery.again_at)
+
+    def rest(self, delivery: Delivery, now: float, state: int = RESTING) -> None:
+        """It was refused, and is sent again after a while."""
+        self.ground(delivery)
+        delivery.state = state
+        self._wait(delivery, REST_FIRST, REST_MAX, now)
+
+    def call(self, delivery: Delivery, now: float, at_once: bool = False,
+             state: int = CALLING) -> None:
+        """Repeats the first frame until a report comes."""
+        path = delivery.path
+        assert path is not None
+        self.ground(delivery)
+        delivery.state = state
+        if at_once and self._may_repeat(delivery, path):
+            self._send(delivery, path, 0, now)
+        longest = REST_MAX if path.scout is delivery else \
+            max(TIMEOUT_MAX, len(path.deliveries) / CALLS_PER_SECOND)
+        self._wait(delivery, self.timeout(path), longest, now)
+
+    def resend(self, delivery: Delivery, first: bool = True) -> None:
+        """Sends the first frame again, within the window."""
+        self.ground(delivery)
+        delivery.again = True
+        self.enqueue(delivery, first)
+
+    def wake(self, delivery: Delivery, now: float) -> None:
+        """Its time to be repeated has come."""
+        if delivery.state == RESTING:
+            self.resend(delivery)
+        else:
+            self.call(delivery, now, at_once=True, state=delivery.state)
