@@ -64,3 +64,14 @@ test(
   protocol: 'gtest',
   timeout: 60,
 )
+
+# The C client for the simulation in clients/, which tests/e2e/test_client_simulation.py runs.
+shared_module(
+  'client-simulation',
+  [client_sources, 'clients/seeded_entropy.c'],
+  c_args: ['-D_GNU_SOURCE', '-DPH_INBOX_MAX=200000', '-Dgetentropy=seeded_entropy'],
+  dependencies: [client_crypto, client_uuid, client_threads],
+  gnu_symbol_visibility: 'hidden',
+  include_directories: client_folder,
+  override_options: ['c_std=c11', 'unity=off'],
+)

@@ -1,0 +1,272 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The cores of both clients against each other, in virtual time. POSTHASTE_HISTORIES=1000 runs more
+histories, and POSTHASTE_FIRST_SEED others."""
+import itertools
+import os
+import pathlib
+import sys
+
+import pytest
+
+from lab.hosts import CLIENT
+
+sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance"),
+                str(pathlib.Path(__file__).resolve().parents[1] / "sim")]
+from clients.c_core import core_of  # noqa: E402
+from clients.calls import INBOX_BYTES, Call  # noqa: E402
+from clients.history import History  # noqa: E402
+from clients.processes import World  # noqa: E402
+from clients.python_core import PythonCore  # noqa: E402
+
+HISTORIES = int(os.environ.get("POSTHASTE_HISTORIES", "60"))
+FIRST_SEED = int(os.environ.get("POSTHASTE_FIRST_SEED", "0"))
+LANGUAGES = ("python", "c")
+MIB = 2**20
+
+
+@pytest.fixture(name="cores", scope="module")
+def cores_by_language(build):
+    return {"python": PythonCore, "c": core_of(build / "tests/sim/libclient-simulation.so")}
+
+
+class Scene(World):
+    """A caller, and providers of the other language or the same."""
+
+    def __init__(self, cores, languages):
+        super().__init__(1, cores)
+        self.languages = languages
+
+    def begin(self, providers=1, **link):
+        """`link`: the caller's."""
+        self.caller = self.start(self.languages[0], **link)
+        self.providers = [self.join() for _ in range(providers)]
+        self.clock.run(8)
+        return self
+
+    def join(self, like=None):
+        return self.start(self.languages[1], ["job"], like)
+
+    def ask(self, to="job", *arguments, **options):
+        return self.caller.call(Call(to, *arguments, **options))
+
+    def seconds(self, *arguments, **options):
+        call = self.ask(*arguments, **options)
+        self.settle()
+        assert call.outcome == "ok"
+        return call.ended_at - call.started_at
+
+    def await_begun(self, call):
+        assert self.clock.run(5, lambda: call.begun)
+        self.clock.run(0.1)
+        return call.begun[0][1]
+
+
+@pytest.fixture(name="scenes", params=itertools.product(LANGUAGES, repeat=2), ids="-".join)
+def maker_of_scenes(cores, request):
+    made = []
+
+    def make(*arguments, **link):
+        made.append(Scene(cores, request.param).begin(*arguments, **link))
+        return made[-1]
+    yield make
+    for scene in made:
+        scene.close()
+
+
+@pytest.mark.parametrize("share", range(3))
+def test_seeded_histories_keep_the_contract(cores, share):
+    outcomes = set()
+    for seed in range(FIRST_SEED + share, FIRST_SEED + HISTORIES, 3):
+        try:
+            outcomes.update(call.outcome for call in History(seed, cores).run().world.calls)
+        except AssertionError as error:
+            raise AssertionError(f"seed {seed}: {error}") from error
+    assert {"ok", "NoAnswer", "cancelled"} <= outcomes
+
+
+def test_a_seed_gives_the_same_history(cores):
+    first, second = ([(call.outcome, call.ended_at) for call in History(7, cores).run().world.calls]
+                     for _ in range(2))
+    assert first == second
+
+
+def test_a_conversation_does_not_wait_for_another(scenes):
+    scene = scenes(bits_per_second=2e7)
+    to = scene.providers[0].id
+    for _ in range(3):
+        scene.ask(to, MIB, is_request=False, conversation=1)
+    short = scene.ask(to, 3_000, is_request=False, conversation=2)
+    scene.settle()
+    assert scene.providers[0].received[0] is short and short.ended_at < short.started_at + 0.1
+
+
+def test_a_message_that_was_given_up_leaves_no_gap(scenes):
+    scene = scenes()
+    to = scene.providers[0].id
+    scene.seconds(to)
+    scene.caller.up.cut = True
+    scene.ask(to, conversation=1, timeout=0.005)
+    scene.caller.up.cut = False
+    assert scene.seconds(to, conversation=1) < 0.05
+    assert len(scene.providers[0].received) == 2
+
+
+@pytest.mark.parametrize("strategy", ["sticky", "weighted"])
+def test_requests_stay_with_a_stalled_provider_when_another_joins(scenes, strategy):
+    scene = scenes()
+    scene.providers[0].stall(3)
+    calls = [scene.ask(strategy=strategy) for _ in range(30)]
+    scene.clock.run(0.01)
+    newcomer = scene.join()
+    scene.settle()
+    assert {call.outcome for call in calls} == {"ok"} and not newcomer.received
+
+
+def test_requests_stay_with_a_provider_that_drains_before_it_reports(scenes):
+    scene = scenes(2)
+    first = scene.providers[0]
+    first.up.cut = True
+    calls = [scene.ask(work=1) for _ in range(30)]
+    scene.clock.run(0.001)
+    scene.cluster.sessions[first.id].state = 2
+    scene.clock.after(0.5, setattr, first.up, "cut", False)
+    scene.settle()
+    assert first.received and all(len(call.begun) == 1 and call.outcome == "ok" for call in calls)
+
+
+def test_a_stalled_provider_does_not_hold_up_the_others(scenes):
+    scene = scenes(2)
+    scene.providers[0].stall(10)
+    calls = [scene.ask() for _ in range(400)]
+    scene.clock.run(1)
+    assert 150 < sum(call.outcome == "ok" for call in calls) == len(scene.providers[1].received)
+    scene.settle()
+    assert all(len(call.begun) == 1 for call in calls)
+
+
+@pytest.mark.parametrize("repeat, outcome", [("if-gone", "ok"), ("never", "Gone")])
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_killed_provider_is_noticed(scenes, repeat, outcome, restarts):
+    scene = scenes(2)
+    call = scene.ask(work=2, repeat=repeat)
+    first = scene.await_begun(call)
+    first.kill()
+    if restarts:
+        scene.join(first)
+    assert scene.clock.run(1, lambda: call.outcome or len(call.begun) == 2)
+    scene.settle()
+    assert (call.outcome, call.delivered) == (outcome, None)
+    assert len(call.begun) == (2 if outcome == "ok" else 1)
+
+
+@pytest.mark.parametrize("repeat, outcome", [("if-gone", "NoAnswer"), ("if-silent", "ok")])
+def test_silence_is_not_death_unless_the_caller_says_so(scenes, repeat, outcome):
+    scene = scenes(2)
+    call = scene.ask(work=0.5, repeat=repeat, timeout=8)
+    scene.await_begun(call).stall(20)
+    scene.settle()
+    assert (call.outcome, call.delivered) == (outcome, None)
+
+
+@pytest.mark.parametrize("delay", [0.0001, 0.02, 0.15])
+@pytest.mark.parametrize("to", ["mistyped", bytes(15) + b"x"])
+def test_what_does_not_exist_fails_soon(scenes, to, delay):
+    scene = scenes(delay=delay)
+    calls = [scene.ask(to, size, conversation=conversation)
+             for size, conversation in itertools.product((8, 50_000), (None, 1, 1))]
+    scene.settle()
+    for call in calls:
+        assert call.delivered is False and call.ended_at - call.started_at < 0.25 + 2 * delay
+
+
+def test_calls_outlast_the_crash_of_all_routers(scenes):
+    scene = scenes()
+    calls = [scene.ask(work=number / 10) for number in range(30)]
+    scene.clock.run(0.05)
+    for router in range(2):
+        scene.cluster.crash(router)
+        scene.clock.after(3, scene.cluster.restart, router)
+    for _ in range(50):
+        calls += scene.ask(), scene.ask(scene.providers[0].id)
+        scene.clock.run(0.1)
+    scene.settle()
+    assert all(call.outcome == "ok" and len(call.begun) == 1 for call in calls)
+
+
+def test_work_that_nobody_waits_for_is_not_begun(scenes):
+    scene = scenes()
+    scene.providers[0].stall(1)
+    late, cancelled, wanted = scene.ask(timeout=0.5), scene.ask(), scene.ask()
+    scene.caller.later(0.1, scene.caller.cancel, cancelled)
+    scene.settle()
+    assert late.outcome == "NoAnswer" and scene.providers[0].received == [wanted]
+
+
+def test_a_running_handler_sees_that_its_caller_has_left(scenes):
+    scene = scenes()
+    late, cancelled, wanted = (scene.ask(work=1, timeout=timeout) for timeout in (0.5, 9, 9))
+    scene.caller.later(0.5, scene.caller.cancel, cancelled)
+    scene.settle()
+    assert (late.was_wanted, cancelled.was_wanted, wanted.was_wanted) == (False, False, True)
+
+
+def test_a_slow_receiver_slows_its_sender(scenes):
+    scene = scenes()
+    receiver = scene.providers[0]
+    receiver.read_pause = 0.002
+    for _ in range(4_000):
+        scene.ask(receiver.id, 1_000, is_request=False)
+    scene.clock.run(1)
+    assert scene.caller.up.bytes < 2_000 * len(receiver.received) + 6 * INBOX_BYTES
+    scene.settle()
+    scene.clock.run(5)
+    assert receiver.received == scene.calls
+
+
+def test_a_slow_caller_slows_a_stream(scenes):
+    scene = scenes()
+    assert scene.seconds(parts=3_000, part_pause=0.001) < 3.5
+    assert scene.calls[0].parts_ahead <= 3 * 256
+
+
+@pytest.mark.parametrize("delay", [0.0001, 0.01, 0.05, 0.15, 0.6])
+def test_data_are_sent_once_at_any_round_trip(scenes, delay):
+    scene = scenes(delay=delay, bits_per_second=2e8)
+    before = scene.caller.up.bytes
+    scene.seconds("job", 2 * MIB)
+    for _ in range(300):
+        scene.ask("job", 1_300)
+    scene.settle()
+    assert scene.caller.up.bytes - before < 1.15 * (2 * MIB + 300 * 1_300)
+
+
+def test_the_rate_follows_a_long_path_also_with_some_loss(scenes):
+    assert scenes(delay=0.05, bits_per_second=2e8).seconds("job", 10 * MIB) < 1.4
+    clean, lossy = (scenes(delay=0.02, bits_per_second=2e8, loss=loss).seconds("job", 10**7)
+                    for loss in (0, 0.01))
+    assert lossy < 1.5 * clean
+
+
+@pytest.mark.parametrize("delay, queue", [(0.0001, 0.05), (0.02, 0.005)])
+def test_a_narrow_link_is_filled_and_drops_little(scenes, delay, queue):
+    scene = scenes(delay=delay, bits_per_second=2e7, queue=queue)
+    for _ in range(8):
+        for _ in range(8):
+            scene.ask("job", 200_000)
+        scene.settle()
+    link = scene.caller.up
+    assert scene.clock.now - scene.calls[0].started_at < (1.2 if queue > delay else 1.7) * 64 * 200_000 * 8 / 2e7
+    assert link.dropped < 0.08 * link.datagrams
+
+
+def test_repetitions_back_off_and_drift_apart(scenes):
+    scene = scenes(10)
+    scene.ask(scene.providers[0].id, timeout=60)
+    for router in range(2):
+        scene.cluster.crash(router)
+    scene.clock.run(20)
+    before = [process.up.datagrams for process in scene.processes]
+    scene.clock.run(10)
+    sent = [process.up.datagrams - count for process, count in zip(scene.processes, before)]
+    assert all(10 <= count <= 14 for count in sent[1:]) and sent[0] <= 28, sent
+    assert len({round(process.wake_at, 2) for process in scene.providers}) > 5

@@ -1,0 +1,179 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The C client's core, with the methods of python_core.py."""
+import ctypes
+from ctypes import POINTER, byref, c_bool, c_char_p, c_int, c_size_t, c_uint, c_uint64, c_void_p
+
+from .calls import Received
+
+OK, ANSWER, PENDING, ACKNOWLEDGE, NEVER = 0, 1, 114, 1, 2**64 - 1
+ERRORS = {1: "UnknownAgent", 2: "NoProvider", 3: "NoProvider", 100: "NoAnswer", 110: "Gone",
+          111: "NoAnswer"}
+REPEATS = ("if-gone", "never", "if-silent")
+STRATEGIES = ("sticky", "priority", "weighted")
+Id = ctypes.c_ubyte * 16
+
+
+def structure(**fields):
+    return type("Structure", (ctypes.Structure,), {"_fields_": [*fields.items()]})
+
+
+Address = structure(id=Id, addressing=ctypes.c_ubyte, capability=ctypes.c_char * 101)
+Header = structure(name=c_char_p, value=c_char_p)
+Context = structure(conversation=c_uint64, traceparent=c_char_p, headers=POINTER(Header),
+                    repeat=c_int)
+Options = structure(id=Id, name=c_char_p, capabilities=POINTER(c_char_p), lease=ctypes.c_uint32,
+                    port=ctypes.c_uint16, mtu=ctypes.c_uint16)
+Message = structure(source=Id, to=Id, conversation=c_uint64, number=c_uint64,
+                    performative=ctypes.c_ubyte, bytes=c_size_t, data=c_void_p)
+Event = structure(kind=c_int, error=c_int, ticket=c_uint64, state=c_int, message=POINTER(Message))
+P, SIZE, TIME = c_void_p, c_size_t, c_uint64
+PROTOTYPES = {
+    "seed_entropy": (None, TIME), "ph_core_new": (P, P, c_uint, TIME), "ph_core_delete": (None, P),
+    "ph_core_input_late": (c_bool, P, P, SIZE, TIME, TIME), "ph_core_due": (TIME, P, TIME),
+    "ph_core_output_to": (SIZE, P, P, P), "ph_core_event": (c_bool, P, P),
+    "ph_to_any": (Address, P, c_int), "ph_free": (None, P), "ph_wants_reply": (c_bool, P),
+    "ph_core_request_in": (TIME, P, P, P, SIZE, P, TIME, TIME),
+    "ph_core_stream": (TIME, P, P, P, SIZE, P, TIME, TIME),
+    "ph_core_next_part": (c_int, P, TIME, P, TIME), "ph_core_forget": (None, P, TIME, TIME),
+    "ph_core_send_in": (c_int, P, P, P, SIZE, P, c_int, TIME),
+    "ph_core_reply_with": (c_int, P, P, P, SIZE, P, TIME),
+    "ph_core_reply_part": (c_int, P, P, P, SIZE, P, TIME), "ph_core_has_room": (c_bool, P, P),
+    "ph_core_deadline": (TIME, P), "ph_core_drain": (c_int, P, TIME),
+    "ph_core_unreported": (SIZE, P), "ph_core_failure": (c_int, P),
+    "ph_next_header": (c_bool, P, P), "ph_may_have_arrived": (c_bool, c_int)}
+
+
+def core_of(path):
+    """The class of the cores of this library."""
+    library = ctypes.CDLL(str(path))
+    for name, (result, *arguments) in PROTOTYPES.items():
+        function = getattr(library, name)
+        function.restype, function.argtypes = result, arguments
+    return type("CCore", (CCore,), {"c": library})
+
+
+def micro(seconds):
+    return round(seconds * 1e6)
+
+
+def header_list(headers):
+    return (Header * (len(headers) + 1))(*((name.encode(), value.encode())
+                                           for name, value in headers.items()))
+
+
+class CCore:
+    def __init__(self, agent, offers, routers, seed, now):
+        self.c.seed_entropy(seed)
+        names = (c_char_p * (len(offers) + 1))(*(name.encode() for name in offers))
+        self.core = self.c.ph_core_new(byref(Options(Id(*agent), None, names)), routers, micro(now))
+        self.requests = {}  # by ticket
+        self.messages = []  # acknowledged ones on their way
+        self.held = set()  # addresses of messages
+
+    def input(self, datagram, now, waited):
+        assert self.c.ph_core_input_late(self.core, datagram, len(datagram), micro(now - waited),
+                                         micro(now))
+
+    def due(self, now):
+        due = self.c.ph_core_due(self.core, micro(now))
+        if self.requests:  # so this is a caller, which gets no messages
+            assert self.receive(now) is None
+        if self.messages and not self.c.ph_core_unreported(self.core):
+            # The library tells only whether all have arrived.
+            failed = self.c.ph_core_failure(self.core)
+            while self.messages:
+                call = self.messages.pop()
+                call.fail("some failed", None) if failed else call.answer(b"", {})
+        return None if due == NEVER else due / 1e6
+
+    def output(self):
+        datagram, router, datagrams = c_void_p(), c_uint(), []
+        while size := self.c.ph_core_output_to(self.core, byref(datagram), byref(router)):
+            datagrams.append((router.value, ctypes.string_at(datagram, size)))
+        return datagrams
+
+    def _read(self, message):
+        header, headers = Header(), {}
+        while self.c.ph_next_header(message, byref(header)):
+            headers[header.name.decode()] = header.value.decode()
+        return ctypes.string_at(message[0].data, message[0].bytes), headers
+
+    def _end(self, call, error, answer):
+        del self.requests[call.handle]
+        if error == OK:
+            call.answer(*self._read(answer))
+        else:
+            call.fail(ERRORS[error], None if self.c.ph_may_have_arrived(error) else False)
+        self.c.ph_free(answer)
+
+    def receive(self, now):
+        event = Event()
+        if not self.requests:
+            self.c.ph_core_due(self.core, micro(now))  # it tells the time
+        while self.c.ph_core_event(self.core, byref(event)):
+            if event.kind == ANSWER:
+                self._end(self.requests[event.ticket], event.error, event.message)
+            elif event.message:
+                address = ctypes.addressof(event.message[0])
+                self.held.add(address)
+                return Received(address, *self._read(event.message), self.c.ph_wants_reply(address))
+        return None
+
+    def is_wanted(self, request, now):
+        return micro(now) < self.c.ph_core_deadline(request)
+
+    def release(self, message):
+        self.held.remove(message)
+        self.c.ph_free(message)
+
+    def _arguments(self, call):
+        to = Address(Id(*call.to)) if isinstance(call.to, bytes) else \
+            self.c.ph_to_any(call.to.encode(), STRATEGIES.index(call.strategy))
+        context = Context(call.conversation or 0, None,
+                          header_list(call.headers) if call.headers else None,
+                          REPEATS.index(call.repeat))
+        return self.core, byref(to), call.data, len(call.data), byref(context)
+
+    def request(self, call, now):
+        start = self.c.ph_core_stream if call.parts else self.c.ph_core_request_in
+        call.handle = start(*self._arguments(call), micro(call.timeout), micro(now))
+        assert call.handle
+        self.requests[call.handle] = call
+
+    def next_part(self, call, now):
+        part = POINTER(Message)()
+        error = self.c.ph_core_next_part(self.core, call.handle, byref(part), micro(now))
+        if error == OK and call.parts_taken < call.parts:
+            data = self._read(part)[0]
+            self.c.ph_free(part)
+            return data
+        if error != PENDING:
+            self._end(call, error, part)
+        return None
+
+    def forget(self, call, now):
+        del self.requests[call.handle]
+        self.c.ph_core_forget(self.core, call.handle, micro(now))
+
+    def send(self, call, now):
+        call.timeout = None  # it has none
+        assert self.c.ph_core_send_in(*self._arguments(call), ACKNOWLEDGE, micro(now)) == OK
+        self.messages.append(call)
+
+    def reply(self, request, data, headers, last, now):
+        send = self.c.ph_core_reply_with if last else self.c.ph_core_reply_part
+        assert send(self.core, request, data, len(data), header_list(headers), micro(now)) == OK
+
+    def has_room(self, request):
+        return self.c.ph_core_has_room(self.core, request)
+
+    def drain(self, now):
+        assert self.c.ph_core_drain(self.core, micro(now)) == OK
+
+    def leftovers(self):
+        return self.c.ph_core_unreported(self.core)
+
+    def close(self):
+        for message in [*self.held]:
+            self.release(message)
+        self.c.ph_core_delete(self.core)

@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""What programs ask of their cores, and the record of what became of it."""
+import dataclasses
+import math
+import random
+from typing import NamedTuple
+
+INBOX_BYTES = 200_000  # as in meson.build
+
+
+def data_of(number, size):
+    """Data that tell whose they are, and in which no fragment is like another."""
+    return b"%07d:" % number + (random.Random(number).randbytes(size - 8) if size > 8 else b"")
+
+
+def number_of(data):
+    return int(data[:7])
+
+
+class Received(NamedTuple):
+    handle: object
+    data: bytes
+    headers: dict
+    wants_reply: bool
+
+
+@dataclasses.dataclass(eq=False)
+class Call:
+    """A request, or an acknowledged message."""
+    to: bytes | str
+    size: int = 8
+    is_request: bool = True
+    timeout: float = 30.0
+    conversation: int | None = None
+    strategy: str = "sticky"
+    repeat: str = "if-gone"
+    headers: dict = dataclasses.field(default_factory=dict)
+    work: float = 0.0  # seconds of the handler
+    answer_size: int = 8
+    parts: int = 0
+    part_pause: float = 0.0  # of the caller
+
+    def begin(self, number, process):
+        self.number, self.process, self.clock = number, process, process.clock
+        self.data = data_of(number, self.size)
+        self.started_at, self.ended_at = self.clock.now, math.inf
+        self.outcome = self.delivered = self.handle = self.stream = None
+        self.begun = []  # (time, process)
+        self.parts_sent = self.parts_taken = self.parts_ahead = 0
+
+    def __str__(self):
+        return f"call {self.number}, {self!r}"
+
+    def _end(self, outcome):
+        assert self.outcome is None, f"{self} has ended twice"
+        self.outcome, self.ended_at = outcome, self.clock.now
+
+    def answer(self, data, headers):
+        self._end("ok")
+        if self.is_request:
+            assert (data, headers) == (data_of(self.number, self.answer_size), self.headers), self
+
+    def fail(self, error, delivered):
+        self._end(error)
+        self.delivered = delivered

@@ -1,0 +1,171 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""A seeded history of calls and faults, and the contract of routing/agent-protocol.md as checks."""
+import collections
+import math
+
+from .calls import Call
+from .processes import LOOK_SECONDS, World
+
+SECONDS = 6.0  # of calls and faults
+LONG = 25.0  # a timeout that outlasts all faults
+SLACK = 0.002  # seconds by which a timer may be late
+JOB = "job"
+
+
+class History:
+    def __init__(self, seed, cores):
+        self.world = world = World(seed, cores)
+        self.clock, self.random = world.clock, world.clock.random
+        self.languages = sorted(cores)
+        self.callers = [self._start() for _ in range(2)]
+        self.providers = [self._start([JOB]) for _ in range(3)]
+        self.steady = self.providers[0]  # is never killed or drained
+        self.clock.run(2.5)
+        self._spoil_links()
+        for _ in range(self.random.randrange(1, 6)):
+            self.clock.after(self.random.uniform(0, SECONDS), self._fault)
+        for _ in range(40):
+            self.clock.after(self.random.uniform(0, SECONDS), self._burst)
+
+    def _start(self, offers=(), like=None):
+        return self.world.start(self.random.choice(self.languages), offers, like,
+                                delay=self.random.choice((0.0001, 0.0001, 0.005, 0.03)))
+
+    def _spoil_links(self):
+        choice = self.random.choice
+        loss = choice((0, 0, 0.01, 0.05))
+        for process in self.world.processes:
+            for link in (process.up, process.down):
+                link.loss, link.copies = loss, choice((0, 0, 0.02))
+                link.jitter = choice((0, 0, 0.003))
+                link.bits_per_second, link.queue = choice(((1e10, 1), (1e10, 1), (2e7, 0.02)))
+
+    def _fault(self):
+        random, cluster = self.random, self.world.cluster
+        living = [each for each in self.providers if each.alive]
+        victim, seconds = random.choice(living), random.uniform(0.05, 2.5)
+        kind = random.choice(("kill", "restart", "join", "stall", "slow", "drain", "cut", "router"))
+        if kind in ("kill", "restart") and victim is not self.steady:
+            victim.kill()
+            if kind == "restart":
+                self.providers.append(self._start([JOB], victim))
+        elif kind == "join":
+            victim.stall(seconds)
+            self.clock.after(seconds / 4, lambda: self.providers.append(self._start([JOB])))
+        elif kind == "stall":
+            victim.stall(seconds)
+        elif kind == "slow":
+            victim.reads_at = self.clock.now + seconds
+        elif kind == "drain" and victim is not self.steady:
+            victim.later(0.0, lambda: victim.core.drain(self.clock.now))
+        elif kind == "cut":
+            process = random.choice(living + self.callers)
+            link = random.choice((process.up, process.down))
+            link.cut = True
+            self.clock.after(seconds, setattr, link, "cut", False)
+        elif kind == "router" and all(cluster.up):
+            router = random.randrange(len(cluster.up))
+            cluster.crash(router)
+            self.clock.after(seconds, cluster.restart, router)
+
+    def _burst(self):
+        random, choice = self.random, self.random.choice
+        caller = choice(self.callers)
+        to = choice((JOB, JOB, JOB, choice(self.providers).id, choice(self.providers).id))
+        to = "mistyped" if random.random() < 0.03 else to
+        conversation = choice((None, None, 1, 2))
+        for _ in range(choice((1, 1, 3, 12))):
+            call = Call(to, choice((8, 8, 200, 1_392, 3_000, 3_000, 60_000)),
+                        is_request=random.random() < 0.6, timeout=choice((LONG, LONG, LONG, 0.3)),
+                        conversation=conversation)
+            if call.is_request:
+                call.work, call.answer_size = choice((0, 0, 0.02, 1.5)), choice((8, 8, 8, 20_000))
+                call.repeat = choice(("if-gone",) * 4 + ("never", "if-silent"))
+                call.strategy = choice(("sticky", "sticky", "weighted"))
+                call.headers = choice(({}, {}, {}, {"number": "1", "text": "ä b"}))
+                call.parts = choice((0,) * 9 + (3 if call.answer_size > 8 else 40,))
+                if random.random() < 0.05:
+                    caller.later(random.uniform(0, 0.1), caller.cancel, call)
+            caller.call(call)
+
+    def run(self):
+        try:
+            self.clock.run(SECONDS)
+            self.world.settle(LONG + 45)
+            self.clock.run(70)
+            for check in (self.check_order, self.check_once, self.check_errors, self.check_timeouts,
+                          self.check_progress, self.check_memory):
+                check()
+        finally:
+            self.world.close()
+        return self
+
+    @staticmethod
+    def _conversation(call):
+        """None: the call is a conversation of its own."""
+        if call.conversation is None and (call.is_request or isinstance(call.to, str)):
+            return None
+        return call.process, call.to, call.conversation
+
+    def check_order(self):
+        """But for requests that are done again: they have had their turn."""
+        for process in self.providers:
+            last = {}
+            for call in process.received:
+                if (key := self._conversation(call)) and call.begun[0][1] is process and \
+                        call.repeat != "if-silent":
+                    assert last.get(key, -1) < call.number, f"{last[key]} has overtaken {call}"
+                    last[key] = call.number
+
+    def check_once(self):
+        conversations = collections.defaultdict(list)
+        for call in self.world.calls:
+            processes = [process for _, process in call.begun]
+            assert len(set(processes)) == len(processes), f"a process got {call} twice"
+            assert call.repeat != "never" or len(processes) < 2, f"{call} was repeated"
+            if call.repeat == "if-silent":
+                continue
+            for (_, first), (at, _) in zip(call.begun, call.begun[1:]):
+                assert first.gone_at <= at, f"{call} was begun twice, and the first provider lives"
+            if (key := self._conversation(call)) and call.outcome == "ok" and call.begun:
+                conversations[key].append((call.begun[-1], call))
+        for begun in conversations.values():
+            for ((_, first), _), ((at, second), call) in zip(begun, begun[1:]):
+                assert first is second or min(first.gone_at, second.gone_at) <= at or \
+                    second.gone_at < math.inf, f"{call} has changed its conversation's provider"
+
+    def check_errors(self):
+        for call in self.world.calls:
+            unread = not call.is_request and any(
+                not each.alive and each.gone_at > call.started_at for each in self.providers)
+            assert call.begun or call.outcome != "ok" or unread, f"{call} is said to have arrived"
+            assert not call.begun or call.delivered is not False, \
+                f"{call} was delivered, and has ended with {call.outcome}"
+            assert call.outcome != "ok" or call.parts_taken == call.parts, f"{call} lacks parts"
+
+    def check_timeouts(self):
+        for call in self.world.calls:
+            if call.is_request:
+                deadline = call.started_at + call.timeout
+                slack = SLACK + LOOK_SECONDS * bool(call.parts)
+                assert call.ended_at <= deadline + slack, f"{call} is late"
+                for at, _ in call.begun:  # the way there may take 0.11 s
+                    assert at <= deadline + 0.12, f"{call} was begun when nobody waited for it"
+
+    def check_progress(self):
+        """A call with enough time fails only if a provider has gone, or does not exist."""
+        gone = {process.id for process in self.providers if process.gone_at < math.inf}
+        lapsed = any(each.gone_at < math.inf for each in (*self.callers, self.steady))
+        for call in self.world.calls:
+            if call.to == "mistyped":
+                assert call.outcome != "ok"
+            elif call.timeout is None:  # a message of the C client
+                assert call.begun or lapsed or call.to in gone or gone and call.to == JOB, \
+                    f"{call} has not arrived"
+            elif call.timeout == LONG and call.outcome not in ("ok", "cancelled") and not lapsed:
+                assert call.to in gone or gone and (call.repeat == "never" or call.parts), \
+                    f"{call} has ended with {call.outcome}"
+
+    def check_memory(self):
+        for process in self.world.processes:
+            assert not process.alive or not process.core.leftovers()

@@ -1,0 +1,169 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Hosts, and the programs that run on them."""
+import math
+
+from .calls import data_of, number_of
+from .network import Clock, Link
+from .routers import Cluster
+
+LOOK_SECONDS = 0.005  # a program that waits for room or for a part looks again
+
+
+class World:
+    """`cores`: classes by the name of their language."""
+
+    def __init__(self, seed, cores):
+        self.clock = Clock(seed)
+        self.cluster = Cluster(self.clock)
+        self.cores = cores
+        self.calls = []
+        self.processes = self.cluster.processes
+
+    def start(self, language, offers=(), like=None, **link):
+        """A new agent; or the next process with the id of another one."""
+        self.processes.append(Process(self, self.cores[language], [*offers], like, link))
+        return self.processes[-1]
+
+    def settle(self, seconds=40.0):
+        """Runs until all calls have ended."""
+        waiting = [*self.calls]
+
+        def ended():
+            while waiting and (waiting[-1].outcome or not waiting[-1].process.alive):
+                waiting.pop()
+            return not waiting
+        assert ended() or self.clock.run(seconds, ended), f"{waiting[-1]} has not ended"
+
+    def close(self):
+        for process in self.processes:
+            process.core.close()
+
+
+class Process:
+    def __init__(self, world, core, offers, like, link):
+        self.world, self.clock, self.offers = world, world.clock, offers
+        random = self.clock.random
+        self.id = like.id if like else random.randbytes(8) + b"\x80" + random.randbytes(7)
+        self.up, self.down = (like.up, like.down) if like else \
+            (Link(self.clock, **link), Link(self.clock, **link))
+        self.alive = True
+        self.gone_at = math.inf  # routers have had it as dead or unknown since then
+        self.stalled_until = 0.0
+        self.stalls = []  # (from, until)
+        self.reads_at = 0.0  # its program takes no message before
+        self.read_pause = 0.0
+        self.socket = []
+        self.received = []  # calls
+        self.wake_at = math.inf
+        self.core = core(self.id, offers, len(world.cluster.up), random.getrandbits(32),
+                         self.clock.now)
+        self._wake(self.clock.now)
+
+    # What happens to it.
+
+    def kill(self):
+        self.alive, self.gone_at = False, min(self.gone_at, self.clock.now)
+
+    def stall(self, seconds):
+        self.stalled_until = max(self.stalled_until, self.clock.now + seconds)
+        self.stalls.append((self.clock.now, self.stalled_until))
+
+    def carry_down(self, router, datagram):
+        self.down.carry(len(datagram), self._arrive, datagram)
+
+    def _arrive(self, datagram):
+        if self.alive:
+            self.socket.append((datagram, self.clock.now))
+            self._wake(self.clock.now + 0.000_05)  # datagrams are read in batches
+        else:
+            self.up.carry(56, self.world.cluster.port_unreachable, self)
+
+    def _wake(self, at):
+        if at < self.wake_at:
+            self.wake_at = at
+            self.clock.at(at, self._serve, at)
+
+    def later(self, seconds, action, *arguments):
+        """A step of its program."""
+        def act():
+            if self.alive and self.clock.now < self.stalled_until:
+                self.clock.at(self.stalled_until, act)
+            elif self.alive:
+                action(*arguments)
+                self._settle()
+        self.clock.after(seconds, act)
+
+    def _serve(self, at):
+        if at != self.wake_at or not self.alive:
+            return
+        self.wake_at, now = math.inf, self.clock.now
+        if now < self.stalled_until:
+            self._wake(self.stalled_until)
+            return
+        datagrams, self.socket = self.socket, []
+        for datagram, came_at in datagrams:
+            self.core.input(datagram, now, now - came_at)
+        while now >= self.reads_at and (message := self.core.receive(now)) is not None:
+            self.reads_at = now + self.read_pause
+            self._handle(message)
+        if self.reads_at > now:
+            self._wake(self.reads_at)
+        self._settle()
+
+    def _settle(self):
+        due = self.core.due(self.clock.now)
+        for router, datagram in self.core.output():
+            assert len(datagram) <= 1_472
+            self.up.carry(len(datagram), self.world.cluster.receive, self, router, datagram)
+        if due is not None:
+            self._wake(max(due, self.clock.now + 0.000_002))
+
+    # Its program.
+
+    def call(self, call):
+        call.begin(len(self.world.calls), self)
+        self.world.calls.append(call)
+        (self.core.request if call.is_request else self.core.send)(call, self.clock.now)
+        if call.parts:
+            self.later(0.0, self._read_part, call)
+        self._settle()
+        return call
+
+    def cancel(self, call):
+        if call.outcome is None:
+            self.core.forget(call, self.clock.now)
+            call.fail("cancelled", None)
+
+    def _read_part(self, call):
+        if call.outcome == "cancelled":
+            return
+        if (part := self.core.next_part(call, self.clock.now)) is not None:
+            assert part == data_of(call.parts_taken, call.answer_size), f"a wrong part of {call}"
+            call.parts_taken += 1
+            self.later(call.part_pause, self._read_part, call)
+        elif call.outcome is None:
+            self.later(LOOK_SECONDS, self._read_part, call)
+
+    def _handle(self, message):
+        call = self.world.calls[number_of(message.data)]
+        assert (message.data, message.headers) == (call.data, call.headers), call
+        assert message.wants_reply == call.is_request
+        call.begun.append((self.clock.now, self))
+        self.received.append(call)
+        if call.is_request:
+            self.later(call.work, self._answer, call, message.handle, 0)
+        else:
+            self.core.release(message.handle)
+
+    def _answer(self, call, request, sent):
+        now = self.clock.now
+        while sent < call.parts and self.core.is_wanted(request, now):
+            if not self.core.has_room(request):
+                self.later(LOOK_SECONDS, self._answer, call, request, sent)
+                return
+            self.core.reply(request, data_of(sent, call.answer_size), {}, False, now)
+            call.parts_sent = sent = sent + 1
+            call.parts_ahead = max(call.parts_ahead, sent - call.parts_taken)
+        call.was_wanted = self.core.is_wanted(request, now)
+        self.core.reply(request, data_of(call.number, call.answer_size), call.headers, True, now)
+        self.core.release(request)

@@ -1,0 +1,119 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The Python client's core, as processes.py drives it. c_core.py has the same methods."""
+import collections
+import random
+import uuid
+
+import posthaste
+from posthaste.base import destination
+from posthaste.core import Core
+from posthaste.delivery import REPEATS, ignore
+from posthaste.frame import DRAINING, FAILURE, INFORM, OVERLOADED, REQUEST
+from posthaste.headers import encode_headers
+from posthaste.streams import Parts
+
+from .calls import INBOX_BYTES, Received
+
+
+class PythonCore:
+    def __init__(self, agent, offers, routers, seed, now):
+        numbers = random.Random(seed)
+        self.router = 0
+        self.inbox = collections.deque()
+        self.inbox_bytes = 0
+        self.closing = False
+        self.core = Core(agent, 1_472, routers, lambda *_: None, self._moved, self._accept,
+                         self._refusal, lambda: numbers.getrandbits(64))
+        self.core.registration.capabilities = offers
+        self.core.registration.start(now)
+
+    def _moved(self, router):
+        self.router = router
+
+    def _refusal(self, *_):
+        return DRAINING if self.closing else OVERLOADED if self.inbox_bytes >= INBOX_BYTES else 0
+
+    def _accept(self, arrival):
+        self.inbox.append(arrival)
+        self.inbox_bytes += len(arrival.data) + 64
+
+    def input(self, datagram, now, waited):
+        self.core.datagram(datagram, now, waited)
+
+    def due(self, now):
+        return self.core.due(now)
+
+    def output(self):
+        datagrams = [(self.router if datagram[3] == 1 else self.core.registration.router, datagram)
+                     for datagram in self.core.outbox]
+        self.core.outbox.clear()
+        return datagrams
+
+    def receive(self, now):
+        while self.inbox:
+            arrival = self.inbox.popleft()
+            self.inbox_bytes -= len(arrival.data) + 64
+            if self.is_wanted(arrival, now):
+                return Received(arrival, arrival.data, arrival.headers or {},
+                                arrival.frame.performative == REQUEST)
+        return None
+
+    @staticmethod
+    def is_wanted(arrival, now):
+        return arrival.job is None or arrival.job.is_wanted(now)
+
+    def release(self, arrival):
+        pass
+
+    def _to(self, call):
+        return destination(uuid.UUID(bytes=call.to) if isinstance(call.to, bytes) else call.to,
+                           call.strategy, False)
+
+    def request(self, call, now):
+        def answered(answer):
+            if isinstance(answer, posthaste.PosthasteError):
+                call.fail(type(answer).__name__, answer.delivered)
+            else:
+                assert answer.frame.performative != FAILURE
+                call.answer(answer.data, answer.headers or {})
+
+        call.stream = Parts(lambda: None) if call.parts else None
+        call.handle = self.core.request(
+            self._to(call), call.data, answered, now, conversation=call.conversation,
+            timeout=call.timeout, headers=encode_headers(call.headers), repeat=REPEATS[call.repeat],
+            parts=call.stream)
+
+    def next_part(self, call, now):
+        return self.core.next_part(call.stream, now).data if call.stream.waiting else None
+
+    def forget(self, call, now):
+        self.core.forget(call.handle, now)
+
+    def send(self, call, now):
+        def done(error):
+            call.fail(type(error).__name__, error.delivered) if error else call.answer(b"", {})
+
+        self.core.send(self._to(call), call.data, now, conversation=call.conversation,
+                       timeout=call.timeout, done=done)
+
+    def reply(self, arrival, data, headers, last, now):
+        self.core.reply(arrival, data, now, ignore, INFORM, encode_headers(headers), last)
+
+    @staticmethod
+    def has_room(arrival):
+        return not arrival.job.is_full()
+
+    def drain(self, now):
+        self.core.registration.draining = True
+        self.core.registration.start(now)
+
+    def leftovers(self):
+        core = self.core
+        paths = core.deliveries.paths.values()
+        return sum(map(len, (core.deliveries.open, core.arrivals.transfers, core.queries.open))) + \
+            core.deliveries.unreported + core.deliveries.unreported_bytes + core.answers.bytes + \
+            core.arrivals.orders.bytes + core.arrivals.room.bytes + \
+            sum(path.flying + path.in_hand + len(path.deliveries) for path in paths)
+
+    def close(self):
+        pass

@@ -1,0 +1,132 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""A model of a cluster, by routing/wire-format.md. It remembers no conversation, so a repetition
+goes to another provider whenever that is allowed."""
+import dataclasses
+import struct
+import uuid
+import zlib
+
+from frames import HEADER, read_tlvs
+from harness import NAMESPACE, ROUTER
+
+MESSAGE, REGISTER, HEARTBEAT, DEREGISTER, QUERY, QUERY_REPLY, ACK, ERROR = 1, *range(16, 23)
+UNKNOWN_AGENT, UNKNOWN_CAPABILITY, NO_PROVIDER, UNAUTHORISED = 1, 2, 3, 7
+WANT_ERROR, EXTENDED, UNREACHABLE, UNSETTLED, ATTEMPT = 1, 256, 512, 1024, 0x7000
+RUNNING, DRAINING, STOPPED = 1, 2, 3
+SETTLE_SECONDS = 2.5
+
+
+@dataclasses.dataclass
+class Session:
+    process: object
+    router: int
+    offers: set
+    state: int
+
+
+class Cluster:
+    def __init__(self, clock, routers=2):
+        self.clock = clock
+        self.up = [True] * routers
+        self.sessions = {}
+        self.version = 0  # of the providers
+        self.unsettled_until = 0.0
+        self.processes = []
+
+    def crash(self, router):
+        self.up[router] = False
+
+    def restart(self, router):
+        self.up[router] = True
+        self.sessions = {agent: session for agent, session in self.sessions.items()
+                         if session.router != router}
+        self.unsettled_until = self.clock.now + SETTLE_SECONDS
+        self.clock.at(self.unsettled_until, self._settle)
+
+    def _settle(self):
+        for process in self.processes:
+            if process.id not in self.sessions:
+                process.gone_at = min(process.gone_at, self.clock.now)
+
+    def receive(self, process, router, datagram):
+        if not self.up[router]:
+            return
+        header = HEADER.unpack_from(datagram)
+        kind, source = header[2], header[11]
+        payload = datagram[(header[1] & 15) * 16:]
+        session = self.sessions.get(source)
+        if kind == REGISTER:
+            self._register(process, router, payload)
+            self._answer(process, router, header, ACK, kind)
+        elif session is None or session.process is not process or session.router != router:
+            self._refuse(process, router, header, UNAUTHORISED)
+        elif kind == MESSAGE:
+            self._forward(session, header, datagram)
+        elif kind == QUERY:
+            self._list(session, header, dict(read_tlvs(payload)))
+        else:
+            if kind == DEREGISTER:
+                del self.sessions[source]
+                self.version += 1
+            self._answer(process, router, header, ACK, kind)
+
+    def _register(self, process, router, payload):
+        tlvs = [*read_tlvs(payload)]
+        names = [value[4:] if kind == 36 else value for kind, value in tlvs if kind in (1, 36)]
+        if process.alive:
+            self.sessions[process.id] = Session(
+                process, router, {uuid.uuid5(NAMESPACE, name.decode()).bytes for name in names},
+                dict(tlvs).get(34, [RUNNING])[0])
+            self.version += 1
+
+    def _answer(self, process, router, header, kind, performative, flags=0, payload=b""):
+        process.carry_down(router, HEADER.pack(
+            0x5048, 0x14, kind, performative, 0, 0x50, 8, flags, len(payload), 0, header[11],
+            ROUTER, *header[12:]) + payload)
+
+    def _flags(self):
+        return EXTENDED | (UNSETTLED if self.clock.now < self.unsettled_until else 0)
+
+    def _refuse(self, process, router, header, code, flags=EXTENDED):
+        if header[2] != MESSAGE or header[7] & WANT_ERROR:
+            self._answer(process, router, header, ERROR, code, flags | header[7] & ATTEMPT)
+
+    def _available(self, session):
+        return session.state == RUNNING and self.up[session.router]
+
+    def _forward(self, sender, header, datagram):
+        addressing, destination, conversation = header[4], header[10], header[12]
+        code, flags = 0, self._flags()
+        if addressing & 15:
+            known = [each for each in self.sessions.values() if destination in each.offers]
+            salt = conversation, self.version if addressing >> 4 else 0
+            target = max(filter(self._available, known), default=None, key=lambda each: zlib.crc32(
+                repr((each.process.id, salt)).encode()) * 0x9e3779b1 % 2**32)
+            if target is None:
+                code = NO_PROVIDER if known else UNKNOWN_CAPABILITY
+                flags |= UNREACHABLE * any(each.state == RUNNING for each in known)
+        elif (target := self.sessions.get(destination)) is None:
+            code = UNKNOWN_AGENT
+        elif not self.up[target.router]:
+            code, flags = UNKNOWN_AGENT, flags | UNREACHABLE
+        elif target.state == STOPPED:
+            code, flags = NO_PROVIDER, EXTENDED
+        if code:
+            self._refuse(sender.process, sender.router, header, code, flags)
+        else:
+            target.process.carry_down(target.router, datagram)
+
+    def port_unreachable(self, process):
+        session = self.sessions.get(process.id)
+        if session is not None and session.process is process and session.state != STOPPED:
+            session.state = STOPPED
+            self.version += 1
+
+    def _list(self, asker, header, tlvs):
+        capability = uuid.uuid5(NAMESPACE, tlvs[1].decode()).bytes
+        flags = tlvs.get(40, b"\0")[0]
+        payload = b"".join(
+            struct.pack("!BB16sHHHBB", 38, 24, agent, 50, 100, 0, each.state, 0)
+            for agent, each in self.sessions.items() if capability in each.offers and (
+                not flags & 4 if self._available(each) else flags & 1))
+        self._answer(asker.process, asker.router, header, QUERY_REPLY, 0, self._flags(), payload)
