@@ -223,6 +223,7 @@ router_lib = static_library(
     'routes/paths_module.cpp',
     'routes/route_commands.cpp',
     'routes/routes_module.cpp',
+    'routes/settling_module.cpp',
     'routes/static_entries.cpp',
     'shared_address/shared_address_module.cpp',
     'start_check.cpp',

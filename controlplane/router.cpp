@@ -27,6 +27,7 @@
 #include "controlplane/routes/paths_module.h"
 #include "controlplane/routes/route_commands.h"
 #include "controlplane/routes/routes_module.h"
+#include "controlplane/routes/settling_module.h"
 #include "controlplane/shared_address/shared_address_module.h"
 #include "controlplane/store/store_module.h"
 #include "controlplane/trace/trace_module.h"
@@ -59,6 +60,7 @@ using AllModules = ModuleKinds<Tables,
                                LookupModule,
                                RoutesModule,
                                PathsModule,
+                               SettlingModule,
                                RouteCommands,
                                IdentityModule,
                                AgentsModule,
@@ -187,6 +189,7 @@ void Router::add_routes() {
                                           get<Ports>(),
                                           neighbours,
                                           routes.router_table()});
+    add<SettlingModule>({*publisher_, routes.router_table()});
     add<RouteCommands>({config_,
                         clock_,
                         fib,
@@ -259,6 +262,7 @@ Router::Result Router::open_cluster() {
                                                            routes.fib_writer(),
                                                            routes.router_table(),
                                                            get<PathsModule>(),
+                                                           get<SettlingModule>(),
                                                            get<IdentityModule>().ownership(),
                                                            get<AgentsModule>()});
 }

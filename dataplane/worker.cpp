@@ -296,7 +296,7 @@ void Worker::drop_surplus(const ForwardingState& forwarding, StageTimer& timer) 
     errors.set_rate(port.error_rate);
     shed(burst_, port, errors);
     timer.lap(Stage::parse, burst_.received.count());
-    answer(burst_, forwarding, errors, tx_[burst_.ingress]);
+    answer(burst_, forwarding, nullptr, errors, tx_[burst_.ingress]);
     timer.lap(Stage::answer, burst_.received.count());
     end_burst(timer);
 }
@@ -353,7 +353,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     timer.lap(Stage::punt, frames);
     routing::TokenBucket& errors = ingress_[burst_.ingress].errors;
     errors.set_rate(port.error_rate);
-    answer(burst_, forwarding, errors, tx_[burst_.ingress]);
+    answer(burst_, forwarding, &tables, errors, tx_[burst_.ingress]);
     timer.lap(Stage::answer, frames);
 }
 

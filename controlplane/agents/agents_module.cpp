@@ -148,6 +148,7 @@ bool AgentsModule::poll(Phase phase, std::uint64_t now_ms) {
     switch (phase) {
         case Phase::admit:
             note_refusal();
+            registrar_.set_unsettled(parts_.publisher.state().unsettled);
             serve_tried_registrations(now_ms);
             break;
         case Phase::timers:

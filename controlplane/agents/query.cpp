@@ -89,9 +89,12 @@ tl::expected<Query, std::string> parse_query(std::span<const std::uint8_t> paylo
 bool is_wanted(const Provider& provider,
                const routing::RouterMask& routers,
                std::uint8_t flags) noexcept {
-    return ((flags & query_flag::all_states) != 0 ||
-            (provider.state == routing::AgentState::running && !routers.out(provider.router))) &&
-           ((flags & query_flag::local_only) == 0 || provider.local());
+    const bool available =
+        provider.state == routing::AgentState::running && !routers.out(provider.router);
+    const bool by_state = (flags & query_flag::unavailable_only) != 0
+                              ? !available
+                              : available || (flags & query_flag::all_states) != 0;
+    return by_state && ((flags & query_flag::local_only) == 0 || provider.local());
 }
 
 std::optional<std::size_t> write_reply(const Query& query,

@@ -21,6 +21,8 @@ namespace query_flag {
 inline constexpr std::uint8_t all_states =
     1;  // also agents that are draining, stopped or behind a dead router
 inline constexpr std::uint8_t local_only = 2;  // only agents attached to this router
+// Only agents that are draining, stopped or behind a dead router, with or without all_states.
+inline constexpr std::uint8_t unavailable_only = 4;
 }  // namespace query_flag
 
 // The payload of a query frame.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "routing/frame/answer_flags.h"
 #include "routing/frame/own_frame.h"
 
 namespace posthaste::controlplane {
@@ -20,6 +21,7 @@ using routing::Shared;
 using routing::ShareUsed;
 using routing::Tlv;
 using routing::Type;
+namespace answer_flag = routing::answer_flag;
 
 namespace {
 
@@ -73,8 +75,12 @@ std::optional<Endpoint> other_host(const routing::AgentRecord* held, const Endpo
                : std::optional(held->registration.endpoint);
 }
 
-std::size_t answer_with(const ControlRequest& request, Type type, routing::ByteView tlvs = {}) {
-    return routing::answer_in_place(request.frame, request.view, type, ErrorCode::none, tlvs);
+std::size_t answer_with(const ControlRequest& request,
+                        Type type,
+                        routing::ByteView tlvs = {},
+                        std::uint16_t reasons = 0) {
+    return routing::answer_in_place(
+        request.frame, request.view, type, ErrorCode::none, tlvs, reasons);
 }
 
 std::size_t acknowledge_registration(const ControlRequest& request,
@@ -346,16 +352,20 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
     const routing::ProviderSet* const set = directory_.providers(query->name, now_ms);
     if (set == nullptr) {
         directory_.discover(query->name, now_ms);
+    }
+    if (set == nullptr && (query->flags & query_flag::unavailable_only) == 0) {
         return tl::unexpected(Refusal{ErrorCode::unknown_capability, "nobody has " + query->name});
     }
     ++counters_.queries;
     std::vector<std::uint8_t> room(answer_room(request.view));
-    const std::optional<std::size_t> bytes = write_reply(*query, *set, directory_, room);
+    const std::optional<std::size_t> bytes =
+        set == nullptr ? 0 : write_reply(*query, *set, directory_, room);
     if (!bytes) {
         return tl::unexpected(Refusal{ErrorCode::too_large, "pad a query to 64 bytes"});
     }
     return ControlOutcome{
-        .answer_bytes = answer_with(request, Type::query_reply, std::span(room).first(*bytes))};
+        .answer_bytes = answer_with(
+            request, Type::query_reply, std::span(room).first(*bytes), unsettled_flag())};
 }
 
 ControlOutcome Registrar::refuse(std::uint16_t ingress,
@@ -368,12 +378,18 @@ ControlOutcome Registrar::refuse(std::uint16_t ingress,
     if (!may_send_error(ingress, now_ms)) {
         return outcome;
     }
+    const bool is_query =
+        routing::header_of(frame.data(), view).type == static_cast<std::uint8_t>(Type::query);
+    const std::uint16_t reasons =
+        (is_query || routing::is_about_destination(refusal.code) ? unsettled_flag() : 0) |
+        (routing::says_taken(refusal.detail) ? answer_flag::taken : 0);
     outcome.answer_bytes = routing::answer_in_place(
         frame,
         view,
         Type::error,
         refusal.code,
-        routing::error_tlv(refusal.code, refusal.detail, answer_room(view)));
+        routing::error_tlv(refusal.code, refusal.detail, answer_room(view)),
+        reasons);
     return outcome;
 }
 
@@ -392,7 +408,15 @@ std::size_t Registrar::answer_dropped(std::uint16_t ingress,
         !may_send_error(ingress, now_ms)) {
         return 0;
     }
-    return routing::answer_in_place(first, view, Type::error, code, {});
+    // A message to an agent that all routers have denied is dropped by its worker, not here.
+    const bool unreachable = why == Drop::unknown_agent || why == Drop::neighbour_unresolved;
+    const std::uint16_t reasons = (unreachable ? answer_flag::unreachable : 0) |
+                                  (routing::is_about_destination(code) ? unsettled_flag() : 0);
+    return routing::answer_in_place(first, view, Type::error, code, {}, reasons);
+}
+
+std::uint16_t Registrar::unsettled_flag() const noexcept {
+    return unsettled_ ? answer_flag::unsettled : 0;
 }
 
 bool Registrar::may_send_error(std::uint16_t ingress, std::uint64_t now_ms) {

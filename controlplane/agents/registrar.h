@@ -102,6 +102,9 @@ class Registrar {
     // While the router drains, it refuses registrations and accepts deregistrations.
     void set_draining(bool draining) noexcept { draining_ = draining; }
 
+    // While the tables may be incomplete, errors and query replies say so.
+    void set_unsettled(bool unsettled) noexcept { unsettled_ = unsettled; }
+
     // While `why` is not empty, requests that would change the Rib are refused as overloaded,
     // with this text. Refreshes are accepted. The text is not copied.
     void refuse_changes(std::string_view why) noexcept { no_changes_ = why; }
@@ -162,6 +165,8 @@ class Registrar {
                                         const routing::FrameView& view,
                                         const Refusal& refusal,
                                         std::uint64_t now_ms);
+    // The answer flag `unsettled`, or 0.
+    [[nodiscard]] std::uint16_t unsettled_flag() const noexcept;
     [[nodiscard]] bool may_send_error(std::uint16_t ingress, std::uint64_t now_ms);
 
     routing::Rib& rib_;
@@ -180,6 +185,7 @@ class Registrar {
     std::function<bool(const routing::AgentId&)> is_unsaved_ = [](const auto&) { return false; };
     std::function<bool(std::uint16_t)> may_wait_ = [](std::uint16_t) { return true; };
     bool draining_ = false;
+    bool unsettled_ = false;
     const KeptRequest* kept_ = nullptr;  // the kept request being served; null: a new one
     RegistrarCounters counters_;
 };

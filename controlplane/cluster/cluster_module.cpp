@@ -249,6 +249,9 @@ ClusterModule::ClusterModule(const Parts& parts, std::unique_ptr<Cluster> cluste
     parts.agents.on_registered(
         [this](const routing::AgentId& agent) { cluster_routes_->registered(agent); });
     parts.ownership.join(*cluster_routes_);
+    if (!parts.config.cluster.seeds.empty()) {
+        parts.settling.settling().expect_claims();
+    }
     parts.paths.on_change([this](std::uint16_t slot, bool reached, std::uint64_t now_ms) {
         if (const auto router = cluster_routes_->router_at(slot)) {
             cluster_->set_reached(*router, reached, now_ms);
@@ -316,6 +319,7 @@ bool ClusterModule::serve_cluster(std::uint64_t now_ms) {
     const auto routers = cluster_->take_router_changes();
     const auto events = cluster_->take_route_events();
     const auto misrouted = parts_.fib_maintenance.take_misrouted();
+    note_arrivals(events, now_ms);
     const ClusterRoutes::Done done =
         cluster_routes_->turn({.routers = routers,
                                .events = events,
@@ -329,6 +333,24 @@ bool ClusterModule::serve_cluster(std::uint64_t now_ms) {
         commands_.note(event);
     }
     return done.more;
+}
+
+// Routes wait while the ForwardingState is stale. So workers know that the router is unsettled
+// before the routes to a restarted router's agents are removed. Its new claims may come by way of a
+// third router, without a session.
+void ClusterModule::note_arrivals(std::span<const gossip::claims::Event> events,
+                                  std::uint64_t now_ms) {
+    Settling& settling = parts_.settling.settling();
+    const std::uint64_t snapshots = cluster_->routes().counters().snapshots_published;
+    if (std::exchange(snapshots_, snapshots) != snapshots) {
+        settling.note_claims(now_ms);
+    }
+    for (const gossip::claims::Event& event : events) {
+        if (event.kind == gossip::claims::EventKind::session_up) {
+            settling.note_router(now_ms);
+        }
+    }
+    parts_.settling.update(now_ms);
 }
 
 bool ClusterModule::serve_sockets(std::uint64_t now_ms) {

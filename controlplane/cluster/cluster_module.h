@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <tl/expected.hpp>
 #include <vector>
@@ -23,6 +24,7 @@
 #include "controlplane/memory/table_alarm.h"
 #include "controlplane/routes/fib_maintenance.h"
 #include "controlplane/routes/paths_module.h"
+#include "controlplane/routes/settling_module.h"
 #include "controlplane/store/store_module.h"
 
 namespace posthaste::controlplane {
@@ -41,6 +43,7 @@ class ClusterModule final : public Module {
         routing::FibWriter& fib_writer;
         RouterTable& router_table;
         PathsModule& paths;
+        SettlingModule& settling;
         Ownership& ownership;
         AgentsModule& agents;
     };
@@ -73,6 +76,7 @@ class ClusterModule final : public Module {
     [[nodiscard]] bool serve_cluster(std::uint64_t now_ms);
     // The same, for the sockets.
     [[nodiscard]] bool serve_sockets(std::uint64_t now_ms);
+    void note_arrivals(std::span<const gossip::claims::Event> events, std::uint64_t now_ms);
 
     Parts parts_;
     ClusterConfig applied_;  // the settings that cluster_ has
@@ -82,6 +86,7 @@ class ClusterModule final : public Module {
     LiveCluster source_;
     ClusterCommands commands_;
     TableAlarm claims_alarm_;
+    std::uint64_t snapshots_ = 0;  // of other routers' claims, as seen last
 };
 
 }  // namespace posthaste::controlplane

@@ -206,7 +206,6 @@ class ClusterRoutes final : public ClusterAdmission,
     void retry_routers();
     void follow_next_hops();
     void compare_again(gossip::claims::RouterId router);
-    [[nodiscard]] RouterConfig next_hop_of(const RouterMember& member) const;
 
     Parts parts_;
     Options options_;

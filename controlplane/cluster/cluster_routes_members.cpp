@@ -12,7 +12,9 @@ namespace claims = gossip::claims;
 using claims::Membership;
 using claims::RouterId;
 
-RouterConfig ClusterRoutes::next_hop_of(const RouterMember& member) const {
+namespace {
+
+RouterConfig next_hop_of(const RouterMember& member) {
     RouterConfig router;
     router.name = member.name;
     router.address = member.fabric;
@@ -21,6 +23,8 @@ RouterConfig ClusterRoutes::next_hop_of(const RouterMember& member) const {
     router.answers_path_tests = member.answers_path_tests;
     return router;
 }
+
+}  // namespace
 
 tl::expected<std::uint16_t, std::string> ClusterRoutes::place(const RouterMember& member) {
     const auto named = parts_.router_table.find_router(member.name);

@@ -32,6 +32,23 @@ Reach reach_by(const RouterSlot& slot) noexcept {
     return slot.in_use() ? Reach::good : Reach::out;
 }
 
+// For an agent whose route falls back to the claim of the router in `slot`, which is out: whether
+// the session that its route `before` has led to has ended. `routers` is by slot.
+bool has_left(const routing::FibEntry* before,
+              std::uint16_t slot,
+              std::span<const Winner> found,
+              std::span<const std::optional<RouterId>> routers) {
+    if (before == nullptr || before->kind == routing::RouteKind::local) {
+        return before != nullptr;
+    }
+    if (before->router == slot) {
+        return before->has_left();
+    }
+    return before->router < routers.size() && std::ranges::none_of(found, [&](const Winner& claim) {
+               return routers[before->router] == claim.router;
+           });
+}
+
 }  // namespace
 
 AgentRoute ClusterRoutes::resolve(const AgentId& agent,
@@ -59,6 +76,8 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     target.adjacency = routers[target.router].adjacency;
     target.state = claim.body.state;
     target.masked = ranked_[*decision_.claim].reach == Reach::out;
+    target.left = target.masked && !claim.body.multi &&
+                  has_left(parts_.fib.find(agent), target.router, found_, routers_at_);
     if (claim.set != CapabilitySets::kNone) {
         load_is_due(agent);
     }

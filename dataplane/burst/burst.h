@@ -54,6 +54,7 @@ struct BurstLanes {
     LaneMask answered;          // subset of dropped
     LaneMask messages;          // rewritten frames of type message
     LaneMask answer_refused;    // subset of dropped: no error sent, rate limit or full backlog
+    LaneMask unchecked;         // subset of dropped: a scan failed, or no router could be asked
     LaneMask to_capability;     // messages addressed to a capability; set by prefetch_lookups
     LaneMask anycast;           // subset: to one provider; set by prefetch_lookups
     LaneMask followed;          // subset of anycast: next hop taken from the flow cache

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/stages/answer.h"
 
+#include "dataplane/stages/error_flags.h"
 #include "dataplane/stages/error_text.h"
 #include "dataplane/stages/segments.h"
+#include "routing/frame/answer_flags.h"
 
 namespace posthaste::dataplane {
 
@@ -21,6 +23,7 @@ bool wants_answer(const Burst& burst, unsigned lane) noexcept {
 
 void answer(Burst& burst,
             const ForwardingState& forwarding,
+            const CapabilityTables* tables,
             routing::TokenBucket& rate,
             TxBacklog& tx) noexcept {
     for (const unsigned lane : burst.dropped) {
@@ -32,11 +35,14 @@ void answer(Burst& burst,
             continue;
         }
         const ErrorText text(burst, lane, forwarding);
+        const std::uint16_t reasons = error_flags(burst, lane, forwarding, tables) |
+                                      (text.says_taken() ? routing::answer_flag::taken : 0);
         const std::size_t bytes = routing::answer_in_place(first_segment(burst.frame[lane]),
                                                            burst.view[lane],
                                                            routing::Type::error,
                                                            error_of(burst.reason[lane]),
-                                                           text.tlvs());
+                                                           text.tlvs(),
+                                                           reasons);
         shorten(burst, lane, static_cast<std::uint32_t>(bytes));
         burst.answered.set(lane);
     }

@@ -13,10 +13,14 @@
 
 namespace posthaste::dataplane {
 
+struct CapabilityTables;
+
 // Sets `answered`. If the error rate of the ingress port is used up or its backlog `tx` is full,
-// sets `answer_refused` instead. Errors leave through the ingress port.
+// sets `answer_refused` instead. Errors leave through the ingress port. `tables` may be null if no
+// destination of the burst was looked up.
 void answer(Burst& burst,
             const ForwardingState& forwarding,
+            const CapabilityTables* tables,
             routing::TokenBucket& rate,
             TxBacklog& tx) noexcept;
 

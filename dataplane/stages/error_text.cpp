@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "dataplane/stages/segments.h"
+#include "routing/frame/answer_flags.h"
 #include "routing/frame/outer_layout.h"
 
 namespace posthaste::dataplane {
@@ -83,6 +84,7 @@ ErrorText::ErrorText(const Burst& burst,
     } else if (why == Drop::too_large) {
         text = limit_text(payload_limit(burst, lane, forwarding), buffer);
     }
+    says_taken_ = routing::says_taken(text);
     if (text.empty() || room <= kBefore) {
         return;
     }

@@ -23,7 +23,11 @@ class ErrorText {
         return std::span(bytes_).first(size_);
     }
 
+    // Whether the text says that the id is registered by another sender, also if it has no room.
+    [[nodiscard]] bool says_taken() const noexcept { return says_taken_; }
+
   private:
+    bool says_taken_ = false;
     std::array<std::uint8_t, 128> bytes_;
     std::size_t size_ = 0;
 };

@@ -141,6 +141,7 @@ void police_lane(Burst& burst,
     if (!set.scan(tables.worker, among, payload, matched)) [[unlikely]] {
         // The payload could not be checked, so the frame is dropped.
         tables.counters.scans_failed.add(1);
+        burst.unchecked.set(lane);
         burst.drop(lane, routing::Drop::policy);
         return;
     }

@@ -20,6 +20,7 @@ void punt(Burst& burst, PuntRings& rings) noexcept {
         const bool to_unknown = why == PuntClass::hold && adjacency == routing::kNoAdjacency;
         if ((to_unknown && ring.size() >= ring.capacity() / 2) || !ring.push(item)) {
             burst.punted.clear(lane);
+            burst.unchecked.set(lane);
             burst.drop(lane, to_unknown ? routing::Drop::unknown_agent : routing::Drop::punt_full);
         }
     }

@@ -206,6 +206,7 @@ struct OldOuter {
 // - UDP ports are swapped, unless the frame was relayed: routers receive on one port only.
 // - The source becomes kRouterId, the destination the old source.
 // - Conversation, message id, priority and the relayed flag are kept.
+// - An error or query reply to an extended frame gets the flags `reasons` (answer_flags.h).
 // - The performative byte of an ack is the type it acknowledges; in other answers it is `code`.
 // - The payload is replaced by `tlvs`, if they fit in full. `tlvs` must not lie in the frame.
 //
@@ -215,7 +216,8 @@ struct OldOuter {
                                           const FrameView& view,
                                           Type type,
                                           ErrorCode code,
-                                          std::span<const std::uint8_t> tlvs) noexcept;
+                                          std::span<const std::uint8_t> tlvs,
+                                          std::uint16_t reasons = 0) noexcept;
 
 // RFC 1071 sum of big-endian 16-bit words, added to `sum`. An odd last byte is padded. For a
 // datagram in pieces, `odd_offset` says that this piece begins at an odd offset.

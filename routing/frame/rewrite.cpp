@@ -2,6 +2,7 @@
 // Writes new outer headers for the next hop, and turns frames into answers.
 #include <algorithm>
 
+#include "routing/frame/answer_flags.h"
 #include "routing/frame/outer_layout.h"
 
 namespace posthaste::routing {
@@ -157,7 +158,7 @@ void exchange(std::uint8_t* a, std::uint8_t* b) noexcept {
     std::memcpy(b, kept, Bytes);
 }
 
-// The header of the answer to `request`, without the payload length.
+// The header of the answer to `request`, without flags and payload length.
 WireHeader answer_header(const WireHeader& request, Type type, ErrorCode code) noexcept {
     WireHeader answer{};
     answer.magic = kMagic;
@@ -166,7 +167,6 @@ WireHeader answer_header(const WireHeader& request, Type type, ErrorCode code) n
     answer.performative = type == Type::ack ? request.type : static_cast<std::uint8_t>(code);
     answer.priority = request.priority & 0xf0;
     answer.hop_limit = kHopLimitDefault;
-    answer.flags = static_cast<std::uint16_t>(request.flags & flag::relayed);
     answer.destination = request.source;
     answer.source = kRouterId;
     answer.conversation = request.conversation;
@@ -180,7 +180,8 @@ std::size_t answer_in_place(std::span<std::uint8_t> frame,
                             const FrameView& view,
                             Type type,
                             ErrorCode code,
-                            std::span<const std::uint8_t> tlvs) noexcept {
+                            std::span<const std::uint8_t> tlvs,
+                            std::uint16_t reasons) noexcept {
     const bool ipv6 = view.family == Family::ipv6;
     std::uint8_t* const l3 = frame.data() + view.l3;
     // IPv4 options are removed: the answer's UDP header begins where they did.
@@ -207,6 +208,7 @@ std::size_t answer_in_place(std::span<std::uint8_t> frame,
     }
 
     WireHeader answer = answer_header(request, type, code);
+    answer.flags = flags_of_answer(request.flags, type, reasons);
     answer.payload_length = static_cast<std::uint16_t>(tlvs.size());
     std::uint8_t* const l4 = frame.data() + l4_offset;
     std::memcpy(l4 + kUdpBytes, &answer, sizeof answer);

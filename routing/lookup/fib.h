@@ -51,7 +51,8 @@ enum class Stability : std::uint8_t { normal = 0, stable = 1, unstable = 2 };
 // One route: 64 bytes, one cache line.
 struct alignas(64) FibEntry {
     AgentId agent;
-    // remote: only `adjacency` (the router's) is set; capability: see provider_set()
+    // remote: only `adjacency` (the router's) is set, and see has_left(); capability: see
+    // provider_set()
     Endpoint endpoint;
     RouteKind kind = RouteKind::local;
     AgentState state = AgentState::running;
@@ -74,6 +75,14 @@ struct alignas(64) FibEntry {
     [[nodiscard]] bool is_attached() const noexcept {
         return kind == RouteKind::local && state != AgentState::stopped && router == kNoRouter;
     }
+
+    // For remote routes: the agent has since ended a session elsewhere, and only the old claim of a
+    // router that is out remains. It is stored in the UDP port, which such routes do not use.
+    [[nodiscard]] bool has_left() const noexcept {
+        return kind == RouteKind::remote && endpoint.udp_port != 0;
+    }
+
+    void set_left(bool left) noexcept { endpoint.udp_port = left ? 1 : 0; }
 
     // For capabilities: number of the ProviderSet, 0 if there is no provider. It is stored in the
     // bytes of the IP address, so that an entry stays one cache line.

@@ -15,6 +15,7 @@ constexpr std::size_t kClaimsLookedAt = 128;  // to find one that gives way
 bool is_same(const FibEntry& one, const FibEntry& other) noexcept {
     return one.kind == other.kind && one.state == other.state && one.stability == other.stability &&
            one.router == other.router && one.fresh_until_ms == other.fresh_until_ms &&
+           one.has_left() == other.has_left() &&
            (one.kind == RouteKind::local ? one.endpoint == other.endpoint
                                          : one.endpoint.adjacency == other.endpoint.adjacency);
 }
@@ -174,6 +175,7 @@ FibEntry FibWriter::entry_of(const AgentId& agent,
         entry.fresh_until_ms = route->fresh_until_ms;
     } else {
         entry.endpoint.adjacency = target.adjacency;
+        entry.set_left(target.left);
         entry.state = target.state;
         entry.stability = Stability::stable;
         entry.router = target.router;

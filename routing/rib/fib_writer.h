@@ -56,6 +56,7 @@ struct AgentRoute {
     std::uint16_t adjacency = kNoAdjacency;
     AgentState state = AgentState::running;
     bool masked = false;  // the router is out
+    bool left = false;    // see FibEntry::has_left()
 };
 
 // What the claims of other routers change in that.

@@ -95,7 +95,7 @@ class StageRun {
         sound &= conserved(burst) && !burst.live.any();
         punt(burst, punts);
         sound &= conserved(burst);
-        answer(burst, forwarding, errors, tx[ingress]);
+        answer(burst, forwarding, nullptr, errors, tx[ingress]);
         sound &= conserved(burst);
         transmit(burst, tx);
         return sound && conserved(burst) && !burst.finished.any();

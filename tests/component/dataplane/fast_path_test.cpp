@@ -137,6 +137,8 @@ FrameSpec any_spec(Draw& draw,
     spec.performative = static_cast<std::uint8_t>(draw.below(3));
     spec.message = draw.next_message();
     spec.flags |= draw.one_in(2) ? routing::flag::want_error : routing::flag::fragment;
+    spec.flags |= static_cast<std::uint16_t>(draw.below(256) << 8);  // those of clients
+    spec.lifetime_ms = draw.one_in(2) ? 0 : ~static_cast<std::uint32_t>(draw.below(1'000));
     spec.hop_limit = static_cast<std::uint8_t>(draw.odd(20) ? draw.below(2) : 30);
     spec.payload.resize(draw.below(draw.of({1, 140, 300, 1'500})));
     std::ranges::generate(spec.payload,

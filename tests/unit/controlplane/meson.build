@@ -31,6 +31,7 @@ test(
   executable(
     'unit-controlplane',
     [
+      'agents/registrar_flags_test.cpp',
       'agents/registrar_leave_test.cpp',
       'agents/registrar_patterns_test.cpp',
       'agents/registrar_query_test.cpp',
@@ -43,6 +44,7 @@ test(
       'routes/path_tests_test.cpp',
       'routes/route_waits_test.cpp',
       'routes/router_table_test.cpp',
+      'routes/settling_test.cpp',
       'shared_address/advertisement_test.cpp',
       'shared_address/shared_addresses_test.cpp',
       'shared_address/virtual_router_test.cpp',

@@ -42,6 +42,25 @@ TEST_F(registrar, takes_priorities_weights_and_a_load) {
     EXPECT_EQ(outcome.load->queue_depth, 0xffff);
 }
 
+TEST_F(registrar, lists_only_unavailable_providers_if_asked_to) {
+    directory_.sets["math"] = set_of(3, [](routing::Provider& provider) {
+        provider.state = static_cast<AgentState>(provider.agent_slot);
+    });
+    directory_.sets["fine"] = set_of(3, [](routing::Provider& /*provider*/) {});
+    ASSERT_EQ(enrol(kPadding).drop, Drop::none);
+    const auto listed = [this](std::string_view name) {
+        receive(test::control_spec(Type::query, tlv(1, name) + tlv(40, "\5") + Bytes(200, '\0')));
+        EXPECT_EQ(answer().type, Type::query_reply);
+        return answer().payload;
+    };
+    const Bytes page = listed("math");
+    ASSERT_EQ(page.size(), 2 * 26U);
+    EXPECT_EQ(page[24], 2);
+    EXPECT_EQ(page[26 + 24], 3);
+    EXPECT_EQ(listed("fine"), Bytes{});
+    EXPECT_EQ(listed("unknown"), Bytes{});
+}
+
 TEST_F(registrar, answers_a_query_page_by_page) {
     directory_.sets["math"] = set_of(5, [](routing::Provider& provider) {
         provider.priority = static_cast<std::uint16_t>(100 - provider.agent_slot);

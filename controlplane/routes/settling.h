@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Settling: tells whether this router's tables may be incomplete, because agents have not all
+// registered again, here or at another router. Control thread only; pure.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+namespace posthaste::controlplane {
+
+class Settling {
+  public:
+    // The time that agents get to register again, and their claims to arrive.
+    static constexpr std::uint64_t kSettleMs = 2'500;
+    // A router whose seeds do not answer works alone after this time.
+    static constexpr std::uint64_t kFirstClaimsMs = 10'000;
+
+    // The router has seeds, so other routers will tell it of their agents.
+    void expect_claims() noexcept { awaits_claims_ = true; }
+
+    // The workers run. Only the first call counts.
+    void note_serving(std::uint64_t now_ms) noexcept { began_ms_ = began_ms_.value_or(now_ms); }
+
+    // Another router has connected, or has come into use.
+    void note_router(std::uint64_t now_ms) noexcept {
+        settled_at_ms_ = std::max(settled_at_ms_, now_ms + kSettleMs);
+    }
+
+    // All claims of another router have been read anew: it has joined or restarted.
+    void note_claims(std::uint64_t now_ms) noexcept {
+        awaits_claims_ = false;
+        note_router(now_ms);
+    }
+
+    [[nodiscard]] bool is_unsettled(std::uint64_t now_ms) const noexcept {
+        return !began_ms_ || now_ms < settled_at_ms_ ||
+               now_ms < *began_ms_ + (awaits_claims_ ? kFirstClaimsMs : kSettleMs);
+    }
+
+  private:
+    std::optional<std::uint64_t> began_ms_;
+    std::uint64_t settled_at_ms_ = 0;
+    bool awaits_claims_ = false;
+};
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/stages/error_flags.h"
+
+#include <algorithm>
+
+#include "dataplane/stages/segments.h"
+#include "routing/capability/capability_name.h"
+#include "routing/frame/answer_flags.h"
+
+namespace posthaste::dataplane {
+
+using routing::AgentId;
+using routing::Drop;
+using routing::FibEntry;
+using routing::Provider;
+using routing::ProviderSet;
+using routing::RouteKind;
+
+namespace {
+
+const FibEntry* entry_in(const routing::Fib& fib, const AgentId& id) noexcept {
+    const AgentId* const key = &id;
+    const FibEntry* entry = nullptr;
+    fib.lookup({&key, 1}, &entry);
+    return entry;
+}
+
+bool is_registered(const FibEntry* entry) noexcept {
+    return entry != nullptr && entry->kind != RouteKind::capability && !entry->has_left();
+}
+
+// For a message that found no provider: whether another router has one. The router of a running
+// provider may be in use again by now, so only for the others does the mask decide.
+bool has_provider_elsewhere(const routing::WireHeader& header,
+                            const CapabilityTables& tables) noexcept {
+    const FibEntry* const entry = entry_in(tables.fib, routing::capability_key(header.destination));
+    const ProviderSet* const set = entry != nullptr && entry->kind == RouteKind::capability
+                                       ? tables.sets.read(entry->provider_set())
+                                       : nullptr;
+    if (set == nullptr) {
+        return false;
+    }
+    const std::span<const Provider> all = set->providers();
+    const std::span<const Provider> remote(std::ranges::partition_point(all, &Provider::local),
+                                           all.end());
+    const std::size_t count = std::min<std::size_t>(remote.size(), ProviderSet::kScan);
+    return std::ranges::any_of(remote.first(count), [&](const Provider& provider) {
+        return provider.agent != header.source &&
+               (provider.state == routing::AgentState::running ||
+                tables.fib.routers().out(provider.router)) &&
+               is_registered(entry_in(tables.fib, provider.agent));
+    });
+}
+
+bool is_unreachable(const Burst& burst, unsigned lane, const CapabilityTables* tables) noexcept {
+    const routing::WireHeader& header = header_in(burst, lane);
+    switch (burst.reason[lane]) {
+        case Drop::not_here:
+            return true;
+        case Drop::unknown_agent:
+            // A message to a capability: the router of the chosen provider has just gone out.
+            return burst.unchecked.has(lane) || burst.to_capability.has(lane) ||
+                   (tables != nullptr && is_registered(entry_in(tables->fib, header.destination)));
+        case Drop::no_provider:
+            return tables != nullptr && has_provider_elsewhere(header, *tables);
+        default:
+            return false;
+    }
+}
+
+}  // namespace
+
+std::uint16_t error_flags(const Burst& burst,
+                          unsigned lane,
+                          const ForwardingState& forwarding,
+                          const CapabilityTables* tables) noexcept {
+    namespace answer_flag = routing::answer_flag;
+    const Drop why = burst.reason[lane];
+    if ((header_in(burst, lane).flags & routing::flag::extended) == 0) {
+        return 0;
+    }
+    if (why == Drop::policy) {
+        return burst.unchecked.has(lane) ? 0 : answer_flag::final;
+    }
+    if (!routing::is_about_destination(error_of(why)) || why == Drop::agent_stopped) {
+        return 0;
+    }
+    return (is_unreachable(burst, lane, tables) ? answer_flag::unreachable : 0) |
+           (forwarding.unsettled ? answer_flag::unsettled : 0);
+}
+
+}  // namespace posthaste::dataplane

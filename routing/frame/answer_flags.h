@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The header flags with which errors and query replies tell a client what to do next. Only the
+// answer to an extended frame has them. Pure functions; any thread.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "routing/frame/message.h"
+
+namespace posthaste::routing {
+
+namespace flag {
+inline constexpr std::uint16_t extended = 256;    // the sender reads the flags below
+inline constexpr std::uint16_t attempt = 0x7000;  // a number of the client; errors repeat it
+}  // namespace flag
+
+// In messages these bits have other meanings, which only clients know.
+namespace answer_flag {
+inline constexpr std::uint16_t unreachable = 512;  // registered, but cannot be reached now
+inline constexpr std::uint16_t unsettled = 1'024;  // the router's tables may be incomplete
+inline constexpr std::uint16_t taken = 2'048;      // the id is registered by another sender
+inline constexpr std::uint16_t final = 32'768;     // a policy has dropped the message
+}  // namespace answer_flag
+
+// Whether the error says that the destination was not found in the tables.
+[[nodiscard]] constexpr bool is_about_destination(ErrorCode code) noexcept {
+    return code == ErrorCode::unknown_agent || code == ErrorCode::unknown_capability ||
+           code == ErrorCode::no_available_provider;
+}
+
+// Whether an error with this text, before it is cut, gets the flag `taken`. Clients that send no
+// extended frames look for the same words.
+[[nodiscard]] constexpr bool says_taken(std::string_view text) noexcept {
+    return text.starts_with("id in use") || text.starts_with("another host has registered") ||
+           text.starts_with("registered at another router");
+}
+
+// The flags of an answer of this type. `reasons`: the answer flags that hold.
+[[nodiscard]] constexpr std::uint16_t flags_of_answer(std::uint16_t request,
+                                                      Type type,
+                                                      std::uint16_t reasons) noexcept {
+    const std::uint16_t relayed = request & flag::relayed;
+    if ((request & flag::extended) == 0 || (type != Type::error && type != Type::query_reply)) {
+        return relayed;
+    }
+    const std::uint16_t attempt = type == Type::error ? request & flag::attempt : 0;
+    return relayed | flag::extended | attempt | reasons;
+}
+
+}  // namespace posthaste::routing

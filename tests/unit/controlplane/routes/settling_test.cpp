@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/routes/settling.h"
+
+#include <gtest/gtest.h>
+
+namespace posthaste::controlplane {
+
+TEST(settling, counts_from_the_time_at_which_the_workers_began) {
+    Settling state;
+    EXPECT_TRUE(state.is_unsettled(50'000));
+    state.note_serving(50'000);
+    state.note_serving(52'000);
+    EXPECT_TRUE(state.is_unsettled(52'499));
+    EXPECT_FALSE(state.is_unsettled(52'500));
+}
+
+TEST(settling, a_router_with_seeds_waits_ten_seconds_for_claims) {
+    Settling state;
+    state.expect_claims();
+    state.note_serving(1'000);
+    state.note_router(2'000);
+    EXPECT_TRUE(state.is_unsettled(10'999));
+    EXPECT_FALSE(state.is_unsettled(11'000));
+}
+
+TEST(settling, the_first_claims_end_that_wait) {
+    Settling state;
+    state.expect_claims();
+    state.note_serving(1'000);
+    state.note_claims(2'000);
+    EXPECT_TRUE(state.is_unsettled(4'499));
+    EXPECT_FALSE(state.is_unsettled(4'500));
+}
+
+TEST(settling, begins_again_with_every_router_that_comes) {
+    Settling state;
+    state.note_serving(0);
+    state.note_router(60'000);
+    EXPECT_TRUE(state.is_unsettled(62'499));
+    EXPECT_FALSE(state.is_unsettled(62'500));
+}
+
+}  // namespace posthaste::controlplane
