@@ -279,7 +279,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
                                       .reloadable = true,
                                       .example = "vision/ocr",
                                       .help = "The policy applies only to messages addressed to "
-                                              "this capability. Not set: to all messages."}),
+                                              "this capability, or to an agent with its name in "
+                                              "the header. Not set: to all messages."}),
     field<&PolicyConfig::direction>(
         {.name = "direction",
          .words = "in, out",

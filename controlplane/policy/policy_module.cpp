@@ -58,7 +58,7 @@ Json capability_of(const Policy& policy) {
 }
 
 // The policy that decides, among those that match, for a message on this port and direction to
-// this capability; null: the message is addressed to an agent.
+// this capability, or to an agent with its name; null: to an agent without a name.
 Json decisive(const PolicySet& set,
               PolicyDirection direction,
               std::size_t port,
@@ -106,7 +106,7 @@ constexpr std::array kPolicyTestOptions{
     Parameter{"capability",
               ValueKind::capability,
               Need::optional,
-              "Capability that the message is addressed to. Default: an agent."},
+              "Capability that the message is addressed to, or names. Default: none."},
 };
 
 constexpr std::array kPolicyCommands{

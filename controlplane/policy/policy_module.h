@@ -19,7 +19,7 @@ namespace posthaste::controlplane {
 struct PolicyTrial {
     std::vector<std::uint8_t> payload;
     std::string port;        // empty: every port
-    std::string capability;  // addressed capability; empty: the message is addressed to an agent
+    std::string capability;  // addressed or named; empty: a message to an agent without a name
 };
 
 class PolicyModule final : public Module {

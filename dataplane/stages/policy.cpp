@@ -36,7 +36,11 @@ PolicyMask concerned(const PolicySet& set,
     }
     const bool to_agent =
         header.addressing() == static_cast<std::uint8_t>(routing::Addressing::agent);
-    return set.about(at, to_agent ? nullptr : &header.destination);
+    if (!to_agent) {
+        return set.about(at, &header.destination);
+    }
+    const std::span headers(bytes_of(burst.frame[lane]) + view.message, view.header_bytes);
+    return set.about_named(at, headers.subspan(routing::kHeaderBytesMin));
 }
 
 // The first `depth` bytes of the payload. If they lie in several segments, they are copied to

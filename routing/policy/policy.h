@@ -36,7 +36,7 @@ struct Policy {
     std::vector<PolicyRule> rules;
     std::vector<std::uint16_t> ports;   // indices of the ports whose frames are scanned
     std::optional<AgentId> capability;  // scans only frames addressed to this capability
-    std::string capability_name;        // for messages, as is redirect_name
+    std::string capability_name;        // and frames to an agent that have this name in a TLV
     PolicyDirection direction = PolicyDirection::in;
     std::uint32_t depth = 1'024;  // scanned bytes of payload
     PolicyAction action = PolicyAction::count;

@@ -10,6 +10,7 @@
 #include "routing/base/check.h"
 #include "routing/base/hyperscan_handles.h"
 #include "routing/base/text.h"
+#include "routing/frame/message.h"
 
 namespace posthaste::routing {
 
@@ -244,6 +245,26 @@ PolicyMask PolicySet::about(PolicyMask among, const AgentId* capability) const n
         const int rank = std::countr_zero(left);
         if (policies_[static_cast<std::size_t>(rank)].capability == *capability) {
             result |= PolicyMask{1} << rank;
+        }
+    }
+    return result;
+}
+
+// Compares names, not ids: to hash a name takes longer than to compare it with all policies.
+PolicyMask PolicySet::about_named(PolicyMask among,
+                                  std::span<const std::uint8_t> tlvs) const noexcept {
+    PolicyMask result = among & any_destination_;
+    for (TlvReader reader(tlvs); result != among && reader.next();) {
+        if (reader.type() != static_cast<std::uint8_t>(Tlv::capability_name)) {
+            continue;
+        }
+        const std::string_view name(reinterpret_cast<const char*>(reader.value().data()),
+                                    reader.value().size());
+        for (PolicyMask left = among & ~result; left != 0; left &= left - 1) {
+            const int rank = std::countr_zero(left);
+            if (policies_[static_cast<std::size_t>(rank)].capability_name == name) {
+                result |= PolicyMask{1} << rank;
+            }
         }
     }
     return result;

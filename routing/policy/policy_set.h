@@ -88,6 +88,11 @@ class PolicySet {
     // The policies of `among` that apply to frames addressed to this capability; null: to an agent.
     [[nodiscard]] PolicyMask about(PolicyMask among, const AgentId* capability) const noexcept;
 
+    // The same for a frame to an agent with these header TLVs. The policies of every capability
+    // that they name apply, too.
+    [[nodiscard]] PolicyMask about_named(PolicyMask among,
+                                         std::span<const std::uint8_t> tlvs) const noexcept;
+
     // The highest `depth` of all policies.
     [[nodiscard]] std::uint32_t depth() const noexcept { return depth_; }
 

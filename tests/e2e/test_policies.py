@@ -70,6 +70,19 @@ def test_what_matches_is_dropped_and_the_sender_told(network, policies):
     assert (row(network.west, "virus")["matched"], row(network.west, "virus")["acted"]) == (1, 1)
 
 
+def test_the_policy_of_a_capability_holds_for_messages_to_an_id_that_name_it(network, policies):
+    policies(("ocr", {"expression": "virus", "capability": "ocr", "action": "drop"}))
+    receiver = network.registered("a2")
+    extended, final = 256, 32768
+    for sender in (network.registered("a1"), network.registered("b1")):
+        sender.send(receiver.id, b"virus", want_error=True, flags=extended,
+                    tlvs=[(client.TLV_CAPABILITY, b"ocr")])
+        error = sender.receive(2.0)
+        assert error is not None and error.flags & ~client.RELAYED == extended | final
+        sender.send(receiver.id, b"virus", tlvs=[(client.TLV_CAPABILITY, b"other")])
+        assert receiver.receive(2.0).tlvs == [(client.TLV_CAPABILITY, b"other")]
+
+
 def test_a_policy_holds_for_its_ports_and_direction(network, policies):
     policies(("in", {"expression": "inwards", "ports": "edge2", "action": "drop"}),
              ("out", {"expression": "outwards", "ports": "fabric", "direction": "out",

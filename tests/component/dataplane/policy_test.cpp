@@ -379,3 +379,60 @@ TEST_F(policy_stage, sets_change_between_bursts_and_the_old_one_goes) {
     router.publish(forwarding);  // reclaims what the worker has let go of
     EXPECT_TRUE(old.expired());
 }
+
+namespace {
+
+Policy policy_of_ocr(PolicyAction action, PolicyDirection direction = PolicyDirection::in) {
+    Policy result = policy("virus", action);
+    result.capability_name = "ocr";
+    result.capability = routing::capability_id("ocr");
+    result.direction = direction;
+    return result;
+}
+
+}  // namespace
+
+TEST_F(policy_stage, the_error_for_an_extended_frame_is_final) {
+    use({policy("virus", PolicyAction::drop)});
+    FrameSpec spec = saying("a virus");
+    spec.flags = routing::flag::want_error | 256;
+    arrive(spec);
+    const std::vector<FrameBytes> answers = router.leave(kEdge);
+    ASSERT_EQ(answers.size(), 1U);
+    EXPECT_EQ(answers[0][message_offset(answers[0]) + 8], 0x81);
+}
+
+TEST_F(policy_stage, a_message_to_an_agent_falls_under_the_policies_of_all_its_names) {
+    for (const PolicyDirection direction : {PolicyDirection::in, PolicyDirection::out}) {
+        use({policy_of_ocr(PolicyAction::drop, direction)});
+        for (const std::string_view other : {"", "oc", "ocr2"}) {
+            arrive(named(saying("a virus"), other));
+        }
+        arrive(saying("a virus"));
+        arrive(named(saying("no harm"), "ocr"));
+        EXPECT_EQ(router.leave(kEdge).size(), 5U);
+
+        arrive(named(saying("a virus"), "ocr"));
+        arrive(named(named(named(saying("a virus"), "one"), "ocr"), "two"));
+        FrameSpec relayed = named(saying("a virus"), "ocr");
+        from_fabric(relayed);
+        arrive(relayed, kFabric);
+        EXPECT_EQ(router.leave(kEdge).size(), 0U);
+        EXPECT_EQ(set->sums(0).acted, 3U);
+    }
+}
+
+TEST_F(policy_stage, a_message_to_an_agent_is_redirected_and_loses_its_names) {
+    Policy redirecting = policy_of_ocr(PolicyAction::redirect);
+    redirecting.redirect = routing::capability_id("scanner");
+    use({redirecting});
+    router.provide("scanner", {kReceiverTagged});
+    arrive(named(named(saying("a virus"), "one"), "ocr"));
+    EXPECT_EQ(router.leave(kEdge).size(), 0U);
+    const std::vector<FrameBytes> left = router.leave(kTagged);
+    ASSERT_EQ(left.size(), 1U);
+    const std::size_t tlvs = message_offset(left[0]) + routing::kHeaderBytesMin;
+    EXPECT_EQ(left[0][tlvs], 255);
+    EXPECT_EQ(left[0][tlvs + 5], 255);
+    EXPECT_EQ(udp_checksum_field(left[0]), full_udp_checksum(left[0]));
+}
