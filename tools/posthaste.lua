@@ -26,7 +26,8 @@ local errors = {
 }
 local tlv_types = {
     [0] = "padding", [1] = "capability-name", [2] = "fragment", [3] = "trace-context",
-    [4] = "auth-tag", [5] = "error", [6] = "redirect-endpoint", [32] = "agent-name",
+    [4] = "auth-tag", [5] = "error", [6] = "redirect-endpoint", [7] = "order", [8] = "part",
+    [32] = "agent-name", [40] = "query-flags",
     [33] = "lease-ms", [34] = "agent-state", [41] = "session", [42] = "adds", [43] = "public-key",
     [44] = "cookie", [45] = "exchange-key", [46] = "token", [47] = "signature",
 }
@@ -54,6 +55,16 @@ local f = {
     packed = ProtoField.bool("posthaste.flags.packed", "Packed", 16, nil, 32),
     acknowledge = ProtoField.bool("posthaste.flags.acknowledge", "Acknowledge", 16, nil, 64),
     report = ProtoField.bool("posthaste.flags.report", "Report", 16, nil, 128),
+    extended = ProtoField.bool("posthaste.flags.extended", "Extended", 16, nil, 256),
+    repeated = ProtoField.bool("posthaste.flags.repeated", "Repeated", 16, nil, 512),
+    probe = ProtoField.bool("posthaste.flags.probe", "Probe", 16, nil, 1024),
+    headers = ProtoField.bool("posthaste.flags.headers", "Headers", 16, nil, 2048),
+    attempt = ProtoField.uint16("posthaste.flags.attempt", "Attempt", base.DEC, nil, 0x7000),
+    part = ProtoField.bool("posthaste.flags.part", "Part", 16, nil, 32768),
+    unreachable = ProtoField.bool("posthaste.flags.unreachable", "Unreachable", 16, nil, 512),
+    unsettled = ProtoField.bool("posthaste.flags.unsettled", "Unsettled", 16, nil, 1024),
+    taken = ProtoField.bool("posthaste.flags.taken", "Taken", 16, nil, 2048),
+    final = ProtoField.bool("posthaste.flags.final", "Final", 16, nil, 32768),
     payload_bytes = ProtoField.uint16("posthaste.payload_bytes", "Payload length"),
     lifetime = ProtoField.uint32("posthaste.lifetime_ms", "Lifetime, ms"),
     destination = ProtoField.guid("posthaste.destination", "Destination"),
@@ -66,6 +77,11 @@ local f = {
     trace_id = ProtoField.bytes("posthaste.tlv.trace_id", "Trace id"),
     parent_id = ProtoField.bytes("posthaste.tlv.parent_id", "Parent id"),
     sampled = ProtoField.bool("posthaste.tlv.sampled", "Sampled", 8, nil, 1),
+    run = ProtoField.uint32("posthaste.tlv.run", "Run"),
+    number = ProtoField.uint32("posthaste.tlv.number", "Number"),
+    floor = ProtoField.uint32("posthaste.tlv.floor", "Floor"),
+    request = ProtoField.uint64("posthaste.tlv.request", "Request", base.HEX),
+    incarnation = ProtoField.uint32("posthaste.tlv.incarnation", "Incarnation", base.HEX),
     lease = ProtoField.uint32("posthaste.tlv.lease_ms", "Lease, ms"),
     state = ProtoField.uint8("posthaste.tlv.state", "State", base.DEC, states),
     epoch = ProtoField.uint32("posthaste.tlv.epoch", "Epoch"),
@@ -114,6 +130,13 @@ local function add_tlvs(bytes, tree)
                 branch:add(f.trace_id, value(2, 16))
                 branch:add(f.parent_id, value(19, 8))
                 branch:add(f.sampled, value(28, 1))
+            elseif kind == 7 and length >= 12 then
+                branch:add(f.run, value(0, 4))
+                branch:add(f.number, value(4, 4))
+                branch:add(f.floor, value(8, 4))
+            elseif kind == 8 and length >= 12 then
+                branch:add(f.request, value(0, 8))
+                branch:add(f.incarnation, value(8, 4))
             elseif kind == 33 and length == 4 then
                 branch:add(f.lease, value)
             elseif kind == 34 and length == 1 then
@@ -134,6 +157,10 @@ local function add_tlvs(bytes, tree)
     end
 end
 
+-- The bits above "extended" have other meanings in query replies and errors.
+local message_flags = { "repeated", "probe", "headers", "attempt", "part" }
+local answer_flags = { "unreachable", "unsettled", "taken", "attempt", "final" }
+
 local function add_fixed(buffer, tree, kind)
     tree:add(f.magic, buffer(0, 2))
     tree:add(f.version, buffer(2, 1))
@@ -147,7 +174,10 @@ local function add_fixed(buffer, tree, kind)
     tree:add(f.hop_limit, buffer(7, 1))
     local flags = tree:add(f.flags, buffer(8, 2))
     for _, name in ipairs({ "want_error", "trace", "relayed", "redirected", "fragment",
-        "packed", "acknowledge", "report" }) do
+        "packed", "acknowledge", "report", "extended" }) do
+        flags:add(f[name], buffer(8, 2))
+    end
+    for _, name in ipairs((kind == 20 or kind == 22) and answer_flags or message_flags) do
         flags:add(f[name], buffer(8, 2))
     end
     tree:add(f.payload_bytes, buffer(10, 2))

@@ -2,6 +2,7 @@
 """The golden captures are what make_golden.py makes, and other tools read them as we do."""
 import json
 import pathlib
+import struct
 import subprocess
 import sys
 
@@ -9,6 +10,7 @@ import pytest
 from scapy.layers.inet import IP, UDP
 from scapy.layers.inet6 import IPv6
 from scapy.layers.l2 import Ether
+from scapy.utils import wrpcap
 
 HERE = pathlib.Path(__file__).resolve().parent
 GOLDEN = HERE.parent / "golden" / "frames"
@@ -140,3 +142,25 @@ def test_the_dissector_marks_unsound_lengths_and_tlvs():
     assert found["v4-payload-longer"] == "Lengths disagree with UDP"
     assert found["v6-tlv-past-end"] == "A TLV runs past the end"
     assert found["v4-hop-limit"] == ""
+
+
+def test_the_dissector_names_the_flags_and_tlvs_of_extended_frames(tmp_path):
+    def frame(kind, flags, tlvs=b"", payload=b""):
+        header = struct.pack("!HBB4xHH52x", 0x5048, 0x14 + len(tlvs) // 16, kind, flags,
+                             len(payload))
+        return (Ether(src="02:00:00:00:00:01", dst="02:00:00:00:00:02") / IP(src="10.0.0.9")
+                / UDP(sport=40_000, dport=4747) / (header + tlvs + payload))
+    tlvs = struct.pack("!BBIIIBBQI4x", 7, 12, 1, 2, 3, 8, 12, 4, 5)
+    report = frame(1, 256 | 128, payload=b"\xff\xff\xff")
+    wrpcap(str(tmp_path / "extended.pcap"), [frame(1, 0xbf00, tlvs), frame(22, 0xbf00), report])
+
+    def read(prefix, names):
+        fields = [f"{prefix}.{name}" for name in names.split()]
+        return tshark(tmp_path / "extended", *fields, arguments=DISSECTOR)
+    assert read("posthaste.flags", "extended attempt repeated probe headers part")[:2] == [
+        ("1", "3", "1", "1", "1", "1"), ("1", "3", "", "", "", "")]
+    assert read("posthaste.flags", "unreachable unsettled taken final")[:2] == [
+        ("",) * 4, ("1",) * 4]
+    assert read("posthaste.tlv", "run number floor request incarnation")[0] == (
+        "1", "2", "3", "0x0000000000000004", "0x00000005")
+    assert read("_ws.expert", "message") == [("",)] * 3
