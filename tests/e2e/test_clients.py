@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import struct
 import subprocess
 import sys
 
@@ -70,7 +71,10 @@ def test_clients_keep_to_the_protocol(language, build):
 def test_the_examples_of_the_page_are_frames():
     page = (CLIENT.parents[1] / "routing/agent-protocol.md").read_text(encoding="utf-8")
     blocks = re.findall(r"(?:^ {4}[0-9a-f]{2}(?: [0-9a-f]{2})*\n)+", page, flags=re.M)
-    plain, fragment, packed, report = (suite.Frame.decode(bytes.fromhex(block)) for block in blocks)
+    plain, fragment, packed, report, ordered, taken = (
+        suite.Frame.decode(bytes.fromhex(block)) for block in blocks)
+    assert (ordered.flags, ordered.tlvs) == (0x1141, ((7, struct.pack("!III", 7, 5, 4)),))
+    assert taken.data == struct.pack("!QQBBHHII", *ordered.ids, 1, 1, 50, 8, 7, 6)
     assert (plain.ids, plain.data) == ((1, 2), b"hello")
     assert (fragment.destination, fragment.tlvs) == (suite.ECHO, ((2, b"\0\1\0\2"),))
     assert suite.read_records(packed) == [b"hi", b"you"]
