@@ -29,7 +29,7 @@ local tlv_types = {
     [4] = "auth-tag", [5] = "error", [6] = "redirect-endpoint", [7] = "order", [8] = "part",
     [32] = "agent-name", [40] = "query-flags",
     [33] = "lease-ms", [34] = "agent-state", [41] = "session", [42] = "adds", [43] = "public-key",
-    [44] = "cookie", [45] = "exchange-key", [46] = "token", [47] = "signature",
+    [44] = "cookie", [45] = "exchange-key", [46] = "token", [47] = "signature", [48] = "since",
 }
 local states = { [1] = "running", [2] = "draining", [3] = "stopped" }
 

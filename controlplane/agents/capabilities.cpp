@@ -107,6 +107,11 @@ const routing::RouterMask& Capabilities::routers() const {
     return fib_.routers();
 }
 
+std::optional<std::uint64_t> Capabilities::out_since_ms(std::uint16_t router) const {
+    const auto& routers = router_table_.routers();
+    return router < routers.size() ? routers[router].out_since_ms : std::nullopt;
+}
+
 std::string_view Capabilities::router_name(std::uint16_t router) const {
     const auto& routers = router_table_.routers();
     return router < routers.size() ? std::string_view(routers[router].config.name) : "";

@@ -45,6 +45,17 @@ std::size_t describe(const Provider& provider,
     return kProviderFixedBytes + router.size();
 }
 
+bool is_long_out(const Provider& provider,
+                 const Query& query,
+                 const Directory& directory,
+                 std::uint64_t now_ms) {
+    if (!query.since_ms) {
+        return false;
+    }
+    const std::optional<std::uint64_t> out_ms = directory.out_since_ms(provider.router);
+    return out_ms && *out_ms + *query.since_ms < now_ms;
+}
+
 }  // namespace
 
 tl::expected<Query, std::string> parse_query(std::span<const std::uint8_t> payload) {
@@ -73,6 +84,12 @@ tl::expected<Query, std::string> parse_query(std::span<const std::uint8_t> paylo
                 }
                 query.flags = value[0];
                 break;
+            case Tlv::since:
+                if (value.size() != 4) {
+                    return tl::unexpected(std::string("the time of a query has 4 bytes"));
+                }
+                query.since_ms = routing::read_u32(value);
+                break;
             default:
                 break;  // unknown types are skipped
         }
@@ -100,13 +117,15 @@ bool is_wanted(const Provider& provider,
 std::optional<std::size_t> write_reply(const Query& query,
                                        const routing::ProviderSet& set,
                                        const Directory& directory,
-                                       std::span<std::uint8_t> room) {
+                                       std::span<std::uint8_t> room,
+                                       std::uint64_t now_ms) {
     const std::span<const Provider> all = set.providers();
     std::array<std::uint8_t, kProviderFixedBytes + kRouterNameMax> value{};
     routing::TlvWriter tlvs(room);
     std::size_t at = std::min<std::size_t>(query.cursor, all.size());
     for (; at < all.size(); ++at) {
-        if (!is_wanted(all[at], directory.routers(), query.flags)) {
+        if (!is_wanted(all[at], directory.routers(), query.flags) ||
+            is_long_out(all[at], query, directory, now_ms)) {
             continue;
         }
         const std::size_t bytes = describe(all[at], directory, value);

@@ -30,6 +30,8 @@ struct Query {
     std::string name;
     std::uint32_t cursor = 0;  // providers to skip; taken from an earlier reply
     std::uint8_t flags = 0;
+    // Providers whose router has been out of use for longer are left out.
+    std::optional<std::uint32_t> since_ms;
 };
 
 // The data that queries are answered from. Valid for one call.
@@ -44,6 +46,13 @@ class Directory {
     [[nodiscard]] virtual routing::Load load(const routing::Provider& provider) const = 0;
     // Routers that are out of service. No frame reaches the agents behind them.
     [[nodiscard]] virtual const routing::RouterMask& routers() const = 0;
+
+    // When the router went out of use. nullopt: it is in use, or the time is not known.
+    [[nodiscard]] virtual std::optional<std::uint64_t> out_since_ms(
+        std::uint16_t /*router*/) const {
+        return std::nullopt;
+    }
+
     // Up to 32 bytes.
     [[nodiscard]] virtual std::string_view router_name(std::uint16_t router) const = 0;
 };
@@ -66,6 +75,7 @@ inline constexpr std::size_t kQueryRoom = 64;
 [[nodiscard]] std::optional<std::size_t> write_reply(const Query& query,
                                                      const routing::ProviderSet& set,
                                                      const Directory& directory,
-                                                     std::span<std::uint8_t> room);
+                                                     std::span<std::uint8_t> room,
+                                                     std::uint64_t now_ms);
 
 }  // namespace posthaste::controlplane

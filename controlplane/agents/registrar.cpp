@@ -359,7 +359,7 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
     ++counters_.queries;
     std::vector<std::uint8_t> room(answer_room(request.view));
     const std::optional<std::size_t> bytes =
-        set == nullptr ? 0 : write_reply(*query, *set, directory_, room);
+        set == nullptr ? 0 : write_reply(*query, *set, directory_, room, now_ms);
     if (!bytes) {
         return tl::unexpected(Refusal{ErrorCode::too_large, "pad a query to 64 bytes"});
     }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <unordered_set>
+#include <utility>
 
 namespace posthaste::controlplane {
 
@@ -104,9 +105,23 @@ tl::expected<void, routing::RibError> RouterTable::add_route(
 
 void RouterTable::show_mask(std::uint16_t router) {
     ++changes_;
-    const RouterSlot& slot = routers_[router];
+    RouterSlot& slot = routers_[router];
+    if (slot.in_use()) {
+        slot.out_since_ms.reset();
+    }
     mask_.set_out(router, !slot.in_use());
     avoid_.set_out(router, !slot.in_use() || slot.leaving);
+}
+
+void RouterTable::note_outages(std::uint64_t now_ms) noexcept {
+    if (std::exchange(changes_noted_, changes_) == changes_) {
+        return;
+    }
+    for (RouterSlot& slot : routers_) {
+        if (!slot.in_use() && !slot.out_since_ms) {
+            slot.out_since_ms = now_ms;
+        }
+    }
 }
 
 void RouterTable::set_withdrawn(std::uint16_t router, bool withdrawn) {

@@ -42,6 +42,7 @@ struct RouterSlot {
     // the second path is in use, the ForwardingState has that one's data there.
     std::uint16_t second_adjacency = routing::kNoAdjacency;
     bool on_second_path = false;
+    std::optional<std::uint64_t> out_since_ms = std::nullopt;  // see note_outages()
 
     [[nodiscard]] bool in_use() const noexcept { return !withdrawn && !out && !silent; }
 };
@@ -103,6 +104,9 @@ class RouterTable {
 
     // Incremented when a router may have been masked or unmasked, or may have moved.
     [[nodiscard]] std::uint64_t changes() const noexcept { return changes_; }
+
+    // Notes the time for the routers that have gone out of use since the last call.
+    void note_outages(std::uint64_t now_ms) noexcept;
 
     // Lets the FibWriter look again at agents with a route to this router, as move_routes()
     // proceeds.
@@ -170,6 +174,7 @@ class RouterTable {
     std::vector<RouterSlot> routers_;
     std::deque<Move> moves_;
     std::uint64_t changes_ = 0;
+    std::uint64_t changes_noted_ = 0;
     std::vector<routing::AgentId> file_routes_;  // from the configuration applied last
     // Static agents without a configured MAC address, and the adjacency that resolves it.
     std::unordered_map<routing::AgentId, std::uint16_t, routing::AgentIdHash> agent_adjacency_;

@@ -69,7 +69,7 @@ tl::expected<void, std::string> RoutesModule::configure(const Config& config,
     return router_table_.apply(config, now_ms);
 }
 
-bool RoutesModule::poll(Phase phase, std::uint64_t /*now_ms*/) {
+bool RoutesModule::poll(Phase phase, std::uint64_t now_ms) {
     switch (phase) {
         case Phase::routes:
             // If the Fib has no free entry until a grace period ends, the rest follows in the next
@@ -78,6 +78,7 @@ bool RoutesModule::poll(Phase phase, std::uint64_t /*now_ms*/) {
             break;
         case Phase::upkeep:
             watch_routes();
+            router_table_.note_outages(now_ms);
             break;
         default:
             break;

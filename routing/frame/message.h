@@ -155,6 +155,7 @@ enum class Tlv : std::uint8_t {
     key_share = 45,
     token = 46,
     signature = 47,
+    since = 48,     // u32: ms; a query leaves out providers whose router has been out for longer
     removed = 255,  // skipped; replaces a TLV that is no longer valid
 };
 

@@ -134,6 +134,18 @@ def test_requests_stay_with_a_provider_that_drains_before_it_reports(scenes):
     assert first.received and all(len(call.begun) == 1 and call.outcome == "ok" for call in calls)
 
 
+def test_a_router_that_is_dead_for_good_does_not_hold_up_lost_requests(scenes):
+    scene = scenes(2)
+    lost = scene.providers[0]
+    scene.cluster.sessions[lost.id].router = 1
+    scene.cluster.crash(1)
+    lost.kill()
+    scene.clock.run(1)
+    scene.caller.up.cut = True
+    scene.clock.after(0.001, setattr, scene.caller.up, "cut", False)
+    assert scene.seconds() < 0.2
+
+
 def test_a_stalled_provider_does_not_hold_up_the_others(scenes):
     scene = scenes(2)
     scene.providers[0].stall(10)

@@ -43,6 +43,13 @@ def listed(agent, name, flags):
     return [(each.agent, each.state) for each in agent.query(name, flags)]
 
 
+def is_listed_since(agent, name, since_ms):
+    tlvs = [(1, name.encode()), (40, bytes((ALL_STATES,))), (48, since_ms.to_bytes(4, "big"))]
+    reply = ask(agent, client.QUERY, tlvs)
+    assert reply.type == client.QUERY_REPLY
+    return bool(reply.payload)
+
+
 def await_error(sender, destination, wanted):
     wait_until(lambda: error_for(sender, destination, 0.3) == wanted, 15.0,
                lambda: f"{wanted}, not {error_for(sender, destination, 0.3)}")
@@ -135,6 +142,8 @@ def test_agents_of_a_router_that_restarts_never_get_a_plain_error(lab, end):
     for flags in (ALL_STATES, ALL_STATES | UNAVAILABLE_ONLY):
         assert listed(sender, "ocr", flags) == [(provider.id, "running")]
     assert not listed(sender, "ocr", 0)
+    assert is_listed_since(sender, "ocr", 60_000)
+    wait_until(lambda: not is_listed_since(sender, "ocr", 100), 5.0, "r3 is out for 100 ms")
 
     cluster.routers[3].launch()
     # Only a router that has ended in order keeps its agents.

@@ -28,6 +28,7 @@ class Cluster:
     def __init__(self, clock, routers=2):
         self.clock = clock
         self.up = [True] * routers
+        self.crashed_at = [0.0] * routers
         self.sessions = {}
         self.version = 0  # of the providers
         self.unsettled_until = 0.0
@@ -35,6 +36,7 @@ class Cluster:
 
     def crash(self, router):
         self.up[router] = False
+        self.crashed_at[router] = self.clock.now
 
     def restart(self, router):
         self.up[router] = True
@@ -125,8 +127,10 @@ class Cluster:
     def _list(self, asker, header, tlvs):
         capability = uuid.uuid5(NAMESPACE, tlvs[1].decode()).bytes
         flags = tlvs.get(40, b"\0")[0]
+        since = self.clock.now - int.from_bytes(tlvs.get(48, b"\xff" * 4), "big") / 1_000
         payload = b"".join(
             struct.pack("!BB16sHHHBB", 38, 24, agent, 50, 100, 0, each.state, 0)
             for agent, each in self.sessions.items() if capability in each.offers and (
-                not flags & 4 if self._available(each) else flags & 1))
+                not flags & 4 if self._available(each) else flags & 1) and (
+                self.up[each.router] or self.crashed_at[each.router] >= since))
         self._answer(asker.process, asker.router, header, QUERY_REPLY, 0, self._flags(), payload)

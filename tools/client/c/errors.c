@@ -32,7 +32,7 @@ static void verdict(ph_core* core, struct path* path, ph_error code, bool sure, 
         struct delivery* const delivery = OWNER(at, struct delivery, in_path);
         const bool uncertain = may_have_arrived(delivery) && !is_probe(delivery);
         const bool chosen = delivery->held && is_for_any(delivery);
-        const bool answers = delivery->role != FOR_PROGRAM && delivery->role != A_REQUEST;
+        const bool answers = delivery->role >= AN_ANSWER && delivery->role != ASKS;
         if (!chosen && delivery->state == SENDING && delivery->open != 0 &&
             now < delivery->first_at + path_timeout(core, path)) {
             continue; /* its own error will tell that it was not delivered */

@@ -68,11 +68,10 @@ ph_id offers_id_of(const ph_core* core, const char* name);
 bool query_answer(ph_core* core, const struct frame* frame, uint64_t now);
 void query_forget(ph_core* core, uint64_t ticket);
 /* The list of the searches that wait for a query with these flags, which has not been sent yet.
- * NULL: one is running, or there is no memory. */
-struct link* query_for_searches(ph_core* core,
-                                const ph_address* to,
-                                uint8_t flags,
-                                uint64_t deadline);
+ * It lists the providers that could be reached `since`. NULL: one is running, or there is no
+ * memory. */
+struct link* query_for_searches(
+    ph_core* core, const ph_address* to, uint8_t flags, uint64_t since, uint64_t deadline);
 /* With the time NEVER it ends all, since the agent is closed. */
 uint64_t queries_due(ph_core* core, uint64_t now);
 

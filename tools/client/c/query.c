@@ -6,6 +6,8 @@
 
 enum { TLV_PROVIDER = 38, TLV_CURSOR, TLV_FLAGS, PROVIDER_BYTES = 24, PROVIDERS_MAX = 100000 };
 
+enum { TLV_SINCE = 48 };
+
 enum { PAGE_BYTES = 1024 }; /* a reply is never longer than its query */
 
 struct query {
@@ -17,6 +19,7 @@ struct query {
     ph_provider* providers;
     size_t count;
     uint8_t flags;
+    uint64_t since;       /* providers whose router was out of use before are left out */
     struct link searches; /* that wait for it, if it has no ticket */
     bool unsettled;       /* the list may be incomplete */
 };
@@ -39,7 +42,8 @@ static void send_query(ph_core* core, struct query* query, uint64_t wait, uint64
         *at++ = 4;
         at = write32(at, query->cursor);
         if (query->flags != 0) {
-            memcpy(at, (uint8_t[]){TLV_FLAGS, 1, query->flags}, 3);
+            at = mempcpy(at, (uint8_t[]){TLV_FLAGS, 1, query->flags, TLV_SINCE, 4}, 5);
+            write32(at, (uint32_t)earlier((now - query->since) / MS, UINT32_MAX));
         }
     }
     query->wait = wait;
@@ -59,10 +63,8 @@ static struct query* new_query(ph_core* core, const ph_address* to, uint64_t dea
     return query;
 }
 
-struct link* query_for_searches(ph_core* core,
-                                const ph_address* to,
-                                uint8_t flags,
-                                uint64_t deadline) {
+struct link* query_for_searches(
+    ph_core* core, const ph_address* to, uint8_t flags, uint64_t since, uint64_t deadline) {
     struct query* query = core->queries;
     while (query != NULL &&
            (query->ticket != 0 || query->flags != flags || !same_id(&query->to.id, &to->id))) {
@@ -70,8 +72,13 @@ struct link* query_for_searches(ph_core* core,
     }
     if (query == NULL && (query = new_query(core, to, deadline)) != NULL) {
         query->flags = flags;
+        query->since = since;
     }
-    return query != NULL && query->wait == 0 ? &query->searches : NULL;
+    if (query == NULL || query->wait != 0) {
+        return NULL;
+    }
+    query->since = earlier(query->since, since);
+    return &query->searches;
 }
 
 uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now) {

@@ -6,6 +6,7 @@
 #include "internal.h"
 
 static const uint64_t kQuery = 2000 * MS;
+static const uint64_t kSlack = 50 * MS;  /* by which the query may be slower than the message was */
 static const uint64_t kNews = 2000 * MS; /* until all routers have heard of a registration */
 
 struct search {
@@ -157,8 +158,15 @@ void searches_due(ph_core* core, uint64_t now) {
     core->searches_changed = false;
     for (struct link *at = core->searches.next, *next; at != &core->searches; at = next) {
         const struct search* const search = OWNER(at, struct search, link);
-        struct link* const sharing =
-            query_for_searches(core, &search->delivery->to, search->flags, now + kQuery);
+        const uint64_t first_at = search->delivery->first_at;
+        const uint64_t slack = first_at < core->registration.joined_at
+                                   ? kNews
+                                   : kSlack + core->registration.round_trip;
+        struct link* const sharing = query_for_searches(core,
+                                                        &search->delivery->to,
+                                                        search->flags,
+                                                        first_at - earlier(first_at, slack),
+                                                        now + kQuery);
         next = at->next;
         if (sharing != NULL) {
             list_append(sharing, at);

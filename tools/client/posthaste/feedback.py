@@ -351,7 +351,7 @@ class Errors:
             if not delivery.holder and uncertain:
                 if delivery.search is None and delivery.repeat != REPEAT_NEVER:
                     self.searches.start(delivery, b"", 0.0, now)
-            elif not sure and delivery.holder and (
+            elif not sure and delivery.holder and not delivery.asks and (
                     uncertain or delivery.performative in ANSWERS and not self.deliveries.closing):
                 continue
             elif chosen:

@@ -14,12 +14,14 @@ from posthaste_client import (
 
 from .delivery import Done
 from .errors import NoAnswer, PosthasteError, refusal
-from .frame import EXTENDED, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED, Frame
+from .frame import (
+    EXTENDED, NUMBERS, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED, WORD, Frame)
 from .registration import TRY_SECONDS, TRY_SECONDS_MAX, reason_of
 from .timers import NEVER, Random, jitter
 
 PAGE_BYTES = 1_024  # a reply is no longer than its query
 DISCOVER_SECONDS = 0.1  # for a router that knows no provider to ask the other routers
+TLV_SINCE = 48
 ALL_STATES, ONLY_UNAVAILABLE = 1, 4  # flags of a query
 
 
@@ -44,6 +46,7 @@ class Query:
     again_at: float = 0.0
     denied: bool = False  # the router has said once that nobody has it
     only_unavailable: bool = False  # routers of earlier releases list all
+    since: float = -NEVER  # providers whose router was out of use before are left out
     extended: bool = False  # the router has this flag
     unsettled: bool = False  # it says that the list may be incomplete
     wait: float = TRY_SECONDS
@@ -107,6 +110,9 @@ class Queries:
                 flags = ALL_STATES * query.unavailable | ONLY_UNAVAILABLE * query.only_unavailable
                 tlvs = encode_tlvs([(TLV_CAPABILITY, query.name.encode()),
                                     (TLV_CURSOR, query.cursor), (TLV_QUERY_FLAGS, bytes((flags,)))])
+                if query.since != -NEVER:
+                    since_ms = min(NUMBERS - 1, round((now - query.since) * 1_000))
+                    tlvs += encode_tlvs([(TLV_SINCE, WORD.pack(since_ms))])
                 self.emit(Frame(ROUTER_ID.bytes, self.agent, tlvs.ljust(PAGE_BYTES, b"\0"),
                                 type=QUERY, conversation=self.conversation,
                                 message=message).encode())

@@ -6,25 +6,24 @@ import functools
 
 from posthaste_client import CAPABILITY_ANY
 
-from .delivery import ENDED, Delivery
+from .delivery import Delivery
 from .errors import PosthasteError
 from .frame import ASK, PROBE_PAYLOAD
-from .queries import Queries, Query
+from .queries import ALL_STATES, ONLY_UNAVAILABLE, Queries, Query
 from .sending import ABSENT, Deliveries
 
 QUERY_SECONDS = 2.0
+SINCE_SLACK = 0.05  # seconds by which the query may be slower than the message was
 NEWS_SECONDS = 2.0  # until all routers have heard of a registration
 
 
 class Search:
     """For one message. `candidate` gets it if no other provider has it."""
 
-    def __init__(self, deliveries: Deliveries, delivery: Delivery, candidate: bytes,
-                 replaces: bool) -> None:
+    def __init__(self, deliveries: Deliveries, delivery: Delivery, candidate: bytes) -> None:
         self.deliveries = deliveries
         self.delivery = delivery
         self.candidate = candidate
-        self.replaces = replaces  # any other provider may begin it
         self.probes: dict[bytes, Delivery] = {}  # by provider
         delivery.search = self
 
@@ -42,6 +41,7 @@ class Search:
             self.probes[agent] = self.deliveries.probe(
                 delivery, PROBE_PAYLOAD.pack(ASK, delivery.message), now,
                 functools.partial(self._answered, agent), agent)
+            self.probes[agent].asks = True
         if not providers:
             self._conclude(now)
 
@@ -70,7 +70,7 @@ class Searches:
     def __init__(self, deliveries: Deliveries, queries: Queries) -> None:
         self.deliveries = deliveries
         self.queries = queries
-        self._waiting: dict[str, list[Search]] = {}  # by name, while a query for it runs
+        self._waiting: dict[tuple[str, int], list[Search]] = {}  # while such a query runs
 
     def start(self, delivery: Delivery, candidate: bytes, offered: float, now: float) -> None:
         """`offered`: seconds for which the candidate has been a provider.
@@ -81,48 +81,52 @@ class Searches:
             delivery.addressing != CAPABILITY_ANY or
             offered < now - delivery.first_at + NEWS_SECONDS or
             delivery.first_at < self.deliveries.registration.joined_at)
-        self._add(Search(self.deliveries, delivery, candidate, False), now)
+        self._add(Search(self.deliveries, delivery, candidate),
+                  ALL_STATES | (0 if delivery.asks_everyone else ONLY_UNAVAILABLE), now)
 
     def replace(self, delivery: Delivery, now: float) -> None:
         """Finds another provider than the silent one."""
         if delivery.search is None and (delivery.parts is None or not delivery.parts.begun):
-            delivery.asks_everyone = True
-            self._add(Search(self.deliveries, delivery, delivery.holder, True), now)
+            self._add(Search(self.deliveries, delivery, delivery.holder), 0, now)
 
-    def _add(self, search: Search, now: float) -> None:
-        name = search.delivery.capability
-        if name in self._waiting:
-            self._waiting[name].append(search)
+    def _add(self, search: Search, flags: int, now: float) -> None:
+        """`flags`: of the query; 0: any other provider may begin the message."""
+        key = search.delivery.capability, flags
+        if key in self._waiting:
+            self._waiting[key].append(search)
         else:
-            self._query(name, [search], now)
+            self._query(key, [search], now)
 
-    def _query(self, name: str, searches: list[Search], now: float) -> None:
-        self._waiting[name] = []
-        query = Query(name, True, now + QUERY_SECONDS,
-                      lambda error: self._listed(query, searches, error), {})
-        query.only_unavailable = not any(each.delivery.asks_everyone for each in searches)
+    def _query(self, key: tuple[str, int], searches: list[Search], now: float) -> None:
+        self._waiting[key] = []
+        query = Query(key[0], bool(key[1]), now + QUERY_SECONDS,
+                      lambda error: self._listed(key, query, searches, error), {})
+        query.only_unavailable = bool(key[1] & ONLY_UNAVAILABLE)
+        registration = self.deliveries.registration
+        first_at = min(each.delivery.first_at for each in searches)
+        query.since = first_at - (NEWS_SECONDS if first_at < registration.joined_at else
+                                  SINCE_SLACK + registration.round_trip)
         self.queries.start(query)
 
-    def _listed(self, query: Query, searches: list[Search], error: PosthasteError | None) -> None:
-        now = self.deliveries.now
-        unsettled = query.unsettled or \
-            not query.extended and self.deliveries.registration.is_unsettled(now)
+    def _listed(self, key: tuple[str, int], query: Query, searches: list[Search],
+                error: PosthasteError | None) -> None:
+        now, registration = self.deliveries.now, self.deliveries.registration
+        unsettled = query.unsettled or not query.extended and registration.is_unsettled(now)
         for search in searches:
             delivery = search.delivery
-            if delivery.search is not search or delivery.state == ENDED:
+            if delivery.search is not search:
                 continue
-            others = [each for each in query.found.values() if each.agent.bytes not in
-                      (search.candidate, self.deliveries.registration.agent)]
+            others = [agent.bytes for agent in query.found
+                      if agent.bytes not in (search.candidate, registration.agent)]
             if error is not None or unsettled:
                 delivery.asks_everyone |= unsettled
                 search.end()
-            elif not search.replaces:
-                search.ask([each.agent.bytes for each in others], now)
+            elif query.unavailable:
+                search.ask(others, now)
             else:
                 search.end()
-                if running := [each.agent.bytes for each in others if each.state == "running"]:
+                if others:
                     self.deliveries.replace(
-                        delivery, running[self.deliveries.random() % len(running)], now)
-        if following := [each for each in self._waiting.pop(query.name)
-                         if each.delivery.search is each]:
-            self._query(query.name, following, now)
+                        delivery, others[self.deliveries.random() % len(others)], now)
+        if following := [each for each in self._waiting.pop(key) if each.delivery.search is each]:
+            self._query(key, following, now)
