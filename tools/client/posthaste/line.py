@@ -6,6 +6,8 @@ from __future__ import annotations
 import collections
 import contextlib
 import fcntl
+import os
+import random
 import socket
 import struct
 import sys
@@ -30,6 +32,7 @@ BACKLOG_FULL = 64  # datagrams; then send() waits with messages that are sent on
 BACKLOG_MAX = 4_096  # further ones are dropped, and their messages are sent again
 BACKLOG_SECONDS = 0.001  # until a full socket is tried again
 STALE_SECONDS = 0.05  # since the socket was empty; then a request's deadline may be near
+PHASE = random.SystemRandom().random()  # with the process id, so that a forked child has another
 SIOCGSTAMP, TIMEVAL = 0x8906, struct.Struct("ll")  # socket(7)
 
 
@@ -96,6 +99,7 @@ class Line:
         self._routers, self._mtu, self._disowned = routers, mtu, disowned
         self._core = Core(agent, mtu - ip_udp_bytes(self.router), len(self.addresses), changed,
                           self._move, accept, refusal)
+        self._core.registration.phase = PHASE + os.getpid() * 0.618
         if routers.named:
             self._core.registration.searching = self._renew_addresses
         self._lock = threading.RLock()

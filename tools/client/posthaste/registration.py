@@ -19,6 +19,7 @@ from .timers import NEVER, Random, jitter
 
 ROUTER = ROUTER_ID.bytes
 HEARTBEAT_SECONDS = 1.0  # so that a restarted router is noticed soon; a third of a short lease
+BEATS = 2  # times within an interval at which heartbeats leave; together they take half the CPU
 TRIES = 4  # datagrams without an answer until another router is tried
 TRY_SECONDS, TRY_SECONDS_MAX = 0.25, 1.0  # the wait doubles each time that all routers are silent
 SETTLE_SECONDS = 2.5  # after a router's start, until its agents have registered again
@@ -84,6 +85,7 @@ class Registration:
         self.refusals = 0      # for a while
         self.next_at: float | None = None
         self.interval = HEARTBEAT_SECONDS
+        self.phase = 0.0  # of the heartbeats; the same for the agents of a process
         self.restarts_until = 0.0  # a router shuts down, and may be back before this time
         self.silent = 0  # routers that have not answered, in a row
         self.asked_at = NEVER  # of the first copy of the request, until its first answer
@@ -160,8 +162,11 @@ class Registration:
 
     def _try(self, now: float) -> None:
         self.tries += 1
-        wait = TRY_SECONDS if self._may_be_held() else self._pause(self._backed_off(), now)
-        self.next_at = now + max(jitter(wait, self.random), 1.5 * self.round_trip)
+        wait = self._pause(TRY_SECONDS, now)
+        if self.kind != HEARTBEAT or self.tries > 1:
+            wait = jitter(TRY_SECONDS if self._may_be_held() else
+                          self._pause(self._backed_off(), now), self.random)
+        self.next_at = now + max(wait, 1.5 * self.round_trip)
         self.emit(self.request)
 
     def _backed_off(self) -> float:
@@ -326,6 +331,7 @@ class Registration:
                 self.joined = self.router
                 self.moved(self.router)
         self.next_at = now + self.interval
+        self.next_at -= (self.next_at - self.phase) % (self.interval / BEATS)
         if self.state != "registered":
             self.state = "registered"
             self.changed("registered", None)
