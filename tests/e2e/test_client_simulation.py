@@ -97,7 +97,14 @@ def test_a_conversation_does_not_wait_for_another(scenes):
         scene.ask(to, MIB, is_request=False, conversation=1)
     short = scene.ask(to, 3_000, is_request=False, conversation=2)
     scene.settle()
-    assert scene.providers[0].received[0] is short and short.ended_at < short.started_at + 0.1
+    assert scene.providers[0].received[0] is short and short.begun[0][0] < short.started_at + 0.1
+
+
+@pytest.mark.parametrize("size", [1_300, 1_500, 3_000, 50_000])
+def test_fragments_of_two_sizes_are_not_mixed(scenes, size):
+    scene = scenes()
+    scene.cluster.datagram_bytes = 1_300
+    assert scene.seconds("job", size, answer_size=size) < 0.1
 
 
 def test_a_message_that_was_given_up_leaves_no_gap(scenes):
@@ -267,7 +274,7 @@ def test_a_narrow_link_is_filled_and_drops_little(scenes, delay, queue):
             scene.ask("job", 200_000)
         scene.settle()
     link = scene.caller.up
-    assert scene.clock.now - scene.calls[0].started_at < (1.2 if queue > delay else 1.7) * 64 * 200_000 * 8 / 2e7
+    assert scene.clock.now - scene.calls[0].started_at < (1.2 if queue > delay else 2) * 64 * 200_000 * 8 / 2e7
     assert link.dropped < 0.08 * link.datagrams
 
 

@@ -33,6 +33,7 @@ class History:
 
     def _spoil_links(self):
         choice = self.random.choice
+        self.world.cluster.datagram_bytes = choice((1_472, 1_472, 1_472, 1_300))
         loss = choice((0, 0, 0.01, 0.05))
         for process in self.world.processes:
             for link in (process.up, process.down):

@@ -10,7 +10,7 @@ from frames import HEADER, read_tlvs
 from harness import NAMESPACE, ROUTER
 
 MESSAGE, REGISTER, HEARTBEAT, DEREGISTER, QUERY, QUERY_REPLY, ACK, ERROR = 1, *range(16, 23)
-UNKNOWN_AGENT, UNKNOWN_CAPABILITY, NO_PROVIDER, UNAUTHORISED = 1, 2, 3, 7
+UNKNOWN_AGENT, UNKNOWN_CAPABILITY, NO_PROVIDER, UNAUTHORISED, TOO_LARGE = 1, 2, 3, 7, 11
 WANT_ERROR, EXTENDED, UNREACHABLE, UNSETTLED, ATTEMPT = 1, 256, 512, 1024, 0x7000
 RUNNING, DRAINING, STOPPED = 1, 2, 3
 SETTLE_SECONDS = 2.5
@@ -30,6 +30,7 @@ class Cluster:
         self.up = [True] * routers
         self.crashed_at = [0.0] * routers
         self.sessions = {}
+        self.datagram_bytes = 1_472
         self.version = 0  # of the providers
         self.unsettled_until = 0.0
         self.processes = []
@@ -99,7 +100,9 @@ class Cluster:
     def _forward(self, sender, header, datagram):
         addressing, destination, conversation = header[4], header[10], header[12]
         code, flags = 0, self._flags()
-        if addressing & 15:
+        if len(datagram) > self.datagram_bytes:
+            code, flags = TOO_LARGE, EXTENDED
+        elif addressing & 15:
             known = [each for each in self.sessions.values() if destination in each.offers]
             salt = conversation, self.version if addressing >> 4 else 0
             target = max(filter(self._available, known), default=None, key=lambda each: zlib.crc32(

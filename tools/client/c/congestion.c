@@ -8,6 +8,7 @@ enum {
 
 static const uint64_t kFirstTimeout = 100 * MS; /* while no round trip is known */
 static const double kReportSlack = 10 * MS; /* a report may wait 5 ms, and its timer may be late */
+static const double kBasicWait = 50 * MS;   /* for the answer of an agent that reports nothing */
 static const double kQueueMin = 1 * MS;
 static const double kDecrease = 0.7;      /* as in CUBIC (RFC 9438) */
 static const double kIncrease = 0.5;      /* frames in a round trip; as Reno (RFC 9438, 4.3) */
@@ -37,11 +38,13 @@ uint64_t trip_timeout(const struct round_trip* trip, uint64_t to_router) {
     if (trip->smoothed <= 0) {
         return latest(kFirstTimeout, 3 * to_router);
     }
-    return (uint64_t)larger(TIMEOUT_MIN, trip->smoothed + 4 * trip->variation + kReportSlack);
+    return (uint64_t)larger(trip->basic ? kBasicWait : TIMEOUT_MIN,
+                            trip->smoothed + 4 * trip->variation + kReportSlack);
 }
 
 uint64_t trip_loss_delay(const struct round_trip* trip) {
-    return (uint64_t)(1.125 * larger(trip->smoothed, trip->latest) + kReportSlack);
+    return (uint64_t)(1.125 * larger(trip->smoothed, trip->latest) +
+                      (trip->basic ? kBasicWait : kReportSlack));
 }
 
 void window_arrived(struct window* window,

@@ -14,6 +14,7 @@ struct round_trip {
     double recent; /* the least of the last samples */
     double block;
     unsigned count;
+    bool basic;  /* the last answer was */
     bool queued; /* frames wait in a queue on the way */
 };
 

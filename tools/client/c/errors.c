@@ -103,7 +103,8 @@ static void absent(ph_core* core,
 static void too_large(ph_core* core, struct delivery* delivery, uint64_t now) {
     struct deliveries* const all = &core->deliveries;
     all->datagram_bytes = (unsigned)earlier(all->datagram_bytes, DATAGRAM_SMALL);
-    if (fragment_bytes_of(core, delivery) != delivery->fragment_bytes) {
+    if (delivery->fragment_bytes == 0 ||
+        delivery->fragment_bytes > fragment_bytes_of(core, delivery)) {
         resend(core, delivery, true);
         divide(core, delivery, now);
     } else if (now > delivery->divided_at + kStale) {

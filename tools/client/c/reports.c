@@ -133,6 +133,7 @@ static void taken(ph_core* core, struct delivery* delivery, const struct report*
 void reports_answered(
     ph_core* core, struct delivery* request, struct path* peer, ph_message* answer, uint64_t now) {
     if (request->state != WAITING) {
+        request->path->trip.basic = peer->basic;
         heard(core, request, now);
         fragments_arrived(core, request, NULL, 1, NEVER, now);
         if (request->sequence != NULL || answer == NULL) {

@@ -174,7 +174,7 @@ static ph_error send_message(ph_core* core,
     if (conversation == 0) {
         conversation = to->addressing == TO_AGENT ? core->own : random_id(core);
     }
-    if (acknowledge || bytes > room) {
+    if (acknowledge || bytes > room || is_for_offer(to)) {
         struct delivery* const delivery = delivery_new(FOR_PROGRAM, to, data, bytes, NULL);
         if (delivery == NULL) {
             return PH_NO_MEMORY;

@@ -66,9 +66,19 @@ void undivide(struct delivery* delivery) {
     list_clear(&delivery->lost);
 }
 
+static unsigned rounded_up(size_t bytes, size_t each) {
+    return (unsigned)((bytes + each - 1) / each);
+}
+
+/* Only by the count can a receiver tell that fragments of another size came before. */
 bool divide(ph_core* core, struct delivery* delivery, uint64_t now) {
-    const unsigned bytes = fragment_bytes_of(core, delivery);
-    const unsigned count = (unsigned)((delivery->payload_bytes + bytes - 1) / bytes);
+    const size_t size = delivery->payload_bytes, before = delivery->fragment_bytes;
+    unsigned bytes =
+        (unsigned)earlier(fragment_bytes_of(core, delivery), before != 0 ? before : NEVER);
+    if (bytes < before && bytes < size && rounded_up(size, before) == rounded_up(size, bytes)) {
+        bytes = rounded_up(size, rounded_up(size, bytes) + 1);
+    }
+    const unsigned count = rounded_up(size, bytes);
     struct fragment* const fragments =
         count > 1 ? calloc(1, count * sizeof *fragments + count / 8 + 1) : NULL;
     if (count > 1 && fragments == NULL) {

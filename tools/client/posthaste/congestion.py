@@ -6,6 +6,7 @@ import math
 
 FIRST_TIMEOUT = 0.1  # seconds, while no round trip is known
 TIMEOUT_MIN = 0.02  # a busy receiver is often this late
+BASIC_WAIT = 0.05  # an agent that reports nothing has so long for its answer
 REPORT_SLACK = 0.01  # a report may wait 5 ms, and its timer may be late
 SAMPLES = 4  # the least of so many tells a queue from a late thread
 QUEUE_MIN = 0.001  # seconds
@@ -21,13 +22,15 @@ LOSS_WEIGHT = 8  # FAST_INCREASE is used up at a loss of 2.5 %
 class RoundTrip:
     """The estimates of RFC 9002, section 5, and whether frames wait in a queue on the way."""
 
-    __slots__ = ("latest", "least", "smoothed", "variation", "recent", "queued", "_block", "_count")
+    __slots__ = ("latest", "least", "smoothed", "variation", "recent", "queued", "basic", "_block",
+                 "_count")
 
     def __init__(self) -> None:
         self.latest = self.smoothed = self.variation = 0.0  # 0: not measured yet
         self.least = self._block = math.inf
         self.recent = 0.0  # the least of the last SAMPLES
         self.queued = False
+        self.basic = False  # the last answer was
         self._count = 0
 
     def sample(self, seconds: float, delay: float) -> None:
@@ -52,11 +55,13 @@ class RoundTrip:
         """Seconds without a report until a frame is repeated (RFC 9002, 6.2.1)."""
         if not self.smoothed:
             return max(FIRST_TIMEOUT, 3 * to_router)
-        return max(TIMEOUT_MIN, self.smoothed + 4 * self.variation + REPORT_SLACK)
+        return max(BASIC_WAIT if self.basic else TIMEOUT_MIN,
+                   self.smoothed + 4 * self.variation + REPORT_SLACK)
 
     def loss_delay(self) -> float:
         """The age at which a frame is lost if a later one has arrived (RFC 9002, 6.1.2)."""
-        return 1.125 * max(self.smoothed, self.latest) + REPORT_SLACK
+        slack = BASIC_WAIT if self.basic else REPORT_SLACK
+        return 1.125 * max(self.smoothed, self.latest) + slack
 
 
 class Window:

@@ -95,7 +95,8 @@ class Reports:
 
     def answered(self, request: Delivery, peer: Path, result: object, now: float) -> None:
         """An answer tells as much as a report."""
-        if request.state != WAITING:
+        if request.state != WAITING and request.path is not None:
+            request.path.trip.basic = peer.basic
             self._heard(request, now)
             if request.flying:
                 self.transmitter.arrived(request, ALL, 1, None, now)
@@ -301,7 +302,7 @@ class Errors:
     def _too_large(self, delivery: Delivery, reason: str, now: float) -> None:
         transmitter = self.transmitter
         transmitter.datagram_bytes = min(transmitter.datagram_bytes, DATAGRAM_SMALL)
-        if transmitter.fragment_bytes(delivery) != delivery.fragment_bytes:
+        if not 0 < delivery.fragment_bytes <= transmitter.fragment_bytes(delivery):
             transmitter.resend(delivery)
             transmitter.divide(delivery, now)
         elif now - delivery.divided_at > STALE_SECONDS:

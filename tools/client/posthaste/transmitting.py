@@ -71,8 +71,13 @@ class Transmitter:
         return self.datagram_bytes - HEADER_BYTES - TAG_ROOM - padded(longest)
 
     def divide(self, delivery: Delivery, now: float) -> None:
-        delivery.fragment_bytes = self.fragment_bytes(delivery)
-        delivery.count = max(1, -(-len(delivery.payload) // delivery.fragment_bytes))
+        """Only by the count can a receiver tell that fragments of another size came before."""
+        size, before = len(delivery.payload), delivery.fragment_bytes
+        each = min(self.fragment_bytes(delivery), before or self.datagram_bytes)
+        if each < before and (count := -(-size // before)) == -(-size // each) > 1:
+            each = -(-size // (count + 1))
+        delivery.fragment_bytes = each
+        delivery.count = max(1, -(-size // each))
         delivery.divided_at = now
         delivery.sent = delivery.arrived = 0
         delivery.lost = []
