@@ -196,6 +196,19 @@ def test_the_command_serves_asks_sends_and_listens(hosts):
     assert hosts.router.agents() == {}
 
 
+MANY_FILES = """
+import os, posthaste_client, resource, sys
+resource.setrlimit(resource.RLIMIT_NOFILE, (2048, 2048))
+files = [open(os.devnull) for _ in range(1100)]
+with posthaste_client.Agent(router=sys.argv[1]) as agent:
+    print(agent.register() > 0)
+"""
+
+
+def test_the_single_file_client_works_beside_many_open_files(hosts):
+    assert hosts.run("a", sys.executable, "-c", MANY_FILES, "ROUTER") == "True\n"
+
+
 def test_pip_installs_the_package_without_a_registry(tmp_path):
     subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-index", "--target",
                     tmp_path, CLIENT], check=True)

@@ -19,7 +19,7 @@ import collections
 import dataclasses
 import json
 import os
-import select
+import selectors
 import signal
 import socket
 import struct
@@ -27,6 +27,7 @@ import sys
 import time
 import uuid
 from collections.abc import Callable
+from typing import Any
 
 MAGIC = 0x5048
 VERSION = 1
@@ -71,8 +72,9 @@ class Malformed(ValueError):
 class Refused(Exception):
     """The router answered a request with an error."""
 
-    def __init__(self, code, detail=""):
+    def __init__(self, code, detail="", *, flags=0):
         super().__init__(error_name(code) + (f": {detail}" if detail else ""))
+        self.flags = flags  # of the error's frame
         self.code = code
         self.name = error_name(code)
         self.detail = detail
@@ -233,6 +235,14 @@ class Message:
         return json.dumps(fields)
 
 
+def wait_for(sockets: list[Any], events: int, timeout: float | None) -> list[int]:
+    """The descriptors that are ready. select() would take none above 1 023."""
+    with getattr(selectors, "PollSelector", selectors.SelectSelector)() as selector:
+        for each in sockets:
+            selector.register(each, events)
+        return [key.fd for key, _ in selector.select(timeout and min(timeout, 2e6))]
+
+
 class Agent:
     """An agent and its socket. A message nobody waits for is kept until receive() takes it."""
 
@@ -246,6 +256,7 @@ class Agent:
         sock.setblocking(False)
         self.socket = sock
         self.lease_ms = 0
+        self.request_flags = 0  # with EXTENDED, errors have flags too
         self.malformed = 0  # datagrams that were no Posthaste message
         self._conversation = int.from_bytes(os.urandom(7), "big")
         self._message = 0
@@ -321,7 +332,7 @@ class Agent:
     def request(self, kind, payload, timeout=2.0, tries=3):
         """Sends a control message until it is answered: the ack, or Refused, or TimeoutError."""
         request = Message(ROUTER_ID, self.id, payload, kind, conversation=self._conversation,
-                          message=self._next())
+                          message=self._next(), flags=self.request_flags)
         try:
             for _ in range(tries):
                 self.send_datagram(request.encode())
@@ -329,7 +340,7 @@ class Agent:
                 if answer is None:
                     continue
                 if answer.type == ERROR:
-                    raise Refused(*answer.error)
+                    raise Refused(*answer.error, flags=answer.flags)
                 return answer
         finally:
             self._requested.append((request.conversation, request.message))
@@ -370,7 +381,7 @@ class Agent:
                 self.socket.sendto(data, self.router)
                 return
             except BlockingIOError:
-                select.select([], [self.socket], [])
+                wait_for([self.socket], selectors.EVENT_WRITE, None)
 
     def receive(self, timeout=None):
         """The next message in order of arrival; None after `timeout` seconds without one."""
@@ -381,12 +392,12 @@ class Agent:
     def _next_message(self, deadline):
         while True:
             left = None if deadline is None else max(0.0, deadline - time.monotonic())
-            if not select.select([self.socket], [], [], left)[0]:
+            if not wait_for([self.socket], selectors.EVENT_READ, left):
                 return None
             try:
                 data, origin = self.socket.recvfrom(65_535)
             except (BlockingIOError, ConnectionError):
-                continue  # checksum failed after select, or an ICMP error for an earlier frame
+                continue  # checksum failed after the wait, or an ICMP error for an earlier frame
             try:
                 message = Message.decode(data, origin)
             except Malformed:
@@ -404,7 +415,8 @@ class Agent:
 
 # The command: an agent for shells and for people.
 
-# How the router's reason begins where another process has this agent's id by now.
+# Another process has this agent's id by now. Routers without EXTENDED begin their reason so.
+EXTENDED, ID_TAKEN = 256, 2048
 TAKEN_OVER = ("another host has registered", "registered at another router")
 NOT_NOW = ("rate-limited", "draining", "overloaded")  # refusals that end by themselves
 
@@ -416,12 +428,12 @@ def command_listen(agent: Agent, options: argparse.Namespace) -> int:
     signal.set_wakeup_fd(wake.fileno())
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: None)
+    agent.request_flags = EXTENDED
     register(agent, options)
     received, beat = 0, next_heartbeat(agent)
     while options.count == 0 or received < options.count:
         left = max(0.0, beat - time.monotonic()) if agent.lease_ms else None
-        ready = select.select([agent, stopped], [], [], left)[0]
-        if stopped in ready:
+        if stopped.fileno() in wait_for([agent, stopped], selectors.EVENT_READ, left):
             break
         if agent.lease_ms and time.monotonic() >= beat:
             try:
@@ -458,7 +470,8 @@ def renew(agent: Agent, options: argparse.Namespace) -> None:
     try:
         agent.heartbeat()
     except Refused as refusal:
-        if refusal.detail.startswith(TAKEN_OVER):
+        if refusal.flags & ID_TAKEN if refusal.flags & EXTENDED else \
+                refusal.detail.startswith(TAKEN_OVER):
             raise
         register(agent, options)
 
