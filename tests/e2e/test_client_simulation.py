@@ -2,6 +2,7 @@
 """The cores of both clients against each other, in virtual time. POSTHASTE_HISTORIES=1000 runs more
 histories, and POSTHASTE_FIRST_SEED others."""
 import itertools
+import math
 import os
 import pathlib
 import sys
@@ -14,6 +15,7 @@ sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance"),
                 str(pathlib.Path(__file__).resolve().parents[1] / "sim")]
 from clients.c_core import core_of  # noqa: E402
 from clients.calls import INBOX_BYTES, Call  # noqa: E402
+from clients.damage import run_damaged  # noqa: E402
 from clients.history import History  # noqa: E402
 from clients.processes import World  # noqa: E402
 from clients.python_core import PythonCore  # noqa: E402
@@ -82,6 +84,11 @@ def test_seeded_histories_keep_the_contract(cores, share):
         except AssertionError as error:
             raise AssertionError(f"seed {seed}: {error}") from error
     assert {"ok", "NoAnswer", "cancelled"} <= outcomes
+
+
+def test_damaged_frames_break_no_core(cores):
+    for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 3):
+        assert any(call.ended_at < math.inf for call in run_damaged(seed, cores))
 
 
 def test_a_seed_gives_the_same_history(cores):
@@ -274,7 +281,8 @@ def test_a_narrow_link_is_filled_and_drops_little(scenes, delay, queue):
             scene.ask("job", 200_000)
         scene.settle()
     link = scene.caller.up
-    assert scene.clock.now - scene.calls[0].started_at < (1.2 if queue > delay else 2) * 64 * 200_000 * 8 / 2e7
+    used = 64 * 200_000 * 8 / 2e7 / (scene.clock.now - scene.calls[0].started_at)
+    assert used > (0.85 if queue > delay else 0.5)
     assert link.dropped < 0.08 * link.datagrams
 
 

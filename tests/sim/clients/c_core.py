@@ -71,13 +71,14 @@ class CCore:
         self.held = set()  # addresses of messages
 
     def input(self, datagram, now, waited):
-        assert self.c.ph_core_input_late(self.core, datagram, len(datagram), micro(now - waited),
-                                         micro(now))
+        self.c.ph_core_input_late(self.core, datagram, len(datagram), micro(now - waited),
+                                  micro(now))
 
     def due(self, now):
         due = self.c.ph_core_due(self.core, micro(now))
-        if self.requests:  # so this is a caller, which gets no messages
-            assert self.receive(now) is None
+        if self.requests:  # so this is a caller, which waits for no messages
+            while (stray := self.receive(now)) is not None:
+                self.release(stray.handle)
         if self.messages and not self.c.ph_core_unreported(self.core):
             # The library tells only whether all have arrived.
             failed = self.c.ph_core_failure(self.core)
@@ -95,7 +96,8 @@ class CCore:
     def _read(self, message):
         header, headers = Header(), {}
         while self.c.ph_next_header(message, byref(header)):
-            headers[header.name.decode()] = header.value.decode()
+            name, value = (text.decode(errors="replace") for text in (header.name, header.value))
+            headers[name] = value
         return ctypes.string_at(message[0].data, message[0].bytes), headers
 
     def _end(self, call, error, answer):
@@ -103,7 +105,7 @@ class CCore:
         if error == OK:
             call.answer(*self._read(answer))
         else:
-            call.fail(ERRORS[error], None if self.c.ph_may_have_arrived(error) else False)
+            call.fail(ERRORS.get(error, str(error)), None if self.c.ph_may_have_arrived(error) else False)
         self.c.ph_free(answer)
 
     def receive(self, now):

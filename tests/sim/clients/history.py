@@ -13,8 +13,8 @@ JOB = "job"
 
 
 class History:
-    def __init__(self, seed, cores):
-        self.world = world = World(seed, cores)
+    def __init__(self, seed, cores, process=None):
+        self.world = world = World(seed, cores, process)
         self.clock, self.random = world.clock, world.clock.random
         self.languages = sorted(cores)
         self.callers = [self._start() for _ in range(2)]

@@ -12,7 +12,8 @@ LOOK_SECONDS = 0.005  # a program that waits for room or for a part looks again
 class World:
     """`cores`: classes by the name of their language."""
 
-    def __init__(self, seed, cores):
+    def __init__(self, seed, cores, process=None):
+        self.process = process or Process
         self.clock = Clock(seed)
         self.cluster = Cluster(self.clock)
         self.cores = cores
@@ -21,7 +22,7 @@ class World:
 
     def start(self, language, offers=(), like=None, **link):
         """A new agent; or the next process with the id of another one."""
-        self.processes.append(Process(self, self.cores[language], [*offers], like, link))
+        self.processes.append(self.process(self, self.cores[language], [*offers], like, link))
         return self.processes[-1]
 
     def settle(self, seconds=40.0):
@@ -102,13 +103,16 @@ class Process:
             return
         datagrams, self.socket = self.socket, []
         for datagram, came_at in datagrams:
-            self.core.input(datagram, now, now - came_at)
+            self._input(datagram, now - came_at)
         while now >= self.reads_at and (message := self.core.receive(now)) is not None:
             self.reads_at = now + self.read_pause
             self._handle(message)
         if self.reads_at > now:
             self._wake(self.reads_at)
         self._settle()
+
+    def _input(self, datagram, waited):
+        self.core.input(datagram, self.clock.now, waited)
 
     def _settle(self):
         due = self.core.due(self.clock.now)

@@ -8,7 +8,7 @@ import posthaste
 from posthaste.base import destination
 from posthaste.core import Core
 from posthaste.delivery import REPEATS, ignore
-from posthaste.frame import DRAINING, FAILURE, INFORM, OVERLOADED, REQUEST
+from posthaste.frame import DRAINING, INFORM, OVERLOADED, REQUEST
 from posthaste.headers import encode_headers
 from posthaste.streams import Parts
 
@@ -74,7 +74,6 @@ class PythonCore:
             if isinstance(answer, posthaste.PosthasteError):
                 call.fail(type(answer).__name__, answer.delivered)
             else:
-                assert answer.frame.performative != FAILURE
                 call.answer(answer.data, answer.headers or {})
 
         call.stream = Parts(lambda: None) if call.parts else None

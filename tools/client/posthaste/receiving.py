@@ -143,7 +143,7 @@ class Arrivals:
 
     def _admit(self, frame: Frame, tlvs: dict[int, bytes], early: bool, now: float) -> bool:
         """Whether a new message is taken. If not, the sender is told why."""
-        if frame.flags & REPEATED or \
+        if frame.flags & REPEATED or frame.flags & EXTENDED and \
                 frame.destination != self.agent and frame.key + FENCE in self.seen:
             self.seen.add(frame.key + FENCE)
             offered_ms = min(NUMBERS - 1, int(self.program.offered_seconds(now) * 1_000))

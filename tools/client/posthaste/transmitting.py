@@ -134,6 +134,10 @@ class Transmitter:
         return flags if path.basic else flags | attempt << ATTEMPT_SHIFT
 
     def _fly(self, delivery: Delivery, path: Path, index: int, now: float) -> None:
+        if index in delivery.flying:
+            before = delivery.flying[index]
+            before.delivery = None
+            before.path.flying -= 1
         sent = delivery.flying[index] = Sent(delivery, path, index, now, index < delivery.sent)
         self._send(delivery, path, index, now)
         path.flight.append(sent)
@@ -329,9 +333,6 @@ class Transmitter:
                 self.lose(sent, now)
             elif not probed:
                 probed = True
-                if (first := delivery.flying.pop(0, None)) is not None:
-                    first.delivery = None
-                    first.path.flying -= 1
                 self._fly(delivery, path, 0, now)
         wait = self._timeout_at(path) - path.sent_at
         path.sent_at = now - wait + jitter(wait, self.random)
