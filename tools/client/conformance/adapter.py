@@ -1,12 +1,85 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The adapter of the Python client; suite.py says what it does."""
+import contextlib
 import os
 import pathlib
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import posthaste  # noqa: E402
+
+posts: list[posthaste.blocking.Outcome] = []
+
+
+def show(*words: object) -> None:
+    print(*words, flush=True)
+
+
+def call(agent: posthaste.blocking.Agent, to: str, size: str, ms: str, conversation: str,
+         how: str) -> None:
+    answer = agent.request(to, bytes(int(size)), timeout=int(ms) / 1000,
+                           conversation=int(conversation) or None,
+                           strategy="weighted" if how == "weighted" else "sticky",
+                           headers={"key": "value"} if how == "headers" else None,
+                           repeat=how if how in ("never", "if-silent") else "if-gone")
+    show("answer", answer.data.decode(), answer.headers.get("key", ""))
+
+
+def stream(agent: posthaste.blocking.Agent, to: str, limit: str) -> None:
+    with contextlib.closing(agent.stream(to)) as parts:
+        for count, part in enumerate(parts, 1):
+            show("part", part.data.decode())
+            if count == 1:
+                agent.receive()
+            if count == int(limit):
+                break
+        else:
+            show("complete")
+            return
+    show("closed")
+
+
+def obey_extended(agent: posthaste.blocking.Agent, word: str, rest: list[str]) -> None:
+    if word == "note":
+        show("note", rest[0])
+    elif word == "call":
+        call(agent, *rest)
+    elif word == "stream":
+        stream(agent, *rest)
+    elif word == "post":
+        posts.append(agent.post(rest[0], bytes(int(rest[1])), conversation=int(rest[2]) or None))
+        show("posted")
+    elif word == "flush":
+        while posts:
+            posts.pop(0).result()
+        show("delivered")
+    elif word == "once":
+        agent.send(rest[0], b"once")
+    elif word == "offer":
+        agent.serve(rest[0], lambda message: message.data)
+        show("changed")
+    elif word == "withdraw":
+        agent.withdraw(rest[0])
+        show("changed")
+
+
+def work(agent: posthaste.blocking.Agent, request: posthaste.Message) -> None:
+    word, *rest = request.data.decode().split() or [""]
+    show("begun", word)
+    if word == "fail":
+        request.fail("as ordered")
+    elif word == "parts":
+        count = 0
+        while count < int(rest[0]) and agent.reply_part(request, bytes(int(rest[1]))):
+            count += 1
+        show("parts", count)
+        request.reply(b"")
+    else:
+        if word == "keep":
+            agent.wait(lambda: request.cancelled)
+            show("given up")
+        request.reply(request.data, request.headers)
 
 
 def obey(agent: posthaste.blocking.Agent, order: posthaste.Message) -> bool:
@@ -23,6 +96,13 @@ def obey(agent: posthaste.blocking.Agent, order: posthaste.Message) -> bool:
         for future in posted:
             future.result()
         agent.send(order.source, b"sent", acknowledge=True)
+    else:
+        try:
+            obey_extended(agent, word, rest)
+        except posthaste.Failed as error:
+            show("failed", error)
+        except posthaste.PosthasteError as error:
+            show("not delivered" if error.delivered is False else "not known")
     return word != "end"
 
 
@@ -32,11 +112,17 @@ def main() -> None:
                                      secret_file=os.environ.get("SECRET_FILE"))
     agent.serve("conformance/echo", lambda message: message.data)
     with agent:
-        for message in agent:
-            if message.capability:
-                message.reply(message.data)
-            elif not obey(agent, message):
-                break
+        try:
+            for message in agent:
+                if message.capability == "conformance/echo":
+                    message.reply(message.data)
+                elif message.capability:
+                    work(agent, message)
+                elif not obey(agent, message):
+                    break
+        except posthaste.Closed:
+            show("ended")
+            raise SystemExit(1) from None
 
 
 if __name__ == "__main__":

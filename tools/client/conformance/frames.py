@@ -24,11 +24,11 @@ class Frame(NamedTuple):
     data: bytes = b""
     datagram: bytes = b""  # from which it was decoded
 
-    def encode(self) -> bytes:
+    def encode(self, lifetime_ms: int = 0) -> bytes:
         tlvs = b"".join(bytes((kind, len(value))) + value for kind, value in self.tlvs)
         tlvs += bytes(-len(tlvs) % 16)
         return HEADER.pack(0x5048, 16 | 4 + len(tlvs) // 16, self.type, self.performative,
-                           self.addressing, 0x50, 7, self.flags, len(self.data), 0,
+                           self.addressing, 0x50, 7, self.flags, len(self.data), lifetime_ms,
                            self.destination, self.source, self.conversation, self.message
                            ) + tlvs + self.data
 
@@ -47,6 +47,11 @@ class Frame(NamedTuple):
     @property
     def ids(self) -> tuple[int, int]:
         return self.conversation, self.message
+
+    @property
+    def lifetime(self) -> int:
+        """In ms, of a frame that was decoded."""
+        return int.from_bytes(self.datagram[12:16], "big")
 
 
 def read_tlvs(data: bytes) -> Iterator[tuple[int, bytes]]:

@@ -29,7 +29,8 @@ PATIENCE = 5.0  # seconds for what must happen
 class Bench:
     """A client under test, its two routers and the agent that talks to it."""
 
-    def __init__(self, command: list[str]) -> None:
+    def __init__(self, command: list[str], stdout: int | None = None,
+                 environment: dict[str, str] | None = None) -> None:
         self.sockets = [socket.socket(socket.AF_INET, socket.SOCK_DGRAM) for _ in range(2)]
         self.sockets[0].bind(("127.0.0.1", 0))
         port = self.sockets[0].getsockname()[1]
@@ -42,8 +43,9 @@ class Bench:
         self.message = 1_000
         self.secret_file = tempfile.NamedTemporaryFile()
         self.change_secret()
-        self.process = subprocess.Popen([*command, "127.0.0.1,127.0.0.2", str(port)],
-                                        env={**os.environ, "SECRET_FILE": self.secret_file.name})
+        self.process = subprocess.Popen([*command, "127.0.0.1,127.0.0.2", str(port)], stdout=stdout,
+                                        env={**os.environ, **(environment or {}),
+                                             "SECRET_FILE": self.secret_file.name})
 
     def change_secret(self) -> None:
         self.secret = os.urandom(16).hex().encode()
@@ -52,6 +54,8 @@ class Bench:
     def close(self) -> None:
         self.process.kill()
         self.process.wait()
+        if self.process.stdout is not None:
+            self.process.stdout.close()
         self.secret_file.close()
         for each in self.sockets:
             each.close()

@@ -18,29 +18,65 @@ answers. It answers each request to this capability with the same data. All othe
 The scenarios named "identity ..." check routing/identity-protocol.md, and need the command openssl.
 For them the adapter has a key, the id of that key, and the secret in the file that the environment
 variable SECRET_FILE names. Check a client that has no key with --skip identity.
+
+The scenarios named "extended ..." check the rules for the flag extended. Check a basic client with
+--skip extended. They need the orders below, whose results the adapter prints as lines on standard
+output. An ERROR is "not delivered" or "not known". TO is an id or a capability. CONVERSATION is a
+number, or 0 for none.
+
+    note WORD            prints "note WORD"
+    call TO BYTES MS CONVERSATION HOW
+                         sends a request with this timeout; prints "answer DATA", followed by the
+                         answer's header "key" if it has one, or "failed TEXT" or an ERROR. HOW is
+                         if-gone, never or if-silent; or weighted, the strategy; or headers, which
+                         adds the header "key" with the value "value"
+    stream TO COUNT      asks for parts, and prints "part DATA" for each. After the first it waits
+                         for a message. Prints "complete" or an ERROR at the end; or cancels the
+                         request after COUNT parts and prints "closed"
+    post TO BYTES CONVERSATION
+                         begins to send an acknowledged message; prints "posted"
+    flush                waits for the posted messages; prints "delivered" or an ERROR
+    once TO              sends a message without acknowledgement
+    offer NAME           adds a capability or a pattern; prints "changed"
+    withdraw NAME        withdraws it; prints "changed"
+
+For a message to such an offer the adapter prints "begun" and the first word of the data. It answers
+with the same data and the same header "key", except for these:
+
+    fail                 answers with the failure "as ordered"
+    keep                 waits until the caller waits no longer; prints "given up", and answers
+    parts COUNT BYTES    answers in parts until the caller waits no longer; prints "parts" and how
+                         many the library has accepted
+
+The adapter prints "ended" when another process has taken its id.
 """
 from __future__ import annotations
 
 import argparse
+import functools
+import importlib
 import inspect
 import struct
 import sys
+import tempfile
 import time
+import traceback
 import uuid
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 
 from frames import PACKED, Frame, read_records, read_reports, read_tlvs
 from harness import (
     ACK, ACKNOWLEDGE, DEREGISTER, ECHO, FRAGMENT, HEARTBEAT, INFORM, MESSAGE, NAMESPACE, PATIENCE,
     PEER, REGISTER, REPORT, REQUEST, ROUTER, WANT_ERROR, Bench)
 from proofs import ROUTER_PUBLIC, check_proofs, check_tag, session_key
+from registry import EXTENDED_SCENARIOS, SCENARIOS, scenario
+from stage import Stage
 
-SCENARIOS: list[Callable[[Bench], None]] = []
+THREADS = 6  # for the extended scenarios, which mostly wait for the client's timers
 
-
-def scenario(check: Callable[[Bench], None]) -> Callable[[Bench], None]:
-    SCENARIOS.append(check)
-    return check
+for topic in ("sending", "errors", "providers", "calling", "answering", "receiving"):
+    importlib.import_module(f"extended_{topic}")
 
 
 def is_request(frame: Frame) -> bool:
@@ -429,11 +465,30 @@ def identity_cookie_with_a_bad_key_is_ignored(bench: Bench) -> None:
     assert cookie in bench.expect("a new request", lambda frame: frame != first).data
 
 
+def run_extended(command: list[str], cache: str, name: str) -> str:
+    """The reason of the failure; empty if the scenario passed."""
+    # Without a cache, an adapter in Python spends most of its time on compiling its modules.
+    stage = Stage(command, {"PYTHONPYCACHEPREFIX": cache, "PYTHONDONTWRITEBYTECODE": ""})
+    try:
+        stage.start()
+        EXTENDED_SCENARIOS[name](stage)
+        return ""
+    except (AssertionError, KeyError, ValueError, struct.error) as error:  # or a field is missing
+        places = [f"{place.name}:{place.lineno}"
+                  for place in traceback.extract_tb(error.__traceback__)[1:3]]
+        return f"{error} ({', '.join(places)})".lstrip()
+    finally:
+        stage.bench.close()
+
+
 def run(command: list[str], only: str = "", skip: str = "") -> dict[str, str]:
     """Runs the scenarios; the reason of each failure, empty where it passed, by name."""
+    def is_chosen(name: str) -> bool:
+        return only in name and not (skip and skip in name)
+
     results = {}
     for check in SCENARIOS:
-        if only in check.__name__ and not (skip and skip in check.__name__):
+        if is_chosen(check.__name__):
             bench = Bench(command)
             try:
                 check(bench)
@@ -443,6 +498,11 @@ def run(command: list[str], only: str = "", skip: str = "") -> dict[str, str]:
                     inspect.trace()[-1].lineno)
             finally:
                 bench.close()
+    names = [*filter(is_chosen, EXTENDED_SCENARIOS)]
+    with tempfile.TemporaryDirectory() as cache, ThreadPoolExecutor(THREADS) as pool:
+        run_one = functools.partial(run_extended, command, cache)
+        for batch in names[:1], names[1:]:  # the first one fills the cache
+            results.update(zip(batch, pool.map(run_one, batch)))
     return results
 
 

@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The lists of scenarios. A module adds its scenarios when it is imported."""
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from harness import Bench
+from stage import Stage
+
+SCENARIOS: list[Callable[[Bench], None]] = []
+EXTENDED_SCENARIOS: dict[str, Callable[[Stage], None]] = {}
+
+
+def scenario(check: Callable[[Bench], None]) -> Callable[[Bench], None]:
+    SCENARIOS.append(check)
+    return check
+
+
+def extended(check: Callable[[Stage], None]) -> Callable[[Stage], None]:
+    """Adds a scenario that a basic client need not pass. Its name gets the prefix "extended"."""
+    name = f"extended_{check.__name__}"
+    assert name not in EXTENDED_SCENARIOS, f"two scenarios are named {name}"
+    EXTENDED_SCENARIOS[name] = check
+    return check
