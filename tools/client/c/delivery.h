@@ -325,7 +325,7 @@ void watch_due(ph_core* core, struct path* peer, uint64_t now);
 /* A router's error tells if the agent is gone, and its report if it has restarted. */
 void ping(ph_core* core, struct path* peer, uint64_t now);
 
-/* --- reports.c and errors.c: what receivers and routers say --- */
+/* --- reports.c and router_errors.c: what receivers and routers say --- */
 void reports_frame(ph_core* core, const struct frame* frame, struct path* peer, uint64_t now);
 /* False: the frame is from a process that has been replaced. */
 bool is_current(ph_core* core, struct path* peer, uint32_t incarnation, uint64_t now);

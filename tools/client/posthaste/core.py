@@ -13,7 +13,6 @@ from .answering import Answers
 from .delivery import ENDED as DELIVERY_ENDED
 from .delivery import REPEAT_IF_GONE, REPEAT_NEVER, Delivery, Done, ignore
 from .errors import Closed, PosthasteError, TooLarge, with_delivery
-from .feedback import Errors, Reports
 from .frame import (
     ACKNOWLEDGE, CANCEL, EXTENDED, INFORM, MESSAGE_BYTES_MAX, NUMBERS, PACKED, PART, PROBE_PAYLOAD,
     READY, REPORT, REQUEST, TAG_ROOM, TOO_LARGE, UNAUTHORISED, Frame, Record, name_tlv, padded)
@@ -24,6 +23,8 @@ from .path import Path
 from .queries import Queries
 from .receiving import Arrival, Arrivals
 from .registration import ENDED, ROUTER, Changed, Registration
+from .reports import Reports
+from .router_errors import RouterErrors
 from .search import Searches
 from .sending import Deliveries
 from .streams import Parts
@@ -69,7 +70,7 @@ class Core:
                                      lambda delivery, now: searches.replace(delivery, now))
         searches = Searches(self.deliveries, self.queries)
         self.reports = Reports(self.deliveries, searches)
-        self.errors = Errors(self.deliveries, searches)
+        self.errors = RouterErrors(self.deliveries, searches)
         self.packs = Packs(agent, emit, self.deliveries)
         self.jobs = Jobs()
         self.answers = Answers(self.deliveries, self.jobs, incarnation)

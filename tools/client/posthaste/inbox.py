@@ -8,10 +8,10 @@ from posthaste_client import AGENT
 
 from .answering import Answers
 from .delivery import ENDED, WAITING, Delivery
-from .feedback import Reports
 from .frame import (
     ANSWERS, OVERLOADED, PART, PART_VALUE, PROBE, REQUEST, SUPERSEDED, TLV_PART, Frame, read_tlvs)
 from .receiving import Arrival
+from .reports import Reports
 from .streams import Parts
 
 ANSWERS_BYTES_MAX = 256 * 2**20  # on their way; then no requests are taken

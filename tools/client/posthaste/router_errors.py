@@ -1,0 +1,118 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""What the errors of routers mean for the messages on their way."""
+from __future__ import annotations
+
+from posthaste_client import AGENT
+
+from .delivery import CALLING, EARLY, IN_HAND, REPEAT_NEVER, RESTING, SENDING, WAITING, Delivery
+from .frame import (
+    ANSWERS, DATAGRAM_SMALL, EXTENDED, FINAL, NO_PROVIDER, OVERLOADED, PROBE, RATE_LIMITED,
+    TOO_LARGE, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED, Frame)
+from .path import Path
+from .registration import reason_of
+from .search import Searches
+from .sending import ABSENT, Deliveries
+from .timers import NEVER
+
+GRACE_SECONDS = 0.15  # for the news of a registration to reach all routers
+STALE_SECONDS = 0.2  # errors may come so late after the frames that they are about
+
+
+class RouterErrors:
+    def __init__(self, deliveries: Deliveries, searches: Searches) -> None:
+        self.deliveries = deliveries
+        self.transmitter = deliveries.transmitter
+        self.searches = searches
+
+    def frame(self, frame: Frame, now: float) -> None:
+        delivery = self.deliveries.open.get((frame.conversation, frame.message))
+        # An error does not name the destination, so it could be about any with these ids.
+        if delivery is None or delivery.same is not None or delivery.state in (WAITING, IN_HAND):
+            return
+        path, code = delivery.path, frame.performative
+        assert path is not None
+        if frame.attempt:
+            if not delivery.close_attempt(frame.attempt):
+                return
+        elif not delivery.resent and not delivery.close_attempt(0):
+            return  # with `resent` it may be about a later fragment
+        if frame.flags & FINAL or code not in (*TRANSIENT, *ABSENT, TOO_LARGE):
+            self.deliveries.fail(delivery, code, now, reason_of(frame))
+        elif code == TOO_LARGE:
+            self._too_large(delivery, reason_of(frame), now)
+        elif code in ABSENT:
+            self._absent(delivery, path, frame, now)
+        elif delivery.state not in (RESTING, CALLING, EARLY):
+            if code in (OVERLOADED, RATE_LIMITED):
+                path.window.lost(delivery.first_number, path.next_number, path.trip)
+            delivery.code = code
+            self.transmitter.rest(delivery, now)
+
+    def _too_large(self, delivery: Delivery, reason: str, now: float) -> None:
+        transmitter = self.transmitter
+        transmitter.datagram_bytes = min(transmitter.datagram_bytes, DATAGRAM_SMALL)
+        if not 0 < delivery.fragment_bytes <= transmitter.fragment_bytes(delivery):
+            transmitter.resend(delivery)
+            transmitter.divide(delivery, now)
+        elif now - delivery.divided_at > STALE_SECONDS:
+            self.deliveries.fail(delivery, TOO_LARGE, now, reason)
+        elif delivery.state != RESTING:
+            transmitter.rest(delivery, now)
+
+    def _absent(self, delivery: Delivery, path: Path, frame: Frame, now: float) -> None:
+        """The router does not find the destination. One message tries again for all."""
+        code, extended = frame.performative, bool(frame.flags & EXTENDED)
+        if code == UNKNOWN_CAPABILITY and not delivery.holder and not delivery.named:
+            path.named = True
+            self.transmitter.resend(delivery)
+            return
+        if path.scout is None:
+            path.scout, path.denied_at, path.scout_wait = delivery, NEVER, 0.0
+        if path.scout is delivery:
+            delivery.wait = path.scout_wait
+            self.transmitter.rest(delivery, now, CALLING)
+            path.scout_wait = delivery.wait
+        elif delivery.state != EARLY:
+            self.transmitter.resend(delivery)
+        path.code, path.unreachable = code, bool(frame.flags & UNREACHABLE)
+        if frame.flags & (UNREACHABLE | UNSETTLED) or \
+                not extended and self.deliveries.registration.is_unsettled(now):
+            path.denied_at = NEVER
+            return
+        path.denied_at = min(path.denied_at, now)
+        stopped = code == NO_PROVIDER and bool(delivery.holder)
+        next_error_at = path.scout.again_at + self.deliveries.registration.round_trip
+        if stopped or not extended and delivery.count == 1 or \
+                path.scout is delivery and next_error_at > path.denied_at + GRACE_SECONDS:
+            self._verdict(path, code, extended or stopped, now)
+
+    def _verdict(self, path: Path, code: int, sure: bool, now: float) -> None:
+        """The destination does not exist. Not `sure`: the router says the same of one that it
+        cannot reach."""
+        failed, moved = [], []
+        path.gone = sure
+        young = now - self.transmitter.timeout(path)
+        for delivery in [*path.deliveries]:
+            uncertain = delivery.may_have_arrived() and not delivery.flags & PROBE
+            chosen = delivery.holder and delivery.addressing != AGENT
+            if not chosen and delivery.state == SENDING and delivery.open and \
+                    delivery.first_at > young:
+                continue  # its own error will tell that it was not delivered
+            if not delivery.holder and uncertain:
+                if delivery.search is None and delivery.repeat != REPEAT_NEVER:
+                    self.searches.start(delivery, b"", 0.0, now)
+            elif not sure and delivery.holder and not delivery.asks and (
+                    uncertain or delivery.performative in ANSWERS and not self.deliveries.closing):
+                continue
+            elif chosen:
+                moved.append(delivery)
+            else:
+                failed.append(delivery)
+        if not sure:  # a sequence moves as a whole
+            moved = [each for each in moved if each.sequence is None or
+                     not any(other.may_have_arrived() for other in each.sequence.open)]
+        sequences = {each.sequence: None for each in failed if each.sequence is not None}
+        waiting = [each for sequence in sequences for each in sequence.waiting]
+        self.deliveries.redirect(moved, path, code, now)
+        for delivery in reversed(failed + waiting):
+            self.deliveries.fail(delivery, code, now)
