@@ -37,7 +37,8 @@ class World:
     def send(self, data: bytes, timeout: float = 30.0) -> Core:
         """An acknowledged message of a new agent."""
         sender = self.add(len(self.cores).to_bytes(16, "little"))
-        sender.send(Destination(RECEIVER), data, self.now, done=self.results.append, timeout=timeout)
+        sender.send(Destination(RECEIVER), data, self.now, done=self.results.append,
+                    timeout=timeout)
         return sender
 
     def step(self, seconds: float = STEP) -> None:

@@ -105,7 +105,8 @@ class CCore:
         if error == OK:
             call.answer(*self._read(answer))
         else:
-            call.fail(ERRORS.get(error, str(error)), None if self.c.ph_may_have_arrived(error) else False)
+            delivered = None if self.c.ph_may_have_arrived(error) else False
+            call.fail(ERRORS.get(error, str(error)), delivered)
         self.c.ph_free(answer)
 
     def receive(self, now):

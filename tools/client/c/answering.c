@@ -168,22 +168,34 @@ void answer_ended(ph_core* core, const struct delivery* answer, ph_error error, 
         core->deliveries.has_room |= is_full(job);
         --job->parts;
         job->part_bytes -= answer->bytes;
-        if (error == PH_OK || core->ended || job->abandoned) {
-            return;
+        if (error != PH_OK && !core->ended) { /* the rest must not arrive without it */
+            job_abandon(core, job, now);
         }
-        /* The rest must not arrive without it. */
-        job->abandoned = true;
-        job_cancel(core, job);
-        for (int open = 0; open < 2; ++open) {
-            const struct link* const list =
-                open != 0 ? &job->sequence->open : &job->sequence->waiting;
-            while (!list_is_empty(list)) {
-                delivery_finish(core,
-                                OWNER(list->previous, struct delivery, in_sequence),
-                                PH_CLOSED,
-                                NULL,
-                                now);
-            }
-        }
+    }
+}
+
+static void end_all(ph_core* core, const struct link* list, uint64_t now) {
+    while (!list_is_empty(list)) {
+        delivery_finish(
+            core, OWNER(list->previous, struct delivery, in_sequence), PH_CLOSED, NULL, now);
+    }
+}
+
+void job_abandon(ph_core* core, struct job* job, uint64_t now) {
+    if (job == NULL || job->abandoned) {
+        return;
+    }
+    job->abandoned = true;
+    job_cancel(core, job);
+    if (job->sequence != NULL) {
+        end_all(core, &job->sequence->waiting, now);
+        end_all(core, &job->sequence->open, now);
+    }
+    struct delivery* answer = NULL;
+    while ((answer = delivery_find(core, job->conversation, job->number, answer)) != NULL &&
+           answer->job != job) {
+    }
+    if (answer != NULL) {
+        delivery_finish(core, answer, PH_CLOSED, NULL, now);
     }
 }

@@ -89,7 +89,7 @@ struct job {
     bool extended, takes_parts; /* its caller */
     struct sequence* sequence;  /* of its parts */
     size_t parts, part_bytes;   /* on their way */
-    bool abandoned;             /* one of them has failed */
+    bool abandoned;             /* nothing more is sent for it */
     uint8_t* collected;         /* the parts for a caller that takes one answer */
     size_t collected_bytes, collected_size;
 };
@@ -192,4 +192,6 @@ static inline bool is_wanted(const struct job* job, uint64_t now) {
 }
 
 /* --- answering.c --- */
+/* Cancels the job, which may be NULL, and ends what is on its way for it. */
+void job_abandon(ph_core* core, struct job* job, uint64_t now);
 void answer_ended(ph_core* core, const struct delivery* answer, ph_error error, uint64_t now);

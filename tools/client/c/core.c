@@ -320,7 +320,7 @@ const char* ph_error_text(ph_error error) {
         "interrupted by a signal",
         "the agent belongs to the parent process; open one after fork",
         "the destination has ended or restarted; the message may have arrived",
-        "the router of the destination cannot be reached",
+        "not delivered before the timeout",
         "the provider's client is too old for this",
         "the caller waits no longer",
         "nothing has come yet"};

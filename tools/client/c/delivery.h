@@ -20,7 +20,7 @@ enum role {
 enum progress {
     WAITING, /* for its turn in the sequence, or for the answer to a probe */
     SENDING, /* has frames to send, or on their way */
-    RESTING, /* was refused for now; its timer puts it back into the window */
+    RESTING, /* was refused; its timer puts it back into the window */
     CALLING, /* its timer repeats the first frame, outside the window */
     EARLY,   /* is complete at the receiver, and waits there for its turn */
     IN_HAND, /* a request that its provider has taken */
@@ -53,6 +53,7 @@ struct delivery {
     uint64_t deadline;
     uint64_t patience;   /* each report moves the deadline so far ahead */
     bool careful;        /* is sent only when its receiver is known */
+    bool has_context;    /* its caller expects PH_NOT_DELIVERED at a timeout */
     unsigned records;    /* messages in it, if it is packed */
     struct path* origin; /* of `to` */
     struct job* job;     /* of an answer or a part */
@@ -222,6 +223,15 @@ struct sequence* sequence_get(ph_core* core, const ph_address* to, uint64_t conv
 void paths_tidy(ph_core* core);
 void paths_close(ph_core* core);
 
+/* --- framing.c --- */
+unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery);
+/* Makes it one frame again, that was never sent. */
+void undivide(struct delivery* delivery);
+/* False: no memory. */
+bool divide(ph_core* core, struct delivery* delivery, uint64_t now);
+/* Without memory the frame is lost, and sent again later. */
+void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now);
+
 /* --- transmitting.c --- */
 /* The fragments that a report names: those before `received`, and those of the bits. */
 struct received {
@@ -231,11 +241,6 @@ struct received {
 };
 
 bool is_received(const struct received* has, unsigned index);
-unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery);
-/* Makes it one frame again, that was never sent. */
-void undivide(struct delivery* delivery);
-/* False: no memory. */
-bool divide(ph_core* core, struct delivery* delivery, uint64_t now);
 void stir(ph_core* core, struct path* path);
 /* The delivery has something to send. */
 void enqueue(ph_core* core, struct delivery* delivery, bool first);

@@ -51,7 +51,9 @@ ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
         const struct delivery* const request = stream_for(core, arrival);
         return request != NULL ? stream_refusal(request->stream, frame) : SUPERSEDED;
     }
-    if (core->closing) {
+    if (core->closing || (arrival->message == NULL &&
+                          (frame->flags & (EXTENDED | ACKNOWLEDGE)) == (EXTENDED | ACKNOWLEDGE) &&
+                          offers_withdrawn(&core->offers, &frame->to))) {
         return DRAINING;
     }
     if (arrival->message == NULL && (arrival->name = offers_name_of(core, frame)) == NULL) {

@@ -61,6 +61,8 @@ void offers_settled(ph_core* core, ph_error error);
 /* The name of the capability that a frame is for; empty if there is none. NULL: only a pattern can
  * cover it, and the sender must say the name; or it names one that the agent does not offer. */
 const char* offers_name_of(ph_core* core, const struct frame* frame);
+/* Whether the router has acknowledged that this capability was withdrawn by the last change. */
+bool offers_withdrawn(const struct offers* offers, const ph_id* id);
 ph_id offers_id_of(const ph_core* core, const char* name);
 
 /* --- query.c --- */

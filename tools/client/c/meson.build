@@ -19,6 +19,7 @@ client_sources = files(
   'core.c',
   'credentials.c',
   'frame.c',
+  'framing.c',
   'headers.c',
   'identity.c',
   'inbox.c',

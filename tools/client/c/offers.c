@@ -198,6 +198,11 @@ static const char* offered_name(const struct offer_list* list, const ph_id* id) 
     return NULL;
 }
 
+bool offers_withdrawn(const struct offers* offers, const ph_id* id) {
+    return !offers->changing && offered_name(&offers->accepted, id) != NULL &&
+           offered_name(&offers->wanted, id) == NULL && offers->asked == NULL;
+}
+
 /* The name that a frame to the agent's id has, if the agent offers it. */
 static const char* name_said(struct offers* offers, const struct frame* frame) {
     size_t length = 0;

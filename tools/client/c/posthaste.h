@@ -50,10 +50,10 @@ typedef enum ph_error {
     PH_INTERRUPTED = 108, /* by a signal; a request may have arrived */
     PH_FORKED = 109,      /* the agent was opened before fork(), by the parent */
     PH_GONE = 110,        /* the destination has ended or restarted; the message may have arrived */
-    PH_UNREACHABLE = 111, /* the destination's router could not be reached until the timeout */
-    PH_UNSUPPORTED = 112, /* the provider's client is too old for ph_to_provider() */
-    PH_CANCELLED = 113,   /* the caller waits no longer for the answer */
-    PH_PENDING = 114      /* the next part of an answer has not come yet */
+    PH_NOT_DELIVERED = 111, /* the timeout has passed, and no program has got the message */
+    PH_UNSUPPORTED = 112,   /* the provider's client is too old for ph_to_provider() */
+    PH_CANCELLED = 113,     /* the caller waits no longer for the answer */
+    PH_PENDING = 114        /* the next part of an answer has not come yet */
 } ph_error;
 
 /* False: no program has got the message, so it can be sent again without harm. */
@@ -73,12 +73,10 @@ typedef struct ph_address {
     char capability[101];
 } ph_address;
 
-/* The address of an agent, by its UUID, or of a capability, by its name. If the text is neither,
- * what is sent there fails with PH_INVALID. */
+/* An agent by its UUID, or a capability by its name. With other text, calls return PH_INVALID. */
 ph_address ph_to(const char* agent_or_capability);
 ph_address ph_to_agent(ph_id agent);
-/* The address of all that have a capability. Messages to them must fit one datagram and cannot be
- * acknowledged. */
+/* All that have a capability. Messages to them must fit a datagram, and are not acknowledged. */
 ph_address ph_to_all(const char* capability);
 
 /* How routers choose among the providers of a capability. */
@@ -89,10 +87,8 @@ typedef enum ph_strategy {
     PH_LEAST_LOADED /* of two random ones, the one with less load */
 } ph_strategy;
 
-/* The address of one provider of a capability. */
+/* One provider of a capability: the one that routers choose, or the one with this id. */
 ph_address ph_to_any(const char* capability, ph_strategy strategy);
-
-/* The address of a capability at one of its providers. */
 ph_address ph_to_provider(ph_id provider, const char* capability);
 
 /* A list of headers ends with one whose name is NULL. Names and values have 16 KiB together. */
@@ -168,22 +164,19 @@ bool ph_wants_reply(const ph_message* message);
  * it. Empty: it was sent to the agent's id. Valid until ph_free(). */
 const char* ph_capability(const ph_message* message);
 
-/* The headers of a request, an answer or a part from the library, valid until ph_free(). NULL: it
- * has none with this name. */
+/* A header of a message from the library, valid until ph_free(). NULL: it has no such header. */
 const char* ph_header_value(const ph_message* message, const char* name);
 /* Goes through all of them. Begin with a header whose name is NULL. False: there are no more. */
 bool ph_next_header(const ph_message* message, ph_header* header);
 
 enum { PH_TRACEPARENT_BYTES = 56 };
 
-/* Writes the W3C trace context of a message that the library has returned. False: it has none, and
- * the text is empty. */
+/* Writes the W3C trace context of a message from the library. False: none, the text is empty. */
 bool ph_traceparent(const ph_message* message, char text[PH_TRACEPARENT_BYTES]);
 
 typedef enum ph_flags {
     PH_ONCE = 0,
-    /* Sends the message again until the receiver has it. */
-    PH_ACKNOWLEDGE = 1
+    PH_ACKNOWLEDGE = 1 /* sends the message again until the receiver has it */
 } ph_flags;
 
 typedef enum ph_state {
@@ -262,7 +255,8 @@ ph_error ph_send_traced(ph_agent* agent,
                         size_t bytes,
                         const char* traceparent,
                         ph_flags flags);
-/* The same two with a context, which may be NULL. */
+/* The same two with a context, which may be NULL. Without one, PH_NOT_DELIVERED is returned only
+ * if a router is unreachable; other timeouts are PH_NO_ANSWER. */
 ph_error ph_request_in(ph_agent* agent,
                        ph_address to,
                        const void* data,
@@ -307,19 +301,16 @@ ph_error ph_gather(ph_agent* agent,
                    int timeout_ms,
                    ph_gathered** results,
                    size_t* count);
-/* Frees the array and its answers. */
-void ph_free_gathered(ph_gathered* results, size_t count);
-/* Waits until all acknowledged messages have arrived. Returns the first error since the last call.
- */
+void ph_free_gathered(ph_gathered* results, size_t count); /* with the answers */
+/* Waits until all acknowledged messages have arrived. Returns the first new error among them. */
 ph_error ph_flush(ph_agent* agent, int timeout_ms);
 /* The next message, which is the caller's to free. -1: waits forever. NULL: errno is ETIMEDOUT if
  * none came in time, EINTR after a signal, or ESHUTDOWN if the agent is closed or another host has
  * its id. Up to 64 MiB of messages wait; after that, senders try again later. Requests whose
  * callers wait no longer are left out. */
 ph_message* ph_receive(ph_agent* agent, int timeout_ms);
-/* Answers a request. */
+/* Answers a request; the second one with headers, which may be NULL. */
 ph_error ph_reply(ph_agent* agent, const ph_message* request, const void* data, size_t bytes);
-/* The same with headers, which may be NULL. */
 ph_error ph_reply_with(ph_agent* agent,
                        const ph_message* request,
                        const void* data,
@@ -345,8 +336,8 @@ int ph_fd(const ph_agent* agent);
  * router has acknowledged. If it refuses, the agent keeps the offers that it had. After
  * PH_NO_ANSWER or PH_INTERRUPTED the change is still made when a router answers. */
 ph_error ph_offer(ph_agent* agent, const char* capability, int timeout_ms);
-/* Withdraws one offer, by its name or pattern, in the same way. Messages that are on their way
- * still arrive. PH_UNKNOWN_CAPABILITY: the agent has no such offer. */
+/* Withdraws one offer, by its name or pattern, in the same way. Messages that have arrived are
+ * kept; later ones go to other providers. PH_UNKNOWN_CAPABILITY: the agent has no such offer. */
 ph_error ph_withdraw(ph_agent* agent, const char* capability, int timeout_ms);
 /* Takes no new conversations. Waits until the router has acknowledged this, and messages on their
  * way have arrived or failed. Running conversations go on: receive and answer them, then close. */
@@ -431,7 +422,7 @@ ph_error ph_core_send(ph_core* core,
                       size_t bytes,
                       ph_flags flags,
                       uint64_t now);
-/* With a trace context: see ph_request_traced(). */
+/* See ph_request_traced() and ph_request_in(). */
 uint64_t ph_core_request_traced(ph_core* core,
                                 const ph_address* to,
                                 const void* data,
@@ -446,7 +437,6 @@ ph_error ph_core_send_traced(ph_core* core,
                              const char* traceparent,
                              ph_flags flags,
                              uint64_t now);
-/* With a context: see ph_request_in(). */
 uint64_t ph_core_request_in(ph_core* core,
                             const ph_address* to,
                             const void* data,

@@ -61,6 +61,7 @@
 #define is_received ph_private_is_received
 #define is_unsettled ph_private_is_unsettled
 #define jitter ph_private_jitter
+#define job_abandon ph_private_job_abandon
 #define job_add ph_private_job_add
 #define job_cancel ph_private_job_cancel
 #define job_find ph_private_job_find
@@ -85,6 +86,7 @@
 #define offers_name_of ph_private_offers_name_of
 #define offers_open ph_private_offers_open
 #define offers_settled ph_private_offers_settled
+#define offers_withdrawn ph_private_offers_withdrawn
 #define order_drop ph_private_order_drop
 #define order_get ph_private_order_get
 #define order_hold ph_private_order_hold
@@ -149,6 +151,7 @@
 #define searches_listed ph_private_searches_listed
 #define seen_add ph_private_seen_add
 #define seen_before ph_private_seen_before
+#define send_frame ph_private_send_frame
 #define sequence_find ph_private_sequence_find
 #define sequence_get ph_private_sequence_get
 #define sequence_open ph_private_sequence_open

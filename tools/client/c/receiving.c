@@ -152,7 +152,7 @@ static void probe(ph_core* core, struct arrival* arrival, uint64_t now) {
         }
         seen_add(core, frame->data[0] == ASK ? fence_of(hash) : hash, now);
         transfer_end(core, transfer_find(core, &about, hash));
-        job_cancel(core, job_find(core, &about.from, about.conversation, about.number));
+        job_abandon(core, job_find(core, &about.from, about.conversation, about.number), now);
     }
     report(core, frame, TAKEN, NULL, 0, 0, now);
 }

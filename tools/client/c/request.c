@@ -125,15 +125,18 @@ static struct stream* new_stream(ph_core* core, uint64_t ticket) {
     return stream;
 }
 
+enum kind { PLAIN, TRACED, IN_PARTS };
+
 static uint64_t start_request(ph_core* core,
                               const ph_address* to,
                               const void* data,
                               size_t bytes,
                               const ph_context* context,
                               uint64_t timeout,
-                              bool in_parts,
+                              enum kind kind,
                               uint64_t now) {
     const ph_context given = context != NULL ? *context : (ph_context){0};
+    const bool in_parts = kind == IN_PARTS;
     if (request_error(to, bytes, context) != PH_OK) {
         return 0;
     }
@@ -161,6 +164,7 @@ static uint64_t start_request(ph_core* core,
         request->sequence = sequence;
         request->stream = stream;
         request->repeat = given.repeat;
+        request->has_context = kind != TRACED && (context != NULL || in_parts);
         request->careful =
             request->header_bytes != 0 || given.repeat == PH_NEVER || is_for_offer(to);
         trace_from_text(&request->trace, given.traceparent);
@@ -180,7 +184,7 @@ uint64_t ph_core_request(ph_core* core,
                          size_t bytes,
                          uint64_t timeout,
                          uint64_t now) {
-    return start_request(core, to, data, bytes, NULL, timeout, false, now);
+    return start_request(core, to, data, bytes, NULL, timeout, PLAIN, now);
 }
 
 uint64_t ph_core_request_traced(ph_core* core,
@@ -191,7 +195,7 @@ uint64_t ph_core_request_traced(ph_core* core,
                                 uint64_t timeout,
                                 uint64_t now) {
     return start_request(
-        core, to, data, bytes, &(ph_context){.traceparent = traceparent}, timeout, false, now);
+        core, to, data, bytes, &(ph_context){.traceparent = traceparent}, timeout, TRACED, now);
 }
 
 uint64_t ph_core_request_in(ph_core* core,
@@ -201,7 +205,7 @@ uint64_t ph_core_request_in(ph_core* core,
                             const ph_context* context,
                             uint64_t timeout,
                             uint64_t now) {
-    return start_request(core, to, data, bytes, context, timeout, false, now);
+    return start_request(core, to, data, bytes, context, timeout, PLAIN, now);
 }
 
 uint64_t ph_core_stream(ph_core* core,
@@ -211,7 +215,7 @@ uint64_t ph_core_stream(ph_core* core,
                         const ph_context* context,
                         uint64_t timeout,
                         uint64_t now) {
-    return start_request(core, to, data, bytes, context, timeout, true, now);
+    return start_request(core, to, data, bytes, context, timeout, IN_PARTS, now);
 }
 
 /* Tells the provider that nobody waits for the answer. */

@@ -333,7 +333,9 @@ static void expire(ph_core* core, struct delivery* delivery, uint64_t now) {
     }
     ph_error error = PH_NO_ANSWER;
     if (is_undelivered(delivery) && path->code != PH_OK) {
-        error = path->unreachable ? PH_UNREACHABLE : path->code;
+        error = path->unreachable ? PH_NOT_DELIVERED : path->code;
+    } else if (is_undelivered(delivery) && delivery->has_context) {
+        error = PH_NOT_DELIVERED;
     }
     if (delivery->job != NULL && delivery->patience == 0) {
         job_cancel(core, delivery->job);

@@ -58,10 +58,11 @@ def held_message_is_repeated_only_as_the_first_open_one(stage: Stage) -> None:
 
 
 @extended
-def new_incarnation_gets_a_new_run(stage: Stage) -> None:
-    stage.accept(first := stage.post())
+def new_incarnation_learns_from_the_floor_where_to_begin(stage: Stage) -> None:
+    stage.accept(stage.post())
     stage.accept(stage.post(), incarnation=INCARNATION + 1)
-    assert order_of(stage.post()).run != order_of(first).run, "the run is the same"
+    order = order_of(stage.post())
+    assert order.floor == order.number, "it would wait for messages that are taken"
 
 
 @extended
@@ -89,11 +90,14 @@ def timeouts_back_off_and_attempts_count_in_turn(stage: Stage) -> None:
 
 
 @extended
-def timeout_repeats_only_the_oldest_message(stage: Stage) -> None:
-    first, second = stage.post(), stage.post()
-    for _ in range(3):
-        stage.copy_of(first)
-    assert not any(frame.ids == second.ids for frame in stage.frames), "a later one was repeated"
+def timeout_repeats_the_message_of_the_oldest_frame(stage: Stage) -> None:
+    posted = [stage.post() for _ in range(3)]
+    ids = [frame.ids for frame in posted]
+    copies = [stage.expect("a copy", lambda frame: frame.ids in ids and attempt_of(frame) > 1)
+              for _ in range(3)]
+    assert all(stage.time_of(later) - stage.time_of(copy) > 0.02
+               for copy, later in zip(copies, copies[1:])), "several were repeated at once"
+    assert {frame.ids for frame in copies} == set(ids), "they do not take turns"
 
 
 @extended

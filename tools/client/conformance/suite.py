@@ -19,36 +19,8 @@ The scenarios named "identity ..." check routing/identity-protocol.md, and need 
 For them the adapter has a key, the id of that key, and the secret in the file that the environment
 variable SECRET_FILE names. Check a client that has no key with --skip identity.
 
-The scenarios named "extended ..." check the rules for the flag extended. Check a basic client with
---skip extended. They need the orders below, whose results the adapter prints as lines on standard
-output. An ERROR is "not delivered" or "not known". TO is an id or a capability. CONVERSATION is a
-number, or 0 for none.
-
-    note WORD            prints "note WORD"
-    call TO BYTES MS CONVERSATION HOW
-                         sends a request with this timeout; prints "answer DATA", followed by the
-                         answer's header "key" if it has one, or "failed TEXT" or an ERROR. HOW is
-                         if-gone, never or if-silent; or weighted, the strategy; or headers, which
-                         adds the header "key" with the value "value"
-    stream TO COUNT      asks for parts, and prints "part DATA" for each. After the first it waits
-                         for a message. Prints "complete" or an ERROR at the end; or cancels the
-                         request after COUNT parts and prints "closed"
-    post TO BYTES CONVERSATION
-                         begins to send an acknowledged message; prints "posted"
-    flush                waits for the posted messages; prints "delivered" or an ERROR
-    once TO              sends a message without acknowledgement
-    offer NAME           adds a capability or a pattern; prints "changed"
-    withdraw NAME        withdraws it; prints "changed"
-
-For a message to such an offer the adapter prints "begun" and the first word of the data. It answers
-with the same data and the same header "key", except for these:
-
-    fail                 answers with the failure "as ordered"
-    keep                 waits until the caller waits no longer; prints "given up", and answers
-    parts COUNT BYTES    answers in parts until the caller waits no longer; prints "parts" and how
-                         many the library has accepted
-
-The adapter prints "ended" when another process has taken its id.
+The scenarios named "extended ..." check the rules for the flag extended, with the further orders
+in README.md. Check a basic client with --skip extended.
 """
 from __future__ import annotations
 

@@ -46,6 +46,8 @@ class Answers:
             if not last:
                 self._make_part(answer, job)
             answer.sequence = job.sequence
+        if job is not None and last:
+            job.answer = answer
         self.bytes += len(data)
         self.deliveries.start(answer, now)
         return last and answer.sent > 0
@@ -70,8 +72,14 @@ class Answers:
             job.parts_bytes -= size
             if error is None:
                 job.tell_room()
-            elif (sequence := job.sequence) is not None:  # the rest must not arrive without it
-                job.sequence = None
-                job.cancel()
-                for part in reversed([*sequence.open, *sequence.waiting]):
-                    self.deliveries.finish(part, Closed("given up"), self.deliveries.now)
+            else:  # the rest must not arrive without it
+                self.abandon(job, self.deliveries.now)
+
+    def abandon(self, job: Job, now: float) -> None:
+        """Cancels the job, and ends what is on its way for it."""
+        job.cancel()
+        sequence, job.sequence = job.sequence, None
+        for part in reversed([*sequence.open, *sequence.waiting] if sequence else []):
+            self.deliveries.finish(part, Closed("given up"), now)
+        if job.answer is not None:
+            self.deliveries.finish(job.answer, Closed("given up"), now)

@@ -23,7 +23,7 @@ REPEATS = {"never": REPEAT_NEVER, "if-gone": REPEAT_IF_GONE, "if-silent": REPEAT
 
 (WAITING,   # for its turn in the sequence, or for the answer to a probe
  SENDING,   # has frames to send, or on their way
- RESTING,   # was refused for now; its timer puts it back into the window
+ RESTING,   # was refused; its timer puts it back into the window
  CALLING,   # its timer repeats the first frame, outside the window
  EARLY,     # is complete at the receiver, and waits there for its turn
  IN_HAND,   # a request that its provider has taken

@@ -10,6 +10,7 @@ from .answering import Answers
 from .delivery import ENDED, WAITING, Delivery
 from .frame import (
     ANSWERS, OVERLOADED, PART, PART_VALUE, PROBE, REQUEST, SUPERSEDED, TLV_PART, Frame, read_tlvs)
+from .jobs import Job
 from .receiving import Arrival
 from .reports import Reports
 from .streams import Parts
@@ -29,6 +30,9 @@ class Inbox:
 
     def offered_seconds(self, now: float) -> float:
         return self.deliveries.registration.offered_seconds(now)
+
+    def cancel(self, job: Job, now: float) -> None:
+        self.answers.abandon(job, now)
 
     def _request(self, frame: Frame, message: int) -> Delivery | None:
         """The request that a frame may answer."""

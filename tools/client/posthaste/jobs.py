@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from .delivery import Sequence
+from .delivery import Delivery, Sequence
 
 TIDY_FIRST = 1_024  # jobs
 JOBS_MAX = 200_000  # then the oldest are forgotten: the program does not answer them
@@ -17,6 +17,7 @@ class Job:
     cancelled = False
     takes_parts = False  # its caller does
     sequence: Sequence | None = None  # of its parts
+    answer: Delivery | None = None
     parts = parts_bytes = 0  # on their way
     # Called once, with the core's lock.
     on_cancel: Callable[[], None] | None = None

@@ -57,6 +57,9 @@ class Program(Protocol):
 
     def accept(self, arrival: Arrival, now: float) -> None: ...
 
+    def cancel(self, job: Job, now: float) -> None:
+        """Its caller waits no longer."""
+
     def offered_seconds(self, now: float) -> float:
         """For how long routers have known the agent's offers."""
 
@@ -246,7 +249,7 @@ class Arrivals:
                 if key in self.transfers:
                     self._forget(key)
                 if (job := self.jobs.pop(key, None)) is not None:
-                    job.cancel()
+                    self.program.cancel(job, now)
             elif wanted == ASK and (key in self.seen or key in self.jobs):
                 self.reporter.add(frame._replace(message=message), TAKEN, now, attempt=0)
                 return
