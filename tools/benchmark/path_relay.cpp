@@ -148,7 +148,8 @@ class Direction {
 int relay(int first, int second, const Settings& settings, std::uint64_t seed) {
     Direction out(first, second, settings, 2 * seed);
     Direction back(second, first, settings, 2 * seed + 1);
-    std::array<pollfd, 3> inputs{{{first, POLLIN}, {second, POLLIN}, {STDIN_FILENO, POLLIN}}};
+    std::array<pollfd, 3> inputs{
+        {{first, POLLIN, 0}, {second, POLLIN, 0}, {STDIN_FILENO, POLLIN, 0}}};
     for (;;) {
         const std::int64_t time = now();
         const std::int64_t wait =

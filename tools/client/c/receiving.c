@@ -3,6 +3,7 @@
  * is reported to the sender. */
 #include <stdlib.h>
 
+#include "arrival.h"
 #include "internal.h"
 
 static const uint64_t kReportWait = 5 * MS; /* an answer within this time makes a report needless */

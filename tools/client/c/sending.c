@@ -2,6 +2,7 @@
 /* The life of acknowledged messages and requests: their start, their order, and their end. */
 #include <stdlib.h>
 
+#include "delivery.h"
 #include "internal.h"
 
 /* To the router; then a second round trip for the name is too slow. */
