@@ -97,7 +97,8 @@ class Build:
 # What the end-to-end tests run.
 PROGRAMS = ("controlplane/posthaste", "tools/posthastectl",
             "tools/client/conformance/client-adapter", "tools/client/examples/example-greeter-c",
-            "tools/client/examples/example-hello-c", "tools/client/examples/example-hello-cpp")
+            "tools/client/examples/example-hello-c", "tools/client/examples/example-hello-cpp",
+            "tests/sim/libclient-simulation.so")
 BENCHMARKS = ("tools/benchmark/posthaste-bench", "tools/benchmark/request-timer",
               "tools/benchmark/message-stream", "tools/benchmark/client-agents",
               "tools/benchmark/path-relay")
