@@ -84,9 +84,11 @@ ph_error ph_reply_part(ph_agent* agent,
     }
     pthread_mutex_lock(&agent->lock);
     ph_error error = PH_OK;
-    while (error == PH_OK && !ph_core_has_room(agent->core, request)) {
+    while (error == PH_OK && is_open(agent) && !ph_core_has_room(agent->core, request)) {
         error = await(agent, FOR_ROOM, NEVER);
     }
+    /* ph_end() waits as long as messages make progress, so further parts could keep it forever. */
+    error = is_open(agent) ? error : PH_CLOSED;
     if (error == PH_OK) {
         const uint64_t now = now_us();
         error = ph_core_reply_part(agent->core, request, data, bytes, headers, now);

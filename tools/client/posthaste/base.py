@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import logging
+import operator
 import os
 import time
 import uuid
@@ -90,7 +91,9 @@ class Base:
         offer = self._offer(capability)
         if handler is None:
             return functools.partial(self.serve, capability, cancellable=cancellable)
-        served: Handler = Cancellable(handler) if cancellable else handler
+        served = handler
+        if cancellable:
+            served = Cancellable(handler)
         if offer is None:
             self._offers.of_id = served
         else:
@@ -314,6 +317,7 @@ class Base:
         """Calls answered() by the timeout, unless _forget() is called."""
         if repeat not in REPEATS:
             raise ValueError(f"repeat is one of {', '.join(REPEATS)}")
+        check_conversation(conversation)
         data, block = as_bytes(data), encode_headers(headers) if headers else b""
         with self.line as (core, now):
             return core.request(to, data, answered, now, conversation=conversation, timeout=timeout,
@@ -366,7 +370,8 @@ class Base:
         """posted: the caller does not wait for done()."""
         if to_all and done is not None:
             raise ValueError("a message to all providers cannot be acknowledged")
-        data = as_bytes(data)
+        check_conversation(conversation)
+        data, timeout = as_bytes(data), float(timeout)  # may raise: before watch() counts it
         with self.line as (core, now):
             owed = self._owed
 
@@ -390,7 +395,10 @@ class Base:
         """Calls done() when the next part of an answer may follow, or nobody waits for it."""
         with self.line:
             if (job := message.arrival.job) is not None and job.is_full():
-                job.on_room = lambda: done(None)
+                if job.on_room is None:
+                    message.waiting_for_room = []
+                    job.on_room = functools.partial(tell_all, message.waiting_for_room)
+                message.waiting_for_room.append(done)
             else:
                 done(None)
 
@@ -408,8 +416,8 @@ class Base:
 
     def _failed(self, message: Message, error: BaseException) -> None:
         """A handler has ended with an exception."""
-        if self._line is None:
-            return  # the handler may have closed the agent
+        if self._line is None or self._owed.closing and message.answered:
+            return  # the handler or another thread has closed the agent, and close() has answered
         if not isinstance(error, (KeyboardInterrupt, SystemExit)):
             log.error("the handler of %s failed", message.capability or self.id, exc_info=error)
         try:
@@ -424,6 +432,17 @@ class Base:
     def _call(self, function: Callable[..., None], *arguments: Any) -> None:
         """Calls a function of the program where it expects to be called."""
         raise NotImplementedError
+
+
+def check_conversation(conversation: int | None) -> None:
+    """The core would keep a message that it cannot encode. Raises TypeError or ValueError."""
+    if conversation is not None and not 0 <= operator.index(conversation) < 2**64:
+        raise ValueError("a conversation is a number from 0 to 2**64 - 1")
+
+
+def tell_all(waiting: list[Done]) -> None:
+    for done in waiting:
+        done(None)
 
 
 @functools.lru_cache(maxsize=1_000)

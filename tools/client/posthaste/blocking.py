@@ -243,6 +243,8 @@ class Agent(Base):
                 self.wait(lambda: self._inbox or self._told_to_end or self.state in ENDED)
                 if (message := self._next_message()) is not None:
                     self._handle(message)
+                elif self.state == "closed":
+                    return  # by a handler or another thread
                 elif self.state in ENDED:
                     raise Closed(f"the agent's id is {self.state}")
             until = time.monotonic() + (FOREVER if drain_timeout is None else drain_timeout)

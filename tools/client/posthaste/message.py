@@ -6,6 +6,7 @@ import time
 import uuid
 from typing import TYPE_CHECKING
 
+from .delivery import Done
 from .errors import Closed, TooLarge
 from .frame import FAILURE, INFORM, MESSAGE_BYTES_MAX, REQUEST, TOO_LARGE
 from .headers import Headers, encode_headers
@@ -25,6 +26,7 @@ class Message:
     answered = False
     reply_headers: Headers | None = None  # set by a handler; they go with the next part or answer
     _collected: bytearray | None = None  # the parts for a caller that takes one answer
+    waiting_for_room: list[Done]  # the calls of reply_part(), while the job has an on_room
 
     def __init__(self, agent: Base, arrival: Arrival, capability: str = "",
                  handler: Handler | None = None) -> None:
