@@ -91,6 +91,7 @@ struct delivery {
     bool doubt;       /* an agent that is gone may have got it */
     uint64_t first_at, first_number; /* of the first copy */
     uint64_t wait, again_at;
+    ph_error code;  /* of the router, with which it has failed */
     ph_error error; /* in the list of failed ones */
 
     size_t bytes, header_bytes;
@@ -258,6 +259,9 @@ bool fragments_arrived(ph_core* core,
 /* Forgets its frames on their way. That is no sign of congestion. */
 void ground(ph_core* core, struct delivery* delivery);
 void lose(ph_core* core, struct fragment* fragment, uint64_t now);
+/* Repeats a lost fragment even if the window is full. A basic receiver reports nothing behind a
+ * gap, so those fragments fill the window until this one arrives. */
+void fill_gap(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now);
 uint64_t path_timeout(const ph_core* core, const struct path* path);
 /* Finds losses, and sends what may be sent. */
 void transmit(ph_core* core, struct path* path, uint64_t now);

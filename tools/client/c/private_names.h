@@ -41,6 +41,7 @@
 #define divide ph_private_divide
 #define enqueue ph_private_enqueue
 #define errors_frame ph_private_errors_frame
+#define fill_gap ph_private_fill_gap
 #define fragment_bytes_of ph_private_fragment_bytes_of
 #define fragments_arrived ph_private_fragments_arrived
 #define frame_read ph_private_frame_read

@@ -326,6 +326,7 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* report, uint6
             if (fragment->path != NULL && (double)(now - fragment->at) >= peer->trip.smoothed) {
                 lose(core, fragment, now);
             }
+            fill_gap(core, delivery, i, now);
         }
     }
     go_on(core, delivery, read16(report + 18), &has);

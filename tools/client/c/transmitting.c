@@ -292,6 +292,17 @@ void lose(ph_core* core, struct fragment* fragment, uint64_t now) {
     enqueue(core, delivery, true);
 }
 
+void fill_gap(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now) {
+    struct fragment* const fragment = &delivery->fragments[index];
+    if (delivery->grounded || fragment->path != NULL) {
+        return;
+    }
+    delivery->again &= index != 0;
+    if (index != 0 || may_repeat(delivery)) {
+        fly(core, delivery, index, now);
+    }
+}
+
 static struct fragment* oldest(const struct path* path) {
     return path->flying != 0 ? OWNER(path->flight.next, struct fragment, link) : NULL;
 }

@@ -207,6 +207,7 @@ class Reports:
                 for index in range(first, min(first + count, delivery.sent)):
                     if (sent := delivery.flying.get(index)) is not None and sent.at <= young:
                         self.transmitter.lose(sent, now)
+                    self.transmitter.fill_gap(delivery, index, now)
             self._go_on(delivery, report.granted, bits)
 
     def _count_loss(self, delivery: Delivery) -> None:

@@ -294,6 +294,17 @@ class Transmitter:
         self.stirred[path] = None
         self.enqueue(delivery, first=True)
 
+    def fill_gap(self, delivery: Delivery, index: int, now: float) -> None:
+        """Repeats a lost fragment even if the window is full. A basic receiver reports nothing
+        behind a gap, so those fragments fill the window until this one arrives."""
+        path = delivery.path
+        if path is None or delivery.grounded or index in delivery.flying:
+            return
+        if index == 0:
+            delivery.again = False
+        if index or self._may_repeat(delivery, path):
+            self._fly(delivery, path, index, now)
+
     def _find_losses(self, path: Path, now: float) -> None:
         flight = path.flight
         while flight:
