@@ -3,23 +3,21 @@
 from __future__ import annotations
 
 import asyncio
-import collections
 import contextlib
 import functools
-import inspect
 import threading
 import time
 import uuid
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator
+from collections.abc import AsyncGenerator, AsyncIterator, Callable
 from typing import Any
 
 from .base import NO_HANDLER, Base, destination
 from .closing import CLOSE_SECONDS, DELIVER_SECONDS, interrupts
 from .delivery import Done
 from .errors import Closed, NoAnswer, PosthasteError, with_delivery
+from .handlers import Handlers, next_turn
 from .headers import Headers
 from .message import Message
-from .offers import Cancellable
 from .queries import Provider
 from .receiving import Arrival
 from .registration import ENDED
@@ -28,10 +26,7 @@ from .streams import Parts
 
 OPEN_SECONDS = 10.0
 TIMER_SECONDS_MAX = 0.2
-TURN_SECONDS = 0.01  # for plain handlers in a row; then the loop has its turn
 RECEIVE_SECONDS = 1.0  # for the first receive() beside run(); then requests need a handler
-
-Yielded = Generator[bytes, None, None] | AsyncGenerator[bytes, None]
 
 
 class Agent(Base):
@@ -76,10 +71,8 @@ class Agent(Base):
         self._timer: asyncio.TimerHandle | None = None
         self._planning = False  # the guard has asked the loop to set its timer
         self._messages: asyncio.Queue[Message | None] = asyncio.Queue()  # None: no more will come
-        self._tasks: dict[asyncio.Task[None], Message] = {}
-        self._news: collections.deque[Message] = collections.deque()
-        self._queued: collections.deque[Message] = collections.deque()  # until a handler ends
-        self._yielded = False  # _take_news() goes on after the loop's turn
+        self._handlers = Handlers(self._loop, self._handlers_max, self._owed, self._work,
+                                  self._keep, self._failed, self.reply_part)
         self._receives = False  # the program has called receive()
         self._handlers_only = False  # and is not expected to
         line.plan = self._plan
@@ -140,14 +133,13 @@ class Agent(Base):
     def _serve(self) -> None:
         if self._line is not None:
             self._line.serve(polled=True)
-            self._take_news()
+            self._handlers.take_news()
 
     def _disown(self) -> None:
         """The loop is left alone: parent and child share its list of sockets in the kernel."""
         super()._disown()
         self._messages = asyncio.Queue()
-        self._news.clear()
-        self._queued.clear()
+        self._handlers.take_unbegun()
 
     def _hang_up(self) -> None:
         if self._line is not None:
@@ -174,8 +166,8 @@ class Agent(Base):
         owed, finished = self._owed, False
         try:
             self._turn_away(self._unbegun())
-            unfinished = [*self._tasks.values()]
-            if running := self._others():
+            unfinished = [*self._handlers.tasks.values()]
+            if running := self._handlers.others():
                 for task in running:
                     task.cancel()
                 await asyncio.wait(running, timeout=CLOSE_SECONDS)
@@ -193,14 +185,7 @@ class Agent(Base):
         unread = [self._messages.get_nowait() for _ in range(self._messages.qsize())]
         if None in unread:
             self._messages.put_nowait(None)
-        messages = [*filter(None, unread), *self._queued]
-        self._queued.clear()
-        return messages + [self._news.popleft() for _ in range(len(self._news))]
-
-    def _others(self) -> dict[asyncio.Task[None], Message]:
-        """The handlers that run, but for the one that asks."""
-        return {task: message for task, message in self._tasks.items()
-                if task is not asyncio.current_task()}
+        return [*filter(None, unread), *self._handlers.take_unbegun()]
 
     async def drain(self, timeout: float = 30.0) -> None:
         """Takes no new conversations, and waits until the handlers and their answers are done."""
@@ -208,11 +193,11 @@ class Agent(Base):
         with contextlib.suppress(asyncio.TimeoutError):
             await self._wait(lambda done: self._register(done, draining=True), timeout)
             while (left := until - self._loop.time()) > 0 and not self._owed.closing:
-                self._take_news()
-                if running := self._others():
+                self._handlers.take_news()
+                if running := self._handlers.others():
                     await asyncio.wait(running, timeout=left)
-                elif self._news or self._yielded:
-                    await self._wait(lambda done: self._call_soon(done, None))
+                elif self._handlers.news or self._handlers.yielded:
+                    await next_turn()
                 else:
                     break
             await self._wait(self._when_sent, max(0.0, until - self._loop.time()))
@@ -377,7 +362,7 @@ class Agent(Base):
         self._receives, self._handlers_only = True, False
         if self._messages.empty():
             self.line.serve()
-            self._take_news()
+            self._handlers.take_news()
         until = None if timeout is None else time.monotonic() + timeout
         while True:
             try:
@@ -414,41 +399,9 @@ class Agent(Base):
             self._loop.call_soon_threadsafe(function, *arguments)
 
     def _arrived(self, message: Message) -> None:
-        self._news.append(message)
+        self._handlers.news.append(message)
         if threading.get_ident() != self._thread:
-            self._call_soon(self._take_news)
-
-    # Handlers.
-
-    def _take_news(self) -> None:
-        """Handlers run while the line is free, so that its guard can serve it if they take long."""
-        if self._owed.closing or not (self._news or self._queued) or self._yielded:
-            return
-        until = time.monotonic() + TURN_SECONDS
-        while True:
-            if self._queued and len(self._tasks) < self._handlers_max:
-                self._handle(self._queued.popleft())
-            elif not self._news:
-                return
-            elif (message := self._news.popleft()).handler is None:
-                self._keep(message)
-            elif len(self._tasks) < self._handlers_max:
-                self._handle(message)
-            else:
-                self._queued.append(message)
-            if (self._news or self._queued) and time.monotonic() > until:
-                self._yielded = True
-                self._loop.call_soon(self._take_more_news)
-                return
-
-    def _pause_handlers(self) -> None:
-        """The program is ending. Its loop runs again to close the agent, not to begin new work."""
-        self._yielded = True
-        self._loop.call_later(CLOSE_SECONDS, self._take_more_news)
-
-    def _take_more_news(self) -> None:
-        self._yielded = False
-        self._take_news()
+            self._call_soon(self._handlers.take_news)
 
     def _keep(self, message: Message) -> None:
         """For receive()."""
@@ -457,72 +410,3 @@ class Agent(Base):
             message.give_up(NO_HANDLER)
         else:
             self._messages.put_nowait(message)
-
-    def _handle(self, message: Message) -> None:
-        assert message.handler is not None
-        try:
-            answer: Any = None if message.cancelled else message.handler(message)
-            if not isinstance(answer, bytes):
-                if inspect.isgenerator(answer) or inspect.isasyncgen(answer):
-                    answer = self._send_parts(message, answer)
-                if inspect.isawaitable(answer):
-                    self._begin_task(message, answer)
-                    return
-            message.settle(answer)
-        except BaseException as error:
-            self._failed(message, error)
-            if isinstance(error, (KeyboardInterrupt, SystemExit)):
-                self._release(message)
-                self._pause_handlers()
-                raise
-        self._release(message)
-
-    def _begin_task(self, message: Message, answer: Awaitable[Any]) -> None:
-        task = self._loop.create_task(self._finish(message, answer))
-        self._tasks[task] = message
-        task.add_done_callback(functools.partial(self._ended, self._tasks, answer))
-        if isinstance(message.handler, Cancellable) and (job := message.arrival.job) is not None:
-            job.on_cancel = lambda: self._call_soon(task.cancel)
-            if (remaining := message.remaining) is not None:
-                timer = self._loop.call_later(remaining, task.cancel)
-                task.add_done_callback(lambda _: timer.cancel())
-
-    async def _send_parts(self, message: Message, parts: Yielded) -> None:
-        async with contextlib.aclosing(as_async(parts)) as each:
-            async for part in each:
-                if not await self.reply_part(message, part):
-                    return
-                await asyncio.sleep(0)  # a generator that never waits must not stop the loop
-
-    async def _finish(self, message: Message, answer: Awaitable[Any]) -> None:
-        try:
-            message.settle(await answer)
-        except asyncio.CancelledError:
-            raise  # _ended() answers
-        except BaseException as error:
-            self._failed(message, error)
-            if isinstance(error, (KeyboardInterrupt, SystemExit)):
-                self._pause_handlers()
-                raise
-
-    def _ended(self, tasks: dict[asyncio.Task[None], Message], answer: Awaitable[Any],
-               task: asyncio.Task[None]) -> None:
-        """Also called for a task that was cancelled before it began."""
-        message = tasks.pop(task)
-        if task.cancelled():
-            if inspect.iscoroutine(answer):
-                answer.close()
-            message.give_up("the agent was closed" if self._owed.closing else
-                            "CancelledError: the handler was cancelled")
-        if tasks is self._tasks:  # else the agent was opened again
-            self._release(message)
-            self._take_news()
-
-
-def as_async(parts: Yielded) -> AsyncGenerator[bytes, None]:
-    async def each(plain: Generator[bytes, None, None]) -> AsyncGenerator[bytes, None]:
-        with contextlib.closing(plain):
-            for part in plain:
-                yield part
-
-    return each(parts) if isinstance(parts, Generator) else parts
