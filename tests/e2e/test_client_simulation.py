@@ -14,7 +14,7 @@ from lab.hosts import CLIENT
 sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance"),
                 str(pathlib.Path(__file__).resolve().parents[1] / "sim")]
 from clients.c_core import core_of  # noqa: E402
-from clients.calls import INBOX_BYTES, Call  # noqa: E402
+from clients.calls import INBOX_BYTES, Call, data_of  # noqa: E402
 from clients.damage import run_damaged  # noqa: E402
 from clients.history import History  # noqa: E402
 from clients.processes import World  # noqa: E402
@@ -234,6 +234,27 @@ def test_a_running_handler_sees_that_its_caller_has_left(scenes):
     scene.caller.later(0.5, scene.caller.cancel, cancelled)
     scene.settle()
     assert (late.was_wanted, cancelled.was_wanted, wanted.was_wanted) == (False, False, True)
+
+
+@pytest.mark.parametrize("parts", [0, 9])
+def test_a_caller_learns_that_a_policy_drops_its_answer(scenes, parts):
+    scene = scenes()
+    scene.cluster.forbidden = data_of(5 if parts else 0, 100)
+    call = scene.ask(answer_size=100, parts=parts)
+    scene.settle(0.1)
+    assert call.outcome == "Failed" and call.parts_taken <= 5
+
+
+def test_conversations_leave_a_provider_at_once_that_is_known_to_be_gone(scenes):
+    scene = scenes()
+    for conversation in range(1, 4):
+        scene.seconds(conversation=conversation)
+    scene.join()
+    scene.clock.run(1)
+    del scene.cluster.sessions[scene.providers[0].id]
+    scene.providers[0].kill()
+    first, *others = (scene.seconds(conversation=conversation) for conversation in range(1, 4))
+    assert max(others) < 0.01 < first
 
 
 def test_a_slow_receiver_slows_its_sender(scenes):

@@ -8,7 +8,7 @@ import posthaste
 from posthaste.base import destination
 from posthaste.core import Core
 from posthaste.delivery import REPEATS, ignore
-from posthaste.frame import DRAINING, INFORM, OVERLOADED, REQUEST
+from posthaste.frame import DRAINING, FAILURE, INFORM, OVERLOADED, REQUEST
 from posthaste.headers import encode_headers
 from posthaste.streams import Parts
 
@@ -73,6 +73,8 @@ class PythonCore:
         def answered(answer):
             if isinstance(answer, posthaste.PosthasteError):
                 call.fail(type(answer).__name__, answer.delivered)
+            elif answer.frame.performative == FAILURE:
+                call.fail("Failed", True)
             else:
                 call.answer(answer.data, answer.headers or {})
 

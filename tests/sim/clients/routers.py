@@ -12,6 +12,7 @@ from harness import NAMESPACE, ROUTER
 MESSAGE, REGISTER, HEARTBEAT, DEREGISTER, QUERY, QUERY_REPLY, ACK, ERROR = 1, *range(16, 23)
 UNKNOWN_AGENT, UNKNOWN_CAPABILITY, NO_PROVIDER, UNAUTHORISED, TOO_LARGE = 1, 2, 3, 7, 11
 WANT_ERROR, EXTENDED, UNREACHABLE, UNSETTLED, ATTEMPT = 1, 256, 512, 1024, 0x7000
+FINAL = 32768
 RUNNING, DRAINING, STOPPED = 1, 2, 3
 SETTLE_SECONDS = 2.5
 
@@ -31,6 +32,7 @@ class Cluster:
         self.crashed_at = [0.0] * routers
         self.sessions = {}
         self.datagram_bytes = 1_472
+        self.forbidden = None  # a policy drops frames that end so
         self.version = 0  # of the providers
         self.unsettled_until = 0.0
         self.processes = []
@@ -102,6 +104,8 @@ class Cluster:
         code, flags = 0, self._flags()
         if len(datagram) > self.datagram_bytes:
             code, flags = TOO_LARGE, EXTENDED
+        elif self.forbidden and datagram.endswith(self.forbidden):
+            code, flags = UNAUTHORISED, EXTENDED | FINAL
         elif addressing & 15:
             known = [each for each in self.sessions.values() if destination in each.offers]
             salt = conversation, self.version if addressing >> 4 else 0

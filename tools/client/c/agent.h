@@ -129,6 +129,7 @@ struct ph_agent {
     pthread_mutex_t lock; /* of everything below, and of the core */
     atomic_bool full;     /* very much is on its way */
     atomic_bool ended;
+    atomic_bool polled;       /* the program has called ph_fd() */
     atomic_bool ending;       /* only answers are sent; set with `staging`, too */
     atomic_bool has_taken;    /* there are messages in `taken` */
     struct stored_list inbox; /* messages for the program */

@@ -138,5 +138,6 @@ ph_id ph_agent_id(const ph_agent* agent) {
 }
 
 int ph_fd(const ph_agent* agent) {
+    atomic_store(&((ph_agent*)agent)->polled, true);
     return agent->forked ? -1 : agent->ready;
 }

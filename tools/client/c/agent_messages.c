@@ -76,8 +76,9 @@ ph_error ph_request_traced(ph_agent* agent,
                            const char* traceparent,
                            int timeout_ms,
                            ph_message** answer) {
-    return ph_request_in(
+    const ph_error error = ph_request_in(
         agent, to, data, bytes, &(ph_context){.traceparent = traceparent}, timeout_ms, answer);
+    return error != PH_NOT_DELIVERED ? error : PH_NO_ANSWER;
 }
 
 ph_error ph_request_in(ph_agent* agent,
@@ -227,10 +228,14 @@ static ph_message* take_any(ph_agent* agent) {
     return message;
 }
 
-/* A message that has come, and that its sender has not given up. */
-static ph_message* take(ph_agent* agent) {
+/* A message that has come, and that its sender has not given up. A program that has found ph_fd()
+ * readable must not wait, though, so it gets the last one in any case. */
+static ph_message* take(ph_agent* agent, int timeout_ms) {
+    const bool polls =
+        timeout_ms != 0 && atomic_load_explicit(&agent->polled, memory_order_relaxed);
     ph_message* message;
-    while ((message = take_any(agent)) != NULL && ph_remaining_ms(message) == 0) {
+    while ((message = take_any(agent)) != NULL && ph_remaining_ms(message) == 0 &&
+           (!polls || atomic_load(&agent->has_taken))) {
         ph_free(message);
     }
     return message;
@@ -250,7 +255,7 @@ ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
         errno = ESHUTDOWN;
         return NULL;
     }
-    ph_message* message = take(agent);
+    ph_message* message = take(agent, timeout_ms);
     const uint64_t deadline = message == NULL ? deadline_in(timeout_ms) : 0;
     ph_error waited = timeout_ms != 0 ? PH_OK : PH_NO_ANSWER;
     while (message == NULL && waited == PH_OK) {
@@ -259,7 +264,7 @@ ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
             waited = agent->state < PH_REFUSED ? await(agent, FOR_MESSAGE, deadline) : PH_CLOSED;
         }
         pthread_mutex_unlock(&agent->lock);
-        message = take(agent);
+        message = take(agent, timeout_ms);
     }
     if (message == NULL && atomic_load(&agent->ended)) {
         errno = ESHUTDOWN;

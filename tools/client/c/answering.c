@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Answers and their parts on the way to the caller. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "internal.h"
@@ -159,9 +160,28 @@ bool ph_core_has_room(const ph_core* core, const ph_message* request) {
     return core->ended || job == NULL || atomic_load(&job->cancelled) || !is_full(job);
 }
 
+/* A router does not let the answer pass, so the caller gets a failure instead. */
+static void tell_blocked(ph_core* core, struct job* job, ph_error code, uint64_t now) {
+    const ph_message request = {
+        .from = job->from, .conversation = job->conversation, .number = job->number};
+    const ph_address to = ph_to_agent(job->from);
+    char text[64];
+    snprintf(text, sizeof text, "the answer was not delivered: %s", ph_error_text(code));
+    job_abandon(core, job, now);
+    struct delivery* const failure = delivery_new(AN_ANSWER, &to, text, strlen(text), NULL);
+    if (failure != NULL) {
+        failure->performative = FAILURE;
+    }
+    send_answer(core, &request, NULL, failure, now);
+}
+
 void answer_ended(ph_core* core, const struct delivery* answer, ph_error error, uint64_t now) {
     struct job* const job = answer->job;
     core->deliveries.answer_bytes -= answer->bytes;
+    if (job != NULL && !job->abandoned && answer->performative == INFORM &&
+        (answer->code == PH_UNAUTHORISED || answer->code == PH_TOO_LARGE)) {
+        tell_blocked(core, job, answer->code, now);
+    }
     if (job != NULL && answer->role == AN_ANSWER) {
         job_forget(core, job);
     } else if (job != NULL) {

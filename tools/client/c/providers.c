@@ -46,7 +46,7 @@ void met(ph_core* core, struct delivery* probe, struct path* peer, ph_error erro
         unbind(core, delivery, now);
         launch(core, delivery, held ? &holder : NULL, now);
     } else if (error != PH_OK) {
-        delivery_fail(core, delivery, error == PH_GONE ? probe->error : error, now);
+        delivery_fail(core, delivery, error == PH_GONE ? probe->code : error, now);
     } else if (peer->incarnation == 0 && !is_for_any(delivery) && delivery->to.capability[0] != 0) {
         delivery_finish(core, delivery, PH_UNSUPPORTED, NULL, now);
     } else {

@@ -239,7 +239,8 @@ ph_error ph_core_send_in(ph_core* core,
                          uint64_t now) {
     const ph_context given = context != NULL ? *context : (ph_context){0};
     struct trace trace;
-    if (!trace_from_text(&trace, given.traceparent) || given.headers != NULL) {
+    if (!trace_from_text(&trace, given.traceparent) ||
+        (given.headers != NULL && given.headers->name != NULL)) {
         return PH_INVALID;
     }
     return send_message(core, to, data, bytes, &trace, given.conversation, flags, now);

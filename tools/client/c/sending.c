@@ -131,7 +131,8 @@ void admit(ph_core* core, struct sequence* sequence, uint64_t now) {
         const struct path* const peer = sequence->held ? path_find(core, &sequence->holder) : NULL;
         if (peer != NULL) {
             sequence->basic = peer->basic;
-            sequence->held = !peer->basic || !is_for_any(delivery);
+            sequence->held = !is_for_any(delivery) ||
+                             !(peer->basic || (peer->gone && first_open(sequence) == NULL));
         }
         if (!sequence->basic) {
             delivery->numbered = true;
@@ -313,7 +314,7 @@ void delivery_finish(
 }
 
 void delivery_fail(ph_core* core, struct delivery* delivery, ph_error code, uint64_t now) {
-    delivery->error = code; /* for the message that a probe is for */
+    delivery->code = code;
     delivery_finish(core, delivery, is_undelivered(delivery) ? code : PH_GONE, NULL, now);
 }
 

@@ -6,9 +6,9 @@ import functools
 
 from posthaste_client import encode_tlvs
 
-from .delivery import Delivery, Done, Sequence
+from .delivery import Delivery, Done, Sequence, ignore
 from .errors import Closed, PosthasteError
-from .frame import PART, PART_VALUE, TLV_PART
+from .frame import FAILURE, IDS, INFORM, PART, PART_VALUE, TLV_PART, TOO_LARGE, UNAUTHORISED
 from .jobs import Job, Jobs
 from .receiving import Arrival
 from .sending import Deliveries
@@ -16,6 +16,7 @@ from .timers import NEVER
 from .tracing import trace_flag, trace_tlv
 
 PATIENCE = 30.0  # seconds without a report, if the request has no deadline
+BLOCKED = (UNAUTHORISED, TOO_LARGE)
 
 
 class Answers:
@@ -35,7 +36,7 @@ class Answers:
             return False
         answer = Delivery(frame.source, data, frame.conversation, frame.message, performative,
                           NEVER if job is None else job.deadline,
-                          functools.partial(self._ended, job, len(data), last, done))
+                          functools.partial(self._ended, job, performative, len(data), last, done))
         if to.traceparent:
             answer.tlvs = trace_tlv(to.traceparent)
             answer.flags |= trace_flag(answer.tlvs)
@@ -60,11 +61,14 @@ class Answers:
         answer.message = self.deliveries.next_message()
         answer.flags |= PART
 
-    def _ended(self, job: Job | None, size: int, last: bool, done: Done,
+    def _ended(self, job: Job | None, performative: int, size: int, last: bool, done: Done,
                error: PosthasteError | None) -> None:
         self.bytes -= size
         if job is None or not job.cancelled:
             done(error)
+            if error is not None and job is not None and performative == INFORM and \
+                    getattr(error, "code", 0) in BLOCKED:
+                self._tell_blocked(job, error)
         if job is not None and last:
             self.jobs.pop(job.key, None)
         elif job is not None:
@@ -74,6 +78,15 @@ class Answers:
                 job.tell_room()
             else:  # the rest must not arrive without it
                 self.abandon(job, self.deliveries.now)
+
+    def _tell_blocked(self, job: Job, error: PosthasteError) -> None:
+        """A router does not let the answer pass, so the caller gets a failure instead."""
+        now = self.deliveries.now
+        conversation, message = IDS.unpack_from(job.key, 16)
+        self.abandon(job, now)
+        self.deliveries.start(Delivery(
+            job.key[:16], f"the answer was not delivered: {error}".encode(), conversation, message,
+            FAILURE, min(job.deadline, now + PATIENCE), ignore), now)
 
     def abandon(self, job: Job, now: float) -> None:
         """Cancels the job, and ends what is on its way for it."""

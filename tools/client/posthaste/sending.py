@@ -102,8 +102,9 @@ class Deliveries:
         while sequence.waiting and sequence.may_send_next():
             delivery = sequence.waiting.popitem(last=False)[0]
             if sequence.holder:
-                sequence.basic = self.paths[sequence.holder].basic
-                if sequence.basic and delivery.addressing != AGENT:
+                peer = self.paths[sequence.holder]
+                sequence.basic = peer.basic
+                if delivery.addressing != AGENT and (peer.basic or peer.gone and not sequence.open):
                     sequence.holder = b""
             if not sequence.basic:
                 delivery.number = sequence.next_number
