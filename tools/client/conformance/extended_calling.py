@@ -25,8 +25,9 @@ def open_stream(stage: Stage, limit: int) -> Frame:
     return request
 
 
-def send_part(stage: Stage, request: Frame, number: int) -> Frame:
-    return stage.say(b"%d" % number, PART, performative=INFORM, conversation=request.conversation,
+def send_part(stage: Stage, request: Frame, number: int, size: int = 0) -> Frame:
+    data = (b"%d" % number).ljust(size)
+    return stage.say(data, PART, performative=INFORM, conversation=request.conversation,
                      tlvs=(order_tlv(7, number, 0),
                            (TLV_PART, struct.pack("!QI", request.message, INCARNATION))))
 

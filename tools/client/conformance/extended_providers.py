@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 
 from fields import (
-    ASK, DRAINING, MALFORMED, NO_PROVIDER, OVERLOADED, QUERY, REPEATED, UNKNOWN_AGENT,
+    ASK, DRAINING, EXTENDED, MALFORMED, NO_PROVIDER, OVERLOADED, QUERY, REPEATED, UNKNOWN_AGENT,
     UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED, attempt_of, is_posted, is_probe, is_request,
     name_of, order_of, probe_data)
 from frames import Frame, read_tlvs
@@ -132,7 +132,7 @@ def search_with_another_strategy_lists_all_providers(stage: Stage) -> None:
 @extended
 def search_waits_while_the_router_is_unsettled(stage: Stage) -> None:
     request, query = begin_search(stage)
-    stage.list_providers(query, BOB, flags=UNSETTLED)
+    stage.list_providers(query, BOB, flags=EXTENDED | UNSETTLED)
     stage.forget()
     while (frame := stage.expect("another query", lambda frame: (
             frame.type == QUERY or is_request(frame)))).type != QUERY:

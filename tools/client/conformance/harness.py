@@ -30,7 +30,7 @@ class Bench:
     """A client under test, its two routers and the agent that talks to it."""
 
     def __init__(self, command: list[str], stdout: int | None = None,
-                 environment: dict[str, str] | None = None) -> None:
+                 environment: dict[str, str] | None = None, routers: int = 2) -> None:
         self.sockets = [socket.socket(socket.AF_INET, socket.SOCK_DGRAM) for _ in range(2)]
         self.sockets[0].bind(("127.0.0.1", 0))
         port = self.sockets[0].getsockname()[1]
@@ -43,7 +43,8 @@ class Bench:
         self.message = 1_000
         self.secret_file = tempfile.NamedTemporaryFile()
         self.change_secret()
-        self.process = subprocess.Popen([*command, "127.0.0.1,127.0.0.2", str(port)], stdout=stdout,
+        addresses = ",".join(each.getsockname()[0] for each in self.sockets[:routers])
+        self.process = subprocess.Popen([*command, addresses, str(port)], stdout=stdout,
                                         env={**os.environ, **(environment or {}),
                                              "SECRET_FILE": self.secret_file.name})
 

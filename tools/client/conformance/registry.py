@@ -9,6 +9,7 @@ from stage import Stage
 
 SCENARIOS: list[Callable[[Bench], None]] = []
 EXTENDED_SCENARIOS: dict[str, Callable[[Stage], None]] = {}
+WITH_ONE_ROUTER: set[Callable[[Stage], None]] = set()
 
 
 def scenario(check: Callable[[Bench], None]) -> Callable[[Bench], None]:
@@ -21,4 +22,10 @@ def extended(check: Callable[[Stage], None]) -> Callable[[Stage], None]:
     name = f"extended_{check.__name__}"
     assert name not in EXTENDED_SCENARIOS, f"two scenarios are named {name}"
     EXTENDED_SCENARIOS[name] = check
+    return check
+
+
+def with_one_router(check: Callable[[Stage], None]) -> Callable[[Stage], None]:
+    """The client of this extended scenario knows only the first router."""
+    WITH_ONE_ROUTER.add(check)
     return check

@@ -25,6 +25,7 @@ from harness import (
 
 ANN, BOB, EVE, MARKER = (uuid.UUID(f"20000000-0000-4000-8000-00000000000{digit}").bytes
                          for digit in "1234")
+BASIC = uuid.UUID("20000000-0000-4000-8000-000000000005").bytes  # its reports stay in `frames`
 OTHER_NAME, WORK_NAME = "conformance/other", "conformance/work"  # of the stage; of the client
 OTHER, WORK = (uuid.uuid5(NAMESPACE, name).bytes for name in (OTHER_NAME, WORK_NAME))
 INCARNATION = 9
@@ -43,8 +44,8 @@ def address(to: bytes) -> str:
 class Stage:
     """A client under test, with what it has sent and printed."""
 
-    def __init__(self, command: list[str], environment: dict[str, str]) -> None:
-        self.bench = Bench(command, subprocess.PIPE, environment)
+    def __init__(self, command: list[str], environment: dict[str, str], routers: int = 2) -> None:
+        self.bench = Bench(command, subprocess.PIPE, environment, routers)
         for each in self.bench.sockets:
             each.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 << 20)
             each.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
@@ -80,14 +81,16 @@ class Stage:
     def read_frame(self, router: socket.socket) -> None:
         datagram, stamps, _, client = router.recvmsg(65_535, 64)
         frame = Frame.decode(datagram)
-        assert frame.flags & EXTENDED, f"a frame of type {frame.type} lacks the flag extended"
+        basic = frame.destination == BASIC
+        assert basic or frame.flags & EXTENDED, \
+            f"a frame of type {frame.type} lacks the flag extended"
         seconds, nanoseconds = struct.unpack("ll", stamps[0][2]) if stamps else (time.time(), 0)
         self.history.append(frame)
         self.arrivals[id(frame)] = seconds + nanoseconds / 1e9, self.bench.sockets.index(router)
         self.bench.router, self.bench.client, self.bench.agent = router, client, frame.source
         if frame.type in (REGISTER, HEARTBEAT) and not self.silent:
             self.bench.acknowledge(frame)
-        if frame.type == MESSAGE and frame.flags & REPORT:
+        if frame.type == MESSAGE and frame.flags & REPORT and not basic:
             self.reports += read_states(frame)
         else:
             self.frames.append(frame)
@@ -274,8 +277,7 @@ class Stage:
     def query(self) -> Frame:
         return self.expect("a query", lambda frame: frame.type == QUERY)
 
-    def list_providers(self, query: Frame, *providers: bytes, flags: int = 0) -> None:
+    def list_providers(self, query: Frame, *providers: bytes, flags: int = EXTENDED) -> None:
         data = b"".join(struct.pack("!BB16sHHHBB", 38, 24, each, 50, 100, 0, 1, 0)
                         for each in providers)
-        self.send(Frame(QUERY_REPLY, 0, 0, EXTENDED | flags, query.source, ROUTER, *query.ids,
-                        data=data))
+        self.send(Frame(QUERY_REPLY, 0, 0, flags, query.source, ROUTER, *query.ids, data=data))

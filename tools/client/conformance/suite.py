@@ -20,7 +20,7 @@ For them the adapter has a key, the id of that key, and the secret in the file t
 variable SECRET_FILE names. Check a client that has no key with --skip identity.
 
 The scenarios named "extended ..." check the rules for the flag extended, with the further orders
-in README.md. Check a basic client with --skip extended.
+in README.md. One of them names only the first router. Check a basic client with --skip extended.
 """
 from __future__ import annotations
 
@@ -42,12 +42,13 @@ from harness import (
     ACK, ACKNOWLEDGE, DEREGISTER, ECHO, FRAGMENT, HEARTBEAT, INFORM, MESSAGE, NAMESPACE, PATIENCE,
     PEER, REGISTER, REPORT, REQUEST, ROUTER, WANT_ERROR, Bench)
 from proofs import ROUTER_PUBLIC, check_proofs, check_tag, session_key
-from registry import EXTENDED_SCENARIOS, SCENARIOS, scenario
+from registry import EXTENDED_SCENARIOS, SCENARIOS, WITH_ONE_ROUTER, scenario
 from stage import Stage
 
 THREADS = 6  # for the extended scenarios, which mostly wait for the client's timers
 
-for topic in ("sending", "errors", "providers", "calling", "answering", "receiving"):
+for topic in ("sending", "errors", "providers", "calling", "answering", "receiving", "congestion",
+              "waits", "reports", "limits", "routers", "basic"):
     importlib.import_module(f"extended_{topic}")
 
 
@@ -440,7 +441,8 @@ def identity_cookie_with_a_bad_key_is_ignored(bench: Bench) -> None:
 def run_extended(command: list[str], cache: str, name: str) -> str:
     """The reason of the failure; empty if the scenario passed."""
     # Without a cache, an adapter in Python spends most of its time on compiling its modules.
-    stage = Stage(command, {"PYTHONPYCACHEPREFIX": cache, "PYTHONDONTWRITEBYTECODE": ""})
+    stage = Stage(command, {"PYTHONPYCACHEPREFIX": cache, "PYTHONDONTWRITEBYTECODE": ""},
+                  1 if EXTENDED_SCENARIOS[name] in WITH_ONE_ROUTER else 2)
     try:
         stage.start()
         EXTENDED_SCENARIOS[name](stage)

@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Scenarios in which the client's router is far away, or shuts down."""
+from __future__ import annotations
+
+import statistics
+
+from extended_errors import unanswered_heartbeat
+from extended_providers import WITH_UNAVAILABLE, query_flags
+from fields import attempt_of, name_of
+from frames import Frame
+from harness import ACK, HEARTBEAT, REGISTER, ROUTER
+from registry import extended, with_one_router
+from stage import BOB, OTHER_NAME, Stage
+
+
+def shut_down(stage: Stage) -> Frame:
+    """The router says so in the ack of the heartbeat that is returned. Then all are silent."""
+    heartbeat = unanswered_heartbeat(stage)
+    stage.send(Frame(ACK, HEARTBEAT, 0, 0, heartbeat.source, ROUTER, *heartbeat.ids,
+                     data=bytes((34, 1, 2))))
+    return heartbeat
+
+
+@extended
+def router_that_is_far_away_gets_the_name_from_the_start(stage: Stage) -> None:
+    stage.forget()
+    stage.silent = True
+    answered: set[tuple[int, int]] = set()
+    for _ in range(3):
+        heartbeat = stage.expect("a new heartbeat", lambda frame: (
+            frame.type == HEARTBEAT and frame.ids not in answered))
+        answered.add(heartbeat.ids)
+        stage.pause(0.1)
+        stage.bench.acknowledge(heartbeat)
+    request = stage.call()
+    assert (attempt_of(request), name_of(request)) == (1, OTHER_NAME.encode()), "it has no name"
+
+
+@extended
+def router_change_makes_a_search_list_all_providers(stage: Stage) -> None:
+    request = stage.call()
+    old = stage.router_of(shut_down(stage))
+    stage.silent = False
+    copy = stage.expect("a copy at the other router", lambda frame: (
+        frame.ids == request.ids and stage.router_of(frame) != old))
+    stage.deny(copy, BOB, 60_000)
+    assert query_flags(stage.query()) == WITH_UNAVAILABLE, "only unavailable ones are listed"
+
+
+@extended
+@with_one_router
+def router_that_shuts_down_alone_is_asked_every_100_ms(stage: Stage) -> None:
+    shut_down(stage)
+    stage.forget()
+    times = [stage.time_of(stage.expect("a request to the router", lambda frame: (
+        frame.type in (HEARTBEAT, REGISTER)))) for _ in range(16)]
+    waits = [round(later - earlier, 3) for earlier, later in zip(times, times[1:])]
+    # A slow machine makes some waits longer. Without this rule, the least is 0.25 s less a quarter.
+    assert statistics.median(waits) > 0.07 and sorted(waits)[3] < 0.16, waits
