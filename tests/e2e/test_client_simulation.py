@@ -128,7 +128,7 @@ def test_a_message_that_was_given_up_leaves_no_gap(scenes):
 @pytest.mark.parametrize("strategy", ["sticky", "weighted"])
 def test_requests_stay_with_a_stalled_provider_when_another_joins(scenes, strategy):
     scene = scenes()
-    scene.providers[0].stall(3)
+    scene.providers[0].stall(1.5)
     calls = [scene.ask(strategy=strategy) for _ in range(30)]
     scene.clock.run(0.01)
     newcomer = scene.join()
@@ -192,6 +192,30 @@ def test_silence_is_not_death_unless_the_caller_says_so(scenes, repeat, outcome)
     scene.await_begun(call).stall(20)
     scene.settle()
     assert (call.outcome, call.delivered) == (outcome, None)
+
+
+@pytest.mark.parametrize("providers", [1, 2])
+@pytest.mark.parametrize("stalls_after", [0.0003, 0.1])  # before its report, and after it
+def test_a_provider_that_stands_still_beyond_its_lease_is_not_gone(scenes, providers, stalls_after):
+    scene = scenes(providers)
+    call = scene.ask(work=0.2)
+    scene.clock.run(stalls_after)
+    first = call.begun[0][1]
+    first.stall(8)
+    scene.settle()
+    assert first.lapsed and call.outcome == "ok" and len(call.begun) == 1
+
+
+def test_what_waited_in_the_socket_beyond_the_lease_is_not_begun_twice(scenes):
+    scene = scenes(2)
+    scene.providers[0].stall(5)
+    calls = []
+    for _ in range(350):
+        calls.append(scene.ask())
+        scene.clock.run(0.01)
+    scene.settle()
+    scene.clock.run(5)
+    assert all(call.outcome == "ok" and len(call.begun) == 1 for call in calls)
 
 
 @pytest.mark.parametrize("delay", [0.0001, 0.02, 0.15])

@@ -54,7 +54,7 @@ class History:
             victim.stall(seconds)
             self.clock.after(seconds / 4, lambda: self.providers.append(self._start([JOB])))
         elif kind == "stall":
-            victim.stall(seconds)
+            victim.stall(2 * seconds)
         elif kind == "slow":
             victim.reads_at = self.clock.now + seconds
         elif kind == "drain" and victim is not self.steady:
@@ -132,7 +132,7 @@ class History:
                 conversations[key].append((call.begun[-1], call))
         for begun in conversations.values():
             for ((_, first), _), ((at, second), call) in zip(begun, begun[1:]):
-                assert first is second or min(first.gone_at, second.gone_at) <= at or \
+                assert first is second or first.gone_at <= at or first.lapsed or \
                     second.gone_at < math.inf, f"{call} has changed its conversation's provider"
 
     def check_errors(self):
@@ -154,9 +154,11 @@ class History:
                     assert at <= deadline + 0.12, f"{call} was begun when nobody waited for it"
 
     def check_progress(self):
-        """A call with enough time fails only if a provider has gone, or does not exist."""
+        """A call with enough time fails only if a provider has gone, or does not exist. An agent
+        whose lease has ended does not exist."""
         gone = {process.id for process in self.providers if process.gone_at < math.inf}
-        lapsed = any(each.gone_at < math.inf for each in (*self.callers, self.steady))
+        # A death that no router has seen is silence.
+        lapsed = any(each.lapsed and not each.seen_dead for each in self.world.processes)
         for call in self.world.calls:
             if call.to == "mistyped":
                 assert call.outcome != "ok"

@@ -48,7 +48,9 @@ class Process:
         self.up, self.down = (like.up, like.down) if like else \
             (Link(self.clock, **link), Link(self.clock, **link))
         self.alive = True
-        self.gone_at = math.inf  # routers have had it as dead or unknown since then
+        self.gone_at = math.inf
+        self.lapsed = False  # routers have forgotten it, without a deregistration
+        self.seen_dead = False  # a caller was told that it is stopped
         self.stalled_until = 0.0
         self.stalls = []  # (from, until)
         self.reads_at = 0.0  # its program takes no message before
@@ -63,7 +65,7 @@ class Process:
     # What happens to it.
 
     def kill(self):
-        self.alive, self.gone_at = False, min(self.gone_at, self.clock.now)
+        self.alive, self.gone_at = False, self.clock.now
 
     def stall(self, seconds):
         self.stalled_until = max(self.stalled_until, self.clock.now + seconds)

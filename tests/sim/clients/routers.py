@@ -14,7 +14,7 @@ UNKNOWN_AGENT, UNKNOWN_CAPABILITY, NO_PROVIDER, UNAUTHORISED, TOO_LARGE = 1, 2, 
 WANT_ERROR, EXTENDED, UNREACHABLE, UNSETTLED, ATTEMPT = 1, 256, 512, 1024, 0x7000
 FINAL = 32768
 RUNNING, DRAINING, STOPPED = 1, 2, 3
-SETTLE_SECONDS = 2.5
+SETTLE_SECONDS, LEASE_SECONDS = 2.5, 3
 
 
 @dataclasses.dataclass
@@ -23,6 +23,7 @@ class Session:
     router: int
     offers: set
     state: int
+    renewed_at: float
 
 
 class Cluster:
@@ -33,6 +34,7 @@ class Cluster:
         self.sessions = {}
         self.datagram_bytes = 1_472
         self.forbidden = None  # a policy drops frames that end so
+        self.lease = LEASE_SECONDS
         self.version = 0  # of the providers
         self.unsettled_until = 0.0
         self.processes = []
@@ -51,7 +53,7 @@ class Cluster:
     def _settle(self):
         for process in self.processes:
             if process.id not in self.sessions:
-                process.gone_at = min(process.gone_at, self.clock.now)
+                process.lapsed = True
 
     def receive(self, process, router, datagram):
         if not self.up[router]:
@@ -62,7 +64,8 @@ class Cluster:
         session = self.sessions.get(source)
         if kind == REGISTER:
             self._register(process, router, payload)
-            self._answer(process, router, header, ACK, kind)
+            self._answer(process, router, header, ACK, kind,
+                         payload=struct.pack("!BBI", 33, 4, 1_000 * self.lease))
         elif session is None or session.process is not process or session.router != router:
             self._refuse(process, router, header, UNAUTHORISED)
         elif kind == MESSAGE:
@@ -70,6 +73,7 @@ class Cluster:
         elif kind == QUERY:
             self._list(session, header, dict(read_tlvs(payload)))
         else:
+            session.renewed_at = self.clock.now
             if kind == DEREGISTER:
                 del self.sessions[source]
                 self.version += 1
@@ -81,7 +85,18 @@ class Cluster:
         if process.alive:
             self.sessions[process.id] = Session(
                 process, router, {uuid.uuid5(NAMESPACE, name.decode()).bytes for name in names},
-                dict(tlvs).get(34, [RUNNING])[0])
+                dict(tlvs).get(34, [RUNNING])[0], self.clock.now)
+            self.version += 1
+            self._watch_lease(self.sessions[process.id])
+
+    def _watch_lease(self, session):
+        if self.sessions.get(session.process.id) is not session:
+            return
+        if self.clock.now < session.renewed_at + self.lease:
+            self.clock.at(session.renewed_at + self.lease, self._watch_lease, session)
+        elif self.up[session.router]:
+            del self.sessions[session.process.id]
+            session.process.lapsed = True
             self.version += 1
 
     def _answer(self, process, router, header, kind, performative, flags=0, payload=b""):
@@ -120,6 +135,7 @@ class Cluster:
             code, flags = UNKNOWN_AGENT, flags | UNREACHABLE
         elif target.state == STOPPED:
             code, flags = NO_PROVIDER, EXTENDED
+            target.process.seen_dead = True
         if code:
             self._refuse(sender.process, sender.router, header, code, flags)
         else:

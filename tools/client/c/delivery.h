@@ -68,6 +68,7 @@ struct delivery {
     struct delivery* probe; /* that it waits for; of a probe that MEETS: the one that waits */
     struct search* search;  /* for it; of a probe that ASKS: its search */
     bool asks_everyone;
+    bool was_silent; /* no provider has said anything of it for a while */
 
     size_t payload_bytes; /* with the headers, if they are sent */
     unsigned count, fragment_bytes;
@@ -149,6 +150,12 @@ struct pack {
     uint64_t due_at;
 };
 
+/* A provider, and when a query last had it. */
+struct listed {
+    ph_id id;
+    uint64_t at;
+};
+
 /* An agent or a capability. All messages to it share its window. */
 struct path {
     struct entry entry;
@@ -183,7 +190,12 @@ struct path {
     uint64_t denied_at; /* since when they say that it does not exist */
     ph_error code;      /* of their last error, until a report comes */
     bool unreachable;
-    bool gone;      /* the agent, until a frame of it comes */
+    bool gone;   /* the agent, until a frame of it comes */
+    bool lapsed; /* it had been silent when routers forgot it: its lease has ended, but it may live
+                  */
+    struct listed* listed; /* providers, sorted by id */
+    size_t listed_count;
+    uint64_t listed_at;
     size_t in_hand; /* requests */
     struct delivery* ping;
 };
@@ -354,6 +366,11 @@ void search_start(ph_core* core,
                   const ph_id* candidate,
                   uint64_t offered,
                   uint64_t now);
+/* Notes the providers while a message gets no report. One that has begun it may stand still until
+ * its lease ends, and then no query lists it. */
+void search_note(ph_core* core, struct delivery* delivery, uint64_t now);
+/* The result of that. `providers` is NULL if the query has failed. */
+void search_noted(struct path* path, const ph_provider* providers, size_t count);
 /* Finds another provider than the silent one. */
 void search_replacement(ph_core* core, struct delivery* request);
 void search_end(ph_core* core, struct search* search, uint64_t now);

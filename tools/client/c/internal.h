@@ -74,6 +74,8 @@ void query_forget(ph_core* core, uint64_t ticket);
  * memory. */
 struct link* query_for_searches(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t since, uint64_t deadline);
+/* Lists the available providers for search_noted(). False: no memory. */
+bool query_for_note(ph_core* core, const ph_address* to, uint64_t deadline);
 /* With the time NEVER it ends all, since the agent is closed. */
 uint64_t queries_due(ph_core* core, uint64_t now);
 
@@ -190,8 +192,10 @@ struct registration {
     unsigned tries;
     unsigned refusals; /* for a while */
     uint64_t next_at, interval;
-    unsigned silent;   /* routers that have not answered, in a row */
-    uint64_t asked_at; /* of the first copy of the request, until its first answer */
+    uint64_t lease;      /* as granted; 0: none */
+    uint64_t renewed_at; /* when the router last renewed it, at the earliest */
+    unsigned silent;     /* routers that have not answered, in a row */
+    uint64_t asked_at;   /* of the first copy of the request, until its first answer */
     uint64_t round_trip, last_round_trip; /* to the router; the lesser of the last two */
     uint64_t registered_at;               /* of the last ack of a register */
     uint64_t joined_at;      /* of the last one after a router had lost the agent, or a move */
@@ -291,6 +295,7 @@ void packs_send_to(ph_core* core, const ph_id* agent, uint64_t now);
 /* --- registration.c --- */
 /* For how long the router has had the agent's offers without a change. */
 uint64_t offered_time(const ph_core* core, uint64_t now);
+bool may_have_lapsed(const ph_core* core, uint64_t now);
 /* Whether the router may just have started. Newer routers say so themselves. */
 bool is_unsettled(const ph_core* core, uint64_t now);
 void registration_start(ph_core* core, uint64_t now);

@@ -64,6 +64,7 @@ static void path_delete(struct deliveries* all, struct path* path) {
     free(path->pack[0].bytes);
     free(path->pack[1].bytes);
     free(path->reports);
+    free(path->listed);
     free(path);
 }
 

@@ -74,6 +74,7 @@
 #define leave_path ph_private_leave_path
 #define leave_sequence ph_private_leave_sequence
 #define lose ph_private_lose
+#define may_have_lapsed ph_private_may_have_lapsed
 #define message_error ph_private_message_error
 #define message_in ph_private_message_in
 #define met ph_private_met
@@ -116,6 +117,7 @@
 #define process_remove ph_private_process_remove
 #define queries_due ph_private_queries_due
 #define query_answer ph_private_query_answer
+#define query_for_note ph_private_query_for_note
 #define query_for_searches ph_private_query_for_searches
 #define query_forget ph_private_query_forget
 #define random_id ph_private_random_id
@@ -146,6 +148,8 @@
 #define routers_open ph_private_routers_open
 #define search_answered ph_private_search_answered
 #define search_end ph_private_search_end
+#define search_note ph_private_search_note
+#define search_noted ph_private_search_noted
 #define search_replacement ph_private_search_replacement
 #define search_start ph_private_search_start
 #define searches_due ph_private_searches_due

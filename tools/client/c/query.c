@@ -18,6 +18,7 @@ struct query {
     uint64_t deadline, again_at, wait;
     ph_provider* providers;
     size_t count;
+    bool notes; /* for search_noted() */
     uint8_t flags;
     uint64_t since;       /* providers whose router was out of use before are left out */
     struct link searches; /* that wait for it, if it has no ticket */
@@ -66,8 +67,8 @@ static struct query* new_query(ph_core* core, const ph_address* to, uint64_t dea
 struct link* query_for_searches(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t since, uint64_t deadline) {
     struct query* query = core->queries;
-    while (query != NULL &&
-           (query->ticket != 0 || query->flags != flags || !same_id(&query->to.id, &to->id))) {
+    while (query != NULL && (query->ticket != 0 || query->notes || query->flags != flags ||
+                             !same_id(&query->to.id, &to->id))) {
         query = query->next;
     }
     if (query == NULL && (query = new_query(core, to, deadline)) != NULL) {
@@ -79,6 +80,14 @@ struct link* query_for_searches(
     }
     query->since = earlier(query->since, since);
     return &query->searches;
+}
+
+bool query_for_note(ph_core* core, const ph_address* to, uint64_t deadline) {
+    struct query* const query = new_query(core, to, deadline);
+    if (query != NULL) {
+        query->notes = true;
+    }
+    return query != NULL;
 }
 
 uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now) {
@@ -109,6 +118,10 @@ static void end(ph_core* core, struct query** at, ph_error error) {
     if (query->ticket == 0) {
         static const ph_provider kNobody;
         const ph_provider* const listed = query->count != 0 ? query->providers : &kNobody;
+        struct path* const path = query->notes ? path_find(core, &query->to.id) : NULL;
+        if (path != NULL) {
+            search_noted(path, error == PH_OK ? listed : NULL, query->count);
+        }
         searches_listed(core,
                         &query->searches,
                         error == PH_OK ? listed : NULL,

@@ -6,6 +6,7 @@
 #include "arrival.h"
 #include "internal.h"
 
+static const uint64_t kLate = 50 * MS;      /* in the socket */
 static const uint64_t kReportWait = 5 * MS; /* an answer within this time makes a report needless */
 
 void arrivals_open(struct arrivals* all) {
@@ -216,6 +217,11 @@ void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t came_at, 
             inbox_accept(core, &arrival, now);
         }
         return;
+    }
+    if (now > came_at + kLate && (frame->flags & EXTENDED) != 0 &&
+        !is_answer(frame->performative) && may_have_lapsed(core, now)) {
+        /* Its sender may have taken this agent for gone, and given it to another one. */
+        arrival.frame.flags |= REPEATED;
     }
     arrival.hash = hash_key(core, &frame->from, frame->conversation, frame->number);
     if ((arrival.frame.flags & PROBE) != 0) {

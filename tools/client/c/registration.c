@@ -46,6 +46,11 @@ uint64_t offered_time(const ph_core* core, uint64_t now) {
     return changing ? 0 : now - r->registered_at;
 }
 
+bool may_have_lapsed(const ph_core* core, uint64_t now) {
+    const struct registration* const r = &core->registration;
+    return r->lease != 0 && now > r->renewed_at + r->lease / 10 * 9;
+}
+
 bool is_unsettled(const ph_core* core, uint64_t now) {
     const struct registration* const r = &core->registration;
     return r->returning || (r->joined_at != 0 && now < r->joined_at + kSettle);
@@ -358,6 +363,7 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
         changed(core, PH_ENDED, PH_OK);
         return;
     }
+    r->renewed_at = now - earlier(now, r->last_round_trip);
     size_t bytes = 0;
     const uint8_t* const state = tlv_find(frame->data, frame->bytes, TLV_STATE, &bytes);
     if (asked == TYPE_HEARTBEAT && bytes == 1 && state[0] == STATE_DRAINING) {
@@ -371,7 +377,8 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
         r->moving = false;
         const uint8_t* const lease = tlv_find(frame->data, frame->bytes, 33, &bytes);
         if (lease != NULL && bytes == 4) {
-            const uint64_t third = read32(lease) * MS / 3;
+            r->lease = read32(lease) * MS;
+            const uint64_t third = r->lease / 3;
             r->interval = third != 0 && third < kHeartbeat ? third : kHeartbeat;
         }
         if (r->offered < core->offers.wanted.count) {

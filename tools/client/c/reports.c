@@ -66,7 +66,7 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation, uint64_t
     return true;
 }
 
-static void heard(ph_core* core, struct delivery* delivery, uint64_t now) {
+static void heard(ph_core* core, struct delivery* delivery, bool progress, uint64_t now) {
     struct path* const path = delivery->path;
     struct delivery* const scout = path->scout;
     path->heard_at = now;
@@ -78,10 +78,10 @@ static void heard(ph_core* core, struct delivery* delivery, uint64_t now) {
             resend(core, scout, true);
         }
     }
-    if (delivery->patience != 0) {
+    if (progress && delivery->patience != 0) {
         delivery->deadline = now + delivery->patience;
     }
-    if (delivery->sequence != NULL) {
+    if (progress && delivery->sequence != NULL) {
         delivery->sequence->heard_at = now;
     }
 }
@@ -134,7 +134,7 @@ void reports_answered(
     ph_core* core, struct delivery* request, struct path* peer, ph_message* answer, uint64_t now) {
     if (request->state != WAITING) {
         request->path->trip.basic = peer->basic;
-        heard(core, request, now);
+        heard(core, request, true, now);
         fragments_arrived(core, request, NULL, 1, NEVER, now);
         if (request->sequence != NULL || answer == NULL) {
             pin(core, request, peer, now);
@@ -303,7 +303,7 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* report, uint6
     }
     const struct report r = {.peer = peer, .attempt = 1, .delay = NEVER};
     const struct received has = {.received = read16(report + 16)};
-    heard(core, delivery, now);
+    heard(core, delivery, true, now);
     if (delivery->state == IN_HAND) {
         return;
     }
@@ -343,7 +343,7 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report, ui
     if (delivery == NULL) {
         return;
     }
-    heard(core, delivery, now);
+    heard(core, delivery, r.state != NOT_SEEN, now);
     if (r.state == TAKEN) {
         taken(core, delivery, &r, now);
     } else if (delivery->state != IN_HAND) {

@@ -5,6 +5,8 @@
 static const uint64_t kGrace = 150 * MS; /* for the news of a registration to reach all routers */
 static const uint64_t kStale = 200 * MS; /* errors may come so late after their frames */
 
+enum { SILENT_TIMEOUTS = 2 }; /* an agent that deregisters reports until then */
+
 static bool has_uncertain(const struct sequence* sequence) {
     for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
         if (may_have_arrived(OWNER(at, struct delivery, in_sequence))) {
@@ -21,8 +23,8 @@ static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code
     }
 }
 
-/* The destination does not exist. Not `sure`: the router says the same of one that it cannot
- * reach. */
+/* The destination does not exist. Not `sure`: it may only have lost its lease, or the router says
+ * the same of one that it cannot reach. */
 static void verdict(ph_core* core, struct path* path, ph_error code, bool sure, uint64_t now) {
     struct link failed, moved;
     list_clear(&failed);
@@ -32,7 +34,8 @@ static void verdict(ph_core* core, struct path* path, ph_error code, bool sure, 
         struct delivery* const delivery = OWNER(at, struct delivery, in_path);
         const bool uncertain = may_have_arrived(delivery) && !is_probe(delivery);
         const bool chosen = delivery->held && is_for_any(delivery);
-        const bool answers = delivery->role >= AN_ANSWER && delivery->role != ASKS;
+        const bool answers =
+            delivery->role >= AN_ANSWER && (path->lapsed || delivery->role != ASKS);
         if (!chosen && delivery->state == SENDING && delivery->open != 0 &&
             now < delivery->first_at + path_timeout(core, path)) {
             continue; /* its own error will tell that it was not delivered */
@@ -85,6 +88,9 @@ static void absent(ph_core* core,
     } else if (delivery->state != EARLY) {
         resend(core, delivery, true);
     }
+    if (path->code == PH_OK) {
+        path->lapsed = delivery->held && path->timeouts >= SILENT_TIMEOUTS;
+    }
     path->code = code;
     path->unreachable = (frame->flags & UNREACHABLE) != 0;
     if ((frame->flags & (UNREACHABLE | UNSETTLED)) != 0 || (!extended && is_unsettled(core, now))) {
@@ -96,7 +102,7 @@ static void absent(ph_core* core,
     if (stopped || (!extended && delivery->count == 1) ||
         (path->scout == delivery &&
          delivery->again_at + core->registration.round_trip > path->denied_at + kGrace)) {
-        verdict(core, path, code, extended || stopped, now);
+        verdict(core, path, code, stopped || (extended && !path->lapsed), now);
     }
 }
 

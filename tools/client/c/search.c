@@ -6,8 +6,9 @@
 #include "internal.h"
 
 static const uint64_t kQuery = 2000 * MS;
-static const uint64_t kSlack = 50 * MS;  /* by which the query may be slower than the message was */
-static const uint64_t kNews = 2000 * MS; /* until all routers have heard of a registration */
+static const uint64_t kSlack = 50 * MS; /* by which the query may be slower than the message was */
+static const uint64_t kSilent = 100 * MS; /* less than any lease */
+static const uint64_t kNews = 2000 * MS;  /* until all routers have heard of a registration */
 
 struct search {
     struct link link; /* waits for a query to begin, or to end */
@@ -38,10 +39,79 @@ void search_start(ph_core* core,
                   const ph_id* candidate,
                   uint64_t offered,
                   uint64_t now) {
-    delivery->asks_everyone |= delivery->to.addressing != TO_ANY ||
+    delivery->asks_everyone |= delivery->was_silent || delivery->to.addressing != TO_ANY ||
                                offered < now - delivery->first_at + kNews ||
                                delivery->first_at < core->registration.joined_at;
     add(core, delivery, candidate, ALL_STATES | (delivery->asks_everyone ? 0 : ONLY_UNAVAILABLE));
+}
+
+void search_note(ph_core* core, struct delivery* delivery, uint64_t now) {
+    struct path* const path = delivery->path;
+    if (delivery->search != NULL || is_probe(delivery) || path->code != PH_OK ||
+        !may_have_arrived(delivery) ||
+        now < delivery->first_at + latest(kSilent, 2 * path_timeout(core, path))) {
+        return;
+    }
+    delivery->was_silent = true;
+    if (path->listed_at < delivery->first_at && query_for_note(core, &delivery->to, now + kQuery)) {
+        path->listed_at = now;
+    }
+}
+
+static int by_id(const void* first, const void* second) {
+    return memcmp(first, second, sizeof(ph_id));
+}
+
+static struct listed* find_listed(const struct path* path, const ph_id* id) {
+    return path->listed_count != 0
+               ? bsearch(id, path->listed, path->listed_count, sizeof *path->listed, by_id)
+               : NULL;
+}
+
+void search_noted(struct path* path, const ph_provider* providers, size_t count) {
+    struct listed* const all =
+        providers != NULL ? malloc((path->listed_count + count + 1) * sizeof *all) : NULL;
+    if (all == NULL) {
+        path->listed_at = 0;
+        return;
+    }
+    uint64_t oldest = path->listed_at;
+    for (const struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
+        const struct delivery* const delivery = OWNER(at, struct delivery, in_path);
+        oldest = earlier(oldest, delivery->was_silent ? delivery->first_at : NEVER);
+    }
+    size_t kept = 0;
+    for (size_t i = 0; i < count; ++i) {
+        struct listed* const before = find_listed(path, &providers[i].id);
+        if (before != NULL) {
+            before->at = 0;
+        }
+        all[kept++] = (struct listed){providers[i].id, path->listed_at};
+    }
+    for (size_t i = 0; i < path->listed_count; ++i) {
+        all[kept] = path->listed[i];
+        kept += path->listed[i].at != 0 && path->listed[i].at >= oldest ? 1 : 0;
+    }
+    qsort(all, kept, sizeof *all, by_id);
+    free(path->listed);
+    path->listed = all;
+    path->listed_count = kept;
+}
+
+/* Whether a provider that may have the message is no longer listed. */
+static bool has_vanished(const struct delivery* delivery,
+                         const ph_provider* providers,
+                         size_t count) {
+    const struct path* const path = delivery->path;
+    size_t suspects = 0, found = 0;
+    for (size_t i = 0; delivery->was_silent && i < path->listed_count; ++i) {
+        suspects += path->listed[i].at >= delivery->first_at ? 1 : 0;
+    }
+    for (size_t i = 0; suspects != 0 && i < count; ++i) {
+        const struct listed* const listed = find_listed(path, &providers[i].id);
+        found += listed != NULL && listed->at >= delivery->first_at ? 1 : 0;
+    }
+    return found < suspects;
 }
 
 void search_replacement(ph_core* core, struct delivery* request) {
@@ -65,6 +135,7 @@ static void conclude(ph_core* core, struct search* search, uint64_t now) {
     struct delivery* const delivery = search->delivery;
     struct path* const peer = search->has_candidate ? path_get(core, &search->candidate) : NULL;
     search_end(core, search, now);
+    delivery->was_silent = false;
     delivery->open = 0;
     delivery->doubt = true; /* a provider that has left may have had it */
     if (peer != NULL) {
@@ -142,7 +213,8 @@ void searches_listed(ph_core* core,
     core->searches_changed = true;
     for (struct link* at; (at = list_take(searches)) != NULL;) {
         struct search* const search = OWNER(at, struct search, link);
-        if (providers == NULL || unsettled) {
+        if (providers == NULL || unsettled ||
+            (search->flags != 0 && has_vanished(search->delivery, providers, count))) {
             search->delivery->asks_everyone |= unsettled;
             search_end(core, search, now);
         } else {

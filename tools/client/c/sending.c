@@ -382,6 +382,9 @@ static void wake(ph_core* core, struct delivery* delivery, uint64_t now) {
     if (now >= delivery->again_at && delivery->state == RESTING) {
         resend(core, delivery, true);
     } else if (now >= delivery->again_at) {
+        if (delivery->state == CALLING && !delivery->held) {
+            search_note(core, delivery, now);
+        }
         call(core, delivery, delivery->state, true, now);
     }
     if (delivery->repeat == PH_IF_SILENT && is_for_any(delivery) && delivery->path != NULL &&

@@ -14,8 +14,9 @@ from .delivery import ENDED as DELIVERY_ENDED
 from .delivery import REPEAT_IF_GONE, REPEAT_NEVER, Delivery, Done, ignore
 from .errors import Closed, PosthasteError, TooLarge, with_delivery
 from .frame import (
-    ACKNOWLEDGE, CANCEL, EXTENDED, INFORM, MESSAGE_BYTES_MAX, NUMBERS, PACKED, PART, PROBE_PAYLOAD,
-    READY, REPORT, REQUEST, TAG_ROOM, TOO_LARGE, UNAUTHORISED, Frame, Record, name_tlv, padded)
+    ACKNOWLEDGE, ANSWERS, CANCEL, EXTENDED, INFORM, MESSAGE_BYTES_MAX, NUMBERS, PACKED, PART,
+    PROBE_PAYLOAD, READY, REPEATED, REPORT, REQUEST, TAG_ROOM, TOO_LARGE, UNAUTHORISED, Frame,
+    Record, name_tlv, padded)
 from .inbox import Inbox
 from .jobs import Jobs
 from .packing import RECORD_ROOM, Packs
@@ -33,6 +34,7 @@ from .tracing import trace_flag, trace_tlv
 
 ASK_SECONDS = 1.0  # between two questions whether an agent reports messages
 CANCEL_SECONDS = 5.0
+LATE_SECONDS = 0.05  # in the socket
 ORDER_ROOM = 16
 
 Answered = Callable[[Arrival | PosthasteError], None]
@@ -67,7 +69,8 @@ class Core:
         self.changed = changed
         self.queries = Queries(agent, emit, random)
         self.deliveries = Deliveries(emit, self.registration, datagram_bytes, random,
-                                     lambda delivery, now: searches.replace(delivery, now))
+                                     lambda delivery, now: searches.replace(delivery, now),
+                                     lambda delivery, path, now: searches.note(delivery, path, now))
         searches = Searches(self.deliveries, self.queries)
         self.reports = Reports(self.deliveries, searches)
         self.errors = RouterErrors(self.deliveries, searches)
@@ -250,6 +253,10 @@ class Core:
                     peer.unpacks = True
             if flags & REPORT:
                 self.reports.frame(frame, peer, now)
+            elif waited > LATE_SECONDS and flags & EXTENDED and flags & ACKNOWLEDGE and \
+                    frame.performative not in ANSWERS and self.registration.may_have_lapsed(now):
+                # Its sender may have taken this agent for gone, and given it to another one.
+                self.arrivals.frame(frame._replace(flags=flags | REPEATED), now, now - waited)
             else:
                 self.arrivals.frame(frame, now, now - waited)
         elif frame.source != ROUTER or frame.type not in (ACK, ERROR, COOKIE, QUERY_REPLY):

@@ -58,6 +58,7 @@ class Delivery:
     same: Delivery | None = None  # with the same ids
     probe: Delivery | None = None  # that it waits for
     search: Search | None = None
+    was_silent = False  # no provider has said anything of it for a while
     asks = False  # it is a probe of a search
     asks_everyone = False  # in a search
 

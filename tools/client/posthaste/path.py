@@ -54,6 +54,9 @@ class Path:
     code = 0  # of their last error, until a report comes
     unreachable = False
     gone = False  # the agent, until a frame of it comes
+    lapsed = False  # it was silent when routers forgot it: its lease has ended, but it may live
+    listed: dict[bytes, float] | None = None  # providers, and when a query last had each
+    listed_at = 0.0
     in_hand = 0  # requests
     ping: Delivery | None = None
 

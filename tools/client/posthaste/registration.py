@@ -85,6 +85,8 @@ class Registration:
         self.refusals = 0      # for a while
         self.next_at: float | None = None
         self.interval = HEARTBEAT_SECONDS
+        self.lease = NEVER  # seconds, as granted
+        self.renewed_at = NEVER  # when the router last renewed it, at the earliest
         self.phase = 0.0  # of the heartbeats; the same for the agents of a process
         self.restarts_until = 0.0  # a router shuts down, and may be back before this time
         self.silent = 0  # routers that have not answered, in a row
@@ -111,6 +113,9 @@ class Registration:
         changing = self.state != "registered" or self.returning or \
             self.request and self.kind != HEARTBEAT
         return 0.0 if changing else now - self.registered_at
+
+    def may_have_lapsed(self, now: float) -> bool:
+        return now > self.renewed_at + 0.9 * self.lease
 
     def is_unsettled(self, now: float) -> bool:
         """Whether the router may just have started. Newer routers say so themselves."""
@@ -310,6 +315,7 @@ class Registration:
         if self.kind == DEREGISTER:
             self._close("closed", None)
             return
+        self.renewed_at = now - min(self.last_round_trip, self.lease)
         told = dict(decode_tlvs(bytes(frame.payload))) if frame.payload else {}
         if self.kind == HEARTBEAT and told.get(TLV_STATE) == bytes((STATES["draining"],)):
             self._leave(now)
@@ -317,7 +323,8 @@ class Registration:
         if self.kind == REGISTER:
             lease = told.get(TLV_LEASE)
             if lease is not None:
-                self.interval = min(HEARTBEAT_SECONDS, int.from_bytes(lease, "big") / 3000)
+                self.lease = int.from_bytes(lease, "big") / 1000 or NEVER
+                self.interval = min(HEARTBEAT_SECONDS, self.lease / 3)
             if self.joined == self.router or not self.parts:
                 self.session = self.offered
             if self.parts:

@@ -35,7 +35,7 @@ class Reports:
                     decode_reports(frame.payload):
                 if (delivery := self._find(conversation, message, peer, state == TAKEN)) is None:
                     continue
-                self._heard(delivery, now)
+                self._heard(delivery, now, state != NOT_SEEN)
                 if state == TAKEN:
                     self._taken(delivery, peer, attempt, delay * DELAY_UNIT, details, now)
                 elif delivery.state != IN_HAND:
@@ -69,7 +69,7 @@ class Reports:
             self.deliveries.redirect(again, peer, UNKNOWN_AGENT, now, peer.id)
         return True
 
-    def _heard(self, delivery: Delivery, now: float) -> None:
+    def _heard(self, delivery: Delivery, now: float, progress: bool = True) -> None:
         path = delivery.path
         assert path is not None
         path.heard_at = now
@@ -80,9 +80,9 @@ class Reports:
                 self.transmitter.stirred[path] = None
                 if scout is not delivery:
                     self.transmitter.resend(scout)
-        if delivery.patience:
+        if progress and delivery.patience:
             delivery.deadline = now + delivery.patience
-        if delivery.sequence is not None:
+        if progress and delivery.sequence is not None:
             delivery.sequence.heard_at = now
 
     def answered(self, request: Delivery, peer: Path, result: object, now: float) -> None:

@@ -15,6 +15,7 @@ from .sending import ABSENT, Deliveries
 from .timers import NEVER
 
 GRACE_SECONDS = 0.15  # for the news of a registration to reach all routers
+SILENT_TIMEOUTS = 2  # an agent that deregisters reports until then
 STALE_SECONDS = 0.2  # errors may come so late after the frames that they are about
 
 
@@ -68,6 +69,8 @@ class RouterErrors:
             return
         if path.scout is None:
             path.scout, path.denied_at, path.scout_wait = delivery, NEVER, 0.0
+        if not path.code:
+            path.lapsed = bool(delivery.holder) and path.timeouts >= SILENT_TIMEOUTS
         if path.scout is delivery:
             delivery.wait = path.scout_wait
             self.transmitter.rest(delivery, now, CALLING)
@@ -84,11 +87,11 @@ class RouterErrors:
         next_error_at = path.scout.again_at + self.deliveries.registration.round_trip
         if stopped or not extended and delivery.count == 1 or \
                 path.scout is delivery and next_error_at > path.denied_at + GRACE_SECONDS:
-            self._verdict(path, code, extended or stopped, now)
+            self._verdict(path, code, stopped or extended and not path.lapsed, now)
 
     def _verdict(self, path: Path, code: int, sure: bool, now: float) -> None:
-        """The destination does not exist. Not `sure`: the router says the same of one that it
-        cannot reach."""
+        """The destination does not exist. Not `sure`: it may only have lost its lease, or the
+        router says the same of one that it cannot reach."""
         failed, moved = [], []
         path.gone = sure
         young = now - self.transmitter.timeout(path)
@@ -101,7 +104,7 @@ class RouterErrors:
             if not delivery.holder and uncertain:
                 if delivery.search is None and delivery.repeat != REPEAT_NEVER:
                     self.searches.start(delivery, b"", 0.0, now)
-            elif not sure and delivery.holder and not delivery.asks and (
+            elif not sure and delivery.holder and (path.lapsed or not delivery.asks) and (
                     uncertain or delivery.performative in ANSWERS and not self.deliveries.closing):
                 continue
             elif chosen:

@@ -8,12 +8,14 @@ from posthaste_client import CAPABILITY_ANY
 
 from .delivery import Delivery
 from .errors import PosthasteError
-from .frame import ASK, PROBE_PAYLOAD
+from .frame import ASK, PROBE, PROBE_PAYLOAD
+from .path import Path
 from .queries import ALL_STATES, ONLY_UNAVAILABLE, Queries, Query
 from .sending import ABSENT, Deliveries
 
 QUERY_SECONDS = 2.0
 SINCE_SLACK = 0.05  # seconds by which the query may be slower than the message was
+SILENT_SECONDS = 0.1  # less than any lease
 NEWS_SECONDS = 2.0  # until all routers have heard of a registration
 
 
@@ -57,6 +59,7 @@ class Search:
     def _conclude(self, now: float) -> None:
         delivery, deliveries = self.delivery, self.deliveries
         self.end()
+        delivery.was_silent = False
         delivery.open, delivery.doubt = 0, True  # a provider that has left may have had it
         if self.candidate:
             deliveries.pin(delivery, deliveries.paths[self.candidate], now)
@@ -78,11 +81,43 @@ class Searches:
         With consistent hashing, the first copy went to the candidate or to a provider that is not
         available now, unless the candidate is new. In all other cases every provider is asked."""
         delivery.asks_everyone |= (
-            delivery.addressing != CAPABILITY_ANY or
+            delivery.was_silent or delivery.addressing != CAPABILITY_ANY or
             offered < now - delivery.first_at + NEWS_SECONDS or
             delivery.first_at < self.deliveries.registration.joined_at)
         self._add(Search(self.deliveries, delivery, candidate),
                   ALL_STATES | (0 if delivery.asks_everyone else ONLY_UNAVAILABLE), now)
+
+    def note(self, delivery: Delivery, path: Path, now: float) -> None:
+        """Notes the providers while a message gets no report. One that has begun it may stand still
+        until its lease ends, and then no query lists it."""
+        silence = max(SILENT_SECONDS, 2 * self.deliveries.transmitter.timeout(path))
+        if delivery.search is not None or delivery.flags & PROBE or path.code or \
+                not delivery.may_have_arrived() or now < delivery.first_at + silence:
+            return
+        delivery.was_silent = True
+        if path.listed_at < delivery.first_at:
+            path.listed_at = now
+            query = Query(delivery.capability, False, now + QUERY_SECONDS,
+                          lambda error: self._noted(path, query, error, now), {})
+            self.queries.start(query)
+
+    @staticmethod
+    def _noted(path: Path, query: Query, error: PosthasteError | None, at: float) -> None:
+        if error is not None:
+            path.listed_at = 0.0
+            return
+        oldest = min((each.first_at for each in path.deliveries if each.was_silent), default=at)
+        path.listed = {agent: last for agent, last in (path.listed or {}).items() if last >= oldest}
+        path.listed.update((agent.bytes, at) for agent in query.found)
+
+    @staticmethod
+    def _has_vanished(delivery: Delivery, query: Query) -> bool:
+        """Whether a provider that may have the message is no longer listed."""
+        if not delivery.was_silent or delivery.path is None or not delivery.path.listed:
+            return False
+        listed = {agent.bytes for agent in query.found}
+        return any(last >= delivery.first_at and agent not in listed
+                   for agent, last in delivery.path.listed.items())
 
     def replace(self, delivery: Delivery, now: float) -> None:
         """Finds another provider than the silent one."""
@@ -120,6 +155,8 @@ class Searches:
                       if agent.bytes not in (search.candidate, registration.agent)]
             if error is not None or unsettled:
                 delivery.asks_everyone |= unsettled
+                search.end()
+            elif query.unavailable and self._has_vanished(delivery, query):
                 search.end()
             elif query.unavailable:
                 search.ask(others, now)

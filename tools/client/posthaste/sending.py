@@ -9,8 +9,8 @@ from typing import Any
 from posthaste_client import AGENT, error_name
 
 from .delivery import (
-    EARLY, ENDED, IN_HAND, REPEAT_IF_SILENT, REPEAT_NEVER, RESTING, WAITING, Delivery, Done,
-    Sequence, ignore)
+    CALLING, EARLY, ENDED, IN_HAND, REPEAT_IF_SILENT, REPEAT_NEVER, RESTING, WAITING, Delivery,
+    Done, Sequence, ignore)
 from .errors import Gone, NoAnswer, PosthasteError, Refused, Unsupported, refusal, with_delivery
 from .frame import (
     ACKNOWLEDGE, EXTENDED, HEADERS, INFORM, NO_PROVIDER, NUMBERS, PROBE, UNKNOWN_AGENT,
@@ -30,14 +30,15 @@ ABSENT = (UNKNOWN_AGENT, UNKNOWN_CAPABILITY, NO_PROVIDER)
 
 class Deliveries:
     """All messages that wait for a report or an answer. `silent` is told of a request that may go
-    to another provider now."""
+    to another provider now, and `unheard` of a message that no provider reports."""
 
     def __init__(self, emit: Callable[[bytes], None], registration: Registration,
                  datagram_bytes: int, random: Random,
-                 silent: Callable[[Delivery, float], None]) -> None:
+                 silent: Callable[[Delivery, float], None],
+                 unheard: Callable[[Delivery, Path, float], None]) -> None:
         self.registration = registration
         self.random = random
-        self.silent = silent
+        self.silent, self.unheard = silent, unheard
         self.transmitter = Transmitter(emit, registration, datagram_bytes, random, self.admit)
         self.timers = self.transmitter.timers
         self.paths = Paths()
@@ -250,7 +251,7 @@ class Deliveries:
             self.unreported_bytes += len(delivery.data)
         delivery.state, delivery.again_at, delivery.wait = WAITING, NEVER, 0.0
         delivery.doubt |= begun
-        delivery.whole = delivery.again = False
+        delivery.whole = delivery.again = delivery.was_silent = False
         delivery.open = delivery.sent = delivery.arrived = 0
         delivery.count = delivery.limit = 1
         delivery.lost = None
@@ -400,6 +401,8 @@ class Deliveries:
         if delivery.state == ENDED:
             return
         if now >= delivery.again_at:
+            if delivery.state == CALLING and not delivery.holder and delivery.path is not None:
+                self.unheard(delivery, delivery.path, now)
             self.transmitter.wake(delivery, now)
         if delivery.repeat == REPEAT_IF_SILENT and delivery.addressing != AGENT and \
                 delivery.path is not None and delivery.state != RESTING and delivery.first_at:
