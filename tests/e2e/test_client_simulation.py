@@ -91,6 +91,11 @@ def test_damaged_frames_break_no_core(cores):
         assert any(call.ended_at < math.inf for call in run_damaged(seed, cores))
 
 
+@pytest.mark.parametrize("seed", [91, 142])
+def test_histories_that_once_broke_the_contract(cores, seed):
+    History(seed, cores).run()
+
+
 def test_a_seed_gives_the_same_history(cores):
     first, second = ([(call.outcome, call.ended_at) for call in History(7, cores).run().world.calls]
                      for _ in range(2))

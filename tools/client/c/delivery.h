@@ -68,6 +68,7 @@ struct delivery {
     struct delivery* probe; /* that it waits for; of a probe that MEETS: the one that waits */
     struct search* search;  /* for it; of a probe that ASKS: its search */
     bool asks_everyone;
+    bool searched;   /* since the first copy */
     bool was_silent; /* no provider has said anything of it for a while */
 
     size_t payload_bytes; /* with the headers, if they are sent */

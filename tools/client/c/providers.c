@@ -90,7 +90,7 @@ static void reset(ph_core* core, struct delivery* delivery, uint64_t now) {
     delivery->again_at = NEVER;
     delivery->wait = 0;
     delivery->doubt |= may_have_arrived(delivery);
-    delivery->whole = delivery->again = delivery->was_silent = false;
+    delivery->whole = delivery->again = delivery->was_silent = delivery->searched = false;
     delivery->open = 0;
     undivide(delivery);
 }

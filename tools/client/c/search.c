@@ -39,6 +39,7 @@ void search_start(ph_core* core,
                   const ph_id* candidate,
                   uint64_t offered,
                   uint64_t now) {
+    delivery->searched = true;
     delivery->asks_everyone |= delivery->was_silent || delivery->to.addressing != TO_ANY ||
                                offered < now - delivery->first_at + kNews ||
                                delivery->first_at < core->registration.joined_at;
@@ -47,7 +48,7 @@ void search_start(ph_core* core,
 
 void search_note(ph_core* core, struct delivery* delivery, uint64_t now) {
     struct path* const path = delivery->path;
-    if (delivery->search != NULL || is_probe(delivery) || path->code != PH_OK ||
+    if (delivery->searched || is_probe(delivery) || path->code != PH_OK ||
         !may_have_arrived(delivery) ||
         now < delivery->first_at + latest(kSilent, 2 * path_timeout(core, path))) {
         return;
@@ -135,7 +136,7 @@ static void conclude(ph_core* core, struct search* search, uint64_t now) {
     struct delivery* const delivery = search->delivery;
     struct path* const peer = search->has_candidate ? path_get(core, &search->candidate) : NULL;
     search_end(core, search, now);
-    delivery->was_silent = false;
+    delivery->was_silent = delivery->searched = false;
     delivery->open = 0;
     delivery->doubt = true; /* a provider that has left may have had it */
     if (peer != NULL) {

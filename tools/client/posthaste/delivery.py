@@ -59,6 +59,7 @@ class Delivery:
     probe: Delivery | None = None  # that it waits for
     search: Search | None = None
     was_silent = False  # no provider has said anything of it for a while
+    searched = False  # since the first copy
     asks = False  # it is a probe of a search
     asks_everyone = False  # in a search
 

@@ -59,14 +59,14 @@ class Reports:
             return False
         peer.previous_incarnation, peer.incarnation = peer.incarnation, incarnation
         if peer.previous_incarnation:
-            again: dict[Delivery, None] = {}
+            in_hand = [each for each in peer.deliveries if each.state == IN_HAND]
+            sequences = {each.sequence: None for each in peer.deliveries
+                         if each.state in (IN_HAND, EARLY) and each.sequence is not None and
+                         each.sequence.holder == peer.id}
             for delivery in peer.deliveries:
-                if delivery.state in (IN_HAND, EARLY):
-                    again[delivery] = None
-                    if delivery.sequence is not None and delivery.sequence.holder == peer.id:
-                        again.update(delivery.sequence.open)
                 delivery.doubt |= delivery.may_have_arrived()
-            self.deliveries.redirect(again, peer, UNKNOWN_AGENT, now, peer.id)
+            still_open = [each for sequence in sequences for each in sequence.open]
+            self.deliveries.redirect(in_hand + still_open, peer, UNKNOWN_AGENT, now, peer.id)
         return True
 
     def _heard(self, delivery: Delivery, now: float, progress: bool = True) -> None:

@@ -59,7 +59,7 @@ class Search:
     def _conclude(self, now: float) -> None:
         delivery, deliveries = self.delivery, self.deliveries
         self.end()
-        delivery.was_silent = False
+        delivery.was_silent = delivery.searched = False
         delivery.open, delivery.doubt = 0, True  # a provider that has left may have had it
         if self.candidate:
             deliveries.pin(delivery, deliveries.paths[self.candidate], now)
@@ -80,6 +80,7 @@ class Searches:
 
         With consistent hashing, the first copy went to the candidate or to a provider that is not
         available now, unless the candidate is new. In all other cases every provider is asked."""
+        delivery.searched = True
         delivery.asks_everyone |= (
             delivery.was_silent or delivery.addressing != CAPABILITY_ANY or
             offered < now - delivery.first_at + NEWS_SECONDS or
@@ -91,7 +92,7 @@ class Searches:
         """Notes the providers while a message gets no report. One that has begun it may stand still
         until its lease ends, and then no query lists it."""
         silence = max(SILENT_SECONDS, 2 * self.deliveries.transmitter.timeout(path))
-        if delivery.search is not None or delivery.flags & PROBE or path.code or \
+        if delivery.searched or delivery.flags & PROBE or path.code or \
                 not delivery.may_have_arrived() or now < delivery.first_at + silence:
             return
         delivery.was_silent = True

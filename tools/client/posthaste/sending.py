@@ -251,7 +251,7 @@ class Deliveries:
             self.unreported_bytes += len(delivery.data)
         delivery.state, delivery.again_at, delivery.wait = WAITING, NEVER, 0.0
         delivery.doubt |= begun
-        delivery.whole = delivery.again = delivery.was_silent = False
+        delivery.whole = delivery.again = delivery.was_silent = delivery.searched = False
         delivery.open = delivery.sent = delivery.arrived = 0
         delivery.count = delivery.limit = 1
         delivery.lost = None
