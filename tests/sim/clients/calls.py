@@ -58,7 +58,8 @@ class Call:
     def answer(self, data, headers):
         self._end("ok")
         if self.is_request:
-            assert (data, headers) == (data_of(self.number, self.answer_size), self.headers), self
+            assert (data, headers) == (data_of(self.number, self.answer_size), self.headers), \
+                f"a wrong answer to {self}"
 
     def fail(self, error, delivered):
         self._end(error)

@@ -4,10 +4,12 @@
 
 #include "internal.h"
 
+/* The fragments of an answer have the TLV too, since the next incarnation may answer as well. */
+static bool has_origin(const struct delivery* delivery) {
+    return delivery->job != NULL && delivery->job->extended;
+}
+
 static size_t write_part(const ph_core* core, const struct delivery* delivery, uint8_t* tlvs) {
-    if (delivery->role != A_PART) {
-        return 0;
-    }
     tlvs[0] = TLV_PART;
     tlvs[1] = PART_BYTES;
     write32(write64(tlvs + 2, delivery->job->number), core->incarnation);
@@ -19,7 +21,7 @@ static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, u
     const bool named = delivery->held ? !is_probe(delivery) : delivery->path->named;
     uint8_t* at = tlvs + (named ? write_name(&delivery->to, tlvs) : 0);
     at += write_trace(&delivery->trace, at);
-    at += write_part(core, delivery, at);
+    at += delivery->role == A_PART ? write_part(core, delivery, at) : 0;
     if (delivery->numbered) {
         *at++ = TLV_ORDER;
         *at++ = ORDER_BYTES;
@@ -33,7 +35,7 @@ static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, u
 unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery) {
     const size_t name = strlen(delivery->to.capability);
     const size_t longest = (name != 0 ? 2 + name : 0) + trace_tlv_bytes(&delivery->trace) +
-                           (delivery->role == A_PART ? 2 + PART_BYTES : 0) +
+                           (has_origin(delivery) ? 2 + PART_BYTES : 0) +
                            (delivery->sequence != NULL ? 2 + ORDER_BYTES : 0) + 2 + FRAGMENT_BYTES;
     return core->deliveries.datagram_bytes - HEADER - TAG_ROOM - (unsigned)padded(longest);
 }
@@ -130,6 +132,9 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64
     if (delivery->count > 1) {
         frame.flags |= FRAGMENT;
         frame.bytes = earlier(delivery->fragment_bytes, delivery->payload_bytes - first);
+        if (delivery->role == AN_ANSWER && has_origin(delivery)) {
+            tlv_bytes += write_part(core, delivery, tlvs + tlv_bytes);
+        }
         tlvs[tlv_bytes++] = TLV_FRAGMENT;
         tlvs[tlv_bytes++] = FRAGMENT_BYTES;
         write16(write16(tlvs + tlv_bytes, (uint16_t)index), (uint16_t)delivery->count);

@@ -218,9 +218,10 @@ void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t came_at, 
         }
         return;
     }
-    if (now > came_at + kLate && (frame->flags & EXTENDED) != 0 &&
-        !is_answer(frame->performative) && may_have_lapsed(core, now)) {
-        /* Its sender may have taken this agent for gone, and given it to another one. */
+    if ((now > came_at + kLate || !same_id(&frame->to, &core->id)) &&
+        (frame->flags & EXTENDED) != 0 && !is_answer(frame->performative) &&
+        may_have_lapsed(core, now)) {
+        /* Its sender may take this agent for gone, and give it to another one. */
         arrival.frame.flags |= REPEATED;
     }
     arrival.hash = hash_key(core, &frame->from, frame->conversation, frame->number);

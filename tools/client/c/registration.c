@@ -48,7 +48,7 @@ uint64_t offered_time(const ph_core* core, uint64_t now) {
 
 bool may_have_lapsed(const ph_core* core, uint64_t now) {
     const struct registration* const r = &core->registration;
-    return r->lease != 0 && now > r->renewed_at + r->lease / 10 * 9;
+    return r->lease != 0 && now > r->renewed_at + r->lease / 10 * 7;
 }
 
 bool is_unsettled(const ph_core* core, uint64_t now) {

@@ -257,8 +257,9 @@ static struct transfer* transfer_for(
     ph_core* core, struct arrival* arrival, unsigned index, unsigned count, uint64_t now) {
     const struct frame* const frame = &arrival->frame;
     struct transfer* transfer = transfer_find(core, frame, arrival->hash);
-    if (transfer != NULL && transfer->count != count) {
-        transfer_end(core, transfer); /* the sender has divided it anew */
+    if (transfer != NULL &&
+        (transfer->count != count || transfer->first.incarnation != arrival->incarnation)) {
+        transfer_end(core, transfer); /* the sender has divided it anew, or restarted */
         transfer = NULL;
     }
     if (frame->bytes * (count - 1) > PAYLOAD_MAX) {

@@ -16,6 +16,7 @@ from .timers import NEVER
 from .tracing import trace_flag, trace_tlv
 
 PATIENCE = 30.0  # seconds without a report, if the request has no deadline
+WHOLE_BYTES = 900  # no answer that short is divided
 BLOCKED = (UNAUTHORISED, TOO_LARGE)
 
 
@@ -49,15 +50,20 @@ class Answers:
             answer.sequence = job.sequence
         if job is not None and last:
             job.answer = answer
+            if len(data) + len(headers) > WHOLE_BYTES:  # the next incarnation may answer as well
+                answer.fragment_tlvs = self._part_tlv(answer)
         self.bytes += len(data)
         self.deliveries.start(answer, now)
         return last and answer.sent > 0
+
+    def _part_tlv(self, answer: Delivery) -> bytes:
+        return bytes(encode_tlvs([(TLV_PART, PART_VALUE.pack(answer.message, self.incarnation))]))
 
     def _make_part(self, answer: Delivery, job: Job) -> None:
         job.sequence = job.sequence or Sequence(answer.destination, self.deliveries.random())
         job.parts += 1
         job.parts_bytes += len(answer.data)
-        answer.tlvs += encode_tlvs([(TLV_PART, PART_VALUE.pack(answer.message, self.incarnation))])
+        answer.tlvs += self._part_tlv(answer)
         answer.message = self.deliveries.next_message()
         answer.flags |= PART
 

@@ -253,9 +253,10 @@ class Core:
                     peer.unpacks = True
             if flags & REPORT:
                 self.reports.frame(frame, peer, now)
-            elif waited > LATE_SECONDS and flags & EXTENDED and flags & ACKNOWLEDGE and \
-                    frame.performative not in ANSWERS and self.registration.may_have_lapsed(now):
-                # Its sender may have taken this agent for gone, and given it to another one.
+            elif self.registration.may_have_lapsed(now) and flags & EXTENDED and \
+                    flags & ACKNOWLEDGE and frame.performative not in ANSWERS and \
+                    (waited > LATE_SECONDS or frame.destination != self.agent):
+                # Its sender may take this agent for gone, and give it to another one.
                 self.arrivals.frame(frame._replace(flags=flags | REPEATED), now, now - waited)
             else:
                 self.arrivals.frame(frame, now, now - waited)

@@ -44,6 +44,7 @@ class Delivery:
     capability = ""  # its name
     flags = ACKNOWLEDGE | EXTENDED
     tlvs = b""  # trace context, part
+    fragment_tlvs = b""  # only fragments have them
     headers = b""
     repeat = REPEAT_IF_GONE
     patience = 0.0  # each report moves the deadline so far ahead

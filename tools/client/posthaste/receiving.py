@@ -11,8 +11,8 @@ from posthaste_client import FRAGMENT, Malformed
 from .frame import (
     ACKNOWLEDGE, ANSWERS, ASK, CANCEL, DRAINING, EXTENDED, HEADERS, HELD, IDS, NOT_SEEN, NUMBERS,
     ORDER, OVERLOADED, PACKED, PART, PARTIAL, PROBE, PROBE_PAYLOAD, RANGE, REFUSED, REPEATED,
-    REQUEST, TAKEN, TLV_FRAGMENT, TLV_NAME, TLV_ORDER, TOO_LARGE, WORD, BasicReport, Frame,
-    decode_records, precedes, read_tlvs)
+    REQUEST, TAKEN, TLV_FRAGMENT, TLV_NAME, TLV_ORDER, TLV_PART, TOO_LARGE, WORD, BasicReport,
+    Frame, decode_records, precedes, read_tlvs)
 from .headers import split_headers
 from .jobs import Job, Jobs
 from .ordering import Order, Orders
@@ -267,7 +267,8 @@ class Arrivals:
         if not frame.payload:
             return  # no sender has a reason for it
         transfer = self.transfers.get(frame.key)
-        if transfer is None or not transfer.room or transfer.count != count:
+        if transfer is None or not transfer.room or transfer.count != count or \
+                transfer.origin != tlvs.get(TLV_PART):  # it was divided anew, or by another process
             transfer = self._begin(frame, tlvs, order is not None and number != order.next, now)
             if transfer is None:
                 return
@@ -300,8 +301,9 @@ class Arrivals:
         """The message that a fragment belongs to, if it gets room."""
         index, count = position(tlvs)
         transfer = self.transfers.get(frame.key)
-        if transfer is not None and (transfer.count != count or frame.flags & EXTENDED):
-            self._forget(frame.key)  # the sender has divided it anew, or it has lost its room
+        if transfer is not None and (transfer.room or transfer.count != count or
+                                     frame.flags & EXTENDED):
+            self._forget(frame.key)  # only a basic sender's is kept while it waits for room
             transfer = None
         if len(frame.payload) * (count - 1) > PAYLOAD_BYTES_MAX:
             self._refuse(frame, TOO_LARGE, now)
@@ -309,7 +311,7 @@ class Arrivals:
         if transfer is None:
             if not self._admit(frame, tlvs, early, now):
                 return None
-            transfer = Transfer(frame, count, now)
+            transfer = Transfer(frame, count, tlvs.get(TLV_PART), now)
         # The last fragment does not tell how long the others are.
         length = len(frame.payload) if index < count - 1 else \
             max(len(frame.payload), FRAGMENT_BYTES_MAX)

@@ -115,7 +115,7 @@ class Registration:
         return 0.0 if changing else now - self.registered_at
 
     def may_have_lapsed(self, now: float) -> bool:
-        return now > self.renewed_at + 0.9 * self.lease
+        return now > self.renewed_at + 0.7 * self.lease
 
     def is_unsettled(self, now: float) -> bool:
         """Whether the router may just have started. Newer routers say so themselves."""

@@ -16,7 +16,8 @@ ASK_AGAIN = 0.01  # seconds until a basic sender is asked for missing fragments;
 class Transfer:
     """One message."""
 
-    def __init__(self, first: Frame, count: int, now: float) -> None:
+    def __init__(self, first: Frame, count: int, origin: bytes | None, now: float) -> None:
+        self.origin = origin  # of an answer: has the incarnation of its sender
         self.first = first  # later ones may go to the agent instead of the capability
         self.count = count
         self.progress_at = self.asked_at = now

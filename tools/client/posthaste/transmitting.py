@@ -65,7 +65,7 @@ class Transmitter:
 
     def fragment_bytes(self, delivery: Delivery) -> int:
         """Fragments have room for all TLVs that they may need later."""
-        longest = delivery.tlvs + bytes(FRAGMENT_TLV.size)
+        longest = delivery.tlvs + delivery.fragment_tlvs + bytes(FRAGMENT_TLV.size)
         longest += bytes(ORDER_TLV.size) if delivery.sequence else b""
         longest += name_tlv(delivery.capability) if delivery.capability else b""
         return self.datagram_bytes - HEADER_BYTES - TAG_ROOM - padded(longest)
@@ -100,6 +100,7 @@ class Transmitter:
             first = index * delivery.fragment_bytes
             data = data[first:first + delivery.fragment_bytes]
             flags |= FRAGMENT
+            tlvs += delivery.fragment_tlvs
             tlvs += FRAGMENT_TLV.pack(TLV_FRAGMENT, RANGE.size, index, delivery.count)
         if index == delivery.sent:
             delivery.sent += 1
