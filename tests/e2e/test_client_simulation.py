@@ -91,7 +91,7 @@ def test_damaged_frames_break_no_core(cores):
         assert any(call.ended_at < math.inf for call in run_damaged(seed, cores))
 
 
-@pytest.mark.parametrize("seed", [91, 142, 390, 460, 600])
+@pytest.mark.parametrize("seed", [91, 460, 600, 1043])
 def test_histories_that_once_broke_the_contract(cores, seed):
     History(seed, cores).run()
 

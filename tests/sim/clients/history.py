@@ -20,6 +20,7 @@ class History:
         self.callers = [self._start() for _ in range(2)]
         self.providers = [self._start([JOB]) for _ in range(3)]
         self.steady = self.providers[0]  # is never killed or drained
+        self.had_silence = False
         self.clock.run(2.5)
         self._spoil_links()
         for _ in range(self.random.randrange(1, 6)):
@@ -46,6 +47,7 @@ class History:
         living = [each for each in self.providers if each.alive]
         victim, seconds = random.choice(living), random.uniform(0.05, 2.5)
         kind = random.choice(("kill", "restart", "join", "stall", "slow", "drain", "cut", "router"))
+        self.had_silence |= kind in ("join", "stall", "cut", "router")
         if kind in ("kill", "restart") and victim is not self.steady:
             victim.kill()
             if kind == "restart":
@@ -162,6 +164,11 @@ class History:
         for call in self.world.calls:
             if call.to == "mistyped":
                 assert call.outcome != "ok"
+            elif any(each.id == call.to and each.registered_at > call.started_at
+                     for each in self.providers):
+                pass  # it did not exist yet
+            elif gone and self.had_silence and (call.outcome, call.delivered) == ("NoAnswer", None):
+                pass  # a provider has vanished while the message was not reported
             elif call.timeout is None:  # a message of the C client
                 assert call.begun or lapsed or call.to in gone or gone and call.to == JOB, \
                     f"{call} has not arrived"

@@ -48,7 +48,7 @@ class Process:
         self.up, self.down = (like.up, like.down) if like else \
             (Link(self.clock, **link), Link(self.clock, **link))
         self.alive = True
-        self.gone_at = math.inf
+        self.registered_at = self.gone_at = math.inf
         self.lapsed = False  # routers have forgotten it, without a deregistration
         self.seen_dead = False  # a caller was told that it is stopped
         self.stalled_until = 0.0

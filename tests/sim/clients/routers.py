@@ -83,6 +83,7 @@ class Cluster:
         tlvs = [*read_tlvs(payload)]
         names = [value[4:] if kind == 36 else value for kind, value in tlvs if kind in (1, 36)]
         if process.alive:
+            process.registered_at = min(process.registered_at, self.clock.now)
             self.sessions[process.id] = Session(
                 process, router, {uuid.uuid5(NAMESPACE, name.decode()).bytes for name in names},
                 dict(tlvs).get(34, [RUNNING])[0], self.clock.now)

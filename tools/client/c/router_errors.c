@@ -134,6 +134,9 @@ void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
         ((attempt != 0 || !delivery->resent) && !close_attempt(delivery, attempt))) {
         return;
     }
+    if (attempt == 0 && delivery->resent && !delivery->held && (frame->flags & EXTENDED) != 0) {
+        return; /* about a fragment to a provider that it has left */
+    }
     if (code <= PH_NO_PROVIDER) {
         absent(core, delivery, frame, now);
     } else if (code == PH_TOO_LARGE) {

@@ -35,6 +35,8 @@ class RouterErrors:
         if frame.attempt:
             if not delivery.close_attempt(frame.attempt):
                 return
+        elif delivery.resent and not delivery.holder and frame.flags & EXTENDED:
+            return  # about a fragment to a provider that it has left
         elif not delivery.resent and not delivery.close_attempt(0):
             return  # with `resent` it may be about a later fragment
         if frame.flags & FINAL or code not in (*TRANSIENT, *ABSENT, TOO_LARGE):
