@@ -193,3 +193,21 @@ def test_questions_to_a_silent_router_end_by_their_timeout(hosts: TwoHosts, bloc
                 say("NoAnswer")
         os.system(f"ip route del blackhole {ROUTER}/32")
         """) == ["NoAnswer"] * 2
+
+
+def test_a_handler_that_holds_the_interpreter_beyond_its_lease_keeps_its_request(
+        hosts: TwoHosts) -> None:
+    first = Provider(hosts, """
+        import ctypes
+        def handle(message):
+            say("begun")
+            ctypes.PyDLL(None).read(0, ctypes.create_string_buffer(1), 1)
+        """, options="lease=2")
+    caller = Program(hosts, "a", """
+        with posthaste.blocking.Agent(ROUTER) as agent:
+            say(outcome(agent.request, "job", timeout=6))
+        """)
+    assert first.line() == "begun"
+    second = Provider(hosts, "def handle(message): return b'second'")
+    assert caller.lines() == ["NoAnswer"]
+    assert [*map(str, hosts.router.agents())] == [second.id]
