@@ -75,8 +75,8 @@ def test_long_messages_that_exceed_the_room_together_all_arrive(world: World) ->
 def test_a_silent_sender_loses_its_room_and_can_still_finish(world: World) -> None:
     data = bytes(range(256)) * (ROOM * 3 // 1024)
     first = world.send(data)
-    for _ in range(8):
-        world.step()
+    world.step()
+    assert world.receiver.arrivals.transfers and not world.results
     world.silent.add(first)
     world.send(bytes(len(data)))
     world.run(lambda: world.results, 5)
@@ -87,8 +87,9 @@ def test_a_silent_sender_loses_its_room_and_can_still_finish(world: World) -> No
 
 def test_shorter_messages_do_not_starve_a_long_one(world: World) -> None:
     def longest_arrived() -> bool:
-        while len(world.cores) - len(world.results) < 6:
-            world.send(bytes(ROOM // 5))
+        if len(world.cores) - len(world.results) < 6:
+            for _ in range(2):
+                world.send(bytes(ROOM // 5))
             world.step()
         return any(len(each.data) > ROOM // 2 for each in world.arrived)
 
