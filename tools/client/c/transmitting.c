@@ -218,19 +218,18 @@ static bool take_received(ph_core* core,
                           struct delivery* delivery,
                           const struct received* has,
                           struct news* news) {
-    const size_t end =
-        earlier((delivery->count + 7) / 8, has->received / 8 + latest(has->bytes, 1));
+    /* The receiver may have fragments from before the sender started again. They count once they
+     * were sent again, or they would fly for ever. */
+    const size_t end = earlier((delivery->sent + 7) / 8, has->received / 8 + latest(has->bytes, 1));
     bool any = false;
     for (unsigned at = delivery->settled; at < end; ++at) {
-        unsigned fresh = received_byte(has, at) & ~(unsigned)delivery->arrived[at];
+        const unsigned sent = (1U << earlier(8, delivery->sent - 8 * at)) - 1;
+        unsigned fresh = received_byte(has, at) & sent & ~(unsigned)delivery->arrived[at];
         delivery->arrived[at] |= (uint8_t)fresh;
         delivery->settled += at == delivery->settled && delivery->arrived[at] == 0xff ? 1 : 0;
         for (; fresh != 0; fresh &= fresh - 1) {
-            const unsigned index = 8 * at + (unsigned)__builtin_ctz(fresh);
-            if (index < delivery->count) {
-                take_arrived(core, &delivery->fragments[index], news);
-                any = true;
-            }
+            take_arrived(core, &delivery->fragments[8 * at + (unsigned)__builtin_ctz(fresh)], news);
+            any = true;
         }
     }
     return any;

@@ -134,7 +134,9 @@ class Reports:
         elif state == PARTIAL and len(details) >= RANGE.size:
             count, received = RANGE.unpack_from(details)
             bits = int.from_bytes(details[RANGE.size:], "little") << received // 8 * 8
-            bits = (bits | (1 << received) - 1) & (1 << count) - 1
+            # The receiver may have fragments from before the sender started again. They count once
+            # they were sent again, or they would fly for ever.
+            bits = (bits | (1 << received) - 1) & (1 << max(1, min(count, delivery.sent))) - 1
             # Without a provider, only the fate of the first frame tells where the rest may go.
             if count == delivery.count and (delivery.holder or bits & 1 or not delivery.grounded):
                 self._partial(delivery, peer, bits, attempt, delay, now)
