@@ -164,7 +164,7 @@ static void await_load(ph_agent* agent, unsigned load) {
 static void load(void) {
     ph_agent* const provider = open_with("job");
     ph_agent* const agent = open_agent();
-    ph_message* answer = NULL;
+    ph_stream* open[3];
     reach("offered");
     CHECK(
         ph_send_in(agent, ph_to("job"), "", 0, &(ph_context){.conversation = 7}, PH_ACKNOWLEDGE) ==
@@ -172,7 +172,7 @@ static void load(void) {
     ph_message* const message = ph_receive(provider, PATIENCE_MS);
     CHECK(message != NULL && message->conversation == 7);
     for (int i = 0; i < 3; ++i) {
-        CHECK(ph_request(agent, ph_to("job"), "", 0, 20, &answer) == PH_NO_ANSWER);
+        CHECK(ph_request_stream(agent, ph_to("job"), "", 0, NULL, PATIENCE_MS, &open[i]) == PH_OK);
     }
     await_load(agent, 3);
     ph_free(ph_receive(provider, PATIENCE_MS));
@@ -180,6 +180,9 @@ static void load(void) {
     await_load(agent, 2);
     CHECK(ph_set_load(provider, 1001, 0) == PH_INVALID && ph_set_load(provider, 700, 9) == PH_OK);
     await_load(agent, 700);
+    for (int i = 0; i < 3; ++i) {
+        ph_close_stream(open[i]);
+    }
     ph_close(provider);
     ph_close(agent);
     ph_free(in_hand); /* messages outlast their agent */

@@ -6,7 +6,7 @@ import statistics
 
 from extended_errors import unanswered_heartbeat
 from extended_providers import WITH_UNAVAILABLE, query_flags
-from fields import attempt_of, name_of
+from fields import QUERY, attempt_of, name_of
 from frames import Frame
 from harness import ACK, HEARTBEAT, REGISTER, ROUTER
 from registry import extended, with_one_router
@@ -44,7 +44,10 @@ def router_change_makes_a_search_list_all_providers(stage: Stage) -> None:
     copy = stage.expect("a copy at the other router", lambda frame: (
         frame.ids == request.ids and stage.router_of(frame) != old))
     stage.deny(copy, BOB, 60_000)
-    assert query_flags(stage.query()) == WITH_UNAVAILABLE, "only unavailable ones are listed"
+    # A query without flags may come before: it notes the providers of a silent message.
+    query = stage.expect("the query of the search", lambda frame: (
+        frame.type == QUERY and query_flags(frame) != 0))
+    assert query_flags(query) == WITH_UNAVAILABLE, "only unavailable ones are listed"
 
 
 @extended
