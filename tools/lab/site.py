@@ -1,0 +1,215 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""A site as the pages recommend it, with the router's default timers.
+
+Its routers have a keyring, a store, a shared address, two tenants, tags and a drop policy. Router 1
+has the highest VRRP priority. Router N has the last number N in each network:
+
+    edge     10.7.0.0/24   shared address .100, hosts from .11, gateway .254
+    fabric   10.0.0.0/24
+    second   10.0.1.0/24   a second fabric, only on request
+    mgmt     10.9.0.0/24
+
+    site = Site(lab).start()
+    agent = site.agent(SHARED)
+    with site.faults.cut(1, "fabric"):
+        ...
+"""
+from __future__ import annotations
+
+import base64
+import contextlib
+import pathlib
+import secrets
+import uuid
+from collections.abc import Mapping
+from typing import Any
+
+from .laboratory import Laboratory, port
+from .namespaces import Namespace, link, wait_until
+from .router import Router
+from .site_agent import SiteAgent
+from .site_faults import Faults
+from .switch import Switch
+
+SHARED, GATEWAY = "10.7.0.100", "10.7.0.254"
+R1, R2, R3 = "10.7.0.1", "10.7.0.2", "10.7.0.3"
+TENANTS = ("a", "b")  # tenant a has the ids a111* and the capabilities a/*
+FORBIDDEN = b"password=x"  # the policy drops a message with this text
+DRAIN_MS = 2_000  # the router's default, which the laboratory shortens
+CLUSTER_SECONDS = 60.0
+
+# By section: keys that replace the site's own. None leaves a key or a section out.
+Changes = Mapping[str, Mapping[str, Any] | None]
+
+
+def new_id(tenant: str = "a") -> uuid.UUID:
+    return uuid.UUID(f"{tenant}111{uuid.uuid4().hex[4:]}")
+
+
+class Site:
+    """Up to four routers. `changes` are for all of them."""
+
+    def __init__(self, lab: Laboratory, changes: Changes | None = None, count: int = 3,
+                 second_fabric: bool = False) -> None:
+        self.lab = lab
+        self.networks = ("edge", "fabric", "mgmt", *["second"] * second_fabric)
+        self.switch = Switch(lab, self.networks)
+        self.faults = Faults(self)
+        self.secret_files = {tenant: self.private_file(f"{tenant}.secret", secrets.token_hex(32))
+                             for tenant in TENANTS}
+        self.numbers = range(1, count + 1)
+        self.changes: dict[int, list[Changes]] = {n: [changes or {}] for n in self.numbers}
+        self.hosts: dict[int, Namespace] = {}
+        self._gateway: Namespace | None = None
+        self._subnets = 0
+        key = base64.b64encode(secrets.token_bytes(32)).decode()
+        self.routers = {number: self._make_router(number, key) for number in self.numbers}
+
+    def private_file(self, name: str, text: str) -> pathlib.Path:
+        path: pathlib.Path = self.lab.folder / name
+        path.touch(0o600)
+        path.write_text(text + "\n")
+        return path
+
+    # Routers.
+
+    @staticmethod
+    def port_of(number: int, network: str) -> str:
+        """The bridge port of a router: e1, f1, m1 or s1."""
+        return f"{network[0]}{number}"
+
+    def _make_router(self, number: int, key: str) -> Router:
+        space = self.lab.namespace(f"r{number}")
+        space.disable_ipv6()
+        for network in self.networks:
+            self.switch.plug(space, network, network, self.port_of(number, network))
+        space.address("mgmt", f"10.9.0.{number}/24")
+        self.private_file(f"r{number}.keyring", key)
+        router: Router = self.lab.router(f"r{number}", self.sections(number), space)
+        return router
+
+    def sections(self, number: int) -> list[tuple[str, dict[str, Any]]]:
+        folder = self.lab.folder
+        made: dict[str, dict[str, Any]] = dict([
+            ("system", {"drain_ms": DRAIN_MS}),
+            port("edge", "edge", [f"10.7.0.{number}/24"], gateway=GATEWAY, identity="token",
+                 source_check="tag", shared_address=SHARED,
+                 shared_address_priority=250 - 50 * number),
+            *(port(name, "fabric", [f"{prefix}.{number}/24"])
+              for name, prefix in (("fabric", "10.0.0"), ("second", "10.0.1"))
+              if name in self.networks),
+            ("cluster", {"address": f"10.9.0.{number}", "keyring": folder / f"r{number}.keyring",
+                         "seeds": [f"10.9.0.{n}" for n in self.numbers if n != number] or None,
+                         "claims_max": 1024}),
+            ("agents", {"agents_max": 2000}),
+            ("store", {"path": folder / f"r{number}.db"}),
+            ("policy passwords", {"expression": r"(?i)password\s*[:=]", "action": "drop",
+                                  "ports": "edge"}),
+            *((f"tenant {tenant}", {"secret_file": path, "ids": f"{tenant}111*",
+                                    "capabilities": f"{tenant}/*"})
+              for tenant, path in self.secret_files.items())])
+        for changes in self.changes[number]:
+            for header, keys in changes.items():
+                if keys is None:
+                    made.pop(header, None)
+                else:
+                    made.setdefault(header, {}).update(keys)
+        return [(header, {key: value for key, value in keys.items() if value is not None})
+                for header, keys in made.items()]
+
+    def configure(self, number: int, changes: Changes) -> None:
+        """Adds changes to one router's ini file. A running router needs a reload after it."""
+        self.changes[number].append(changes)
+        self.routers[number].configure(self.sections(number))
+
+    def revert(self, number: int, changes: Changes) -> None:
+        """Takes back one call of configure()."""
+        self.changes[number].remove(changes)
+        self.routers[number].configure(self.sections(number))
+
+    def start(self) -> Site:
+        for router in self.routers.values():
+            router.launch()
+        for router in self.routers.values():
+            router.await_ready()
+        self.await_cluster()
+        return self
+
+    def await_cluster(self) -> None:
+        """Until all routers have sessions with each other, and only the first one is master."""
+        wait_until(lambda: self.linked() and self.masters() == self._expected_masters(),
+                   CLUSTER_SECONDS, lambda: f"a whole cluster (masters: {self.masters()})", 0.1)
+
+    def _expected_masters(self) -> list[int]:
+        """The router with the highest priority; none if the site has no shared address."""
+        edges = {number: dict(self.sections(number))["port edge"] for number in self.numbers}
+        sharing = [number for number, keys in edges.items() if "shared_address" in keys]
+        return sorted(sharing, key=lambda n: -edges[n].get("shared_address_priority", 100))[:1]
+
+    def linked(self) -> bool:
+        def sessions(router: Router) -> int:
+            return sum(peer["status"] == "alive" and bool(peer["session"]) and not peer["self"]
+                       for peer in router.command("show", "peers")["peers"])
+        return all(sessions(router) == len(self.routers) - 1 for router in self.routers.values())
+
+    def masters(self) -> list[int]:
+        """The routers that serve the shared address. This waits for a router that is paused."""
+        return [number for number, router in self.routers.items() if router.running and any(
+            row["state"] == "master" for row in router.command("show", "shared-addresses"))]
+
+    def routers_of(self, agent: uuid.UUID) -> list[int]:
+        """The routers that list an agent as attached. This waits for a router that is paused."""
+        return [number for number, router in self.routers.items()
+                if router.running and str(agent) in router.agents()]
+
+    # Hosts and agents.
+
+    def host(self, number: int = 1) -> Namespace:
+        """Host N has the address 10 + N and the bridge port hN. Made at the first call."""
+        if number not in self.hosts:
+            self.hosts[number] = self._edge_host(f"h{number}", f"10.7.0.{10 + number}")
+        return self.hosts[number]
+
+    @property
+    def gateway(self) -> Namespace:
+        """The routers' gateway, at the bridge port gw. Made at the first use."""
+        if self._gateway is None:
+            self._gateway = self._edge_host("gw", GATEWAY)
+            self._gateway.sysctl(net__ipv4__ip_forward=1)
+        return self._gateway
+
+    def _edge_host(self, name: str, address: str) -> Namespace:
+        space: Namespace = self.lab.namespace(name)
+        space.disable_ipv6()
+        space.sysctl(net__ipv4__icmp_ratelimit=0)  # as configs/security.md advises
+        self.switch.plug(space, "eth0", "edge", name)
+        space.address("eth0", f"{address}/24")
+        return space
+
+    def behind_gateway(self, nat: bool = False, mtu: int = 1500) -> Namespace:
+        """A new host in a subnet of its own. The Nth one is 192.168.N.2, at the gateway's
+        interface insideN."""
+        self._subnets += 1
+        name, prefix = f"inside{self._subnets}", f"192.168.{self._subnets}"
+        space: Namespace = self.lab.namespace(name)
+        space.disable_ipv6()
+        link(space, "eth0", self.gateway, name, mtu)
+        space.address("eth0", f"{prefix}.2/24")
+        space.ip("route", "add", "default", "via", f"{prefix}.1")
+        self.gateway.address(name, f"{prefix}.1/24")
+        if nat:
+            self.gateway.run("nft", f"table ip {name} {{ chain out {{ type nat hook postrouting "
+                             f"priority srcnat; ip saddr {prefix}.2 masquerade random; }}; }}")
+        return space
+
+    def agent(self, *routers: str, host: int | Namespace = 1, tenant: str = "a",
+              timeout: float = 20.0, **options: Any) -> SiteAgent:
+        """An open agent of the Python package, in this process. The laboratory closes it."""
+        made = SiteAgent(*routers, **{"id": new_id(tenant),
+                                      "secret_file": self.secret_files[tenant], **options})
+        with (self.host(host) if isinstance(host, int) else host).entered():
+            made.open(timeout)
+        closing = contextlib.ExitStack()
+        closing.callback(made.abandon)
+        self.lab.closing.append(closing)
+        return made
