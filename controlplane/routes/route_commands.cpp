@@ -226,6 +226,7 @@ void RouteCommands::report(Json& snapshot) {
     for (Json& router : snapshot["routers"]) {
         router["path_down"] =
             router["out"] == false && (router["path"] == "down" || router["second_path"] == "down");
+        router["by_detour"] = !router["detour"].is_null();
     }
 }
 
@@ -295,6 +296,10 @@ Outcome RouteCommands::show_routers() {
                   ? Json(nullptr)
                   : Json(path_state(parts_, slot.second_adjacency))},
              {"on_second_path", slot.on_second_path},
+             {"reached", slot.is_reached()},
+             {"detour",
+              slot.detour ? Json(parts_.router_table.routers()[slot.detour->via].config.name)
+                          : Json(nullptr)},
              {"member", slot.member.has_value()},
              {"routes",
               parts_.rib.routes_to(static_cast<std::uint16_t>(i)) +

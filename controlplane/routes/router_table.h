@@ -27,6 +27,15 @@
 
 namespace posthaste::controlplane {
 
+// The way to a router through another one.
+struct Detour {
+    std::uint16_t via = 0;    // slot of the router in between
+    std::uint16_t label = 0;  // that router's label for the far one
+    std::uint16_t mtu = 0;    // from there on
+
+    friend bool operator==(const Detour&, const Detour&) = default;
+};
+
 struct RouterSlot {
     RouterConfig config;     // from its section, or else from the cluster
     std::uint16_t port = 0;  // egress
@@ -34,7 +43,7 @@ struct RouterSlot {
     bool used = false;
     bool withdrawn = false;                             // by the operator
     bool out = false;                                   // failed or left, as the cluster reports
-    bool silent = false;                                // does not answer on the fabric
+    bool silent = false;                                // no path and no detour works
     bool leaving = false;                               // will leave, but still forwards
     bool configured = false;                            // has a section
     std::optional<RouterConfig> member = std::nullopt;  // its data from the cluster
@@ -43,8 +52,22 @@ struct RouterSlot {
     std::uint16_t second_adjacency = routing::kNoAdjacency;
     bool on_second_path = false;
     std::optional<std::uint64_t> out_since_ms = std::nullopt;  // see note_outages()
+    std::optional<Detour> detour = std::nullopt;               // while no path of its own works
+    bool answers_others = false;  // another router has said that it answers tests
 
     [[nodiscard]] bool in_use() const noexcept { return !withdrawn && !out && !silent; }
+
+    // Whether the fabric leads to it now, directly or by a detour. An untested path counts.
+    [[nodiscard]] bool is_reached() const noexcept { return used && !out && !silent; }
+
+    [[nodiscard]] bool is_reached_by_detour() const noexcept {
+        return is_reached() && detour.has_value();
+    }
+
+    // The next hop of the direct path that is in use.
+    [[nodiscard]] std::uint16_t direct_adjacency() const noexcept {
+        return on_second_path ? second_adjacency : adjacency;
+    }
 };
 
 class RouterTable {

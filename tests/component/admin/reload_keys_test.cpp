@@ -270,6 +270,7 @@ Json lasting(Json answer) {
                                       "path",
                                       "second_path",
                                       "on_second_path",
+                                      "reached",
                                       "in_use",
                                       "scratch_bytes"}) {
             answer.erase(key);
