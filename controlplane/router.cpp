@@ -282,7 +282,7 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
                       cluster == nullptr ? nullptr : &cluster->cluster()});
     add<ReloadModule>({config_, clock_, modules_, *publisher_, builder_, policy, log_level});
     add<AdminModule>({config_, clock_, catalog(), modules_, events_, tables.rib()});
-    add<MonitoringModule>({clock_, catalog(), modules_, workers, get<Ports>()});
+    add<MonitoringModule>({clock_, catalog(), modules_, workers});
     add<MemoryModule>({config_,
                        plan_,
                        memory_guard_,

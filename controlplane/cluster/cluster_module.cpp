@@ -20,14 +20,18 @@ using gossip::membership::KeyAction;
 
 constexpr std::size_t kClaimsPerCycle = 256;  // takes half a millisecond if all are new routes
 
+constexpr FindingKind kMemberFailed{"member_failed", Severity::warning, Fails::cluster_check};
+constexpr FindingKind kRouterAlone{"router_alone", Severity::warning, Fails::cluster_check};
+constexpr std::array kClusterFindings{kMemberFailed, kRouterAlone};
+
 void judge_cluster(const Json& snapshot, HealthFindings& found) {
     if (snapshot.contains("cluster")) {
         const Json& cluster = snapshot.at("cluster");
         if (const Json& failed = cluster.at("members").at("failed"); failed != 0) {
-            found.warnings.push_back("failed members of the cluster: " + failed.dump() +
-                                     "; see show peers");
+            found.add(kMemberFailed,
+                      "failed members of the cluster: " + failed.dump() + "; see show peers");
         } else if (cluster.at("alone") == true) {
-            found.warnings.emplace_back("this router is alone, but has seeds; see show peers");
+            found.add(kRouterAlone, "this router is alone, but has seeds; see show peers");
         }
     }
 }
@@ -199,6 +203,7 @@ const ModuleInterface ClusterModule::kInterface{
     .commands = kClusterCommands,
     .metrics = kClusterMetricGroups,
     .health = judge_cluster,
+    .findings = kClusterFindings,
     .when_absent = "this router is not in a cluster ([cluster] address)"};
 
 tl::expected<std::unique_ptr<ClusterModule>, std::string> ClusterModule::open(const Parts& parts) {

@@ -12,6 +12,7 @@ Catalog::Catalog(std::vector<const ModuleInterface*> interfaces)
     for (const ModuleInterface* const interface : interfaces_) {
         commands_.insert(commands_.end(), interface->commands.begin(), interface->commands.end());
         groups.insert(groups.end(), interface->metrics.begin(), interface->metrics.end());
+        kinds_.insert(kinds_.end(), interface->findings.begin(), interface->findings.end());
         if (interface->health != nullptr) {
             checks_.push_back(interface->health);
         }

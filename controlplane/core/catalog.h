@@ -20,6 +20,8 @@ class Catalog {
 
     [[nodiscard]] std::span<const HealthCheck> health_checks() const noexcept { return checks_; }
 
+    [[nodiscard]] std::span<const FindingKind> finding_kinds() const noexcept { return kinds_; }
+
     // `command` is one of commands().
     [[nodiscard]] const ModuleInterface& interface_of(const Command& command) const;
 
@@ -28,6 +30,7 @@ class Catalog {
     std::vector<Command> commands_;
     std::vector<Metric> metrics_;
     std::vector<HealthCheck> checks_;
+    std::vector<FindingKind> kinds_;
 };
 
 }  // namespace posthaste::controlplane

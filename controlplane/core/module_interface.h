@@ -17,23 +17,17 @@
 #include <vector>
 
 #include "controlplane/command/command_tree.h"
+#include "controlplane/core/health_findings.h"
 #include "controlplane/core/metric.h"
 #include "controlplane/core/module.h"
 
 namespace posthaste::controlplane {
 
-struct HealthFindings {
-    std::vector<std::string> critical;  // messages or agents are refused or lost
-    std::vector<std::string> warnings;
-};
-
-// Judges a module's part of the snapshot. Pure.
-using HealthCheck = void (*)(const Json& snapshot, HealthFindings& found);
-
 struct ModuleInterface {
     Commands commands{};
     std::span<const MetricGroup> metrics{};
     HealthCheck health = nullptr;
+    std::span<const FindingKind> findings{};  // all that `health` can find
     std::string_view when_absent{};  // the refusal of its commands on a router without the module
 };
 

@@ -87,11 +87,14 @@ Json lookup_histogram(const Workers& workers, std::size_t answer) {
             {"sum", static_cast<double>(sum_ns) / 1e9}};
 }
 
+constexpr FindingKind kWorkerHangs{"worker_hangs", Severity::critical, Fails::readiness};
+constexpr FindingKind kWorkerFindings[] = {kWorkerHangs};
+
 void judge_workers(const Json& snapshot, HealthFindings& found) {
     for (const Json& worker : snapshot.at("workers")) {
         if (worker.at("stalled") == true) {
-            found.critical.push_back("worker " + worker.at("worker").dump() +
-                                     " hangs; restart the router");
+            found.add(kWorkerHangs,
+                      "worker " + worker.at("worker").dump() + " hangs; restart the router");
         }
     }
 }
@@ -122,7 +125,8 @@ constexpr MetricGroup kWorkerMetricGroups[] = {{40, kMessageMetrics}, {60, kWork
 
 }  // namespace
 
-const ModuleInterface Workers::kInterface{.metrics = kWorkerMetricGroups, .health = judge_workers};
+const ModuleInterface Workers::kInterface{
+    .metrics = kWorkerMetricGroups, .health = judge_workers, .findings = kWorkerFindings};
 
 tl::expected<void, std::string> Workers::create(std::span<const DeviceQueues> devices,
                                                 const routing::ProviderSets& providers) {

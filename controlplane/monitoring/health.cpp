@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/monitoring/health.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -19,17 +20,20 @@ Number column_sum(const Json& rows, const char* key) {
 
 }  // namespace
 
-Json judge_health(std::span<const HealthCheck> checks, const Json& snapshot) {
+HealthFindings judge_health(std::span<const HealthCheck> checks, const Json& snapshot) {
     HealthFindings found;
     for (const HealthCheck check : checks) {
         check(snapshot, found);
     }
+    return found;
+}
+
+Json check_answer(const HealthFindings& found, const Json& snapshot) {
     Json findings = Json::array();
-    for (const std::string& text : found.critical) {
-        findings.push_back({{"status", "critical"}, {"text", text}});
-    }
-    for (const std::string& text : found.warnings) {
-        findings.push_back({{"status", "warning"}, {"text", text}});
+    for (const Finding& finding : found.all()) {
+        findings.push_back({{"status", name_of(finding.kind.severity)},
+                            {"code", finding.kind.code},
+                            {"text", finding.text}});
     }
     const auto agents = column_sum<std::uint64_t>(snapshot.at("ports"), "agents");
     std::string summary = "ports up: " + std::to_string(snapshot.at("ports").size()) +
@@ -46,8 +50,28 @@ Json judge_health(std::span<const HealthCheck> checks, const Json& snapshot) {
     }
     return {{"status", findings.empty() ? Json("ok") : findings[0]["status"]},
             {"summary", summary},
+            {"ready", readiness_of(found).has_value()},
             {"findings", findings},
             {"values", values}};
+}
+
+Outcome readiness_of(const HealthFindings& found) {
+    for (const Finding& finding : found.all()) {
+        if (finding.kind.fails == Fails::readiness) {
+            return refuse(code::failed, finding.text);
+        }
+    }
+    return Json();
+}
+
+Json findings_by_code(std::span<const FindingKind> kinds, const HealthFindings& found) {
+    Json rows = Json::array();
+    for (const FindingKind& kind : kinds) {
+        const auto count = std::ranges::count(
+            found.all(), kind.code, [](const Finding& finding) { return finding.kind.code; });
+        rows.push_back({{"code", kind.code}, {"count", {{name_of(kind.severity), count}}}});
+    }
+    return rows;
 }
 
 }  // namespace posthaste::controlplane

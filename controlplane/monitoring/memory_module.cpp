@@ -231,18 +231,23 @@ Json limited_tables(const Json& memory) {
     return rows;
 }
 
+constexpr FindingKind kMemoryShort{"memory_low", Severity::critical, Fails::cluster_check};
+constexpr FindingKind kTableFull{"table_full", Severity::critical, Fails::cluster_check};
+constexpr FindingKind kTableFills{"table_fills", Severity::warning};
+constexpr std::array kMemoryFindings{kMemoryShort, kTableFull, kTableFills};
+
 void judge_memory(const Json& snapshot, HealthFindings& found) {
     if (snapshot.at("router").at("memory_low") == true) {
-        found.critical.emplace_back("memory is short, so new agents are refused; see show memory");
+        found.add(kMemoryShort, "memory is short, so new agents are refused; see show memory");
     }
     for (const Json& table : snapshot.at("tables")) {
         const auto used = table.at("used").get<std::uint64_t>();
         const auto capacity = table.at("capacity").get<std::uint64_t>();
         if (capacity > 0 && used * 100 >= capacity * TableAlarm::kFillingPercent) {
-            (used >= capacity ? found.critical : found.warnings)
-                .push_back("the table of " + table.at("table").get<std::string>() + " has " +
-                           std::to_string(used) + " of " + std::to_string(capacity) +
-                           " entries; see show memory");
+            found.add(used >= capacity ? kTableFull : kTableFills,
+                      "the table of " + table.at("table").get<std::string>() + " has " +
+                          std::to_string(used) + " of " + std::to_string(capacity) +
+                          " entries; see show memory");
         }
     }
 }
@@ -286,8 +291,10 @@ constexpr MetricGroup kMemoryMetricGroups[] = {{30, kProcessMetrics}, {110, kTab
 
 }  // namespace
 
-const ModuleInterface MemoryModule::kInterface{
-    .commands = kMemoryCommands, .metrics = kMemoryMetricGroups, .health = judge_memory};
+const ModuleInterface MemoryModule::kInterface{.commands = kMemoryCommands,
+                                               .metrics = kMemoryMetricGroups,
+                                               .health = judge_memory,
+                                               .findings = kMemoryFindings};
 
 MemoryModule::MemoryModule(const Parts& parts)
     : parts_(parts), empty_heap_(heap_memory().allocated) {}

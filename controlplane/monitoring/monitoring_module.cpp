@@ -11,9 +11,12 @@ namespace posthaste::controlplane {
 
 namespace {
 
+constexpr FindingKind kShuttingDown{"shutting_down", Severity::warning, Fails::readiness};
+constexpr std::array kDrainFindings{kShuttingDown};
+
 void judge_drain(const Json& snapshot, HealthFindings& found) {
     if (snapshot.at("router").at("draining") == true) {
-        found.warnings.emplace_back("the router shuts down");
+        found.add(kShuttingDown, "the router shuts down");
     }
 }
 
@@ -37,8 +40,9 @@ constexpr Metric kRouterMetrics[] = {
     {"version", kGauge, kOfRouter, "version",
      "Always 1. The label has the router's version and commit.", "version"},
     {"uptime_seconds", kGauge, kOfRouter, "uptime_seconds", "Time since the start."},
-    {"ready", kGauge, kOfRouter, "ready",
-     "1 if all workers run, a port is up, and the router does not shut down."},
+    {"ready", kGauge, kOfRouter, "ready", "1 if /readyz answers with status 200."},
+    {"health_findings", kGauge, {"/findings", "code", "code"}, "count",
+     "Findings of posthastectl check.", "severity"},
 };
 // clang-format on
 
@@ -46,14 +50,15 @@ constexpr MetricGroup kRouterMetricGroups[] = {{10, kRouterMetrics}};
 
 }  // namespace
 
-const ModuleInterface MonitoringModule::kInterface{
-    .commands = kMonitoringCommands, .metrics = kRouterMetricGroups, .health = judge_drain};
+const ModuleInterface MonitoringModule::kInterface{.commands = kMonitoringCommands,
+                                                   .metrics = kRouterMetricGroups,
+                                                   .health = judge_drain,
+                                                   .findings = kDrainFindings};
 
 void MonitoringModule::report(Json& snapshot) {
     Json& router = snapshot["router"];
     router["version"] = {{version(), 1}};
     router["uptime_seconds"] = parts_.clock.now_ms() / 1'000;
-    router["ready"] = readiness().has_value();
     router["draining"] = draining_;
 }
 
@@ -62,10 +67,23 @@ Outcome MonitoringModule::show_metrics() {
 }
 
 Outcome MonitoringModule::check_health() {
-    return judge_health(parts_.catalog.health_checks(), *snapshot());
+    const Json all = reports();
+    return check_answer(judge(all), all);
 }
 
 Outcome MonitoringModule::snapshot() {
+    Json all = reports();
+    const HealthFindings found = judge(all);
+    all["router"]["ready"] = readiness_of(found).has_value();
+    all["findings"] = findings_by_code(parts_.catalog.finding_kinds(), found);
+    return all;
+}
+
+Outcome MonitoringModule::readiness() {
+    return readiness_of(judge(reports()));
+}
+
+Json MonitoringModule::reports() const {
     Json all;
     for (const auto& module : parts_.modules.all()) {
         module->report(all);
@@ -73,14 +91,8 @@ Outcome MonitoringModule::snapshot() {
     return all;
 }
 
-Outcome MonitoringModule::readiness() {
-    if (draining_) {
-        return refuse(code::refused, "the router shuts down");
-    }
-    if (parts_.ports.bits_of_ports_up() == 0) {
-        return refuse(code::failed, "no port is up");
-    }
-    return liveness();
+HealthFindings MonitoringModule::judge(const Json& reports) const {
+    return judge_health(parts_.catalog.health_checks(), reports);
 }
 
 }  // namespace posthaste::controlplane

@@ -10,7 +10,6 @@
 #include "controlplane/core/module.h"
 #include "controlplane/core/modules.h"
 #include "controlplane/core/workers.h"
-#include "controlplane/ports/ports.h"
 
 namespace posthaste::controlplane {
 
@@ -21,7 +20,6 @@ class MonitoringModule final : public Module {
         const Catalog& catalog;
         const Modules& modules;
         const Workers& workers;
-        const Ports& ports;
     };
 
     static const ModuleInterface kInterface;
@@ -39,7 +37,8 @@ class MonitoringModule final : public Module {
     // {text: all metrics as OpenMetrics}
     [[nodiscard]] Outcome show_metrics();
 
-    // {status: "ok"|"warning"|"critical", summary, findings: [{status, text}], the worst first,
+    // {status: "ok"|"warning"|"critical", summary, ready: as /readyz says,
+    // findings: [{status, code, text}], the worst first,
     // values: {agents, received_per_second, transmitted_per_second, dropped_per_second}}
     [[nodiscard]] Outcome check_health();
 
@@ -52,6 +51,9 @@ class MonitoringModule final : public Module {
     [[nodiscard]] Outcome readiness();
 
   private:
+    [[nodiscard]] Json reports() const;
+    [[nodiscard]] HealthFindings judge(const Json& reports) const;
+
     Parts parts_;
     bool draining_ = false;
 };

@@ -166,8 +166,10 @@ constexpr std::array kPortCommands{
 
 }  // namespace
 
-const ModuleInterface PortCommands::kInterface{
-    .commands = kPortCommands, .metrics = kPortMetricGroups, .health = judge_ports};
+const ModuleInterface PortCommands::kInterface{.commands = kPortCommands,
+                                               .metrics = kPortMetricGroups,
+                                               .health = judge_ports,
+                                               .findings = kPortFindings};
 
 bool PortCommands::poll(Phase phase, std::uint64_t now_ms) {
     if (phase == Phase::upkeep && rates_.wants_sample(now_ms)) {

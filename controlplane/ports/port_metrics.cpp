@@ -43,6 +43,10 @@ constexpr Metric kPortMetrics[] = {
 
 // clang-format on
 
+constexpr FindingKind kPortDown{"port_down", Severity::critical, Fails::cluster_check};
+constexpr FindingKind kNoPortUp{"no_port_up", Severity::critical, Fails::readiness};
+constexpr FindingKind kOverloaded{"overloaded", Severity::warning};
+
 // Other drops are caused by what senders send, and say nothing about the router.
 void judge_overload(const Json& rates, HealthFindings& found) {
     constexpr std::array<std::string_view, 4> kOverload = {
@@ -50,9 +54,9 @@ void judge_overload(const Json& rates, HealthFindings& found) {
     for (const Json& drop : rates.at("drops")) {
         const auto reason = drop.at("reason").get<std::string>();
         if (std::ranges::count(kOverload, reason) > 0) {
-            found.warnings.push_back("overload: frames from port " +
-                                     drop.at("port").get<std::string>() + " are dropped as " +
-                                     reason + "; see show rates");
+            found.add(kOverloaded,
+                      "overload: frames from port " + drop.at("port").get<std::string>() +
+                          " are dropped as " + reason + "; see show rates");
         }
     }
 }
@@ -61,11 +65,21 @@ void judge_overload(const Json& rates, HealthFindings& found) {
 
 constexpr std::array<MetricGroup, 1> kPortMetricGroups = {{{50, kPortMetrics}}};
 
+constexpr std::array<FindingKind, 3> kPortFindings = {kPortDown, kNoPortUp, kOverloaded};
+
 void judge_ports(const Json& snapshot, HealthFindings& found) {
+    bool any_up = false;
     for (const Json& port : snapshot.at("ports")) {
-        if (port.at("up") == false) {
-            found.critical.push_back("port " + port.at("name").get<std::string>() + " is down");
+        if (port.at("up") == true) {
+            any_up = true;
+        } else {
+            found.add(kPortDown,
+                      "port " + port.at("name").get<std::string>() +
+                          " is down; check its link, and see show log");
         }
+    }
+    if (!any_up) {
+        found.add(kNoPortUp, "no port is up");
     }
     judge_overload(snapshot.at("rates"), found);
 }

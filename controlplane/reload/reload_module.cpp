@@ -39,10 +39,14 @@ std::vector<std::string> changed_rule_files(const BuiltPolicies& running,
     return changes;
 }
 
+// The next start would fail too, or run with another configuration.
+constexpr FindingKind kReloadRefused{"reload_refused", Severity::warning};
+constexpr std::array kReloadFindings{kReloadRefused};
+
 void judge_reload(const Json& snapshot, HealthFindings& found) {
     if (snapshot.at("router").at("reload_failed") == true) {
-        found.warnings.emplace_back(
-            "the last reload was refused, so the file is not what runs; see show log");
+        found.add(kReloadRefused,
+                  "the last reload was refused, so the file is not what runs; see show log");
     }
 }
 
@@ -73,8 +77,10 @@ constexpr MetricGroup kReloadMetricGroups[] = {{20, kReloadMetrics}};
 
 }  // namespace
 
-const ModuleInterface ReloadModule::kInterface{
-    .commands = kReloadCommands, .metrics = kReloadMetricGroups, .health = judge_reload};
+const ModuleInterface ReloadModule::kInterface{.commands = kReloadCommands,
+                                               .metrics = kReloadMetricGroups,
+                                               .health = judge_reload,
+                                               .findings = kReloadFindings};
 
 ReloadModule::ReloadModule(const Parts& parts)
     : parts_(parts),

@@ -119,11 +119,15 @@ void add_claimed_routes(const RouteCommands::Parts& parts,
                        : Json(nullptr);
 }
 
+constexpr FindingKind kPathDown{"path_down", Severity::warning, Fails::cluster_check};
+constexpr std::array kPathFindings{kPathDown};
+
 void judge_paths(const Json& snapshot, HealthFindings& found) {
     for (const Json& router : snapshot.at("routers")) {
         if (router.at("path_down") == true) {
-            found.warnings.push_back("router " + router.at("router").get<std::string>() +
-                                     " does not answer on the fabric; see show routers");
+            found.add(kPathDown,
+                      "router " + router.at("router").get<std::string>() +
+                          " does not answer on the fabric; see show routers");
         }
     }
 }
@@ -218,8 +222,10 @@ constexpr MetricGroup kPeerMetricGroups[] = {{120, kPeerMetrics}};
 
 }  // namespace
 
-const ModuleInterface RouteCommands::kInterface{
-    .commands = kRouteCommands, .metrics = kPeerMetricGroups, .health = judge_paths};
+const ModuleInterface RouteCommands::kInterface{.commands = kRouteCommands,
+                                                .metrics = kPeerMetricGroups,
+                                                .health = judge_paths,
+                                                .findings = kPathFindings};
 
 void RouteCommands::report(Json& snapshot) {
     snapshot["routers"] = *show_routers();

@@ -32,10 +32,13 @@ std::string sessions_path(const Config& config) {
     return config.system.run_dir + "/" + config.system.name + ".agents";
 }
 
+constexpr FindingKind kStoreFails{"store_fails", Severity::critical, Fails::cluster_check};
+constexpr std::array kStoreFindings{kStoreFails};
+
 void judge_store(const Json& snapshot, HealthFindings& found) {
     if (snapshot.contains("store") && snapshot.at("store").at("failing") == true) {
-        found.critical.emplace_back(
-            "the store cannot be written, so new agents are refused; see show log");
+        found.add(kStoreFails,
+                  "the store cannot be written, so new agents are refused; see show log");
     }
 }
 
@@ -62,8 +65,10 @@ constexpr MetricGroup kStoreMetricGroups[] = {{150, kStoreMetrics}};
 
 }  // namespace
 
-const ModuleInterface StoreModule::kInterface{
-    .commands = kStoreCommands, .metrics = kStoreMetricGroups, .health = judge_store};
+const ModuleInterface StoreModule::kInterface{.commands = kStoreCommands,
+                                              .metrics = kStoreMetricGroups,
+                                              .health = judge_store,
+                                              .findings = kStoreFindings};
 
 tl::expected<std::unique_ptr<StoreModule>, std::string> StoreModule::open(const Parts& parts) {
     std::unique_ptr<StoreModule> module(new StoreModule(parts));

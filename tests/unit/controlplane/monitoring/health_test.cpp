@@ -20,7 +20,7 @@ Json status_with(const char* pointer, const Json& value) {
         "tables": [{"table": "routes", "used": 0, "capacity": 100}],
         "rates": {"ports": [], "drops": [{"port": "edge0", "reason": "unknown_agent"}]}})");
     all.at(Json::json_pointer(pointer)) = value;
-    return judge_health(catalog().health_checks(), all)["status"];
+    return check_answer(judge_health(catalog().health_checks(), all), all)["status"];
 }
 
 TEST(health, what_loses_messages_or_refuses_agents_is_critical) {
