@@ -216,7 +216,7 @@ class Agent(Base):
         receive()."""
         def start(done: Done) -> None:
             self._when(ENDED, lambda error: done(
-                None if self.state == "closed" else Closed(f"the agent's id is {self.state}")))
+                None if self.state == "closed" else self._ended()))
             stack.enter_context(SIGNALS.calling(lambda: self._call_soon(done, None)))
             stack.callback(self._loop.call_later(RECEIVE_SECONDS, self._expect_no_receive).cancel)
 

@@ -60,6 +60,7 @@ class Base:
         self.name = name
         self.lease = lease
         self.state = "new"
+        self._cause: PosthasteError | None = None  # of the state
         self.on_state = on_state
         self.on_conflict = on_conflict
         self._routers, self._port, self._mtu = routers, port, mtu
@@ -182,7 +183,7 @@ class Base:
         """Registers, also what has changed. Calls done() when the router has acknowledged it."""
         offers = [offer for offer, _ in [*self._offers.offered.values()]]
         if self.state in ENDED:
-            raise Closed(f"the agent is {self.state}")
+            raise self._ended()
         with self.line as (core, now):
             registration = core.registration
             if registration.state == "closing":
@@ -217,13 +218,17 @@ class Base:
             line.close()
 
     def _changed(self, state: str, error: PosthasteError | None) -> None:
-        self.state = state
+        self._cause, self.state = error, state
         for wanted, done in [*self._awaited]:
             if state in wanted or state in ENDED:
                 self._awaited.remove((wanted, done))
                 done(None if state in wanted else error or Closed("the agent was closed"))
         if self.on_state is not None:
             self._call(self._tell, state, error)
+
+    def _ended(self) -> Closed:
+        """The error of calls in a state of ENDED, with the router's reason."""
+        return Closed(f"the agent is {self.state}" + (f": {self._cause}" if self._cause else ""))
 
     def _tell(self, state: str, error: PosthasteError | None) -> None:
         try:
@@ -247,7 +252,7 @@ class Base:
             if self.state in states:
                 done(None)
             elif self.state in ENDED:
-                done(Closed(f"the agent is {self.state}"))
+                done(self._ended())
             else:
                 self._awaited.append((states, done))
 

@@ -246,7 +246,7 @@ class Agent(Base):
                 elif self.state == "closed":
                     return  # by a handler or another thread
                 elif self.state in ENDED:
-                    raise Closed(f"the agent's id is {self.state}")
+                    raise self._ended()
             until = time.monotonic() + (FOREVER if drain_timeout is None else drain_timeout)
             with contextlib.suppress(NoAnswer):
                 self._await(lambda done: self._register(done, draining=True), CLOSE_SECONDS)
@@ -363,7 +363,7 @@ class Agent(Base):
                     if not message.cancelled:
                         return message
                 elif self.state in ENDED:
-                    raise Closed(f"the agent is {self.state}")
+                    raise self._ended()
             if until is not None and (timeout := until - time.monotonic()) <= 0:
                 return None
 
