@@ -56,18 +56,24 @@ static bool is_secret(const char* text, size_t bytes) {
     return bytes >= SECRET_MIN && bytes <= SECRET_MAX;
 }
 
+/* LF, or CR without an LF behind it. */
+static bool is_line_end(const char* at, const char* end) {
+    return *at == '\n' || (*at == '\r' && (at + 1 == end || at[1] != '\n'));
+}
+
 /* Moves `at` to the first line that is neither blank nor a comment. Returns its length without the
  * white space around it; 0: there is none. */
 static size_t first_entry(const char** at, const char* end, unsigned* line) {
     for (bool comment = false; *at < end; ++*at) {
-        *line += **at == '\n';
-        comment = **at == '#' || (comment && **at != '\n');
+        const bool ends_line = is_line_end(*at, end);
+        *line += ends_line;
+        comment = **at == '#' || (comment && !ends_line);
         if (!comment && !is_white_space(**at)) {
             break;
         }
     }
     size_t length = 0;
-    for (const char* next = *at; next < end && *next != '\n'; ++next) {
+    for (const char* next = *at; next < end && !is_line_end(next, end); ++next) {
         if (!is_white_space(*next)) {
             length = (size_t)(next + 1 - *at);
         }

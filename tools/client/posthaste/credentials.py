@@ -36,7 +36,7 @@ def read_private(path: FilePath) -> bytes:
 
 def read_secret(path: FilePath) -> bytes:
     """The first secret of a file."""
-    for number, line in enumerate(read_private(path).split(b"\n"), 1):
+    for number, line in enumerate(read_private(path).splitlines(), 1):
         line = line.strip()
         if line and not line.startswith(b"#"):
             if not SECRET.fullmatch(line):
