@@ -5,7 +5,22 @@
 #include <rte_ip.h>
 #include <rte_udp.h>
 
+#include <algorithm>
+
 namespace posthaste::dataplane {
+
+namespace {
+
+bool names_capability(std::span<const std::uint8_t> message, std::string_view name) noexcept {
+    for (routing::TlvReader tlvs(header_tlvs(message)); !name.empty() && tlvs.next();) {
+        if (tlvs.type() == static_cast<std::uint8_t>(routing::Tlv::capability_name)) {
+            return std::ranges::equal(tlvs.value(), name);
+        }
+    }
+    return false;
+}
+
+}  // namespace
 
 std::span<const std::uint8_t> find_message(std::span<const std::uint8_t> frame) noexcept {
     if (frame.size() < routing::kHeaderBytesMin) {
@@ -32,6 +47,18 @@ std::span<const std::uint8_t> find_message(std::span<const std::uint8_t> frame) 
     return frame.subspan(message);
 }
 
+std::span<const std::uint8_t> header_tlvs(std::span<const std::uint8_t> message) noexcept {
+    const auto& header = *reinterpret_cast<const routing::WireHeader*>(message.data());
+    const std::size_t end = std::clamp(header.header_bytes(), sizeof header, message.size());
+    return message.first(end).subspan(sizeof header);
+}
+
+void FrameFilter::set_capability(std::string_view name) noexcept {
+    capability = routing::capability_id(name);
+    capability_name = {};
+    name.copy(capability_name.data(), routing::kCapabilityNameMax);
+}
+
 bool FrameFilter::matches_bytes(std::span<const std::uint8_t> frame) const noexcept {
     const std::span message = find_message(frame);
     if (message.empty()) {
@@ -41,7 +68,8 @@ bool FrameFilter::matches_bytes(std::span<const std::uint8_t> frame) const noexc
     const auto type = static_cast<routing::Type>(header.type);
     return (!flagged || (header.flags & routing::flag::trace) != 0) &&
            (!agent || header.source == *agent || header.destination == *agent) &&
-           (!capability || header.destination == *capability) &&
+           (!capability || header.destination == *capability ||
+            names_capability(message, capability_name.data())) &&
            (path_tests || (type != routing::Type::path_test && type != routing::Type::path_reply));
 }
 
