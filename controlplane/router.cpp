@@ -211,7 +211,7 @@ Router::Result Router::open_agents() {
     auto& routes = get<RoutesModule>();
     FibMaintenance& maintenance = get<LookupModule>().fib_maintenance();
     auto& identity = add<IdentityModule>(
-        {config_, clock_, tables, *publisher_, workers, io, events_, ports, neighbours});
+        {config_, clock_, tables, *publisher_, workers, io, events_, ports, neighbours, store});
     auto& agents = add<AgentsModule>({config_,
                                       tables,
                                       *publisher_,

@@ -2,6 +2,7 @@
 #include "controlplane/agents/agent_commands.h"
 
 #include <array>
+#include <charconv>
 #include <cstddef>
 #include <memory>
 #include <span>
@@ -15,6 +16,7 @@
 #include "controlplane/config/endpoint_text.h"
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/core/module_interface.h"
+#include "controlplane/identity/identity_report.h"
 #include "dataplane/stages/route_use.h"
 
 namespace posthaste::controlplane {
@@ -89,6 +91,16 @@ constexpr std::array kAdditionOptions{
     Parameter{"capability", ValueKind::capability, Need::repeated, "A capability; repeatable."},
 };
 
+constexpr std::array kAgentListOptions{
+    kLimit,
+    kAfter,
+    kOfPort,
+    Parameter{"secret",
+              ValueKind::name,
+              Need::optional,
+              "Only agents with the secret of this id; none: those without a valid token."},
+};
+
 constexpr std::array kAgentCommands{
     Command{"agent add",
             Access::change,
@@ -133,10 +145,10 @@ constexpr std::array kAgentCommands{
     Command{"show agents",
             Access::monitor,
             {},
-            kPortPageOptions,
+            kAgentListOptions,
             "List the agents attached to this router.",
             call<AgentCommands>([](AgentCommands& agents, const Arguments& a) {
-                return agents.show_agents(page_of(a));
+                return agents.show_agents(page_of(a), a.text("secret"));
             })},
 };
 
@@ -173,10 +185,18 @@ Json AgentCommands::agent_row(const routing::AgentRecord& record) const {
             {"unreachable", record.unreachable},
             {"mac", text_or_null(mac_of(agent.endpoint))},
             {"expires_in_ms", expires},
-            {"moves", record.moves}};
+            {"moves", record.moves},
+            {"secret", describe_secret(agent.credentials)}};
 }
 
-Outcome AgentCommands::show_agents(const Page& page) {
+Outcome AgentCommands::show_agents(const Page& page, const std::string& secret) {
+    std::uint64_t id = 0;  // of the secret
+    const char* const end = secret.data() + secret.size();
+    if (!secret.empty() && secret != "none" &&
+        (secret.size() != 2 * sizeof id ||
+         std::from_chars(secret.data(), end, id, 16).ptr != end)) {
+        return refuse(code::usage, "--secret needs an id that 'tenant' shows, or none");
+    }
     std::uint16_t only = kNoPort;
     if (!page.port.empty()) {
         only = port_index(parts_.config, page.port);
@@ -184,15 +204,19 @@ Outcome AgentCommands::show_agents(const Page& page) {
             return refuse(code::not_found, "no port " + page.port);
         }
     }
-    Outcome found = page_of(parts_.rib.agents(),
-                            page,
-                            "agents",
-                            [this, only](const routing::AgentRecord& record, Json& rows) {
-                                if (only == kNoPort || record.registration.endpoint.port == only) {
-                                    rows.push_back(agent_row(record));
-                                    rows.back()["capability_count"] = record.offers.size();
-                                }
-                            });
+    const auto is_wanted = [&](const routing::Registration& agent) {
+        const bool has_lease = agent.origin == Origin::registered;
+        return (only == kNoPort || agent.endpoint.port == only) &&
+               (secret == "none" ? routing::lacks_token(agent.credentials, has_lease)
+                                 : secret.empty() || agent.credentials.secret == id);
+    };
+    Outcome found = page_of(
+        parts_.rib.agents(), page, "agents", [&](const routing::AgentRecord& record, Json& rows) {
+            if (is_wanted(record.registration)) {
+                rows.push_back(agent_row(record));
+                rows.back()["capability_count"] = record.offers.size();
+            }
+        });
     if (found && only != kNoPort) {
         (*found)["total"] = parts_.rib.agents_on_port(only);
     }

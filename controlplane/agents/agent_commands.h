@@ -51,12 +51,13 @@ class AgentCommands final : public Module {
     // {agents: [{agent, name: string|null, state: "running"|"draining"|"stopped", origin:
     // "registered"|"configured"|"operator", port, address, udp_port, unreachable: its host
     // reported no process at the port, mac: string|null (not yet resolved), expires_in_ms:
-    // number|null (never), moves, capability_count}], total: agents at this router, or on the port,
-    // next: string|null}
+    // number|null (never), moves, secret: as describe_secret(), capability_count}], total: agents
+    // at this router, or on the port, next: string|null}
     //
     // Not sorted. An agent that stays registered appears exactly once over all pages. If the
     // table was rebuilt in between, the error is stale_cursor. not_found: no port of that name.
-    [[nodiscard]] Outcome show_agents(const Page& page);
+    // `secret`: only agents with the secret of this id, or with "none"; empty: all.
+    [[nodiscard]] Outcome show_agents(const Page& page, const std::string& secret);
 
     // {agent, name, state, origin, port, address, udp_port, unreachable, mac, expires_in_ms, moves:
     // as above, lease_ms: number|null, last_heard_ms: ago|null, registered_ms: ago, stability:

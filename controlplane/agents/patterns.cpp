@@ -75,8 +75,9 @@ tl::expected<PatternValidator::Judgement, RibError> Patterns::judge(std::span<Of
             continue;
         }
         if (offer.kind == OfferKind::regex && !regexes_allowed) {
-            return tl::unexpected(
-                RibError{ErrorCode::unauthorised, "regular expressions are not allowed here"});
+            return tl::unexpected(RibError{.code = ErrorCode::unauthorised,
+                                           .detail = "regular expressions are not allowed here",
+                                           .cause = routing::RefusalCause::regex_forbidden});
         }
         auto read = routing::read_pattern(kind_of(offer.kind), offer.text);
         if (!read) {

@@ -185,7 +185,7 @@ bool Registrar::within_rate(std::uint16_t ingress, std::uint64_t now_ms) {
 
 Registrar::Refusal Registrar::refusal_of(std::uint16_t ingress, RibError error) {
     if (!error.share_used) {
-        return {error.code, std::move(error.detail)};
+        return error;
     }
     note_share_used(ingress, *error.share_used);
     return {error.code, error.share_used->to_text(port_text(ingress))};
@@ -265,7 +265,9 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
     }
     const AgentId agent = request.header.source;
     if (asked->adds && !add_to_held(rib_, agent, request.from, *asked)) {
-        return tl::unexpected(Refusal{ErrorCode::unauthorised, "register here first, then add"});
+        return tl::unexpected(Refusal{.code = ErrorCode::unauthorised,
+                                      .detail = "register here first, then add",
+                                      .cause = routing::RefusalCause::not_registered});
     }
     routing::Registration wanted{.agent = agent,
                                  .endpoint = request.from,
@@ -374,6 +376,13 @@ ControlOutcome Registrar::refuse(std::uint16_t ingress,
                                  const Refusal& refusal,
                                  std::uint64_t now_ms) {
     ++counters_.refused[static_cast<std::size_t>(refusal.code)];
+    if (authenticator_ != nullptr) {
+        const routing::OuterSource from = routing::outer_source(frame.data(), view);
+        authenticator_->note_refused(routing::header_of(frame.data(), view),
+                                     {.ip = from.ip, .udp_port = from.udp_port, .port = ingress},
+                                     refusal,
+                                     now_ms);
+    }
     ControlOutcome outcome{.drop = Drop::control_refused};
     if (!may_send_error(ingress, now_ms)) {
         return outcome;

@@ -33,6 +33,7 @@ enum class NotedKind : std::uint8_t {
     agent_moved,
     agent_gone,
     id_conflict,
+    agent_refused,
     // ports
     port_up,
     port_down,

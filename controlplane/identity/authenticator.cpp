@@ -9,6 +9,8 @@
 
 namespace posthaste::controlplane {
 
+using routing::RefusalCause;
+
 namespace {
 
 routing::Bytes32 random_secret() {
@@ -17,23 +19,34 @@ routing::Bytes32 random_secret() {
     return secret;
 }
 
-// Empty: the request has all that its port and its id demand.
-std::string unmet_demand(const ControlRequest& request,
-                         const PortConfig& port,
-                         const routing::Fingerprint& key) {
+routing::RibError as_id_in_use(routing::RibError error) {
+    error.cause = RefusalCause::id_in_use;
+    return error;
+}
+
+// Whether the request has all that its port and its id demand.
+tl::expected<void, routing::RibError> check_demands(const ControlRequest& request,
+                                                    const PortConfig& port,
+                                                    const routing::Fingerprint& key) {
     const routing::AgentId& agent = request.header.source;
     if (port.identity == IdentityMode::token && request.token.empty()) {
-        return "port " + port.name + " needs a token: give the client a tenant's secret";
+        return unauthorised(
+            RefusalCause::no_token,
+            "port " + port.name + " needs a token: give the client a tenant's secret");
     }
     if (port.wants_keys() && key.is_none()) {
-        return "port " + port.name + " needs a client with a key";
+        return unauthorised(RefusalCause::no_key,
+                            "port " + port.name + " needs a client with a key");
     }
     if (port.identity == IdentityMode::key && !routing::is_key_id(agent)) {
-        return "port " + port.name + " needs a key file in the client, and the id of its key: " +
-               routing::key_id(key).to_text();
+        return unauthorised(RefusalCause::no_key,
+                            "port " + port.name +
+                                " needs a key file in the client, and the id of its key: " +
+                                routing::key_id(key).to_text());
     }
     if (routing::is_key_id(agent) && (key.is_none() || routing::key_id(key) != agent)) {
-        return "this id follows from a key that the agent does not have";
+        return unauthorised(RefusalCause::wrong_key,
+                            "this id follows from a key that the agent does not have");
     }
     return {};
 }
@@ -56,7 +69,9 @@ void Authenticator::follow_config() {
     }
     if (next != rules_) {
         rules_ = std::move(next);
-        tenants_ = Tenants(config_.tenants);
+        tenants_ = Tenants(config_.tenants, tenants_);
+        ++rules_version_;
+    } else if (tenants_.is_rotating()) {
         ++rules_version_;
     }
 }
@@ -97,12 +112,12 @@ Authenticator::Checked Authenticator::take_key_operation(std::uint64_t now_ms) {
 
 Authenticator::Checked Authenticator::verify(const ControlRequest& request, std::uint64_t now_ms) {
     if (request.signature.empty()) {
-        return unauthorised("the request needs a signature");
+        return unauthorised(RefusalCause::wrong_signature, "the request needs a signature");
     }
     return take_key_operation(now_ms).and_then([&]() -> Checked {
         ++counters_.signatures;
         if (!routing::signature_holds(request.public_key, request.signature, request.covered())) {
-            return unauthorised("the signature is wrong");
+            return unauthorised(RefusalCause::wrong_signature, "the signature is wrong");
         }
         return {};
     });
@@ -149,7 +164,7 @@ Authenticator::Checked Authenticator::make_session_key(const ControlRequest& req
     return take_key_operation(now_ms).and_then([&]() -> Checked {
         const auto secret = exchange_.session_secret(request.key_share, request.header.source);
         if (!secret) {
-            return unauthorised("the X25519 key is not valid");
+            return unauthorised(RefusalCause::malformed, "the X25519 key is not valid");
         }
         std::copy_n(secret->begin(), key.bytes.size(), key.bytes.begin());
         return {};
@@ -164,14 +179,12 @@ tl::expected<bool, routing::RibError> Authenticator::admit(const ControlRequest&
     if (!request.public_key.empty()) {
         credentials.owner = routing::fingerprint_of(request.public_key);
     }
-    if (std::string unmet = unmet_demand(request, port, credentials.owner); !unmet.empty()) {
-        return unauthorised(std::move(unmet));
+    const Checked allowed = check_demands(request, port, credentials.owner).and_then([&] {
+        return tenants_.admit(request, wanted, port, rib_);
+    });
+    if (!allowed) {
+        return tl::unexpected(allowed.error());
     }
-    const auto tenant = tenants_.admit(request, wanted, port.name, rib_);
-    if (!tenant) {
-        return tl::unexpected(tenant.error());
-    }
-    credentials.tenant = *tenant;
     IdHolders holders = ownership_.holders_of(wanted.agent);
     if (holders.here != nullptr && holders.here->registration.credentials.tenant == 0 &&
         tenants_.is_reserved(wanted.agent)) {
@@ -179,10 +192,15 @@ tl::expected<bool, routing::RibError> Authenticator::admit(const ControlRequest&
     }
     auto admitted =
         proven_key(request, wanted, holders, now_ms).and_then([&](const routing::Fingerprint& key) {
-            return ownership_.admit(request, holders, key, wanted.multi, now_ms);
+            return ownership_.admit(request, holders, key, wanted.multi, now_ms)
+                .map_error(as_id_in_use);
         });
     if (!admitted.value_or(false) || credentials.owner.is_none()) {
         return admitted;
+    }
+    if (holders.here != nullptr &&
+        holders.here->registration.credentials.secret != credentials.secret) {
+        changed_secrets_.push_back(wanted.agent);
     }
     return make_session_key(request, credentials.session, now_ms).map([] { return true; });
 }
@@ -195,7 +213,7 @@ tl::expected<void, routing::RibError> Authenticator::may_deregister(const Contro
     }
     if (request.public_key.empty() ||
         routing::fingerprint_of(request.public_key) != held->registration.credentials.owner) {
-        return unauthorised("the agent is registered with another key");
+        return unauthorised(RefusalCause::wrong_key, "the agent is registered with another key");
     }
     return verify(request, now_ms);
 }
@@ -205,6 +223,25 @@ void Authenticator::note_answered(const ControlRequest& request, bool accepted) 
     if (accepted) {
         ownership_.note_accepted(request.header.source);
     }
+}
+
+void Authenticator::note_refused(const routing::WireHeader& header,
+                                 const routing::Endpoint& from,
+                                 const routing::RibError& error,
+                                 std::uint64_t now_ms) {
+    if (header.type == static_cast<std::uint8_t>(routing::Type::query)) {
+        return;
+    }
+    const routing::AgentRecord* const held = rib_.find_agent(header.source);
+    const routing::Endpoint* const at = held == nullptr ? nullptr : &held->registration.endpoint;
+    refusals_.note({.agent = header.source,
+                    .from = from,
+                    .cause = cause_of(error),
+                    .code = error.code,
+                    .text = error.detail,
+                    .was_registered = at != nullptr && at->port == from.port && at->ip == from.ip &&
+                                      at->udp_port == from.udp_port,
+                    .at_ms = now_ms});
 }
 
 }  // namespace posthaste::controlplane

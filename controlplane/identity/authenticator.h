@@ -7,10 +7,12 @@
 #include <cstdint>
 #include <optional>
 #include <tl/expected.hpp>
+#include <utility>
 #include <vector>
 
 #include "controlplane/identity/cookies.h"
 #include "controlplane/identity/ownership.h"
+#include "controlplane/identity/refusals.h"
 #include "controlplane/identity/tenants.h"
 
 namespace posthaste::controlplane {
@@ -29,7 +31,8 @@ class Authenticator {
     Authenticator(const routing::Rib& rib, const Config& config, Ownership& ownership);
 
     // Call it after the configuration has changed. If the rules differ, they get a new version, and
-    // agents with a key must register again before their lease ends.
+    // agents with a key must register again before their lease ends. So they must while a tenant
+    // has several secrets: clients read their secret file only when they register.
     void follow_config();
 
     // The payload of the cookie frame with which the request must be answered. nullopt: it has a
@@ -43,6 +46,18 @@ class Authenticator {
     [[nodiscard]] tl::expected<void, routing::RibError> may_deregister(
         const ControlRequest& request, std::uint64_t now_ms);
     void note_answered(const ControlRequest& request, bool accepted);
+    // Queries are not noted.
+    void note_refused(const routing::WireHeader& header,
+                      const routing::Endpoint& from,
+                      const routing::RibError& error,
+                      std::uint64_t now_ms);
+
+    // Registered agents that have shown another secret since the last call.
+    [[nodiscard]] std::vector<routing::AgentId> take_changed_secrets() {
+        return std::exchange(changed_secrets_, {});
+    }
+
+    [[nodiscard]] Refusals& refusals() noexcept { return refusals_; }
 
     [[nodiscard]] std::uint32_t rules_version() const noexcept { return rules_version_; }
 
@@ -82,6 +97,8 @@ class Authenticator {
     std::uint64_t cycle_ms_ = 0;  // all requests of a cycle are served with the same time
     unsigned key_operations_ = 0;
     Counters counters_;
+    Refusals refusals_;
+    std::vector<routing::AgentId> changed_secrets_;
 };
 
 }  // namespace posthaste::controlplane

@@ -49,8 +49,10 @@ struct ControlRequest {
     [[nodiscard]] tl::expected<void, std::string> read_proofs();
 };
 
-[[nodiscard]] inline tl::unexpected<routing::RibError> unauthorised(std::string why) {
-    return tl::unexpected(routing::RibError{routing::ErrorCode::unauthorised, std::move(why)});
+[[nodiscard]] inline tl::unexpected<routing::RibError> unauthorised(routing::RefusalCause cause,
+                                                                    std::string why) {
+    return tl::unexpected(routing::RibError{
+        .code = routing::ErrorCode::unauthorised, .detail = std::move(why), .cause = cause});
 }
 
 }  // namespace posthaste::controlplane

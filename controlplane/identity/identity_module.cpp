@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <map>
 
 #include "controlplane/command/parameters.h"
 #include "controlplane/config/endpoint_text.h"
@@ -39,6 +40,25 @@ tl::unexpected<OperationError> no_holder(const routing::AgentId& agent) {
     return refuse(code::not_found, "no agent holds the id " + agent.to_text());
 }
 
+// Refusals that pass by themselves, and conflicts, have warnings of their own.
+LogLevel level_of(routing::RefusalCause cause) {
+    using routing::RefusalCause;
+    switch (cause) {
+        case RefusalCause::id_in_use:
+        case RefusalCause::not_registered:
+        case RefusalCause::superseded:
+        case RefusalCause::rate_limited:
+        case RefusalCause::overloaded:
+        case RefusalCause::draining:
+            return LogLevel::info;
+        default:
+            return LogLevel::warning;
+    }
+}
+
+constexpr std::array kRefusalOptions{
+    kLimit, Parameter{"agent", ValueKind::agent, Need::optional, "Only refusals of this agent."}};
+
 constexpr std::array kIdentityCommands{
     Command{"agent owner",
             Access::monitor,
@@ -56,16 +76,27 @@ constexpr std::array kIdentityCommands{
             call<IdentityModule>([](IdentityModule& module, const Arguments& a) {
                 return module.release_id(a.agent("agent"));
             })},
+    Command{"show refusals",
+            Access::monitor,
+            {},
+            kRefusalOptions,
+            "Count refused agents by cause, and list the latest ones.",
+            call<IdentityModule>([](IdentityModule& module, const Arguments& a) {
+                return module.show_refusals(
+                    {a.number("limit", kPageDefault),
+                     a.has("agent") ? std::optional(a.agent("agent")) : std::nullopt});
+            })},
     Command{"tenant",
             Access::monitor,
             {},
             {},
-            "Show the tenants, their agents, and which of their secrets are in use.",
+            "Show the tenants, and how many agents use each secret or none.",
             call<&IdentityModule::show_tenants>()},
 };
 
 constexpr MetricSource kOfIdentity{"/identity"};
 constexpr MetricSource kByTenant{"/tenants", "tenant", "tenant"};
+constexpr MetricSource kByEdgePort{"/port_tokens", "port", "port"};
 
 // clang-format off
 constexpr Metric kIdentityMetrics[] = {
@@ -76,6 +107,14 @@ constexpr Metric kIdentityMetrics[] = {
     {"cookies", kCounter, kOfIdentity, "cookies", "Cookies given out."},
     {"signatures", kCounter, kOfIdentity, "signatures", "Signatures verified, right or wrong."},
     {"tenant_agents", kGauge, kByTenant, "agents", "Agents of a tenant at this router."},
+    {"secret_agents", kGauge, kByTenant, "secrets",
+     "Agents that last registered with a secret, by the secret's id.", "secret"},
+    {"stale_secret_agents", kGauge, kByTenant, "stale_secret",
+     "Agents of a tenant whose secret is no longer in its file."},
+    {"agents_without_token", kGauge, kByEdgePort, "without_token",
+     "Agents that last registered without a valid token."},
+    {"refusals", kCounter, kOfIdentity, "refusals",
+     "Registrations and deregistrations refused; see show refusals.", "cause"},
 };
 // clang-format on
 
@@ -109,6 +148,10 @@ tl::expected<void, std::string> IdentityModule::configure(const Config& /*config
 bool IdentityModule::poll(Phase phase, std::uint64_t now_ms) {
     if (phase == Phase::answer) {
         serve_contests(now_ms);
+        tell_refusals();
+        for (const routing::AgentId& agent : authenticator_.take_changed_secrets()) {
+            parts_.store.save_unawaited(agent);
+        }
     }
     return false;
 }
@@ -118,11 +161,45 @@ void IdentityModule::contribute(dataplane::ForwardingState& state) const {
 }
 
 void IdentityModule::report(Json& snapshot) {
-    snapshot["identity"] = {{"conflicts", ownership_.conflicts()},
-                            {"contests", ownership_.contests()},
-                            {"cookies", authenticator_.counters().cookies},
-                            {"signatures", authenticator_.counters().signatures}};
-    snapshot["tenants"] = show_tenants()->at("tenants");
+    snapshot["identity"] = {
+        {"conflicts", ownership_.conflicts()},
+        {"contests", ownership_.contests()},
+        {"cookies", authenticator_.counters().cookies},
+        {"signatures", authenticator_.counters().signatures},
+        {"refusals",
+         counts_by_name(routing::kRefusalCauseNames, authenticator_.refusals().counts())}};
+    Json shown = *show_tenants();
+    std::map<std::string, Json> secrets;  // by tenant
+    for (const Json& secret : shown["secrets"]) {
+        secrets[secret["tenant"].get<std::string>()][secret["id"].get<std::string>()] =
+            secret["agents"];
+    }
+    for (Json& tenant : shown["tenants"]) {
+        tenant["secrets"] = std::move(secrets[tenant["tenant"].get<std::string>()]);
+    }
+    snapshot["tenants"] = std::move(shown["tenants"]);
+    snapshot["port_tokens"] = std::move(shown["ports"]);
+}
+
+// The log sums up the lines of one cause.
+void IdentityModule::tell_refusals() {
+    for (const RefusedRequest& refused : authenticator_.refusals().take_new()) {
+        const std::string text = refusal_text(refused, parts_.config);
+        const LogLevel level = level_of(refused.cause);
+        // A refused change leaves the registration as it is, but not so a secret that is missing.
+        const bool loses =
+            refused.was_registered && (refused.cause == routing::RefusalCause::removed_secret ||
+                                       refused.cause == routing::RefusalCause::no_token);
+        log_at(level,
+               "refused " + std::string(name_of(refused.cause)),
+               "agent " + refused.agent.to_text() + " refused " + text +
+                   (loses ? "; it loses its registration when its lease ends" : ""));
+        parts_.events.note({.kind = NotedKind::agent_refused,
+                            .at_ms = parts_.clock.wall_ms(),
+                            .agent = refused.agent,
+                            .name = parts_.config.ports[refused.from.port].name,
+                            .detail = text});
+    }
 }
 
 void IdentityModule::serve_contests(std::uint64_t now_ms) {
@@ -160,26 +237,12 @@ void IdentityModule::send_probe(const OwnershipOutput::Probe& probe) {
 }
 
 Outcome IdentityModule::show_tenants() {
-    Json tenants = Json::array();
-    Json secrets = Json::array();
-    for (const Tenants::Tenant& tenant : authenticator_.tenants().all()) {
-        const TenantConfig& config = parts_.config.tenants[tenants.size()];
-        tenants.push_back(
-            {{"tenant", config.name},
-             {"agents", parts_.tables.rib().agents_of_tenant(tenant.number)},
-             {"agents_max", config.agents_max == 0 ? Json() : Json(config.agents_max)},
-             {"refused", tenant.refused},
-             {"ports", config.ports},
-             {"ids", config.ids},
-             {"capabilities", config.capabilities}});
-        for (std::size_t i = 0; i < tenant.secrets.size(); ++i) {
-            secrets.push_back({{"tenant", config.name},
-                               {"secret", i + 1},
-                               {"id", hex_text(tenant.secrets[i].id)},
-                               {"tokens", tenant.secrets[i].tokens}});
-        }
-    }
-    return Json{{"tenants", std::move(tenants)}, {"secrets", std::move(secrets)}};
+    return describe_tenants(authenticator_.tenants(), parts_.config, parts_.tables.rib());
+}
+
+Outcome IdentityModule::show_refusals(const RefusalQuery& query) {
+    return describe_refusals(
+        authenticator_.refusals(), parts_.config, query, parts_.clock.now_ms());
 }
 
 Outcome IdentityModule::show_owner(const routing::AgentId& agent) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // IdentityModule: decides who may have an id. It probes the holders of contested ids, and has the
-// commands about tenants and owners. Control thread only.
+// commands about tenants, owners and refusals. Control thread only.
 #pragma once
 
 #include <cstdint>
@@ -17,9 +17,11 @@
 #include "controlplane/core/tables.h"
 #include "controlplane/core/workers.h"
 #include "controlplane/identity/authenticator.h"
+#include "controlplane/identity/identity_report.h"
 #include "controlplane/identity/ownership.h"
 #include "controlplane/neighbours/neighbours_module.h"
 #include "controlplane/ports/ports.h"
+#include "controlplane/store/store_module.h"
 
 namespace posthaste::controlplane {
 
@@ -35,6 +37,7 @@ class IdentityModule final : public Module {
         EventLog& events;
         const Ports& ports;
         NeighboursModule& neighbours;
+        StoreModule& store;
     };
 
     // Serves a request again whose contest is over.
@@ -61,10 +64,9 @@ class IdentityModule final : public Module {
 
     [[nodiscard]] Authenticator& authenticator() noexcept { return authenticator_; }
 
-    // {tenants: [{tenant, agents, agents_max: number|null, refused: registrations with a valid
-    // token, ports, ids, capabilities}], secrets: [{tenant, secret: its place in the file, id: as
-    // tokens name it, tokens}]}. refused and tokens count since the rules of identity last changed.
+    // identity_report.h has the keys of both.
     [[nodiscard]] Outcome show_tenants();
+    [[nodiscard]] Outcome show_refusals(const RefusalQuery& query);
 
     // {agent, key_id: the id follows from a key, released, conflict: the last one, string|null,
     // conflict_ago_ms: number|null, holders: [{router, router_down, key: fingerprint|null, tenant,
@@ -76,6 +78,7 @@ class IdentityModule final : public Module {
 
   private:
     void serve_contests(std::uint64_t now_ms);
+    void tell_refusals();
     void send_probe(const OwnershipOutput::Probe& probe);
 
     Parts parts_;

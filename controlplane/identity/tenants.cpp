@@ -3,9 +3,12 @@
 
 #include <algorithm>
 
+#include "controlplane/config/endpoint_text.h"
 #include "routing/base/big_endian.h"
 
 namespace posthaste::controlplane {
+
+using routing::RefusalCause;
 
 namespace {
 
@@ -23,9 +26,27 @@ bool rule_allows(std::string_view rule, const routing::Offer& offer) {
                                : offer.text == rule;
 }
 
+// A tenant that lists key ids admits only those keys.
+bool lists_key_ids(const TenantConfig& tenant) {
+    return std::ranges::any_of(
+        tenant.ids, [](const std::string& beginning) { return beginning.starts_with("5048"); });
+}
+
+// What helps an agent whose id the tenant does not list.
+std::string id_advice(const TenantConfig& tenant) {
+    if (tenant.ids.empty()) {
+        return ": it belongs to another tenant";
+    }
+    return lists_key_ids(tenant) ? ": it is not in the tenant's ids"
+                                 : ": give the client a key file and no id, or an id that begins "
+                                   "with " +
+                                       tenant.ids.front();
+}
+
 }  // namespace
 
-Tenants::Tenants(const std::vector<TenantConfig>& tenants) {
+Tenants::Tenants(const std::vector<TenantConfig>& tenants, const Tenants& before)
+    : removed_(before.removed_) {
     for (const TenantConfig& config : tenants) {
         Tenant tenant{
             config,
@@ -43,6 +64,12 @@ Tenants::Tenants(const std::vector<TenantConfig>& tenants) {
         }
         tenants_.push_back(std::move(tenant));
     }
+    for (const auto& [id, tenant] : before.by_secret_) {
+        if (!by_secret_.contains(id)) {
+            removed_.push_front(id);
+        }
+    }
+    removed_.resize(std::min(removed_.size(), kRemovedKept));
 }
 
 bool Tenants::is_reserved(const routing::AgentId& agent) const {
@@ -54,67 +81,101 @@ bool Tenants::is_reserved(const routing::AgentId& agent) const {
     return above != reserved_.begin() && id.starts_with(*std::prev(above));
 }
 
-// What the tenant may not use; empty: nothing.
-std::string Tenants::outside_rules(const TenantConfig& tenant,
-                                   const routing::Registration& wanted,
-                                   const std::string& port) const {
-    if (!tenant.ports.empty() && std::ranges::count(tenant.ports, port) == 0) {
-        return "port " + port;
+// Only the owner of its key can have a key id, so it takes nothing from others.
+bool Tenants::may_use_id(const TenantConfig& tenant, const routing::AgentId& agent) const {
+    if (tenant.ids.empty()) {
+        return !is_reserved(agent);
     }
-    const std::string id = tenant.ids.empty() ? "" : wanted.agent.to_text();
+    const std::string id = agent.to_text();
     const auto begins_id = [&id](const std::string& beginning) {
         return id.starts_with(beginning);
     };
-    if (tenant.ids.empty() ? is_reserved(wanted.agent)
-                           : std::ranges::none_of(tenant.ids, begins_id)) {
-        return "this id";
+    return std::ranges::any_of(tenant.ids, begins_id) ||
+           (routing::is_key_id(agent) && !lists_key_ids(tenant) && !is_reserved(agent));
+}
+
+Tenants::Checked Tenants::check_rules(const Tenant& tenant,
+                                      const routing::Registration& wanted,
+                                      const std::string& port,
+                                      const routing::Rib& rib) const {
+    const TenantConfig& config = tenant.config;
+    const auto may_not_use = [&config](RefusalCause cause, const std::string& what) {
+        return unauthorised(cause, "tenant " + config.name + " may not use " + what);
+    };
+    if (!config.ports.empty() && std::ranges::count(config.ports, port) == 0) {
+        return may_not_use(RefusalCause::tenant_port, "port " + port);
+    }
+    if (!may_use_id(config, wanted.agent)) {
+        return may_not_use(RefusalCause::tenant_id, "this id" + id_advice(config));
     }
     for (const routing::Offer& offer : wanted.offers) {
         const auto allows = [&offer](const std::string& rule) { return rule_allows(rule, offer); };
-        if (!tenant.capabilities.empty() && std::ranges::none_of(tenant.capabilities, allows)) {
-            return "capability " + offer.text;
+        if (!config.capabilities.empty() && std::ranges::none_of(config.capabilities, allows)) {
+            return may_not_use(RefusalCause::tenant_capability, "capability " + offer.text);
+        }
+    }
+    if (config.agents_max != 0 && rib.tokens().of_tenant(tenant.number) >= config.agents_max) {
+        const routing::AgentRecord* const held = rib.find_agent(wanted.agent);
+        if (held == nullptr || held->registration.credentials.tenant != tenant.number) {
+            return tl::unexpected(routing::RibError{
+                .code = routing::ErrorCode::overloaded,
+                .detail = "tenant " + config.name + " has its " +
+                          std::to_string(config.agents_max) + " agents at this router",
+                .cause = RefusalCause::tenant_full});
         }
     }
     return {};
 }
 
-tl::expected<std::uint64_t, routing::RibError> Tenants::admit(const ControlRequest& request,
-                                                              const routing::Registration& wanted,
-                                                              const std::string& port,
-                                                              const routing::Rib& rib) {
+Tenants::Checked Tenants::admit_unknown(std::uint64_t secret,
+                                        routing::Registration& wanted,
+                                        const PortConfig& port,
+                                        const routing::Rib& rib) const {
+    if (port.identity == IdentityMode::open && !is_reserved(wanted.agent)) {
+        wanted.credentials.secret = routing::Credentials::kUnknownSecret;
+        return {};
+    }
+    // After a restart, only the agent's record tells that the secret was valid.
+    const routing::AgentRecord* const held = rib.find_agent(wanted.agent);
+    const bool was_valid = std::ranges::count(removed_, secret) > 0 ||
+                           (secret > routing::Credentials::kUnknownSecret && held != nullptr &&
+                            held->registration.credentials.secret == secret);
+    const std::string text = "no tenant of this router has that secret (id " + hex_text(secret);
+    return was_valid ? unauthorised(RefusalCause::removed_secret,
+                                    text + "): it was removed; give the client the new one")
+                     : unauthorised(RefusalCause::unknown_secret, text + ")");
+}
+
+Tenants::Checked Tenants::admit(const ControlRequest& request,
+                                routing::Registration& wanted,
+                                const PortConfig& port,
+                                const routing::Rib& rib) {
     if (request.token.empty()) {
         if (is_reserved(wanted.agent)) {
-            return unauthorised("this id belongs to a tenant: register with its secret");
+            return unauthorised(RefusalCause::reserved_id,
+                                "this id belongs to a tenant: register with its secret");
         }
-        return 0;
+        return {};
     }
-    const auto known = by_secret_.find(leading_number(request.token));
+    const std::uint64_t id = leading_number(request.token);
+    const auto known = by_secret_.find(id);
     if (known == by_secret_.end()) {
-        return unauthorised("no tenant of this router has that secret");
+        return admit_unknown(id, wanted, port, rib);
     }
     Tenant& tenant = tenants_[known->second];
-    Secret& secret = *std::ranges::find(tenant.secrets, known->first, &Secret::id);
+    Secret& secret = *std::ranges::find(tenant.secrets, id, &Secret::id);
     if (!routing::begins_with_tag(secret.mac.of({request.covered()}),
                                   request.token.subspan(sizeof secret.id))) {
-        return unauthorised("the token is wrong");
+        return unauthorised(RefusalCause::wrong_token, "the token is wrong");
     }
     ++secret.tokens;
-    const TenantConfig& config = tenant.config;
-    if (const std::string what = outside_rules(config, wanted, port); !what.empty()) {
+    if (auto allowed = check_rules(tenant, wanted, port.name, rib); !allowed) {
         ++tenant.refused;
-        return unauthorised("tenant " + config.name + " may not use " + what);
+        return allowed;
     }
-    if (config.agents_max != 0 && rib.agents_of_tenant(tenant.number) >= config.agents_max) {
-        const routing::AgentRecord* const held = rib.find_agent(wanted.agent);
-        if (held == nullptr || held->registration.credentials.tenant != tenant.number) {
-            ++tenant.refused;
-            return tl::unexpected(routing::RibError{routing::ErrorCode::overloaded,
-                                                    "tenant " + config.name + " has its " +
-                                                        std::to_string(config.agents_max) +
-                                                        " agents at this router"});
-        }
-    }
-    return tenant.number;
+    wanted.credentials.tenant = tenant.number;
+    wanted.credentials.secret = id;
+    return {};
 }
 
 }  // namespace posthaste::controlplane

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <set>
 #include <string>
 #include <tl/expected.hpp>
@@ -30,14 +31,21 @@ class Tenants {
         std::uint64_t refused = 0;  // registrations with a valid token
     };
 
-    explicit Tenants(const std::vector<TenantConfig>& tenants = {});
+    static constexpr std::size_t kRemovedKept = 256;  // ids of secrets
 
-    // The number of the request's tenant; 0: it has no token, and its id needs none.
-    [[nodiscard]] tl::expected<std::uint64_t, routing::RibError> admit(
-        const ControlRequest& request,
-        const routing::Registration& wanted,
-        const std::string& port,
-        const routing::Rib& rib);
+    Tenants() = default;
+    // `before`: the tenants that these replace.
+    Tenants(const std::vector<TenantConfig>& tenants, const Tenants& before);
+
+    // Sets tenant and secret in the credentials of `wanted`. On an open port, a token of an unknown
+    // secret counts as none, since the agent could as well leave it out.
+    [[nodiscard]] tl::expected<void, routing::RibError> admit(const ControlRequest& request,
+                                                              routing::Registration& wanted,
+                                                              const PortConfig& port,
+                                                              const routing::Rib& rib);
+
+    // Whether a tenant has more than one secret.
+    [[nodiscard]] bool is_rotating() const noexcept { return by_secret_.size() > tenants_.size(); }
 
     // Whether a tenant lists the id.
     [[nodiscard]] bool is_reserved(const routing::AgentId& agent) const;
@@ -45,13 +53,22 @@ class Tenants {
     [[nodiscard]] const std::vector<Tenant>& all() const noexcept { return tenants_; }
 
   private:
-    [[nodiscard]] std::string outside_rules(const TenantConfig& tenant,
-                                            const routing::Registration& wanted,
-                                            const std::string& port) const;
+    using Checked = tl::expected<void, routing::RibError>;
+
+    [[nodiscard]] Checked admit_unknown(std::uint64_t secret,
+                                        routing::Registration& wanted,
+                                        const PortConfig& port,
+                                        const routing::Rib& rib) const;
+    [[nodiscard]] bool may_use_id(const TenantConfig& tenant, const routing::AgentId& agent) const;
+    [[nodiscard]] Checked check_rules(const Tenant& tenant,
+                                      const routing::Registration& wanted,
+                                      const std::string& port,
+                                      const routing::Rib& rib) const;
 
     std::vector<Tenant> tenants_;
     std::unordered_map<std::uint64_t, std::size_t> by_secret_;  // index in tenants_
-    std::set<std::string> reserved_;  // beginnings of ids; none begins with another one
+    std::set<std::string> reserved_;     // beginnings of ids; none begins with another one
+    std::deque<std::uint64_t> removed_;  // ids of the secrets that reloads have removed
 };
 
 }  // namespace posthaste::controlplane

@@ -54,6 +54,13 @@ constexpr const char* kOwnerTable =
     " tenant INTEGER NOT NULL, udp_port INTEGER NOT NULL) STRICT, WITHOUT ROWID";
 constexpr std::string_view kCountOwners = "SELECT count(*) FROM sqlite_master WHERE name = 'owner'";
 
+// The id of the secret that an agent has registered with; earlier releases ignore it, too.
+constexpr const char* kSecretTable =
+    " TABLE secret(id BLOB NOT NULL PRIMARY KEY, secret INTEGER NOT NULL,"
+    " udp_port INTEGER NOT NULL) STRICT, WITHOUT ROWID";
+constexpr std::string_view kCountSecrets =
+    "SELECT count(*) FROM sqlite_master WHERE name = 'secret'";
+
 // Version 1 had no sessions: agents had no epoch and were attached to one router. Its table
 // about other routers was never read.
 constexpr std::string_view kFromVersion1 =
@@ -267,7 +274,8 @@ tl::expected<Database, OpenError> open_database(const std::string& path,
     }
     const bool lacks_sessions = ask(opened, kCountSessions) == "0";
     const bool lacks_owners = ask(opened, kCountOwners) == "0";
-    if (lacks_sessions || lacks_owners) {
+    const bool lacks_secrets = ask(opened, kCountSecrets) == "0";
+    if (lacks_sessions || lacks_owners || lacks_secrets) {
         if (auto sound = check_soundness(path, opened); !sound) {
             return tl::unexpected(OpenError{sound.error()});
         }
@@ -275,7 +283,8 @@ tl::expected<Database, OpenError> open_database(const std::string& path,
     const bool has_moves = ask(opened, kHasMoves).has_value();
     if ((lacks_sessions && (!run(opened, kAddSessions) || (has_moves && !run(opened, kTakeMoves)) ||
                             !run(opened, kEndMoves))) ||
-        (lacks_owners && !run(opened, std::string("CREATE") + kOwnerTable))) {
+        (lacks_owners && !run(opened, std::string("CREATE") + kOwnerTable)) ||
+        (lacks_secrets && !run(opened, std::string("CREATE") + kSecretTable))) {
         return tl::unexpected(failure(path, opened));
     }
     return database;
@@ -303,6 +312,8 @@ tl::expected<Database, OpenError> open_to_read(const std::string& path,
         (*found == Found::version_1 && !run(opened, kViewVersion1)) ||
         (ask(opened, kCountOwners) == "0" &&
          !run(opened, std::string("CREATE TEMP") + kOwnerTable)) ||
+        (ask(opened, kCountSecrets) == "0" &&
+         !run(opened, std::string("CREATE TEMP") + kSecretTable)) ||
         (ask(opened, kCountSessions) == "0" &&
          (!run(opened, kSessionsInMemory) || (has_moves && !run(opened, kTakeMoves))))) {
         return tl::unexpected(failure(path, opened));

@@ -65,6 +65,12 @@ void SavedAgents::touch(const AgentId& agent) {
     pending_.push_back({.agent = agent, .number = ticket});
 }
 
+void SavedAgents::save_unawaited(const AgentId& agent) {
+    if (pending_.size() < kPendingMax / 2) {
+        pending_.push_back({.agent = agent, .number = ++last_});
+    }
+}
+
 StoreChange SavedAgents::change_of(const AgentId& agent) const {
     const routing::AgentRecord* const record = rib_.find_agent(agent);
     if (record == nullptr || record->registration.origin != Origin::registered) {

@@ -49,6 +49,10 @@ class SavedAgents {
     // stays as it is there.
     void load_late(std::uint64_t now_ms);
 
+    // Writes the agent again, for a detail that no answer needs to wait for: the id of its secret.
+    // Does nothing while many changes wait.
+    void save_unawaited(const routing::AgentId& agent);
+
     // Passes changed agents to the store, and settles the tickets that it has written.
     void turn();
 

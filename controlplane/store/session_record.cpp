@@ -28,7 +28,8 @@ StoredAgent stored_from(const routing::Rib& rib,
             .name = held.name,
             .offers = rib.offers_of(session.offers),
             .owner = held.credentials.owner,
-            .tenant = held.credentials.tenant};
+            .tenant = held.credentials.tenant,
+            .secret = held.credentials.secret};
 }
 
 Restored restore(routing::Rib& rib,
@@ -51,19 +52,20 @@ Restored restore(routing::Rib& rib,
     const routing::SessionKey key{.rules_version = stored.owner.is_none()
                                                        ? routing::SessionKey::kNone
                                                        : routing::SessionKey::kLost};
-    const auto outcome = rib.register_agent({.agent = stored.agent,
-                                             .endpoint = endpoint,
-                                             .origin = Origin::registered,
-                                             .state = stored.state,
-                                             .multi = stored.multi,
-                                             .epoch = stored.epoch,
-                                             .moves = stored.moves,
-                                             .since = stored.since,
-                                             .lease_ms = stored.lease_ms,
-                                             .name = std::move(stored.name),
-                                             .offers = std::move(stored.offers),
-                                             .credentials = {stored.owner, stored.tenant, key}},
-                                            now_ms);
+    const auto outcome =
+        rib.register_agent({.agent = stored.agent,
+                            .endpoint = endpoint,
+                            .origin = Origin::registered,
+                            .state = stored.state,
+                            .multi = stored.multi,
+                            .epoch = stored.epoch,
+                            .moves = stored.moves,
+                            .since = stored.since,
+                            .lease_ms = stored.lease_ms,
+                            .name = std::move(stored.name),
+                            .offers = std::move(stored.offers),
+                            .credentials = {stored.owner, stored.tenant, key, stored.secret}},
+                           now_ms);
     if (outcome == routing::RegisterOutcome::added) {
         return Restored::added;
     }

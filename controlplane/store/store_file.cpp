@@ -68,6 +68,7 @@ std::optional<StoredAgent> agent_of(const Statement& row) {
     if (const Bytes owner = row.bytes(13); owner.size() == agent.owner.bytes.size()) {
         std::ranges::copy(owner, agent.owner.bytes.begin());
         agent.tenant = static_cast<std::uint64_t>(row.integer(14));
+        agent.secret = static_cast<std::uint64_t>(row.integer(15));
     }
     return agent;
 }
@@ -95,6 +96,8 @@ struct StoreFile::Handles {
     Statement remove_session;
     Statement put_owner;
     Statement remove_owner;
+    Statement put_secret;
+    Statement remove_secret;
     Statement remove_agent;
     Statement agents;
     Statement last_counter;
@@ -157,9 +160,11 @@ tl::expected<void, std::string> StoreFile::prepare_reading() {
     return prepare(std::array{
         Row{&h.agents,
             "SELECT agent.id, port, ip, mac, agent.udp_port, state, lease_ms, name, offers, epoch,"
-            " multi, coalesce(moves, 0), coalesce(since, 0), fingerprint, tenant FROM agent"
+            " multi, coalesce(moves, 0), coalesce(since, 0), fingerprint, tenant, secret"
+            " FROM agent"
             " LEFT JOIN session ON session.id = agent.id AND session.udp_port = agent.udp_port"
-            " LEFT JOIN owner ON owner.id = agent.id AND owner.udp_port = agent.udp_port"},
+            " LEFT JOIN owner ON owner.id = agent.id AND owner.udp_port = agent.udp_port"
+            " LEFT JOIN secret ON secret.id = agent.id AND secret.udp_port = agent.udp_port"},
         Row{&h.last_counter, "SELECT max(counter) FROM life WHERE cluster = ? AND node = ?"},
     });
 }
@@ -168,6 +173,7 @@ tl::expected<void, std::string> StoreFile::prepare_writing() {
     Handles& h = *handles_;
     any_sessions_ = ask(h.database.get(), "SELECT EXISTS(SELECT * FROM session)") != "0";
     any_owners_ = ask(h.database.get(), "SELECT EXISTS(SELECT * FROM owner)") != "0";
+    any_secrets_ = ask(h.database.get(), "SELECT EXISTS(SELECT * FROM secret)") != "0";
     return prepare(std::array{
         Row{&h.begin, "BEGIN IMMEDIATE"},
         Row{&h.commit, "COMMIT"},
@@ -177,6 +183,8 @@ tl::expected<void, std::string> StoreFile::prepare_writing() {
         Row{&h.remove_session, "DELETE FROM session WHERE id = ?"},
         Row{&h.put_owner, "INSERT OR REPLACE INTO owner VALUES(?,?,?,?)"},
         Row{&h.remove_owner, "DELETE FROM owner WHERE id = ?"},
+        Row{&h.put_secret, "INSERT OR REPLACE INTO secret VALUES(?,?,?)"},
+        Row{&h.remove_secret, "DELETE FROM secret WHERE id = ?"},
         Row{&h.remove_agent, "DELETE FROM agent WHERE id = ?"},
         Row{&h.next_counter,
             "INSERT INTO life VALUES(?,?,1)"
@@ -270,7 +278,7 @@ bool StoreFile::put(const StoredAgent& agent) {
     row.bind(9, Bytes(offers));
     row.bind(10, std::int64_t{agent.epoch});
     row.bind(11, std::int64_t{agent.multi ? 1 : 0});
-    const bool done = run_once(row) && put_owner(agent);
+    const bool done = run_once(row) && put_owner(agent) && put_secret(agent);
     if (!done || (agent.moves == 0 && agent.since == 0)) {
         return done && remove_session(agent.agent);
     }
@@ -296,6 +304,22 @@ bool StoreFile::put_owner(const StoredAgent& agent) {
     return run_once(row);
 }
 
+bool StoreFile::put_secret(const StoredAgent& agent) {
+    if (agent.secret == 0) {
+        return remove_secret(agent.agent);
+    }
+    Statement& row = handles_->put_secret;
+    row.bind(1, Bytes(agent.agent.bytes));
+    row.bind(2, static_cast<std::int64_t>(agent.secret));
+    row.bind(3, std::int64_t{agent.udp_port});
+    any_secrets_ = true;
+    return run_once(row);
+}
+
+bool StoreFile::remove_secret(const AgentId& agent) {
+    return !any_secrets_ || remove_row(handles_->remove_secret, agent);
+}
+
 bool StoreFile::remove_session(const AgentId& agent) {
     return !any_sessions_ || remove_row(handles_->remove_session, agent);
 }
@@ -306,7 +330,7 @@ bool StoreFile::remove_owner(const AgentId& agent) {
 
 bool StoreFile::remove(const AgentId& agent) {
     return remove_row(handles_->remove_agent, agent) && remove_session(agent) &&
-           remove_owner(agent);
+           remove_owner(agent) && remove_secret(agent);
 }
 
 bool StoreFile::apply(const StoreChange& change) {

@@ -76,6 +76,8 @@ class StoreFile {
     [[nodiscard]] bool remove(const routing::AgentId& agent);
     [[nodiscard]] bool put_owner(const StoredAgent& agent);
     [[nodiscard]] bool remove_owner(const routing::AgentId& agent);
+    [[nodiscard]] bool put_secret(const StoredAgent& agent);
+    [[nodiscard]] bool remove_secret(const routing::AgentId& agent);
     [[nodiscard]] bool remove_session(const routing::AgentId& agent);
 
     std::string path_;
@@ -83,6 +85,7 @@ class StoreFile {
     bool agents_read_ = false;  // read_agents() has returned the last one
     bool any_sessions_ = true;  // the table of sessions may have rows
     bool any_owners_ = false;
+    bool any_secrets_ = false;
     std::uint64_t unreadable_ = 0;
 };
 

@@ -81,6 +81,13 @@ class StoreModule final : public Module {
         return saved_ == nullptr || pending_acks_.may_hold(port);
     }
 
+    // See SavedAgents::save_unawaited().
+    void save_unawaited(const routing::AgentId& agent) {
+        if (saved_ != nullptr) {
+            saved_->save_unawaited(agent);
+        }
+    }
+
     // Passes the changes to the store, and returns the ticket of the agent's; 0: none waits.
     [[nodiscard]] std::uint64_t ticket_of(const routing::AgentId& agent);
 

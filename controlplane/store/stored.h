@@ -36,6 +36,7 @@ struct StoredAgent {
     std::vector<routing::Offer> offers{};
     routing::Fingerprint owner{};
     std::uint64_t tenant = 0;
+    std::uint64_t secret = 0;  // its id
 
     friend bool operator==(const StoredAgent&, const StoredAgent&) = default;
 };

@@ -48,11 +48,14 @@ struct SessionKey {
 };
 
 struct Credentials {
+    static constexpr std::uint64_t kUnknownSecret = 1;  // no tenant had it, and the port was open
+
     Fingerprint owner{};
     std::uint64_t tenant = 0;  // hash of its name; 0: none
     SessionKey session{};
+    std::uint64_t secret = 0;  // its id, as tokens name it; 0: none
 
-    // Compares what the store and other routers know.
+    // Another session key or secret is no change of the registration.
     [[nodiscard]] bool has_owner_of(const Credentials& other) const noexcept {
         return owner == other.owner && tenant == other.tenant;
     }

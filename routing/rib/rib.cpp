@@ -22,10 +22,6 @@ constexpr std::size_t share_of(std::uint16_t port) noexcept {
     return port + std::size_t{1};
 }
 
-RibError unknown_agent(const AgentId& agent) {
-    return rib_error(ErrorCode::unknown_agent, "agent " + agent.to_text() + " is not registered");
-}
-
 // Whether a registration comes from the configured endpoint of a static agent. If the agent has an
 // adjacency, its MAC is stored there and not compared.
 bool same_place(const Endpoint& known, const Endpoint& seen) noexcept {
@@ -90,7 +86,7 @@ Rib::Outcome Rib::add(Registration&& registration, std::uint64_t now_ms) {
     record.registered_at_ms = now_ms;
     record.slot_ms = static_cast<std::uint32_t>(now_ms);  // as the FibWriter will set it
     ports_.add(share_of(record.registration.endpoint.port));
-    count_for_tenant(record.registration, 1);
+    count_token(record.registration, 1);
     endpoints_.add(record);
     start_lease(record, now_ms);
     static_cast<void>(judge(record, now_ms));
@@ -105,16 +101,17 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     if (authority(wanted.origin) < authority(held.origin)) {
         if (wanted.origin == Origin::registered && same_place(held.endpoint, wanted.endpoint)) {
             record.heard_ms = now_ms;
-            const SessionKey& key = wanted.credentials.session;
-            if (std::exchange(held.credentials.session, key) != key) {
+            if (held.credentials.session != wanted.credentials.session) {
                 look_again(held.agent);
             }
+            count_token(held, -1);
+            held.credentials.session = wanted.credentials.session;
+            held.credentials.secret = wanted.credentials.secret;
+            count_token(held, 1);
             return RegisterOutcome::refreshed;
         }
-        return tl::unexpected(rib_error(ErrorCode::unauthorised,
-                                        "agent " + held.agent.to_text() + " " +
-                                            std::string(words_for(held.origin)) +
-                                            " and cannot be taken over"));
+        return tl::unexpected(id_in_use_error(
+            held.agent, std::string(words_for(held.origin)) + " and cannot be taken over"));
     }
     const Endpoint left = held.endpoint;
     const bool moved = held.endpoint != wanted.endpoint;
@@ -165,8 +162,8 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
 
 void Rib::replace_registration(AgentRecord& record, Registration&& wanted) {
     Registration& held = record.registration;
-    count_for_tenant(wanted, 1);
-    count_for_tenant(held, -1);
+    count_token(wanted, 1);
+    count_token(held, -1);
     wanted.moves = held.moves;
     wanted.since = held.since;
     endpoints_.remove(record);
@@ -176,6 +173,11 @@ void Rib::replace_registration(AgentRecord& record, Registration&& wanted) {
         unreachable_.erase(held.agent);
     }
     held.offers = std::vector<Offer>();
+}
+
+void Rib::count_token(const Registration& agent, int change) {
+    tokens_.count(
+        agent.credentials, agent.endpoint.port, agent.origin == Origin::registered, change);
 }
 
 void Rib::note_move(AgentRecord& record, const Endpoint& left, std::uint64_t now_ms) {
@@ -236,18 +238,15 @@ void Rib::start_lease(AgentRecord& record, std::uint64_t now_ms) {
 tl::expected<void, RibError> Rib::deregister_agent(const AgentId& agent, const Endpoint* from) {
     const auto held = agents_.find(agent);
     if (held == agents_.end()) {
-        return tl::unexpected(unknown_agent(agent));
+        return tl::unexpected(unknown_agent_error(agent));
     }
     const Registration& registration = held->second.registration;
     if (from != nullptr && registration.origin != Origin::registered) {
-        return tl::unexpected(rib_error(ErrorCode::unauthorised,
-                                        "agent " + agent.to_text() + " " +
-                                            std::string(words_for(registration.origin)) +
-                                            " and cannot deregister"));
+        return tl::unexpected(id_in_use_error(
+            agent, std::string(words_for(registration.origin)) + " and cannot deregister"));
     }
     if (from != nullptr && !same_host(registration.endpoint, *from)) {
-        return tl::unexpected(rib_error(ErrorCode::unauthorised,
-                                        "agent " + agent.to_text() + " is registered elsewhere"));
+        return tl::unexpected(id_in_use_error(agent, "is registered elsewhere"));
     }
     withdraw(agent);
     return {};
@@ -263,7 +262,7 @@ bool Rib::has_left(const AgentId& agent, const Endpoint& from) const {
 tl::expected<void, RibError> Rib::set_state(const AgentId& agent, AgentState state) {
     const auto held = agents_.find(agent);
     if (held == agents_.end()) {
-        return tl::unexpected(unknown_agent(agent));
+        return tl::unexpected(unknown_agent_error(agent));
     }
     if (!is_valid(state)) {
         return tl::unexpected(
@@ -350,7 +349,7 @@ void Rib::withdraw(const AgentId& agent) {
     put_update(record, ClaimUpdate::none, false);
     leases_.remove(record);
     ports_.remove(share_of(record.registration.endpoint.port));
-    count_for_tenant(record.registration, -1);
+    count_token(record.registration, -1);
     endpoints_.remove(record);
     unreachable_.erase(id);
     touch(id, record.registration.origin, record.registration.origin);

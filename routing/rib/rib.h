@@ -32,6 +32,8 @@
 #include "routing/capability/offer_lists.h"
 #include "routing/capability/offer_names.h"
 #include "routing/frame/message.h"
+#include "routing/identity/refusal_cause.h"
+#include "routing/identity/token_counts.h"
 #include "routing/lookup/fib.h"
 #include "routing/lookup/key_hash.h"
 #include "routing/lookup/keyed_id_hash.h"
@@ -143,6 +145,7 @@ struct RibError {
     ErrorCode code = ErrorCode::none;
     std::string detail;                        // one sentence for the agent or operator
     std::optional<ShareUsed> share_used = {};  // the reason, if it is this one
+    RefusalCause cause = RefusalCause::other;  // other: the code tells it
 };
 
 class Rib {
@@ -312,7 +315,9 @@ class Rib {
     [[nodiscard]] const Routes& routes() const noexcept { return routes_; }
 
     [[nodiscard]] std::uint32_t agents_on_port(std::uint16_t port) const;
-    [[nodiscard]] std::uint32_t agents_of_tenant(std::uint64_t tenant) const;
+
+    [[nodiscard]] const TokenCounts& tokens() const noexcept { return tokens_; }
+
     // Whether the port has not used its part of the reserve of the route table.
     [[nodiscard]] bool has_few_agents(std::uint16_t port) const;
 
@@ -372,7 +377,7 @@ class Rib {
     [[nodiscard]] bool judge(AgentRecord& record, std::uint64_t now_ms) const;
     void set_reachable(AgentRecord& record, bool reachable);
     void touch(const AgentId& agent, Origin before, Origin now);
-    void count_for_tenant(const Registration& registration, int change);
+    void count_token(const Registration& agent, int change);
     void replace_registration(AgentRecord& record, Registration&& wanted);
     void withdraw(const AgentId& agent);
     void note_update(AgentRecord& record, ClaimUpdate update);
@@ -411,7 +416,7 @@ class Rib {
     Routes routes_;
     FairShares ports_;  // the places of agents; user 0 stands for the other routers
     std::unordered_map<std::uint16_t, RouterRoutes> routes_per_router_;
-    std::unordered_map<std::uint64_t, std::uint32_t> agents_per_tenant_;
+    TokenCounts tokens_;
     std::size_t both_ = 0;                                // local agents that have a route, too
     TimingWheel<AgentRecord, &AgentRecord::due> leases_;  // of registered agents
     std::uint64_t leases_from_ms_ = 0;                    // start of all leases that began earlier

@@ -112,4 +112,14 @@ std::optional<RibError> check_registration(const Registration& registration,
     return check_offers(registration.offers, limits.capabilities_max);
 }
 
+RibError unknown_agent_error(const AgentId& agent) {
+    return rib_error(ErrorCode::unknown_agent, "agent " + agent.to_text() + " is not registered");
+}
+
+RibError id_in_use_error(const AgentId& agent, const std::string& why) {
+    return {.code = ErrorCode::unauthorised,
+            .detail = "agent " + agent.to_text() + " " + why,
+            .cause = RefusalCause::id_in_use};
+}
+
 }  // namespace posthaste::routing

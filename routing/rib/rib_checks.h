@@ -36,4 +36,8 @@ namespace posthaste::routing {
 // For whom the agent takes places in the tables. Shares limit only agents that register.
 [[nodiscard]] TableUser user_of(const Registration& registration) noexcept;
 
+[[nodiscard]] RibError unknown_agent_error(const AgentId& agent);
+// `why` continues "agent ID ".
+[[nodiscard]] RibError id_in_use_error(const AgentId& agent, const std::string& why);
+
 }  // namespace posthaste::routing
