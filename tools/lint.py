@@ -383,7 +383,8 @@ def lint(options: argparse.Namespace) -> int:
     python = [path for path in scripts if is_script(path, ".py", b"python")]
     bash = [path for path in scripts if is_script(path, ".bash", b"bash")]
     print(f"lint: {len(cpp)} C and C++ files {compared}; {len(python)} Python files", flush=True)
-    no_tests = [path for path in python if not path.startswith("tests/")]
+    no_tests = [path for path in python
+                if not path.startswith("tests/") or path.startswith("tests/history/")]
     status = max(report("clang-tidy", clang_tidy, cpp),
                  report("includers", compile_errors, unchanged), report("flake8", flake8, python),
                  report("mypy", mypy, no_tests), report("shellcheck", shellcheck, bash))

@@ -93,6 +93,8 @@ TIMED_WAITS = (
     (r"\bsleep_(for|until)\b|\b(u|nano)?sleep\s*\(|\btime\.sleep\b|\brte_delay_\w+\s*\(",
      "waits for a time; wait for the event"),
 )
+# Its agents pace their messages, and its faults last for a time.
+WAITS_BY_DESIGN = "tests/history/"
 SHELL_WAITS = ((r"(^|[;&|]|\bdo|\bthen)\s*sleep\s", "waits for a time; wait for the event"),)
 BANNED_NAMES = (r"\b(?:class|struct|union|enum(?: class)?)\s+"
                 r"(\w*(?:Manager|Handler|Helper|Util|Info))\b")
@@ -282,7 +284,7 @@ class Tree:
         if folder in ("routing", "gossip"):
             self.search(path, code, "pure",
                         BANNED_IN_PURE_CODE[:1] if path in DRAWS_RANDOM else BANNED_IN_PURE_CODE)
-        if folder in ("tests", "tools"):
+        if folder in ("tests", "tools") and not path.startswith(WAITS_BY_DESIGN):
             self.search(path, code, "wait", TIMED_WAITS)
 
     def check_classes(self) -> None:
@@ -387,7 +389,8 @@ class Tree:
                 if length > FUNCTION_LINES_MAX:
                     self.report(path, node.lineno, "size",
                                 f"{node.name} has {length} > {FUNCTION_LINES_MAX} lines")
-        self.search(path, text, "wait", TIMED_WAITS if path != "tools/tidy.py" else ())
+        if not path.startswith(("tools/tidy.py", WAITS_BY_DESIGN)):
+            self.search(path, text, "wait", TIMED_WAITS)
 
     def check_shell(self, path: str, text: str) -> None:
         if "set -euo pipefail" not in text:

@@ -100,6 +100,21 @@ def run_appliance(report: Report, build: Build, part: str) -> None:
             report.say(line)
 
 
+def run_history(report: Report, build: Build, seconds: int, seed: int) -> None:
+    """Runs the history check with its goals, and prints its tables."""
+    prefix = as_root()
+    if prefix is None:
+        report.count("history", Cases(skipped=(Skip("history", "network namespaces need root"),)))
+        return
+    log = build.folder / "log/history.txt"
+    if build.compile(report, files=build.programs):
+        report.run("history", [*prefix, sys.executable, "-B", ROOT / "tests/history/run.py",
+                               f"--build={build.folder}", f"--seconds={seconds}", f"--seed={seed}"],
+                   log)
+        if tables := re.search(r"^\| fault .*", log.read_text(errors="replace"), re.M | re.S):
+            print(tables.group(0), flush=True)
+
+
 def fuzz_targets(build: Build) -> list[pathlib.Path]:
     return sorted(path for path in (build.folder / "tests/fuzz").glob("*_fuzz") if path.is_file())
 

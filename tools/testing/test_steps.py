@@ -24,9 +24,11 @@ from testing.builds import ADDRESS, OPTIMIZED, THREAD  # noqa: E402
 from testing.one import run_one  # noqa: E402
 from testing.report import ROOT, Cases, Report, Skip, junit  # noqa: E402
 from testing.suites import (PYTEST, build_earlier_release, fuzz_targets,  # noqa: E402
-                            run_appliance, run_fuzzer, run_pytest, run_suites, skip_pytest)
+                            run_appliance, run_fuzzer, run_history, run_pytest, run_suites,
+                            skip_pytest)
 
 FUZZ_SECONDS = 20
+HISTORY_SECONDS = 3600
 END_TO_END = ("-n", "3", "--dist", "loadgroup", "tests/e2e", "tests/scapy")
 PARTS = ("sources", "build", "e2e", "vm", "asan", "fuzz", "tsan")
 APPLIANCE = ("package", "image")  # they download a Debian system, so they run only by name
@@ -85,6 +87,8 @@ def skip_named_parts(report: Report) -> None:
         skip_pytest(report, part, "they download a Debian system")
     reason = "it compiles the router again (run: tools/test --only release)"
     report.count("release", Cases(skipped=(Skip("release: compile", reason),)))
+    reason = "it takes an hour (run: sudo tools/test --only history)"
+    report.count("history", Cases(skipped=(Skip("history: goals", reason),)))
 
 
 def check_sources(report: Report) -> None:
@@ -118,14 +122,19 @@ def parse_arguments() -> argparse.Namespace:
                         help="run only the tests of this file, or those with this in their name")
     parser.add_argument("--fast", action="store_true",
                         help="only the checks of the sources, unit and component tests")
-    parser.add_argument("--only", choices=(*PARTS, "release", *APPLIANCE),
+    parser.add_argument("--only", choices=(*PARTS, "release", *APPLIANCE, "history"),
                         help="one part: checks of the sources; property tests, simulations and "
                         "benchmarks; end to end; a virtual machine with emulated network cards; "
                         "unit and component tests with AddressSanitizer; fuzzing; thread tests "
                         "with ThreadSanitizer. Only by name: whether a release compiles; the "
-                        "Debian packages in a container; the disk image in virtual machines")
+                        "Debian packages in a container; the disk image in virtual machines; "
+                        "an hour of faults on a whole site, with goals for the gaps")
     parser.add_argument("--fuzz-seconds", type=int, default=FUZZ_SECONDS,
                         help="per fuzz target (%(default)s)")
+    parser.add_argument("--history-seconds", type=int, default=HISTORY_SECONDS,
+                        help="of --only history (%(default)s)")
+    parser.add_argument("--history-seed", type=int, default=1,
+                        help="of the faults of --only history (%(default)s)")
     return parser.parse_args()
 
 
@@ -136,6 +145,8 @@ def main() -> int:
     try:
         if options.subject:
             run_one(report, options.subject)
+        elif options.only == "history":
+            run_history(report, OPTIMIZED, options.history_seconds, options.history_seed)
         else:
             parts = {options.only} if options.only else FAST if options.fast else set(PARTS)
             Plan(report, options.fuzz_seconds).run(parts)

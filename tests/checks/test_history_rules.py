@@ -1,0 +1,271 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Each rule of the history check finds a planted violation, and accepts the cases that the contract
+allows. The records are made up; no router runs."""
+import itertools
+import pathlib
+import subprocess
+import sys
+
+import pytest
+
+from history.agents import AGENTS, NAMES, PINGED_PAIRS
+from history.faults import KINDS
+from history.record import Record, Span
+from history.report import Report, judge
+from history.schedule import FIRST, plan_of, plans_of
+from history.ways import has_way
+
+RUN = pathlib.Path(__file__).resolve().parents[1] / "history/run.py"
+FAULT, REPAIR, END = 20.0, 40.0, 130.0
+PAIR = ("py-shared", "c-list")
+
+
+class Story:
+    """A run with one fault, in which all is well until a test changes that."""
+
+    def __init__(self, fault="kill r2"):
+        self.record = Record(pathlib.Path("none"))
+        self.numbers = itertools.count()
+        for name in NAMES:
+            self.start(f"{name}.0", 0.0)
+        for pair in PINGED_PAIRS:
+            self.record.pings[pair].extend(tick / 10 for tick in range(int(END * 10) + 1))
+        self.record.end = END
+        self.record.add_event(FAULT, "round", 1, fault)
+        self.record.add_event(REPAIR, "repaired")
+        self.health(1.0)
+        self.call(2.0, "ok", ("c-list.0", 2.1))
+
+    def start(self, process, at):
+        self.record.add_line(process, at, "opening")
+        self.record.add_line(process, at, "open")
+
+    def restart(self, name, at):
+        self.record.add_line(f"{name}.0", at, "killed")
+        self.start(f"{name}.1", at)
+
+    def call(self, at, outcome, *arrivals, sender="py-shared", kind="send", to="c-list",
+             conversation=0, seconds=0.5, state="intact"):
+        label = f"{sender}.0:{kind}:{to}:{conversation}:{next(self.numbers)}:100"
+        self.record.add_line(f"{sender}.0", at, "call", f"{label} 8")
+        if outcome:
+            self.record.add_line(f"{sender}.0", at + seconds, "done", f"{label} {outcome}")
+        for process, when in arrivals:
+            self.record.add_line(process, when, "got", f"{label} {state}")
+
+    def silence(self, begin, end):
+        pings = self.record.pings[PAIR]
+        del pings[round(begin * 10) + 1:round(end * 10)]
+
+    def health(self, at, **problems):
+        self.record.add_event(at + 0.1, "health", at, "r1", problems)
+
+    def stall(self, begin, end):
+        self.record.add_event(end, "stall", begin)
+
+    def found(self, goals=True):
+        return sorted(found.rule + "?" * found.stalled for found in judge(self.record, goals))
+
+
+@pytest.fixture(name="story")
+def story_with_a_killed_router():
+    return Story()
+
+
+def test_a_good_record_has_no_violation(story):
+    assert story.found() == []
+
+
+def test_an_empty_record_is_a_violation():
+    assert [found.rule for found in judge(Record(pathlib.Path("none")), True)] == ["empty"]
+
+
+@pytest.mark.parametrize("sender", ["py-shared", "old-c-list"])
+def test_an_acknowledged_message_must_arrive_once(story, sender):
+    story.call(21.0, "ok", sender=sender)
+    story.call(22.0, "ok", ("c-list.0", 22.1), ("c-list.0", 22.2), sender=sender)
+    assert story.found() == ["lost", "twice"]
+
+
+def test_a_receiver_that_restarts_may_lose_or_repeat_a_message_but_not_an_answered_request(story):
+    story.restart("c-list", 22.0)
+    story.call(21.0, "ok")
+    story.call(21.0, "ok", ("c-list.0", 21.9), ("c-list.1", 22.3), seconds=1.5)
+    assert story.found() == []
+    story.call(21.0, "ok", kind="request")
+    assert story.found() == ["lost"]
+
+
+@pytest.mark.parametrize("sender, expected", [("c-shared", ["twice"]), ("old-c-list", [])])
+def test_one_provider_begins_a_request_of_a_current_client(story, sender, expected):
+    story.call(21.0, "ok", ("c-list.0", 21.1), ("py-list.0", 21.2), sender=sender, kind="request",
+               to="a/work")
+    assert story.found() == expected
+
+
+@pytest.mark.parametrize("sender, conversation, expected", [
+    ("py-shared", 7, ["order"]), ("py-shared", 0, []), ("old-py-list", 7, [])])
+def test_a_conversation_of_current_clients_keeps_its_order(story, sender, conversation, expected):
+    story.call(21.0, "ok", ("c-list.0", 21.4), sender=sender, conversation=conversation)
+    story.call(21.1, "ok", ("c-list.0", 21.3), sender=sender, conversation=conversation)
+    assert story.found() == expected
+
+
+@pytest.mark.parametrize("restarts, expected", [(False, ["strayed"]), (True, [])])
+def test_a_conversation_keeps_a_living_provider(story, restarts, expected):
+    if restarts:
+        story.restart("c-list", 22.0)
+    for at, provider in ((21.0, "c-list.0"), (23.0, "py-list.0")):
+        story.call(at, "ok", (provider, at + 0.1), kind="request", to="a/work", conversation=1)
+    assert story.found() == expected
+
+
+def test_data_arrive_unchanged_and_forbidden_ones_never(story):
+    story.call(21.0, "ok", ("c-list.0", 21.1), state="damaged")
+    story.call(22.0, "damaged", ("c-list.0", 22.1), kind="stream")
+    story.call(23.0, "undelivered", kind="forbidden")
+    story.call(24.0, "ok", ("c-list.0", 24.1), kind="forbidden")
+    assert story.found() == ["damaged", "damaged", "leaked"]
+
+
+@pytest.mark.parametrize("outcome, expected", [("undelivered", ["untrue"]), ("failed", [])])
+def test_not_delivered_is_never_said_of_a_delivered_message(outcome, expected):
+    story = Story("power cut of routers")
+    story.call(21.0, outcome, ("c-list.0", 21.1), seconds=8.0)
+    assert story.found() == expected
+
+
+@pytest.mark.parametrize("fault, seconds, expected", [
+    ("kill r2", 8.0, ["timeout"]), ("power cut of routers", 8.0, []),
+    ("power cut of routers", 0.2, ["gave up"]), ("mgmt r1 cut + kill r2", 0.2, [])])
+def test_a_call_to_a_living_agent_fails_only_late_and_without_a_way(fault, seconds, expected):
+    story = Story(fault)
+    story.call(21.0, "undelivered", seconds=seconds)
+    assert story.found() == expected
+
+
+def test_a_call_ends_by_its_timeout(story):
+    story.call(21.0, "")
+    story.call(22.0, "ok", ("c-list.0", 33.0), seconds=11.0)
+    story.call(END - 5.0, "")
+    assert story.found() == ["hung", "hung"]
+
+
+@pytest.mark.parametrize("fault, name, expected", [
+    ("pause r1", "old-c-nat", ["ended"]), ("r1 lacks a secret", "py-nat", ["ended"]),
+    ("r1 lacks a secret", "old-c-nat", [])])
+def test_only_an_earlier_client_that_is_refused_may_end(fault, name, expected):
+    story = Story(fault)
+    story.record.add_line(f"{name}.0", 23.0, "end", "refused")
+    assert story.found() == expected
+
+
+def test_a_router_must_not_end_or_lose_frames(story):
+    story.record.add_event(END, "router", "r1 pool 0: 9 of 10 buffers available")
+    assert story.found() == ["router"]
+
+
+@pytest.mark.parametrize("fault, seconds, expected", [
+    ("kill r2", 2.4, []), ("kill r2", 2.6, ["gap"]), ("fabric link r1-r3", 0.9, []),
+    ("fabric link r1-r3", 1.1, ["gap"]), ("kill r2 + 5% loss", 4.0, []),
+    ("power cut of routers", 4.0, [])])
+def test_a_gap_after_one_fault_has_a_goal(fault, seconds, expected):
+    story = Story(fault)
+    story.silence(FAULT - 0.1, FAULT - 0.1 + seconds)
+    assert (story.found(), story.found(goals=False)) == (expected, [])
+
+
+@pytest.mark.parametrize("after, expected", [(2.4, []), (2.6, ["gap"])])
+def test_a_gap_counts_from_the_return_of_a_way(after, expected):
+    story = Story("power cut of routers")
+    story.health(21.0, check="no answer")
+    story.silence(FAULT, REPAIR + after)
+    assert story.found() == expected
+
+
+def test_an_agent_must_not_stay_deaf_while_the_fault_lasts(story):
+    story.health(21.0, path_down="r2")
+    story.silence(FAULT, REPAIR)
+    assert story.found(goals=False) == ["deaf"]
+
+
+@pytest.mark.parametrize("stall, expected", [(0.4, ["gap"]), (0.6, ["gap?"])])
+def test_a_stall_of_the_machine_leaves_a_gap_undecided_but_never_right(story, stall, expected):
+    story.silence(FAULT, FAULT + 3.0)
+    for _processor in range(2):
+        story.stall(FAULT + 1.0, FAULT + 1.0 + stall)
+    assert story.found() == expected
+
+
+@pytest.mark.parametrize("at, code, expected", [
+    (24.0, "path_down", []), (19.0, "path_down", ["false alarm", "unnoticed"]),
+    (27.0, "path_down", ["unnoticed"]), (24.0, "overloaded", ["unnoticed"])])
+def test_a_check_is_red_within_the_first_seconds_of_an_outage(story, at, code, expected):
+    story.record.add_event(1.0, "round", 0, "none")
+    story.record.rounds.sort(key=lambda played: played.begin)
+    story.silence(FAULT, FAULT + 8.0)
+    story.health(at, **{code: "text"})
+    assert story.found(goals=False) == expected
+
+
+@pytest.mark.parametrize("fault, at, code, expected", [
+    ("none", 21.0, "alone", ["false alarm"]), ("none", 21.0, "overloaded", ["false alarm"]),
+    ("kill r2", 60.0, "alone", []), ("kill r2", 71.0, "alone", ["false alarm"]),
+    ("kill r2", 100.0, "overloaded", []), ("kill r2", 120.0, "overloaded", ["false alarm"])])
+def test_no_check_warns_without_a_fault(fault, at, code, expected):
+    story = Story(fault)
+    story.health(at, **{code: "text"})
+    assert story.found() == expected
+
+
+@pytest.mark.parametrize("fault, without", [
+    ("kill r1", set()), ("fabric link r1-r3", set()), ("r1 starts without mgmt", set()),
+    ("kill r1 + kill r2", set()), ("fabric r1 cut + edge r3 cut", set()),
+    ("mgmt r1 cut + NAT rebinding", set()), ("power cut of routers", set(NAMES)),
+    ("fabric r1 cut + kill r2", set(NAMES)), ("fabric link r1-r3 + kill r2", set(NAMES)),
+    ("mgmt r1 cut + stop r2", set(NAMES)),
+    ("r3 lacks a secret", {name for name in NAMES if name.startswith("old-")}),
+    ("r1 lacks a secret + edge r1 cut",
+     {"py-shared", "c-shared", "py-nat", *(name for name in NAMES if name.startswith("old-"))})])
+def test_the_model_knows_which_agents_have_no_working_way(fault, without):
+    damages = [kind.damage for kind in plan_of(fault, 1, 1).kinds]
+    assert {name for name, agent in AGENTS.items() if not has_way(agent, damages)} == without
+
+
+def test_a_seed_gives_the_same_rounds_with_all_faults_and_with_pairs():
+    one, again, other = (list(itertools.islice(plans_of(seed), 120)) for seed in (1, 1, 2))
+    assert one == again != other
+    assert {plan.name for plan in one} >= {*KINDS, *FIRST}
+    assert sum(len(plan.kinds) == 2 for plan in one) > 25
+    assert all(plan == plan_of(plan.name, plan.number, 1) for plan in one)
+    with pytest.raises(ValueError, match="cannot be combined"):
+        plan_of("kill r1 + pause r1", 1, 1)
+
+
+def test_a_span_without_others_has_the_rest():
+    assert Span(0, 9).without([Span(5, 6), Span(-1, 1), Span(4, 7)]) == [(1, 4), (7, 9)]
+
+
+def test_the_report_has_what_is_needed_to_trace_a_violation(story, tmp_path):
+    story.record.folder, story.record.seed, story.record.clock_offset = tmp_path, 5, 3600.0
+    (tmp_path / "r1.log").write_text("1970-01-01T01:00:05.000Z notice long before\n"
+                                     "1970-01-01T01:00:20.700Z warning r2 has not answered\n")
+    story.silence(FAULT, FAULT + 3.0)
+    report = Report(story.record, judge(story.record, True))
+    assert [line.strip() for line in report.details()] == [
+        "seed 5, round 1: kill r2; repaired at +20.00 s",
+        "gap: +0.00 to +3.00 s, py-shared -> c-list: no ping passed for 3.00 s, and the goal is "
+        "2.5 s",
+        "+0.70 r1 warning r2 has not answered",
+        "again: tests/history/run.py --seed 5 --round 1 --fault 'kill r2'"]
+    assert "| kill r2 | 3.00 | 1 gap |" in report.faults_table()
+    assert "where a working way exists, s | 3.00 | 2.5 |" in report.goals_table()
+
+
+def test_a_kept_record_is_judged_again(tmp_path):
+    (tmp_path / "run.events").write_text('1.0 round [1, "none"]\n2.0 repaired []\n')
+    (tmp_path / "c-list.0.agent").write_text("0.5 opening\n0.6 open\nTraceback\n3.0 end taken\n")
+    done = subprocess.run([sys.executable, "-B", RUN, "--check", tmp_path], capture_output=True,
+                          text=True, check=False)
+    assert done.returncode == 1 and "c-list.0 ended by itself: taken" in done.stdout
+    assert "c-list.0 ended by itself" in (tmp_path / "violations.txt").read_text()

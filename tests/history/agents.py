@@ -1,0 +1,141 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The agents of the history check, and their processes."""
+from __future__ import annotations
+
+import dataclasses
+import itertools
+import os
+import pathlib
+import shlex
+import subprocess
+import sys
+import time
+
+from lab.hosts import CLIENT
+from lab.namespaces import Namespace, run
+from lab.site import R1, R2, R3, SHARED, Site
+from testing import earlier_release
+
+HERE = pathlib.Path(__file__).resolve().parent
+NAT = 0  # instead of the number of a host
+MOVING_HOSTS = (3, 4)  # one agent moves between these, and has them to itself
+
+
+@dataclasses.dataclass(frozen=True)
+class Agent:
+    name: str  # has the language and, for the earlier release, the word "old"
+    routers: tuple[str, ...]
+    host: int
+    capability: str = ""
+    tenant: str = "a"
+
+    @property
+    def current(self) -> bool:
+        return not self.name.startswith("old-")
+
+    @property
+    def language(self) -> str:
+        return self.name.removeprefix("old-").partition("-")[0]
+
+
+# An agent pings its two neighbours in this ring, and the agent opposite. The order makes pings pass
+# between each two routers, and between each two kinds of client.
+AGENTS = {agent.name: agent for agent in (
+    Agent("py-shared", (SHARED,), 1, "a/work"),
+    Agent("c-list", (R3, R1, R2), 2, "a/work"),
+    Agent("py-list", (R2, R3, R1), 1, "a/work"),
+    Agent("c-shared", (SHARED,), 2),
+    Agent("old-py-list", (R3, R2, R1), 2, "a/earlier"),
+    Agent("c-nat", (R2, R1, R3), NAT, tenant="b"),
+    Agent("py-moving", (R1, R2, R3), MOVING_HOSTS[0]),
+    Agent("old-c-list", (R1, R3, R2), 1, "a/earlier"),
+    Agent("old-py-shared", (SHARED,), 1),
+    Agent("old-c-nat", (SHARED,), NAT),
+    Agent("py-nat", (SHARED,), NAT),
+    Agent("old-py-nat", (R2, R1, R3), NAT),
+)}
+NAMES = list(AGENTS)
+
+
+def pinged_by(name: str) -> list[str]:
+    place = NAMES.index(name)
+    return [NAMES[(place + step) % len(NAMES)] for step in (1, -1, len(NAMES) // 2)]
+
+
+PINGED_PAIRS = [(sender, receiver) for sender in NAMES for receiver in pinged_by(sender)]
+
+
+def id_of(name: str) -> str:
+    return f"{AGENTS[name].tenant}1110000-0000-4000-8000-{NAMES.index(name):012}"
+
+
+def compile_agents(build: pathlib.Path, folder: pathlib.Path) -> dict[tuple[str, bool], list[str]]:
+    """The command of an agent, by its language and by whether its client is today's."""
+    earlier = earlier_release.clients_of(folder / "earlier")
+    commands = {}
+    for current, client, library in ((True, CLIENT, build),
+                                     (False, earlier / "tools/client", earlier / "build-release")):
+        program, library = folder / f"c-agent-{current:d}", library / "tools/client/c"
+        run(*shlex.split(os.environ.get("CC", "cc")), "-D_GNU_SOURCE", "-pthread", "-o", program,
+            *([] if current else ["-DEARLIER_RELEASE"]), f"-I{client / 'c'}", HERE / "c_agent.c",
+            library / "libposthaste.so.1", f"-Wl,-rpath,{library}")
+        commands["c", current] = [str(program)]
+        commands["py", current] = ["env", f"PYTHONPATH={client}", sys.executable, "-B",
+                                   str(HERE / "python_agent.py")]
+    return commands
+
+
+class Processes:
+    """One process for each agent. It is named NAME.NUMBER, and writes the file NAME.NUMBER.agent.
+
+    Its arguments: that name, its id, its routers, its secret file, its key file, its capability,
+    how many peers it pings, and then the name and the id of each peer, the pinged ones first."""
+
+    def __init__(self, site: Site, folder: pathlib.Path) -> None:
+        self._site = site
+        self._folder = folder
+        self._commands = compile_agents(site.lab.build, site.lab.folder)
+        self._numbers = itertools.count()
+        self._nat = site.behind_gateway(nat=True)
+        self._running: dict[str, tuple[pathlib.Path, subprocess.Popen[bytes]]] = {}
+        self.hosts = {name: agent.host for name, agent in AGENTS.items()}
+
+    def key_file(self, name: str) -> pathlib.Path:
+        return pathlib.Path(self._site.lab.folder, f"{name}.pem")
+
+    def _space_of(self, name: str) -> Namespace:
+        return self._nat if self.hosts[name] == NAT else self._site.host(self.hosts[name])
+
+    def start(self, name: str) -> None:
+        agent, pinged = AGENTS[name], pinged_by(name)
+        peers = [*pinged, *(other for other in NAMES if other not in (name, *pinged))]
+        path = self._folder / f"{name}.{next(self._numbers)}.agent"
+        command = self._space_of(name).command(
+            *self._commands[agent.language, agent.current], path.stem, id_of(name),
+            ",".join(agent.routers), self._site.secret_files[agent.tenant], self.key_file(name),
+            agent.capability, len(pinged),
+            *(word for peer in peers for word in (peer, id_of(peer))))
+        with open(path, "ab") as output:
+            self._running[name] = path, self._site.lab.spawn(command, output)
+
+    def runs(self, name: str) -> bool:
+        return name in self._running and self._running[name][1].poll() is None
+
+    def kill(self, name: str) -> None:
+        """Ends the process, if there is one, and adds to its file how it has ended."""
+        if name not in self._running:
+            return
+        ran = self.runs(name)
+        path, process = self._running.pop(name)
+        process.kill()
+        status = process.wait()
+        append_line(path, "killed" if ran else f"end with status {status}")
+
+    def restart(self, name: str) -> None:
+        self.kill(name)
+        self.start(name)
+
+
+def append_line(path: pathlib.Path, text: str) -> None:
+    with open(path, "a", encoding="utf-8") as stream:
+        stream.write(f"\n{time.monotonic():.4f} {text}\n")

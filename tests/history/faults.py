@@ -1,0 +1,154 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The faults of the history check, by their names."""
+from __future__ import annotations
+
+import dataclasses
+import secrets
+import time
+from collections.abc import Callable, Iterator
+from functools import partial
+
+from lab.site import Site
+from lab.site_faults import Fault, Faults
+
+from .agents import MOVING_HOSTS, NAMES, Processes
+from .ways import ROUTERS, Damage
+
+NO_FAULT = "none"
+GAP_SECONDS, LINK_GAP_SECONDS = 2.5, 1.0
+BRIEF_SECONDS = 4.0
+BEYOND_TIMEOUT_SECONDS = 12.0  # some calls begin and time out within the fault
+BEYOND_LEASE_SECONDS = 40.0
+
+Inject = Callable[[Site, Processes], Fault]
+
+
+@dataclasses.dataclass(frozen=True)
+class Kind:
+    name: str
+    inject: Inject
+    damage: Damage = Damage()
+    seconds: float = 7.0  # the least time for which it lasts
+    gap_goal: float = GAP_SECONDS
+    needs: tuple[object, ...] = ()  # routers and agents whose processes no other fault may touch
+    pairs: bool = True
+
+    def goes_with(self, other: Kind) -> bool:
+        return self != other and self.pairs and other.pairs and not {*self.needs} & {*other.needs}
+
+
+def of_site(method: Callable[..., Fault], *arguments: object) -> Inject:
+    return lambda site, _: method(site.faults, *arguments)
+
+
+def links_of(router: int) -> tuple[tuple[int, int], ...]:
+    return tuple((router, other) for other in ROUTERS if other != router)
+
+
+def reload_all(site: Site, _: Processes) -> Fault:
+    return site.faults.reconfigure({"policy more": {"expression": secrets.token_hex(8)}}, *ROUTERS)
+
+
+def flap_edge(site: Site, _: Processes) -> Fault:
+    for _turn in range(6):
+        with site.faults.cut(1, "edge"):
+            time.sleep(1.5)
+        time.sleep(1.5)
+    return Fault()
+
+
+def cut_all_power(site: Site, agents: Processes) -> Fault:
+    routers = site.faults.kill(*ROUTERS)
+    for name in NAMES:
+        agents.kill(name)
+    return Fault(*(partial(agents.start, name) for name in NAMES), routers.undo)
+
+
+def restart(name: str, _: Site, agents: Processes) -> Fault:
+    agents.restart(name)
+    return Fault()
+
+
+def reschedule(new_key: bool, site: Site, agents: Processes) -> Fault:
+    """The agent's host fails, and the agent starts on another one."""
+    name = "py-moving"
+    failed = site.faults.link_down(f"h{agents.hosts[name]}")
+    agents.kill(name)
+    agents.hosts[name], = set(MOVING_HOSTS) - {agents.hosts[name]}
+    if new_key:
+        agents.key_file(name).unlink()
+    agents.start(name)
+    return failed
+
+
+def after_move(router: int, inject: Inject, site: Site, agents: Processes) -> Fault:
+    """An orderly restart of a router first moves its agents to their second routers."""
+    site.faults.stop(router).undo()
+    return inject(site, agents)
+
+
+def process_faults() -> Iterator[Kind]:
+    for n in (1, 2):
+        kind = partial(Kind, damage=Damage(down=(n,)), needs=(n,))
+        yield kind(f"kill r{n}", of_site(Faults.kill, n))
+        yield kind(f"stop r{n}", of_site(Faults.stop, n), seconds=2.0)
+        yield kind(f"replace r{n}", of_site(Faults.replace, n), seconds=BRIEF_SECONDS)
+        yield kind(f"pause r{n}", of_site(Faults.pause, n), seconds=3.0)
+        yield kind(f"long pause r{n}", of_site(Faults.pause, n), seconds=BEYOND_LEASE_SECONDS,
+                   pairs=False)
+        yield Kind(f"r{n} starts without mgmt", of_site(Faults.start_without, n, "mgmt"),
+                   Damage(not_joined=(n,)), needs=(n,))
+    for n in (1, 3):
+        yield Kind(f"r{n} lacks a secret", of_site(Faults.lack_secret, n), Damage(no_secret=(n,)),
+                   needs=(n,))
+    yield Kind("reload", reload_all, seconds=2.0, needs=ROUTERS)
+    yield Kind("power cut of routers", of_site(Faults.kill, *ROUTERS), Damage(down=ROUTERS),
+               needs=ROUTERS)
+    yield Kind("power cut of all", cut_all_power, Damage(down=ROUTERS, restarted=tuple(NAMES)),
+               BRIEF_SECONDS, needs=(*ROUTERS, *NAMES))
+
+
+def network_faults() -> Iterator[Kind]:
+    for network, n, damage in (("edge", 1, Damage(no_edge=(1,))), ("edge", 3, Damage(no_edge=(3,))),
+                               ("fabric", 1, Damage(no_links=links_of(1))),
+                               ("mgmt", 1, Damage(no_management=(1,)))):
+        yield Kind(f"{network} r{n} cut", of_site(Faults.cut, n, network), damage)
+        yield Kind(f"{network} r{n} cannot send", of_site(Faults.cannot_send, n, network), damage)
+        yield Kind(f"{network} r{n} cannot hear", of_site(Faults.cannot_hear, n, network), damage)
+    yield Kind("fabric r2 cut", of_site(Faults.cut, 2, "fabric"), Damage(no_links=links_of(2)))
+    yield Kind("fabric r1 loses carrier", of_site(Faults.link_down, "f1"),
+               Damage(no_links=links_of(1)))
+    yield Kind("edge r1 flaps", flap_edge, Damage(no_edge=(1,)), 0.0)
+    yield Kind("all networks r1 cut", of_site(Faults.cut, 1, "edge", "fabric", "mgmt"),
+               Damage(down=(1,)))
+    for link in ((1, 3), (1, 2)):
+        yield Kind("fabric link r{}-r{}".format(*link), of_site(Faults.cut_between, *link),
+                   Damage(no_links=(link,)), gap_goal=LINK_GAP_SECONDS)
+    lasting = partial(Kind, seconds=BEYOND_TIMEOUT_SECONDS)
+    yield lasting("5% loss", of_site(Faults.loss, 5))
+    yield lasting("fabric MTU 1400 at the ports", of_site(Faults.port_mtu, 1400))
+    yield lasting("fabric MTU 1200 on the way", of_site(Faults.path_mtu, 1200))
+    yield lasting("edge MTU 1300 on the way", of_site(Faults.path_mtu, 1300, "edge"))
+    yield lasting("gateway MTU 1400 with ICMP", of_site(Faults.gateway_mtu, 1400))
+    yield Kind("NAT rebinding", of_site(Faults.nat_rebinding), seconds=BRIEF_SECONDS)
+    yield Kind("new gateway MAC", of_site(Faults.new_gateway_mac), seconds=BRIEF_SECONDS)
+    yield Kind("foreign VRRP group", of_site(Faults.foreign_vrrp_group))
+
+
+def agent_faults() -> Iterator[Kind]:
+    def kind(name: str, inject: Inject, agent: str, *routers: int, pairs: bool = True) -> Kind:
+        return Kind(name, inject, Damage(down=routers, restarted=(agent,)), BRIEF_SECONDS,
+                    needs=(agent, *routers), pairs=pairs)
+    in_place, elsewhere = partial(restart, "c-list"), partial(reschedule, False)
+    yield kind("provider restarts", in_place, "c-list")
+    yield kind("provider restarts after a move", partial(after_move, 3, in_place), "c-list", 3)
+    yield kind("agent rescheduled", elsewhere, "py-moving")
+    yield kind("agent rescheduled after a move", partial(after_move, 1, elsewhere), "py-moving", 1)
+    # Another key is rightly refused while the holder's router cannot be asked.
+    yield kind("agent rescheduled with a new key", partial(reschedule, True), "py-moving",
+               pairs=False)
+
+
+KINDS = {kind.name: kind for kind in (
+    Kind(NO_FAULT, lambda *_: Fault(), pairs=False), *process_faults(), *network_faults(),
+    *agent_faults())}

@@ -1,0 +1,219 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""What happened in a run, read from its folder. Times are those of the monotonic clock.
+
+Each line begins with its time. A process of an agent writes NAME.NUMBER.agent:
+
+    opening, open             before and after it opens its agent
+    state TEXT                the library tells of a change
+    end TEXT, killed          it has ended by itself, or the check has ended it
+    ping SENDER               a ping has come; pings are sent once, ten times a second
+    call LABEL TIMEOUT        a call begins
+    done LABEL OUTCOME TEXT   ok, damaged, undelivered, failed or unsure
+    got LABEL intact|damaged  the program has got a message
+
+A label is PROCESS:KIND:DESTINATION:CONVERSATION:NUMBER:BYTES, and begins the message's data.
+The check writes *.events, whose lines have a word and a JSON list of its values.
+"""
+from __future__ import annotations
+
+import array
+import bisect
+import collections
+import dataclasses
+import json
+import math
+import pathlib
+import re
+import time
+from collections.abc import Iterable
+from typing import Any, NamedTuple
+
+from .agents import AGENTS, Agent
+
+LINE = re.compile(r"^(\d+\.\d+) (\w+) ?(.*)$", re.M)
+OF_THE_LAST_MINUTE = frozenset(("overloaded", "frames_missed"))  # findings that outlast their cause
+
+
+class Span(NamedTuple):
+    begin: float
+    end: float
+
+    @property
+    def seconds(self) -> float:
+        return self.end - self.begin
+
+    def overlaps(self, other: Span) -> bool:
+        return self.begin < other.end and other.begin < self.end
+
+    def without(self, others: Iterable[Span]) -> list[Span]:
+        parts, begin = [], self.begin
+        for other in sorted(filter(self.overlaps, others)):
+            parts.append(Span(begin, other.begin))
+            begin = max(begin, other.end)
+        return [part for part in (*parts, Span(begin, self.end)) if part.seconds > 0]
+
+
+@dataclasses.dataclass(eq=False)
+class Process:
+    name: str
+    agent: Agent
+    opening: float = math.inf
+    opened: float = math.inf
+    ended: float = math.inf
+    cause: str = ""  # why it has ended by itself
+    states: list[tuple[float, str]] = dataclasses.field(default_factory=list)
+
+
+class Arrival(NamedTuple):
+    at: float
+    process: Process
+    intact: bool
+
+
+@dataclasses.dataclass(slots=True, eq=False)
+class Call:
+    label: str
+    sender: Process
+    kind: str  # send, request, stream or forbidden
+    to: str  # the name of an agent or of a capability
+    conversation: int  # 0: one of its own
+    number: int  # rises with each call of the process
+    begin: float = math.inf
+    timeout: float = 0.0
+    end: float = math.inf
+    outcome: str = ""
+    error: str = ""
+    arrivals: list[Arrival] = dataclasses.field(default_factory=list)
+
+    @property
+    def span(self) -> Span:
+        return Span(self.begin, self.end)
+
+
+@dataclasses.dataclass
+class Round:
+    number: int
+    name: str
+    begin: float
+    repaired: float = math.inf
+
+
+class Health(NamedTuple):
+    """The answers of one router's checks, which were asked during `span`."""
+    span: Span
+    router: str
+    problems: dict[str, str]  # texts, by the finding's code or the check's name
+
+    @property
+    def red(self) -> bool:
+        """Whether a check says that something is wrong at present."""
+        return not self.problems.keys() <= OF_THE_LAST_MINUTE
+
+
+class Record:
+    def __init__(self, folder: pathlib.Path) -> None:
+        self.folder = folder
+        self.seed = 0
+        self.clock_offset = 0.0  # from the monotonic clock to that of the routers' logs
+        self.end = 0.0
+        self.processes: dict[str, Process] = {}
+        self.calls: dict[str, Call] = {}
+        self.open_calls: set[Call] = set()
+        self.pings: dict[tuple[str, str], array.array[float]] = collections.defaultdict(
+            lambda: array.array("d"))  # by sender and receiver
+        self.rounds: list[Round] = []
+        self.health: list[Health] = []
+        self.stalls: list[Span] = []
+        self.router_faults: list[tuple[float, str]] = []
+        self._offsets: dict[pathlib.Path, int] = {}
+
+    def read(self) -> Record:
+        """Takes the lines that were written since the last call."""
+        for path in sorted(self.folder.glob("*.agent"), key=lambda it: int(it.suffixes[0][1:])):
+            for at, word, rest in self._new_lines(path):
+                self.add_line(path.stem, at, word, rest)
+        for path in self.folder.glob("*.events"):
+            for at, word, rest in self._new_lines(path):
+                self.add_event(at, word, *json.loads(rest))
+        return self
+
+    def _new_lines(self, path: pathlib.Path) -> list[tuple[float, str, str]]:
+        offset = self._offsets.get(path, 0)
+        with open(path, "rb") as stream:
+            stream.seek(offset)
+            data = stream.read()
+        data = data[:data.rfind(b"\n") + 1]
+        self._offsets[path] = offset + len(data)
+        return [(float(at), word, rest)
+                for at, word, rest in LINE.findall(data.decode(errors="replace"))]
+
+    def add_line(self, name: str, at: float, word: str, rest: str = "") -> None:
+        process = self._process(name)
+        self.end = max(self.end, at)
+        if word == "ping":
+            self.pings[rest, process.agent.name].append(at)
+        elif word in ("call", "done", "got"):
+            self._add_to_call(process, at, word, *rest.split(" ", 2))
+        elif word == "opening":
+            process.opening = at
+        elif word == "open":
+            process.opened = at
+        elif word == "state":
+            process.states.append((at, rest))
+        elif word in ("end", "killed") and process.ended == math.inf:
+            process.ended, process.cause = at, rest
+            self.open_calls -= {call for call in self.open_calls if call.sender is process}
+
+    def _add_to_call(self, process: Process, at: float, word: str, label: str, value: str,
+                     text: str = "") -> None:
+        if label not in self.calls:
+            sender, kind, to, conversation, number, _ = label.split(":")
+            self.calls[label] = Call(label, self._process(sender), kind, to, int(conversation),
+                                     int(number))
+        call = self.calls[label]
+        if word == "call":
+            call.begin, call.timeout = at, float(value)
+            self.open_calls.add(call)
+        elif word == "done":
+            call.end, call.outcome, call.error = at, value, text
+            self.open_calls.discard(call)
+        else:
+            call.arrivals.append(Arrival(at, process, value == "intact"))
+
+    def _process(self, name: str) -> Process:
+        if name not in self.processes:
+            self.processes[name] = Process(name, AGENTS[name.partition(".")[0]])
+        return self.processes[name]
+
+    def add_event(self, at: float, word: str, *values: Any) -> None:
+        if word == "run":
+            self.seed, self.clock_offset = values
+        elif word == "round":
+            self.rounds.append(Round(values[0], values[1], at))
+        elif word == "repaired":
+            self.rounds[-1].repaired = at
+        elif word == "health":
+            self.health.append(Health(Span(values[0], at), *values[1:]))
+        elif word == "stall":
+            self.stalls.append(Span(values[0], at))
+        elif word == "router":
+            self.router_faults.append((at, values[0]))
+
+    def processes_of(self, name: str) -> list[Process]:
+        """Those of an agent, or of all providers of a capability."""
+        return [process for process in self.processes.values()
+                if name in (process.agent.name, process.agent.capability)]
+
+    def round_at(self, at: float) -> Round | None:
+        """A round lasts until the next one begins. None: before the first."""
+        place = bisect.bisect(self.rounds, at, key=lambda each: each.begin)
+        return self.rounds[place - 1] if place else None
+
+    def stalled(self, span: Span) -> float:
+        """For how many of these seconds the machine held up a processor or the disk."""
+        return span.seconds - sum(part.seconds for part in span.without(self.stalls))
+
+
+def write_event(path: pathlib.Path, word: str, *values: object) -> None:
+    with open(path, "a", encoding="utf-8") as stream:
+        stream.write(f"{time.monotonic():.4f} {word} {json.dumps(values)}\n")

@@ -1,0 +1,149 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Brings about the faults of a run. It only records; the rules judge afterwards."""
+from __future__ import annotations
+
+import contextlib
+import pathlib
+import shutil
+import time
+from collections.abc import Callable, Iterable
+
+from lab.laboratory import Laboratory
+from lab.namespaces import wait_until
+from lab.router import AdminError
+from lab.site import Site
+
+from .agents import AGENTS, NAMES, PINGED_PAIRS, Processes
+from .record import Record, write_event
+from .rules_health import GREEN_SECONDS
+from .rules_service import DEAF_SECONDS
+from .schedule import Plan
+from .watch import Watch
+from .ways import has_way
+
+IDLE_SLEEP_US = 1_000
+POLL_SECONDS = 0.25
+PATIENCE_SECONDS = DEAF_SECONDS + 2.0  # after it, the record has enough for the rule
+RESTARTS_MAX = 5  # of an agent after one round
+
+
+class Rounds:
+    def __init__(self, site: Site, folder: pathlib.Path) -> None:
+        self._site = site
+        self._events = folder / "run.events"
+        self._record = Record(folder)
+        self._agents = Processes(site, folder)
+
+    def begin(self, seed: int) -> None:
+        write_event(self._events, "run", seed, time.time() - time.monotonic())
+        for name in NAMES:
+            self._agents.start(name)
+        self._recover()
+
+    def play(self, plan: Plan) -> None:
+        """The faults last for their time, and until pings pass wherever a working way exists."""
+        damages = [kind.damage for kind in plan.kinds]
+        write_event(self._events, "round", plan.number, plan.name)
+        faults = []
+        for place, kind in enumerate(plan.kinds):
+            time.sleep(plan.delay if place else 0.0)
+            faults.append(kind.inject(self._site, self._agents))
+        time.sleep(max(kind.seconds for kind in plan.kinds))
+        served = {name for name, agent in AGENTS.items() if has_way(agent, damages)}
+        since = time.monotonic()
+        self._await(lambda: not self._silent(filter(self._agents.runs, served), since))
+        for place, fault in enumerate(faults[::-1] if plan.undo_reversed else faults):
+            time.sleep(plan.delay if place else 0.0)
+            fault.undo()
+        if any(damage.no_management or damage.not_joined for damage in damages):
+            self._await(self._site.linked, GREEN_SECONDS)  # only then is the network of use again
+        write_event(self._events, "repaired")
+        self._recover()
+
+    def end(self) -> None:
+        """Ends agents and routers, and records each frame that is not accounted for."""
+        for name in NAMES:
+            self._agents.kill(name)
+        wrong = self._site.lab.settle()
+        wrong += [f"{name} ended with status {status}"
+                  for name, status in self._site.lab.stop().items() if status]
+        for text in wrong:
+            write_event(self._events, "router", text)
+
+    def _recover(self) -> None:
+        """Does what a supervisor and an operator would do, and waits until all is well."""
+        repaired = time.monotonic()
+        for router in self._site.routers.values():
+            if not router.running:
+                write_event(self._events, "router",
+                            f"{router.name} ended by itself with status {router.wait()}")
+                router.start()
+        for _ in range(RESTARTS_MAX):
+            if not self._restart_agents():
+                break
+        self._await(lambda: not any(call.begin < repaired and call.sender.agent.current
+                                    for call in self._record.open_calls))
+        self._await(self._green, repaired + GREEN_SECONDS + 5.0 - time.monotonic())
+
+    def _restart_agents(self) -> bool:
+        """Restarts those that have ended, or else those that stay deaf. False: there are none."""
+        since = time.monotonic() + 1.0  # a repair may break a way, too
+        self._await(lambda: not all(map(self._agents.runs, NAMES))
+                    or not self._silent(NAMES, since))
+        silent = self._silent(NAMES, since)
+        names = ([name for name in NAMES if not self._agents.runs(name)]
+                 or [name for name in NAMES if sum(name in pair for pair in silent) > 2]
+                 or {receiver for _, receiver in silent})
+        for name in names:
+            self._agents.restart(name)
+        return bool(names)
+
+    def _silent(self, names: Iterable[str], since: float) -> list[tuple[str, str]]:
+        """The pairs among these agents between which no ping has passed since then."""
+        among, pings = set(names), self._record.pings
+        return [pair for pair in PINGED_PAIRS
+                if among.issuperset(pair) and not (pings[pair] and pings[pair][-1] > since)]
+
+    def _green(self) -> bool:
+        """Whether the last checks of each router are green, and were asked after the repair."""
+        rounds = self._record.rounds
+        last = {each.router: each for each in self._record.health[-100:]
+                if not rounds or each.span.begin > rounds[-1].repaired}
+        return len(last) == len(self._site.routers) and not any(each.red for each in last.values())
+
+    def _await(self, condition: Callable[[], bool], seconds: float = PATIENCE_SECONDS) -> None:
+        with contextlib.suppress(TimeoutError):
+            wait_until(lambda: self._record.read() and condition(), seconds, pause=POLL_SECONDS)
+
+
+def record_run(build: pathlib.Path, folder: pathlib.Path, seed: int, plans: Iterable[Plan],
+               seconds: float) -> None:
+    """Begins rounds for `seconds`, and leaves the record and the routers' logs in `folder`."""
+    with Laboratory(build, idle_sleep_us=IDLE_SLEEP_US) as lab:
+        try:
+            site = Site(lab).start()
+            rounds = Rounds(site, folder)
+            with contextlib.closing(Watch(site, folder)) as watch:
+                rounds.begin(seed)
+                try:
+                    _play(rounds, plans, seconds)
+                    watch.close()
+                    rounds.end()
+                except (AssertionError, AdminError, OSError, EOFError) as error:
+                    write_event(folder / "run.events", "router", f"the run ends early: {error!r}")
+                    for router in site.routers.values():
+                        router.kill()  # a paused one would hold up the watch
+        finally:
+            for router in lab.routers:
+                if router.log.exists():
+                    shutil.copy(router.log, folder)
+
+
+def _play(rounds: Rounds, plans: Iterable[Plan], seconds: float) -> None:
+    begin = time.monotonic()
+    for plan in plans:
+        elapsed = int(time.monotonic() - begin)
+        if elapsed >= seconds:
+            return
+        print(f"[{elapsed // 60:2}:{elapsed % 60:02}] round {plan.number}: {plan.name}", flush=True)
+        rounds.play(plan)

@@ -1,0 +1,147 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The contract of routing/agent-protocol.md, checked on the calls of a record."""
+from __future__ import annotations
+
+import collections
+import itertools
+from collections.abc import Iterator
+
+from .agents import AGENTS
+from .record import Arrival, Call, Process, Record, Span
+from .violation import Violation, with_hidden_agents, without_way
+
+UNREAD_SECONDS = 2.0  # a process that ends may not have read the messages of this time
+KNOWN_SECONDS = 1.0  # all routers know of a new process after this time
+LATE_SECONDS = 2.0  # a call may return so long after its timeout
+
+
+def about(call: Call, rule: str, text: str, stalled: bool = False) -> Violation:
+    end = call.end if call.outcome else call.begin + call.timeout
+    return Violation(rule, Span(call.begin, end), (call.sender.agent.name, call.to),
+                     f"{call.label} {text}", stalled)
+
+
+def steady(record: Record, to: str, span: Span) -> bool:
+    """Whether the destination, or each provider, has had one open process for all this time."""
+    agents = {name for name, agent in AGENTS.items() if to in (name, agent.capability)}
+    return agents == {process.agent.name for process in record.processes_of(to)
+                      if process.opened + KNOWN_SECONDS < span.begin and span.end < process.ended}
+
+
+def among_current(call: Call) -> bool:
+    """Whether the caller and all possible receivers use today's clients."""
+    return call.sender.agent.current and all(
+        agent.current for name, agent in AGENTS.items() if call.to in (name, agent.capability))
+
+
+def lost(record: Record) -> Iterator[Violation]:
+    for call in record.calls.values():
+        if call.outcome != "ok" or call.arrivals:
+            continue
+        until = call.end + UNREAD_SECONDS + record.stalled(Span(call.begin, call.end + 10.0))
+        unread = call.kind == "send" and any(call.begin < min(process.ended, record.end) < until
+                                             for process in record.processes_of(call.to))
+        if not unread:
+            yield about(call, "lost", "was acknowledged, but no program got it")
+
+
+def twice(record: Record) -> Iterator[Violation]:
+    hidden = with_hidden_agents(record)
+    for call in record.calls.values():
+        for first, second in itertools.combinations(sorted(call.arrivals, key=time_of), 2):
+            if first.process is second.process:
+                yield about(call, "twice", f"reached {first.process.name} twice")
+            elif (among_current(call) and second.at < first.process.ended
+                  and not any(map(call.span.overlaps, hidden))):
+                yield about(call, "twice", f"reached {second.process.name}, although "
+                            f"{first.process.name} had it and was alive")
+
+
+def time_of(arrival: Arrival) -> float:
+    return arrival.at
+
+
+def damaged(record: Record) -> Iterator[Violation]:
+    for call in record.calls.values():
+        if call.outcome == "damaged" or not all(arrival.intact for arrival in call.arrivals):
+            yield about(call, "damaged", "or its answer arrived with other data")
+
+
+def leaked(record: Record) -> Iterator[Violation]:
+    for call in record.calls.values():
+        if call.kind == "forbidden" and call.arrivals:
+            yield about(call, "leaked", "passed the drop policy")
+
+
+def untrue(record: Record) -> Iterator[Violation]:
+    for call in record.calls.values():
+        if call.outcome == "undelivered" and call.arrivals:
+            yield about(call, "untrue", f"reached {call.arrivals[0].process.name}, but its error "
+                        f"says that it was not delivered: {call.error}")
+
+
+def conversations(record: Record) -> list[list[Call]]:
+    """The calls of each named conversation between today's clients, as they were made."""
+    found: dict[tuple[Process, str, int], list[Call]] = collections.defaultdict(list)
+    for call in record.calls.values():
+        if call.conversation and among_current(call):
+            found[call.sender, call.to, call.conversation].append(call)
+    return [sorted(calls, key=lambda call: call.number) for calls in found.values()]
+
+
+def order(record: Record) -> Iterator[Violation]:
+    for calls in conversations(record):
+        latest: dict[Process, tuple[float, Call]] = {}  # the last arrival of the earlier calls
+        for call in calls:
+            for at, process, _ in call.arrivals:
+                earlier_at, earlier = latest.get(process, (at, call))
+                if at >= earlier_at:
+                    latest[process] = at, call
+                elif earlier.kind == "send" or len(earlier.arrivals) == 1:  # no repeated request
+                    yield about(call, "order", f"reached {process.name} before {earlier.label}")
+
+
+def strayed(record: Record) -> Iterator[Violation]:
+    """After a call has failed, its conversation may go to another provider."""
+    hidden = with_hidden_agents(record)
+    for calls in conversations(record):
+        failures = [call.span for call in calls if call.outcome != "ok"]
+        for before, call in itertools.pairwise(each for each in calls if each.arrivals):
+            left, came = max(before.arrivals, key=time_of), min(call.arrivals, key=time_of)
+            span = Span(before.begin, came.at)
+            if (came.process.agent != left.process.agent and came.at < left.process.ended
+                    and len(before.arrivals) == 1
+                    and not any(map(span.overlaps, failures + hidden))):
+                yield about(call, "strayed", f"went to {came.process.name}, although "
+                            f"{left.process.name} had the conversation and was alive")
+
+
+def hung(record: Record) -> Iterator[Violation]:
+    for call in record.calls.values():
+        late = Span(call.begin + call.timeout, min(call.end, call.sender.ended, record.end))
+        if call.sender.agent.current and late.seconds > LATE_SECONDS:
+            yield about(call, "hung", f"was still open {late.seconds:.1f} s after its timeout",
+                        late.seconds - record.stalled(late) <= LATE_SECONDS)
+
+
+def failed(record: Record) -> Iterator[Violation]:
+    """A call to a living agent is tried until its timeout, and succeeds over a working way."""
+    hidden = with_hidden_agents(record)
+    wayless = {name: without_way(record, agent) for name, agent in AGENTS.items()}
+    for call in record.calls.values():
+        if (call.outcome not in ("failed", "undelivered") or call.kind == "forbidden"
+                or not among_current(call) or not steady(record, call.to, call.span)
+                or call.sender.cause and call.sender.ended < call.end + 1.0
+                or any(map(call.span.overlaps, hidden))):
+            continue
+        ends = [name for name, agent in AGENTS.items()
+                if call.to in (name, agent.capability) or agent == call.sender.agent]
+        if call.span.seconds < call.timeout - 0.1:
+            yield about(call, "gave up", f"failed after {call.span.seconds:.2f} s, although its "
+                        f"destination was alive: {call.error}")
+        elif not any(call.span.overlaps(span) for name in ends for span in wayless[name]):
+            yield about(call, "timeout", f"failed, although a working way existed: {call.error}",
+                        record.stalled(call.span) > call.timeout / 4)
+
+
+RULES = (lost, twice, damaged, leaked, untrue, order, strayed, hung, failed)

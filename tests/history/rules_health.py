@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Green means that messages pass, and red means that something is wrong."""
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+
+from .faults import NO_FAULT
+from .record import Record, Span
+from .rules_service import silences
+from .violation import Violation
+
+OUTAGE_SECONDS = 5.0
+POLL_SECONDS = 1.5  # until each router has been asked again
+GREEN_SECONDS = 30.0  # after a repair
+MINUTE_SECONDS = 75.0  # the same for findings about the last minute
+STALL_SECONDS = 0.25  # after a longer stall, routers may be right to warn
+
+
+def unnoticed(record: Record) -> Iterator[Violation]:
+    """Some check must be red while the outage lasts, at the latest soon after its fifth second."""
+    red = [each.span for each in record.health if each.red]
+    for silence in silences(record):
+        begin, end = silence.span
+        due = Span(begin, begin + OUTAGE_SECONDS + POLL_SECONDS)
+        if end - begin > OUTAGE_SECONDS and not any(map(due.overlaps, red)):
+            yield silence.violation(record, "unnoticed", OUTAGE_SECONDS, "with all checks green")
+
+
+def false_alarms(record: Record) -> Iterator[Violation]:
+    """No check may warn unless a fault lasts, or has just ended."""
+    faults = [Span(played.begin, played.repaired) for played in record.rounds
+              if played.name != NO_FAULT]
+    stalls = [stall for stall in record.stalls if stall.seconds > STALL_SECONDS]
+    for health in record.health:
+        played = record.round_at(health.span.begin)
+        if not health.problems or played is None:
+            continue
+        memory = GREEN_SECONDS if health.red else MINUTE_SECONDS
+        # A round begins only when all checks are green, or when the time for that has passed.
+        since = played.begin if health.red and played.name == NO_FAULT else -math.inf
+        recent = Span(health.span.begin - memory, health.span.end)
+        if not any(map(Span(max(since, recent.begin), recent.end).overlaps, faults)):
+            yield Violation("false alarm", health.span, (),
+                            f"{health.router} says: {health.problems}",
+                            any(map(recent.overlaps, stalls)))
+
+
+def unwatched(record: Record) -> Iterator[Violation]:
+    """A record without calls, pings or checks would keep all other rules."""
+    missing = [name for name, there in (
+        ("round", record.rounds), ("check", record.health), ("ping", any(record.pings.values())),
+        ("successful call", any(call.outcome == "ok" for call in record.calls.values())))
+        if not there]
+    if missing:
+        yield Violation("empty", Span(record.end, record.end), (),
+                        f"the record has no {', no '.join(missing)}")
+
+
+RULES = (unnoticed, false_alarms, unwatched)

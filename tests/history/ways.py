@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Whether an agent has a working way to the others while faults last. README.md has the reasons."""
+from __future__ import annotations
+
+import dataclasses
+import itertools
+from collections.abc import Sequence
+
+from lab.site import SHARED
+
+from .agents import Agent
+
+ROUTERS = (1, 2, 3)  # by their VRRP priority
+
+
+@dataclasses.dataclass(frozen=True)
+class Damage:
+    """The effect of a fault on the routers, which are named by their numbers."""
+    down: tuple[int, ...] = ()
+    no_edge: tuple[int, ...] = ()  # cannot send or cannot hear there
+    no_links: tuple[tuple[int, int], ...] = ()  # fabric links that fail in one direction or both
+    no_management: tuple[int, ...] = ()
+    not_joined: tuple[int, ...] = ()  # started without the management network
+    no_secret: tuple[int, ...] = ()
+    restarted: tuple[str, ...] = ()  # agents
+
+    def __add__(self, other: Damage) -> Damage:
+        return Damage(*(a + b for a, b in zip(dataclasses.astuple(self),
+                                              dataclasses.astuple(other))))
+
+    @property
+    def moves_agents(self) -> bool:
+        return dataclasses.replace(self, no_management=()) != Damage()
+
+    @property
+    def hides_agents(self) -> bool:
+        """Whether a router may be right to say that a living agent does not exist."""
+        return bool(self.no_secret or self.no_management and self.moves_agents)
+
+    def linked(self, one: int, other: int) -> bool:
+        return (one != other and not {one, other} & {*self.down, *self.not_joined}
+                and (one, other) not in self.no_links and (other, one) not in self.no_links)
+
+
+def has_way(agent: Agent, damages: Sequence[Damage]) -> bool:
+    """The faults of a pair begin and end one after the other, so each subset must leave a way."""
+    return all(_has_way(agent, sum(subset, Damage())) for count in range(1, len(damages) + 1)
+               for subset in itertools.combinations(damages, count))
+
+
+def _has_way(agent: Agent, damage: Damage) -> bool:
+    if damage.no_management and damage.moves_agents:
+        return False
+    reached = [router for router in ROUTERS if router not in damage.down + damage.no_edge]
+    serving = reached if len(reached) == 1 else [
+        router for router in reached if any(damage.linked(router, other) for other in ROUTERS)]
+    if agent.routers == (SHARED,):
+        serving = serving[:1]
+    if damage.no_secret and not agent.current:
+        return False
+    return any(router not in damage.no_secret for router in serving)
