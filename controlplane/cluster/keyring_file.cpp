@@ -12,6 +12,7 @@
 #include "controlplane/files/descriptor.h"
 #include "controlplane/files/write.h"
 #include "gossip/seal/keyring.h"
+#include "routing/base/text.h"
 
 namespace posthaste::controlplane {
 
@@ -27,15 +28,6 @@ std::string failure(const ReplaceError& failed) {
                                                           : "replace";
     return "keyring " + failed.path + ": cannot " + what +
            " the file: " + std::strerror(failed.error);
-}
-
-std::string_view trimmed(std::string_view text) {
-    constexpr std::string_view kBlank = " \t\r";
-    const std::size_t first = text.find_first_not_of(kBlank);
-    if (first == std::string_view::npos) {
-        return {};
-    }
-    return text.substr(first, text.find_last_not_of(kBlank) - first + 1);
 }
 
 // Syncs the directory, so that the new name of the file is on disk too.
@@ -59,10 +51,8 @@ tl::expected<std::vector<std::string>, std::string> parse_keyring(std::string_vi
     }
     text = *saved;
     for (std::size_t number = 1; !text.empty(); ++number) {
-        const std::size_t end = std::min(text.find('\n'), text.size());
-        std::string_view line = text.substr(0, end);
-        text.remove_prefix(std::min(end + 1, text.size()));
-        line = trimmed(line.substr(0, line.find('#')));
+        std::string_view line = take_line(text);
+        line = routing::strip(line.substr(0, line.find('#')));
         if (line.empty()) {
             continue;
         }
@@ -97,13 +87,17 @@ tl::expected<std::vector<std::string>, std::string> read_keyring(const std::stri
     return parse_keyring(*text, path);
 }
 
-tl::expected<void, std::string> write_keyring(const std::string& path,
-                                              std::span<const std::string> keys) {
+std::string keyring_text(std::span<const std::string> keys) {
     std::string text(kFirstLine);
     for (const std::string& key : keys) {
         text += gossip::seal::key_text(key) + "\n";
     }
-    if (const auto replaced = replace_file(path, text); !replaced) {
+    return text;
+}
+
+tl::expected<void, std::string> write_keyring(const std::string& path,
+                                              std::span<const std::string> keys) {
+    if (const auto replaced = replace_file(path, keyring_text(keys)); !replaced) {
         return tl::unexpected(failure(replaced.error()));
     }
     sync_folder(path);

@@ -16,6 +16,8 @@ namespace posthaste::controlplane {
     std::string_view text, const std::string& path);
 [[nodiscard]] tl::expected<std::vector<std::string>, std::string> read_keyring(
     const std::string& path);
+// The text of the file with these raw keys.
+[[nodiscard]] std::string keyring_text(std::span<const std::string> keys);
 // Replaces the file atomically, or leaves it unchanged.
 [[nodiscard]] tl::expected<void, std::string> write_keyring(const std::string& path,
                                                             std::span<const std::string> keys);

@@ -69,6 +69,10 @@ class Scanner {
         if (!raw.empty() && raw.back() == '\r') {
             raw.remove_suffix(1);
         }
+        if (raw.find('\r') != std::string_view::npos) {
+            fail("a line ends with CR alone; allowed: LF or CR LF");
+            return;
+        }
         if (raw.size() > kConfigLineBytesMax) {
             fail("line of " + std::to_string(raw.size()) + " bytes; allowed: at most " +
                  std::to_string(kConfigLineBytesMax));

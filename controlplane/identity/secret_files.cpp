@@ -38,9 +38,7 @@ tl::expected<std::vector<std::string>, std::string> parse_secrets(std::string_vi
     std::vector<std::string> secrets;
     text = *saved;
     for (std::size_t number = 1; !text.empty(); ++number) {
-        const std::size_t end = std::min(text.find_first_of("\r\n"), text.size());
-        const std::string_view line = routing::strip(text.substr(0, end));
-        text.remove_prefix(std::min(end + (text.substr(end, 2) == "\r\n" ? 2 : 1), text.size()));
+        const std::string_view line = routing::strip(take_line(text));
         if (line.empty() || line.starts_with('#')) {
             continue;
         }

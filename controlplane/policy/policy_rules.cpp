@@ -234,9 +234,7 @@ std::vector<PolicyRule> read_rules(std::string_view text,
     std::vector<PolicyRule> rules;
     std::size_t number = 0;
     while (!text.empty()) {
-        const std::size_t end = std::min(text.find('\n'), text.size());
-        const std::string_view line = routing::strip(text.substr(0, end), " \t\r");
-        text.remove_prefix(std::min(end + 1, text.size()));
+        const std::string_view line = routing::strip(take_line(text));
         ++number;
         if (line.empty() || line.front() == '#') {
             continue;
