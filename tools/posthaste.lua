@@ -10,10 +10,12 @@ local posthaste = Proto("posthaste", "Posthaste")
 local kMagic = 0x5048
 local kHeaderBytesMin = 64
 local kPort = 4747
+local kNamespace = "971377dbe540595a95652be427ee1e9c"  -- of the ids of capabilities
 
 local types = {
     [1] = "message", [16] = "register", [17] = "heartbeat", [18] = "deregister", [19] = "query",
     [20] = "query-reply", [21] = "ack", [22] = "error", [23] = "hello", [24] = "cookie",
+    [25] = "path-test", [26] = "path-reply",
 }
 local addressings = { [0] = "agent", [1] = "capability-any", [2] = "capability-all" }
 local strategies = { [0] = "sticky", [1] = "priority", [2] = "weighted", [3] = "least-loaded" }
@@ -27,7 +29,8 @@ local errors = {
 local tlv_types = {
     [0] = "padding", [1] = "capability-name", [2] = "fragment", [3] = "trace-context",
     [4] = "auth-tag", [5] = "error", [6] = "redirect-endpoint", [7] = "order", [8] = "part",
-    [32] = "agent-name", [40] = "query-flags",
+    [32] = "agent-name", [35] = "load", [36] = "capability", [37] = "pattern", [38] = "provider",
+    [39] = "cursor", [40] = "query-flags",
     [33] = "lease-ms", [34] = "agent-state", [41] = "session", [42] = "adds", [43] = "public-key",
     [44] = "cookie", [45] = "exchange-key", [46] = "token", [47] = "signature", [48] = "since",
 }
@@ -38,6 +41,12 @@ local f = {
     version = ProtoField.uint8("posthaste.version", "Version", base.DEC, nil, 0xf0),
     header_bytes = ProtoField.uint16("posthaste.header_bytes", "Header length"),
     type = ProtoField.uint8("posthaste.type", "Type", base.DEC, types),
+    kind = ProtoField.string("posthaste.kind", "Kind"),
+    capability = ProtoField.string("posthaste.capability", "Capability"),
+    request_in = ProtoField.framenum("posthaste.request_in", "Request in", base.NONE,
+                                     frametype.REQUEST),
+    answer_in = ProtoField.framenum("posthaste.answer_in", "Answer in", base.NONE,
+                                    frametype.RESPONSE),
     performative = ProtoField.uint8("posthaste.performative", "Performative"),
     error_code = ProtoField.uint8("posthaste.error_code", "Error code", base.DEC, errors),
     acknowledged = ProtoField.uint8("posthaste.acknowledged", "Acknowledged", base.DEC, types),
@@ -105,12 +114,82 @@ local unsound = ProtoExpert.new("posthaste.unsound", "Unsound header", expert.gr
                                 expert.severity.ERROR)
 posthaste.experts = { unsound }
 
+posthaste.prefs.capabilities = Pref.string(
+    "Capabilities", "", "Names, separated by commas, for captures that have only their ids")
+
+local comments = Field.new("frame.comment")
+
+-- What the frames of a capture have told so far.
+local names     -- of capabilities, by their id in hexadecimal
+local learnt    -- the same names, as keys
+local requests  -- {frame, answer, capability}, by caller, conversation and message
+
+-- The five words of the hash (RFC 3174). Wireshark 4.0 offers none to Lua.
+local function sha1(text)
+    local padded = text .. "\128" .. string.rep("\0", (55 - #text) % 64 + 6) ..
+        string.char(math.floor(#text / 32), #text * 8 % 256)
+    local hash = { 0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0 }
+    for block = 0, #padded - 1, 64 do
+        local a, b, c, d, e = hash[1], hash[2], hash[3], hash[4], hash[5]
+        local w = {}
+        for t = 0, 79 do
+            if t < 16 then
+                local b1, b2, b3, b4 = padded:byte(block + 4 * t + 1, block + 4 * t + 4)
+                w[t] = bit.tobit(((b1 * 256 + b2) * 256 + b3) * 256 + b4)
+            else
+                w[t] = bit.rol(bit.bxor(w[t - 3], w[t - 8], w[t - 14], w[t - 16]), 1)
+            end
+            local mixed
+            if t < 20 then
+                mixed = bit.bor(bit.band(b, c), bit.band(bit.bnot(b), d)) + 0x5a827999
+            elseif t >= 40 and t < 60 then
+                mixed = bit.bor(bit.band(b, c), bit.band(b, d), bit.band(c, d)) + 0x8f1bbcdc
+            else
+                mixed = bit.bxor(b, c, d) + (t < 40 and 0x6ed9eba1 or 0xca62c1d6)
+            end
+            a, b, c, d, e = bit.tobit(bit.rol(a, 5) + mixed + e + w[t]), a, bit.rol(b, 30), c, d
+        end
+        for i, word in ipairs({ a, b, c, d, e }) do
+            hash[i] = bit.tobit(hash[i] + word)
+        end
+    end
+    return hash
+end
+
+-- Notes the id of a capability's name, a UUID of version 5. Returns nil for other text.
+local function learn(name)
+    if #name > 100 or not name:find("^[a-z0-9][a-z0-9_./:-]*$") then
+        return nil
+    end
+    if not learnt[name] then
+        local hash = sha1(Struct.fromhex(kNamespace) .. name)
+        hash[2] = bit.bor(bit.band(hash[2], 0xffff0fff), 0x5000)
+        hash[3] = bit.bor(bit.band(hash[3], 0x3fffffff), 0x80000000)
+        names[bit.tohex(hash[1]) .. bit.tohex(hash[2]) .. bit.tohex(hash[3]) ..
+              bit.tohex(hash[4])] = name
+        learnt[name] = true
+    end
+    return name
+end
+
+function posthaste.init()
+    names, learnt, requests = {}, {}, {}
+    for name in posthaste.prefs.capabilities:gmatch("[^, ]+") do
+        learn(name)
+    end
+end
+
+local function hex(range)
+    return range:bytes():tohex(true)
+end
+
 -- TLVs whose value is one field.
 local whole_values = {
     [4] = f.tag, [43] = f.public_key, [44] = f.cookie, [45] = f.exchange_key, [47] = f.signature,
 }
 
-local function add_tlvs(bytes, tree)
+-- Collects in `told` what the summary needs: capabilities, fragment, request.
+local function add_tlvs(bytes, tree, told)
     local at = 0
     while at < bytes:len() and bytes(at, 1):uint() ~= 0 do
         local length = at + 1 < bytes:len() and bytes(at + 1, 1):uint()
@@ -124,8 +203,15 @@ local function add_tlvs(bytes, tree)
         branch:add(f.tlv_type, bytes(at, 1))
         if length > 0 then
             local value = bytes(at + 2, length)
-            if kind == 1 or kind == 32 then
+            if kind == 1 or kind == 36 and length > 4 then
+                local name = kind == 1 and value or value(4)
+                branch:add(f.tlv_text, name, name:string(ENC_UTF_8))
+                told.capabilities[#told.capabilities + 1] = learn(name:raw())
+            elseif kind == 32 then
                 branch:add(f.tlv_text, value, value:string(ENC_UTF_8))
+            elseif kind == 2 and length == 4 then
+                told.fragment = string.format("%d of %d", value(0, 2):uint() + 1,
+                                              value(2, 2):uint())
             elseif kind == 3 and length >= 29 then
                 branch:add(f.trace_id, value(2, 16))
                 branch:add(f.parent_id, value(19, 8))
@@ -135,6 +221,7 @@ local function add_tlvs(bytes, tree)
                 branch:add(f.number, value(4, 4))
                 branch:add(f.floor, value(8, 4))
             elseif kind == 8 and length >= 12 then
+                told.request = hex(value(0, 8))
                 branch:add(f.request, value(0, 8))
                 branch:add(f.incarnation, value(8, 4))
             elseif kind == 33 and length == 4 then
@@ -188,31 +275,109 @@ local function add_fixed(buffer, tree, kind)
     tree:add(f.message, buffer(56, 8))
 end
 
+-- The kinds of routing/agent-protocol.md.
+local function message_kind(buffer)
+    local function has(flags)
+        return bit.band(buffer(8, 2):uint(), flags) == flags
+    end
+    local by_performative = {
+        [0x13] = "request", [0x07] = "failure", [0x08] = has(256 + 32768) and "part" or "answer",
+    }
+    return has(128) and "report" or has(256 + 1024) and "probe" or has(32) and "pack" or
+        by_performative[buffer(4, 1):uint()] or "message"
+end
+
+-- Links a request and its answers. Returns the capability of the request.
+local function link(buffer, packet, tree, kind, told, capability)
+    local is_request = kind == "request"
+    if not (is_request or kind == "answer" or kind == "failure" or kind == "part") then
+        return capability
+    end
+    local key = hex(buffer(is_request and 32 or 16, 16)) .. hex(buffer(48, 8)) ..
+        (kind == "part" and told.request or hex(buffer(56, 8)))
+    local request = requests[key]
+    if is_request then
+        request = request or { frame = packet.number }
+        request.capability = request.capability or capability
+        requests[key] = request
+        if request.answer then
+            tree:add(f.answer_in, request.answer):set_generated()
+        end
+    elseif request then
+        request.answer = request.answer or packet.number
+        tree:add(f.request_in, request.frame):set_generated()
+    end
+    return capability or request and request.capability
+end
+
+local function message_summary(buffer, packet, tree, told)
+    local kind = message_kind(buffer)
+    tree:add(f.kind, buffer(4, 1), kind):set_generated()
+    local addressing = bit.band(buffer(5, 1):uint(), 0x0f)
+    local capability = told.capabilities[1]
+    if addressing ~= 0 then
+        -- posthastectl capture adds this comment.
+        for _, comment in ipairs({ comments() }) do
+            learn(comment.value:match("^capability (.*)$") or "")
+        end
+        capability = names[hex(buffer(16, 16))] or capability
+    end
+    capability = link(buffer, packet, tree, kind, told, capability)
+    if capability then
+        tree:add(f.capability, capability):set_generated()
+    end
+    local summary = kind
+    if addressing ~= 0 then
+        summary = kind .. (addressing == 2 and " to all providers of " or " to ") ..
+            (capability or "capability " .. hex(buffer(16, 4)) .. "...")
+    elseif capability then
+        summary = kind .. " for " .. capability
+    end
+    return summary .. (told.fragment and ", fragment " .. told.fragment or "")
+end
+
+local function control_summary(buffer, tree, kind, told)
+    local summary = types[kind] or ("type " .. kind)
+    local meaning = buffer(4, 1):uint()
+    if kind == 22 then
+        return summary .. " " .. (errors[meaning] or meaning)
+    elseif kind == 21 and types[meaning] then
+        return summary .. " of " .. types[meaning]
+    end
+    for i, name in ipairs(told.capabilities) do
+        tree:add(f.capability, name):set_generated()
+        summary = summary .. (i > 1 and ", " or " ") .. name
+    end
+    return summary
+end
+
 function posthaste.dissector(buffer, packet, root)
     if buffer:len() < kHeaderBytesMin or buffer(0, 2):uint() ~= kMagic then
         return 0
     end
     packet.cols.protocol = "Posthaste"
     local kind = buffer(3, 1):uint()
-    packet.cols.info = types[kind] or ("type " .. kind)
     local tree = root:add(posthaste, buffer())
     add_fixed(buffer, tree, kind)
     local header_bytes = bit.band(buffer(2, 1):uint(), 0x0f) * 16
     local payload_bytes = buffer(10, 2):uint()
-    if header_bytes < kHeaderBytesMin or header_bytes + payload_bytes ~= buffer:len() then
+    local told = { capabilities = {} }
+    if header_bytes < kHeaderBytesMin or header_bytes + payload_bytes ~= buffer:reported_len() then
         tree:add_proto_expert_info(unsound, "Lengths disagree with UDP")
-        return buffer:len()
-    end
-    if header_bytes > kHeaderBytesMin then
-        add_tlvs(buffer(kHeaderBytesMin, header_bytes - kHeaderBytesMin), tree)
-    end
-    if payload_bytes > 0 then
-        local payload = buffer(header_bytes, payload_bytes)
-        local branch = tree:add(f.payload, payload)
-        if kind >= 16 then
-            add_tlvs(payload, branch)
+    elseif header_bytes <= buffer:len() then  -- a capture may have only the start of the frame
+        if header_bytes > kHeaderBytesMin then
+            add_tlvs(buffer(kHeaderBytesMin, header_bytes - kHeaderBytesMin), tree, told)
+        end
+        if buffer:len() > header_bytes then
+            local payload = buffer(header_bytes)
+            local branch = tree:add(f.payload, payload)
+            if kind >= 16 and kind < 25 and payload:len() == payload_bytes then
+                add_tlvs(payload, branch, told)
+            end
         end
     end
+    packet.cols.info = kind == 1 and message_summary(buffer, packet, tree, told) or
+        control_summary(buffer, tree, kind, told)
     return buffer:len()
 end
 
