@@ -9,6 +9,7 @@
 #include "controlplane/agents/agent_commands.h"
 #include "controlplane/agents/agents_module.h"
 #include "controlplane/agents/capability_commands.h"
+#include "controlplane/backup/backup_module.h"
 #include "controlplane/cluster/cluster_module.h"
 #include "controlplane/core/frame_io.h"
 #include "controlplane/core/publisher.h"
@@ -68,6 +69,7 @@ using AllModules = ModuleKinds<Tables,
                                CapabilityCommands,
                                ClusterModule,
                                TraceModule,
+                               BackupModule,
                                ReloadModule,
                                AdminModule,
                                MonitoringModule,
@@ -279,7 +281,10 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
                       clock_,
                       *publisher_,
                       routes.router_table(),
+                      tables.rib().names(),
                       cluster == nullptr ? nullptr : &cluster->cluster()});
+    add<BackupModule>(
+        {config_, clock_, get<StoreModule>(), cluster == nullptr ? nullptr : &cluster->cluster()});
     add<ReloadModule>({config_, clock_, modules_, *publisher_, builder_, policy, log_level});
     add<AdminModule>({config_, clock_, catalog(), modules_, events_, tables.rib()});
     add<MonitoringModule>({clock_, catalog(), modules_, workers});

@@ -4,6 +4,7 @@ libedit = dependency('libedit')
 ctl_lib = static_library(
   'ctl',
   [
+    'ctl/backup.cpp',
     'ctl/batch.cpp',
     'ctl/check.cpp',
     'ctl/command.cpp',
@@ -15,6 +16,7 @@ ctl_lib = static_library(
     'ctl/pcapng.cpp',
     'ctl/render.cpp',
     'ctl/router_client.cpp',
+    'ctl/tar.cpp',
     'ctl/text.cpp',
     'ctl/trace_text.cpp',
     'ctl/verdict.cpp',

@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <charconv>
 
+#include "controlplane/command/drop_choice.h"
 #include "controlplane/command/event_log.h"
 #include "controlplane/command/protocol.h"
 #include "controlplane/config/endpoint_text.h"
 #include "routing/capability/offer.h"
-#include "routing/frame/drop.h"
 
 namespace posthaste::controlplane {
 
@@ -113,7 +113,7 @@ std::string_view allowed(ValueKind kind) noexcept {
         case ValueKind::count:
             return "a number from 1 to 1000000000";
         case ValueKind::reason:
-            return "any, or a reason that 'show drops --all' lists";
+            return "any, or a reason or an error that 'show drops --all' lists";
         case ValueKind::file:
             return "the path of a file, or - for standard output";
         case ValueKind::endpoint:
@@ -156,8 +156,7 @@ bool is_valid(ValueKind kind, std::string_view value) noexcept {
             return number && *number >= 1 && *number <= kCountArgumentMax;
         }
         case ValueKind::reason:
-            return value == "any" ||
-                   (value != "none" && std::ranges::count(routing::kDropNames, value) > 0);
+            return drop_choice_of(value).has_value();
         case ValueKind::file:
             return !value.empty();
         case ValueKind::endpoint:

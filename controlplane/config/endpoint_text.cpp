@@ -70,4 +70,15 @@ std::string hex_text(std::uint64_t number) {
     return text;
 }
 
+std::string hex_of_bytes(std::span<const std::uint8_t> bytes) {
+    constexpr const char* kNibbles = "0123456789abcdef";
+    std::string text(2 * bytes.size(), '0');
+    char* at = text.data();
+    for (const std::uint8_t byte : bytes) {
+        *at++ = kNibbles[byte >> 4];
+        *at++ = kNibbles[byte & 0x0f];
+    }
+    return text;
+}
+
 }  // namespace posthaste::controlplane

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -25,5 +26,8 @@ struct EndpointText {
 [[nodiscard]] std::string text_of(const routing::IpAddress& address, std::uint16_t port);
 // 16 hexadecimal digits.
 [[nodiscard]] std::string hex_text(std::uint64_t number);
+
+// Two hexadecimal digits for each byte.
+[[nodiscard]] std::string hex_of_bytes(std::span<const std::uint8_t> bytes);
 
 }  // namespace posthaste::controlplane

@@ -261,7 +261,7 @@ tl::expected<Database, OpenError> open_database(const std::string& path,
     // 16 MB each for the page cache and for the WAL before a checkpoint.
     if (ask(opened, "PRAGMA journal_mode = WAL") != "wal" ||
         !run(opened, "PRAGMA synchronous = FULL") || !run(opened, "PRAGMA cache_size = -16384") ||
-        !run(opened, "PRAGMA wal_autocheckpoint = 4096") ||
+        sqlite3_wal_autocheckpoint(opened, kCheckpointPages) != SQLITE_OK ||
         !run(opened, "PRAGMA journal_size_limit = 67108864") ||
         (*found == Found::nothing && !run(opened, kCreate))) {
         return tl::unexpected(failure(path, opened));

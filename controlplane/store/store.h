@@ -86,6 +86,9 @@ class Store {
     // 0: changes can be written. Another number for each new failure().
     [[nodiscard]] std::uint32_t trouble() const noexcept { return thread_->trouble(); }
 
+    // See StoreCopy. Null: another copy is still in use.
+    [[nodiscard]] std::shared_ptr<StoreCopy> begin_copy() { return thread_->begin_copy(); }
+
     [[nodiscard]] StoreCounts counts();
 
     [[nodiscard]] std::uint64_t unreadable() const noexcept { return thread_->unreadable; }

@@ -358,6 +358,43 @@ tl::expected<void, std::string> StoreFile::write(std::span<const StoreChange> ch
     return {};
 }
 
+// Through SQLite's own descriptor: closing another one would end this process's locks on the file.
+sqlite3_file* StoreFile::main_file() const {
+    sqlite3_file* file = nullptr;
+    sqlite3_file_control(handles_->database.get(), "main", SQLITE_FCNTL_FILE_POINTER, &file);
+    return file;
+}
+
+// In WAL mode, only a checkpoint writes to the main file (sqlite.org/wal.html).
+tl::expected<std::uint64_t, std::string> StoreFile::freeze() {
+    sqlite3* const database = handles_->database.get();
+    sqlite3_file* const file = main_file();
+    sqlite3_int64 size = 0;
+    if (sqlite3_wal_checkpoint_v2(database, "main", SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr) !=
+            SQLITE_OK ||
+        file->pMethods->xFileSize(file, &size) != SQLITE_OK) {
+        return tl::unexpected(error("cannot prepare a copy"));
+    }
+    sqlite3_wal_autocheckpoint(database, 0);
+    return static_cast<std::uint64_t>(size);
+}
+
+tl::expected<std::string, std::string> StoreFile::read_frozen(std::uint64_t offset,
+                                                              std::size_t bytes) {
+    sqlite3_file* const file = main_file();
+    std::string data(bytes, '\0');
+    const int code = file->pMethods->xRead(
+        file, data.data(), static_cast<int>(bytes), static_cast<sqlite3_int64>(offset));
+    if (code != SQLITE_OK) {
+        return tl::unexpected("store " + path_ + ": cannot read: " + sqlite3_errstr(code));
+    }
+    return data;
+}
+
+void StoreFile::thaw() {
+    sqlite3_wal_autocheckpoint(handles_->database.get(), kCheckpointPages);
+}
+
 std::uint64_t StoreFile::bytes() const {
     std::uint64_t sum = 0;
     for (const char* const suffix : {"", "-wal"}) {

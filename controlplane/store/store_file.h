@@ -21,6 +21,8 @@
 #include "controlplane/store/disk_state.h"
 #include "controlplane/store/stored.h"
 
+struct sqlite3_file;
+
 namespace posthaste::controlplane {
 
 inline constexpr std::uint32_t kStoreApplication = 0x50485354;  // "PHST", SQLite's application_id
@@ -56,6 +58,13 @@ class StoreFile {
     // Writes all changes, or none if there is an error.
     [[nodiscard]] tl::expected<void, std::string> write(std::span<const StoreChange> changes);
 
+    // Brings all changes into the main file, and returns its size. Until thaw(), changes go only to
+    // the WAL, so that the main file is a consistent database.
+    [[nodiscard]] tl::expected<std::uint64_t, std::string> freeze();
+    [[nodiscard]] tl::expected<std::string, std::string> read_frozen(std::uint64_t offset,
+                                                                     std::size_t bytes);
+    void thaw();
+
     // Number of invalid rows since open(). read_agents() skips them and does not delete them.
     [[nodiscard]] std::uint64_t unreadable() const noexcept { return unreadable_; }
 
@@ -71,6 +80,7 @@ class StoreFile {
     [[nodiscard]] tl::expected<void, std::string> prepare_reading();
     [[nodiscard]] tl::expected<void, std::string> prepare_writing();
     [[nodiscard]] std::string error(std::string_view doing) const;
+    [[nodiscard]] sqlite3_file* main_file() const;
     [[nodiscard]] bool apply(const StoreChange& change);
     [[nodiscard]] bool put(const StoredAgent& agent);
     [[nodiscard]] bool remove(const routing::AgentId& agent);

@@ -252,6 +252,20 @@ Reply StoreModule::answer_when_stored(const routing::AgentId& agent, Json answer
                 *saved_, ticket, std::move(answer), [this] { return parts_.clock.now_ms(); })};
 }
 
+tl::expected<std::shared_ptr<StoreCopy>, OperationError> StoreModule::begin_copy() {
+    if (store_ == nullptr) {
+        return nullptr;
+    }
+    if (store_->failing()) {
+        return refuse(code::refused, store_->failure() + "; a backup needs a store that works");
+    }
+    auto copy = store_->begin_copy();
+    if (copy == nullptr) {
+        return refuse(code::refused, "another backup is running");
+    }
+    return copy;
+}
+
 Outcome StoreModule::show_store() {
     if (store_ == nullptr) {
         return refuse(code::refused, "this router has no store ([store] path is not set)");

@@ -107,6 +107,9 @@ class StoreModule final : public Module {
     // Returns the answer after the store has written the agent's current state.
     [[nodiscard]] Reply answer_when_stored(const routing::AgentId& agent, Json answer);
 
+    // Begins a copy of the file. Null: there is no store.
+    [[nodiscard]] tl::expected<std::shared_ptr<StoreCopy>, OperationError> begin_copy();
+
     // {path, generation: of this router's claims, file_bytes, written: changes, commits, errors,
     // queued: changes not yet on disk, commit_us_max: the longest since the last call, loaded:
     // agents at the start, skipped, pending: changes for which the queue has no room, awaited:

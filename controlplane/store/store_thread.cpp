@@ -144,6 +144,21 @@ std::uint64_t StoreThread::put(StoreChange change) {
     return ++last_;
 }
 
+std::shared_ptr<StoreCopy> StoreThread::begin_copy() {
+    const Lock lock(mutex_);
+    if (copy_ != nullptr && !copy_->is_ended()) {
+        return nullptr;
+    }
+    copy_ = std::make_shared<StoreCopy>([thread = weak_from_this()] {
+        if (const auto alive = thread.lock()) {
+            const Lock held(alive->mutex_);
+            alive->wake_.notify_all();
+        }
+    });
+    wake_.notify_all();
+    return copy_;
+}
+
 bool StoreThread::end() {
     Lock lock(mutex_);
     stop_ = true;
@@ -330,10 +345,16 @@ tl::expected<void, std::string> StoreThread::read_agents(Lock& lock) {
 
 void StoreThread::write_changes(Lock& lock) {
     for (;;) {
+        advance_copy(lock);
         if (batch_.empty()) {
             // Wait for further changes, then take all of them. A batch that the disk refused is
             // written again unchanged, before any later change.
-            wake_.wait(lock, [this] { return stop_ || !queue_.empty(); });
+            wake_.wait(lock, [this] {
+                return stop_ || !queue_.empty() || (copy_ != nullptr && copy_->has_work());
+            });
+            if (!stop_ && queue_.empty()) {
+                continue;
+            }
             wake_.wait_for(lock, milliseconds(options_.commit_ms), [this] {
                 return stop_ || queue_.size() >= kHalfFull;
             });
@@ -345,6 +366,19 @@ void StoreThread::write_changes(Lock& lock) {
         if (!write(lock) && wake_.wait_for(lock, kRetry, [this] { return stop_; })) {
             return;
         }
+    }
+}
+
+void StoreThread::advance_copy(Lock& lock) {
+    const std::shared_ptr<StoreCopy> copy = copy_;
+    if (copy == nullptr) {
+        return;
+    }
+    lock.unlock();
+    const bool goes_on = copy->advance(*file_);
+    lock.lock();
+    if (!goes_on && copy_ == copy) {
+        copy_.reset();
     }
 }
 

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "controlplane/files/descriptor.h"
+#include "controlplane/store/store_copy.h"
 #include "controlplane/store/store_file.h"
 
 namespace posthaste::controlplane {
@@ -28,7 +29,7 @@ struct StoreOptions {
     std::string node;
 };
 
-class StoreThread {
+class StoreThread : public std::enable_shared_from_this<StoreThread> {
   public:
     static constexpr std::size_t kQueueMax = 16'384;
     static constexpr std::size_t kLoadBatch = 4'096;  // agents
@@ -54,6 +55,8 @@ class StoreThread {
     [[nodiscard]] bool has_room() const;
     [[nodiscard]] std::uint64_t put(StoreChange change);
     [[nodiscard]] std::string failure() const;
+    // Begins a copy of the file. Null: another one is still in use.
+    [[nodiscard]] std::shared_ptr<StoreCopy> begin_copy();
 
     // 0: the file can be written, and all its agents have been taken. Otherwise the number of the
     // present failure().
@@ -84,6 +87,7 @@ class StoreThread {
     [[nodiscard]] tl::expected<void, std::string> read_agents(Lock& lock);
     void write_changes(Lock& lock);
     [[nodiscard]] bool write(Lock& lock);
+    void advance_copy(Lock& lock);
     [[nodiscard]] bool hangs() const noexcept;
     [[nodiscard]] std::string silence() const;
     // Both need the lock.
@@ -111,6 +115,7 @@ class StoreThread {
     std::vector<StoreChange> queue_;
     std::uint64_t last_ = 0;  // the last number given
     std::deque<std::vector<StoredAgent>> agents_;
+    std::shared_ptr<StoreCopy> copy_;
     std::string failure_;
     std::string refusal_;  // ends the start
     bool opened_ = false;  // it has been tried

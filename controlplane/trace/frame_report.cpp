@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <array>
 
+#include "controlplane/config/endpoint_text.h"
+
 namespace posthaste::controlplane {
 
 namespace {
@@ -20,17 +22,6 @@ constexpr std::array kPuntWords = {"path reply",
                                    "waits for a route or a MAC address",
                                    "capability name to match"};
 static_assert(kPuntWords.size() == dataplane::kPuntClassCount);
-
-std::string hex_of_bytes(std::span<const std::uint8_t> bytes) {
-    constexpr const char* kNibbles = "0123456789abcdef";
-    std::string text(2 * bytes.size(), '0');
-    char* at = text.data();
-    for (const std::uint8_t byte : bytes) {
-        *at++ = kNibbles[byte >> 4];
-        *at++ = kNibbles[byte & 0x0f];
-    }
-    return text;
-}
 
 std::string frame_type_text(std::uint8_t type) {
     constexpr std::array kFromRegister = {"register",
@@ -49,6 +40,39 @@ std::string frame_type_text(std::uint8_t type) {
     }
     const std::size_t at = type - static_cast<std::size_t>(routing::Type::register_agent);
     return at < kFromRegister.size() ? kFromRegister[at] : "type " + std::to_string(type);
+}
+
+// See routing/agent-protocol.md. Routers forward all kinds alike.
+constexpr std::uint8_t kPartTlv = 8;
+
+const char* message_kind(const routing::WireHeader& header) {
+    constexpr std::uint16_t kPacked = 32;
+    constexpr std::uint16_t kReport = 128;
+    constexpr std::uint16_t kExtendedProbe = 256 | 1'024;
+    constexpr std::uint16_t kExtendedPart = 256 | 32'768;
+    constexpr std::uint8_t kFailure = 0x07;
+    constexpr std::uint8_t kInform = 0x08;
+    constexpr std::uint8_t kRequest = 0x13;
+    const auto has = [&header](std::uint16_t flags) { return (header.flags & flags) == flags; };
+    if (has(kReport)) {
+        return "report";
+    }
+    if (has(kExtendedProbe)) {
+        return "probe";
+    }
+    if (has(kPacked)) {
+        return "pack";
+    }
+    switch (header.performative) {
+        case kRequest:
+            return "request";
+        case kInform:
+            return has(kExtendedPart) ? "part" : "answer";
+        case kFailure:
+            return "failure";
+        default:
+            return "message";
+    }
 }
 
 // The text form of TLV 3 (routing/wire-format.md); null: it is not valid.
@@ -75,6 +99,8 @@ void describe_tlvs(std::span<const std::uint8_t> bytes, Json& frame) {
             frame["fragment"] = value[0] << 8 | value[1];
         } else if (type == routing::Tlv::capability_name) {
             frame["capability"] = std::string(value.begin(), value.end());
+        } else if (tlvs.type() == kPartTlv && value.size() >= sizeof(std::uint64_t)) {
+            frame["request"] = hex_of_bytes(value.first(sizeof(std::uint64_t)));
         }
     }
 }
@@ -151,12 +177,14 @@ std::string frame_origin_text(const dataplane::RecordedFrame& frame, const Trace
 
 Json describe_frame(const dataplane::RecordedFrame& frame) {
     Json result = {{"bytes", frame.record->length}, {"type", "other"}, {"flagged", false}};
-    for (const char* key : {"source",
+    for (const char* key : {"kind",
+                            "source",
                             "destination",
                             "addressing",
                             "capability",
                             "conversation",
                             "message",
+                            "request",
                             "fragment",
                             "traceparent"}) {
         result[key] = nullptr;
@@ -167,6 +195,9 @@ Json describe_frame(const dataplane::RecordedFrame& frame) {
     }
     const auto& header = *reinterpret_cast<const routing::WireHeader*>(message.data());
     result["type"] = frame_type_text(header.type);
+    if (header.type == static_cast<std::uint8_t>(routing::Type::message)) {
+        result["kind"] = message_kind(header);
+    }
     result["flagged"] = (header.flags & routing::flag::trace) != 0;
     result["source"] = header.source.to_text();
     result["destination"] = header.destination.to_text();
@@ -175,8 +206,7 @@ Json describe_frame(const dataplane::RecordedFrame& frame) {
     }
     result["conversation"] = hex_of_bytes(header.conversation.bytes);
     result["message"] = hex_of_bytes(header.message.bytes);
-    const std::size_t end = std::clamp(header.header_bytes(), sizeof header, message.size());
-    describe_tlvs(message.first(end).subspan(sizeof header), result);
+    describe_tlvs(dataplane::header_tlvs(message), result);
     return result;
 }
 

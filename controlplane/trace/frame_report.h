@@ -15,8 +15,11 @@ namespace posthaste::controlplane {
 inline constexpr std::uint32_t kTraceFrameBytes = 18 + 60 + 8 + routing::kHeaderBytesMax;
 inline constexpr std::uint32_t kTraceRate = 1'000;  // frames a second, for each worker
 
-// {bytes, type, flagged: it has the trace flag, source, destination, addressing, capability: the
-// name in the frame, conversation, message: both in hexadecimal, fragment: its index, traceparent}
+// {bytes, type, kind: of a message:
+// "request"|"answer"|"failure"|"part"|"report"|"probe"|"pack"|"message", flagged: it has the trace
+// flag, source, destination, addressing, capability: the name in the frame, conversation, message:
+// both in hexadecimal, request: the message id that a part answers, fragment: its index,
+// traceparent}
 // What the frame lacks is null. Without a Posthaste header, the type is "other".
 [[nodiscard]] Json describe_frame(const dataplane::RecordedFrame& frame);
 

@@ -19,7 +19,11 @@ FrameStream::FrameStream(Tracing& tracing,
                          Kind kind,
                          const dataplane::RecordingOptions& options,
                          unsigned seconds)
-    : tracing_(tracing), options_(options), seconds_(seconds), asked_ms_(tracing.host().now_ms()) {
+    : tracing_(tracing),
+      options_(options),
+      seconds_(seconds),
+      asked_ms_(tracing.host().now_ms()),
+      names_(tracing.host(), options_.filter) {
     tracing_.take_place();
     if (kind == Kind::trace) {
         remote_.emplace(tracing, options.filter);
@@ -78,6 +82,7 @@ Json FrameStream::take_traced(std::uint64_t now_ms) {
             break;
         }
         Json frame = describe_frame(*recorded);
+        names_.complete(frame, names_.addressed(*recorded));
         frame["hops"].push_back(describe_hop(*recorded, tracing_.host()));
         recording_->pop(*recorded);
         const bool waits = frame["flagged"].get<bool>() && remote_->has_routers();
@@ -104,6 +109,7 @@ Json FrameStream::take_captured() {
             break;
         }
         frames.push_back(describe_captured(*recorded, tracing_.host()));
+        frames.back()["capability"] = names_.addressed(*recorded);
         recording_->pop(*recorded);
     }
     return frames;

@@ -4,8 +4,9 @@
 // The first answer comes when the workers record: {router, ports: [names], frame_bytes: so much of
 // a frame is kept, silent: [routers of the cluster that take no part]}.
 // All others are {frames: [...], lost: frames that matched and were not recorded, since the start}.
-// They also come without frames, five times a second. A frame of a capture is describe_captured().
-// A frame of a trace is describe_frame() with hops: [describe_hop()].
+// They also come without frames, five times a second. A frame of a capture is describe_captured()
+// with capability: as CapabilityNames::addressed(), or null. A frame of a trace is describe_frame()
+// after CapabilityNames::complete(), with hops: [describe_hop()].
 #pragma once
 
 #include <cstdint>
@@ -14,6 +15,7 @@
 #include <optional>
 
 #include "controlplane/command/streaming_reply.h"
+#include "controlplane/trace/capability_names.h"
 #include "controlplane/trace/remote_hops.h"
 #include "dataplane/trace/recording.h"
 
@@ -51,6 +53,7 @@ class FrameStream final : public StreamingReply {
     const dataplane::RecordingOptions options_;
     const unsigned seconds_;
     const std::uint64_t asked_ms_;
+    CapabilityNames names_;
     std::optional<RemoteHops> remote_;  // only for a trace
     std::shared_ptr<dataplane::Recording> recording_;
     std::deque<Waiting> waiting_;

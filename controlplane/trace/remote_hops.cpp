@@ -28,8 +28,10 @@ bool belongs_to_path(const Json& report, const Json& hops) {
 
 RemoteHops::RemoteHops(Tracing& tracing, const dataplane::FrameFilter& filter)
     : tracing_(tracing),
-      request_{
-          .trace = tracing.listen(*this), .agent = filter.agent, .capability = filter.capability} {}
+      request_{.trace = tracing.listen(*this),
+               .agent = filter.agent,
+               .capability = filter.capability,
+               .capability_name = filter.capability_name.data()} {}
 
 RemoteHops::~RemoteHops() {
     tracing_.forget(request_.trace);

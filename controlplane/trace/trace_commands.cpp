@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "controlplane/command/drop_choice.h"
 #include "controlplane/trace/frame_report.h"
 #include "controlplane/trace/frame_stream.h"
 #include "routing/capability/capability_name.h"
@@ -21,18 +22,16 @@ dataplane::FrameFilter frame_filter_of(const Arguments& arguments, const TraceHo
         filter.agent = arguments.agent("agent");
     }
     if (arguments.has("capability")) {
-        filter.capability = routing::capability_id(arguments.text("capability"));
+        filter.set_capability(arguments.text("capability"));
     }
     if (arguments.has("port")) {
         const std::vector<std::string> ports = host.ports();
         filter.port = static_cast<std::uint16_t>(std::ranges::find(ports, arguments.text("port")) -
                                                  ports.begin());
     }
-    if (arguments.has("drop")) {
-        const auto* const reason = std::ranges::find(
-            routing::kDropReasons, arguments.text("drop"), &routing::DropReason::name);
-        filter.drop =
-            reason == std::end(routing::kDropReasons) ? routing::Drop::none : reason->drop;
+    if (const auto choice = drop_choice_of(arguments.text("drop"))) {
+        filter.drop = choice->reason;
+        filter.error = choice->error;
     }
     return filter;
 }

@@ -21,7 +21,7 @@ constexpr auto frame_options(const Own&... own) {
         Parameter{"drop",
                   ValueKind::reason,
                   Need::optional,
-                  "Only frames dropped for this reason, or for any."},
+                  "Only frames dropped for this reason, with this error, or for any."},
         Parameter{"flagged", ValueKind::flag, Need::optional, "Only frames with the trace flag."},
         Parameter{"seconds", ValueKind::count, Need::optional, "Duration. Default: no limit."},
         Parameter{"write",

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "routing/base/agent_id.h"
+
 namespace posthaste::dataplane {
 struct FrameRecord;
 }
@@ -30,6 +32,8 @@ class TraceHost {
     [[nodiscard]] virtual std::vector<std::string> ports() const = 0;
     // By the number in a Fib entry.
     [[nodiscard]] virtual std::string router_name(std::uint16_t router) const = 0;
+    // Empty: no agent of the cluster offers a capability of this id.
+    [[nodiscard]] virtual std::string capability_name(const routing::AgentId& id) const = 0;
 
     [[nodiscard]] virtual std::uint64_t now_ms() const = 0;
     [[nodiscard]] virtual std::uint64_t nanoseconds(std::uint64_t cycles) const = 0;

@@ -32,6 +32,7 @@ std::string TraceMessage::encode() const {
     if (kind == Kind::watch) {
         object["agent"] = agent ? agent->to_text() : "";
         object["capability"] = capability ? capability->to_text() : "";
+        object["capability_name"] = capability_name;
         object["rate"] = rate;
     } else if (kind == Kind::hop) {
         object["frame"] = frame;
@@ -59,6 +60,7 @@ std::optional<TraceMessage> TraceMessage::decode(std::string_view text) {
                         .trace = number("trace"),
                         .agent = routing::AgentId::from_text(word("agent")),
                         .capability = routing::AgentId::from_text(word("capability")),
+                        .capability_name = word("capability_name"),
                         .rate = number("rate"),
                         .frame = word("frame"),
                         .hop = std::move(object["hop"])};

@@ -39,6 +39,11 @@ class LiveTraceHost final : public TraceHost {
                                                            : "(removed)";
     }
 
+    std::string capability_name(const routing::AgentId& id) const override {
+        const std::uint32_t offer = parts_.offers.find(id);
+        return offer == 0 ? "" : parts_.offers.at(offer).text;
+    }
+
     std::uint64_t now_ms() const override { return parts_.clock.now_ms(); }
 
     std::uint64_t nanoseconds(std::uint64_t cycles) const override {

@@ -23,6 +23,7 @@ class TraceModule final : public Module {
         const ControlClock& clock;
         Publisher& publisher;
         const RouterTable& router_table;
+        const routing::OfferNames& offers;
         Cluster* cluster;  // null: this router is in none
     };
 

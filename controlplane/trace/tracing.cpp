@@ -86,13 +86,17 @@ void Tracing::watch(const std::string& router, const TraceMessage& message) {
         }
         const auto rate =
             static_cast<std::uint32_t>(std::clamp<std::uint64_t>(message.rate, 1, kTraceRate));
-        watchers_[key].recording = start(
-            {.filter = {.agent = message.agent, .capability = message.capability, .flagged = true},
-             .workers = host_->workers(),
-             .frame_bytes = kTraceFrameBytes,
-             .slots = rate,
-             .rate = rate,
-             .through_stages = true});
+        dataplane::FrameFilter filter{
+            .agent = message.agent, .capability = message.capability, .flagged = true};
+        if (routing::is_capability_name(message.capability_name)) {
+            filter.set_capability(message.capability_name);
+        }
+        watchers_[key].recording = start({.filter = filter,
+                                          .workers = host_->workers(),
+                                          .frame_bytes = kTraceFrameBytes,
+                                          .slots = rate,
+                                          .rate = rate,
+                                          .through_stages = true});
     }
     watchers_[key].until_ms = host_->now_ms() + kWatchMs;
     send(router, {.kind = TraceMessage::Kind::watching, .trace = message.trace});

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """posthastectl trace and capture on running routers, and trace context in the clients."""
 import json
+import re
 import signal
 import subprocess
 import sys
@@ -9,7 +10,7 @@ import uuid
 import pytest
 
 from lab.cluster import Cluster, exchange
-from lab.hosts import TwoHosts
+from lab.hosts import CLIENT, TwoHosts
 from lab.laboratory import client, program
 
 TRACE_ID, PARENT_ID = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
@@ -60,9 +61,9 @@ def an_agent_on_each_host(lab, hosts):
     return made
 
 
-def tshark(capture, *fields):
+def tshark(capture, *fields, options=()):
     done = subprocess.run(
-        ["tshark", "-n", "-r", "-", "-T", "fields", *(f"-e{field}" for field in fields)],
+        ["tshark", "-n", "-r", "-", "-T", "fields", *(f"-e{field}" for field in fields), *options],
         input=capture, capture_output=True, check=True, timeout=60)
     return [line.split("\t") for line in done.stdout.decode().splitlines()]
 
@@ -207,3 +208,84 @@ def test_the_clients_send_and_receive_trace_context(hosts, record):
         assert hosts.run("a", *words).split() == expected
         assert [frame["traceparent"] for frame in trace.lines()] == [TRACEPARENT] * 4
     assert hosts.router.drops("too_large") == 0
+
+
+TAX = """
+import posthaste, sys
+def tax(message):
+    assert message.data != b"fail"
+    return (part for part in (b"1", b"2")) if message.data == b"parts" else b"19"
+agent = posthaste.blocking.Agent(sys.argv[1])
+agent.serve("billing/tax", tax)
+agent.run()
+"""
+ASK_TAX = """
+import contextlib, posthaste, sys
+with posthaste.blocking.Agent(sys.argv[1]) as agent:
+    for _ in range(2):  # the second request goes to the provider's id
+        agent.request("billing/tax", b"x", conversation=7)
+    with contextlib.suppress(posthaste.Failed):
+        agent.request("billing/tax", b"fail")
+    list(agent.stream("billing/tax", b"parts"))
+"""
+DISSECTOR = ("-X", f"lua_script:{CLIENT.parent / 'posthaste.lua'}")
+
+
+def test_traces_and_the_dissector_name_capabilities_requests_and_answers(hosts, record):
+    hosts.start("b", sys.executable, "-c", TAX, "ROUTER", stderr=subprocess.DEVNULL)
+    hosts.await_capability("billing/tax")
+    recorders = [record(hosts.router, *words) for words in (
+        ["trace", "--seconds", 60], ["trace", "--capability", "billing/tax", "--seconds", 60],
+        ["capture"])]
+    hosts.run("a", sys.executable, "-c", ASK_TAX, "ROUTER")
+    record(hosts.router, "trace", "--flagged", "--seconds", 1).output()  # the others have caught up
+    for each in recorders:
+        each.process.send_signal(signal.SIGINT)
+    titles = [{re.sub(r"[-0-9a-f]{36}", "ID", line.rpartition(", ")[0])
+               for line in each.output().decode().splitlines() if line.endswith(" bytes")}
+              for each in recorders[:2]]
+    requests = {"request from ID to capability billing/tax",
+                "request from ID to ID, capability billing/tax"}
+    assert titles[0] >= {*requests, "report from ID to ID", "register from ID to ID", *(
+        f"{kind} from ID to ID, capability billing/tax" for kind in ("answer", "failure", "part"))}
+    assert titles[1] >= requests and all("billing/tax" in title for title in titles[1])
+    rows = tshark(recorders[2].output(), "_ws.col.Info", "frame.number", "posthaste.request_in",
+                  options=DISSECTOR)
+    assert {row[0] for row in rows} >= {"request to billing/tax", "report", "register", *(
+        f"{kind} for billing/tax" for kind in ("request", "answer", "failure", "part"))}
+    first = {row[0]: row for row in reversed(rows)}
+    assert first["answer for billing/tax"][2] == first["request to billing/tax"][1]
+
+
+def test_the_dissector_learns_names_from_registers_and_from_its_preference(tmp_path):
+    names = ["a", "b" * 39, "c" * 40, "d" * 48, "e/" + "f" * 96 + ":2"]  # around SHA-1's blocks
+    agent = uuid.uuid4()
+    frames = [client.Message(client.ROUTER_ID, agent, type=client.REGISTER,
+                             payload=client.encode_tlvs([client.encode_offer(name)]))
+              for name in names[1:]]
+    frames += [client.Message(client.capability_id(name), agent, addressing=client.CAPABILITY_ANY)
+               for name in (*names, "other")]
+    frames.append(client.Message(agent, client.ROUTER_ID, type=client.ERROR, performative=1))
+    subprocess.run(["text2pcap", "-q", "-u", "1024,4747", "-", tmp_path / "pcap"], text=True,
+                   input="".join(f"000000 {frame.encode().hex(' ')}\n" for frame in frames),
+                   check=True)
+    rows = tshark((tmp_path / "pcap").read_bytes(), "_ws.col.Info",
+                  options=(*DISSECTOR, "-o", "posthaste.capabilities:x, a"))
+    assert [row[0] for row in rows] == [
+        *(f"register {name}" for name in names[1:]), *(f"message to {name}" for name in names),
+        f"message to capability {client.capability_id('other').hex[:8]}...", "error unknown-agent"]
+
+
+def test_drop_takes_an_error_as_agents_report_it(hosts, agents, record):
+    sender, provider = agents
+    traces = [record(hosts.router, "trace", "--drop", error, "--count", 1, *words)
+              for error, *words in (["unknown-agent"], ["no-available-provider"],
+                                    ["unknown-capability", "--capability", "no/such"])]
+    provider.register(state="stopped")
+    sender.send(uuid.uuid4())
+    sender.send(provider.id)
+    sender.send(client.capability_id("no/such"), addressing=client.CAPABILITY_ANY)
+    texts = [trace.output().decode() for trace in traces]
+    for text, reason in zip(texts, ("unknown_agent", "agent_stopped", "unknown_capability")):
+        assert f"dropped: {reason}" in text
+    assert " to capability no/such, " in texts[2]

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <optional>
 
+#include "tools/ctl/backup.h"
 #include "tools/ctl/check.h"
 #include "tools/ctl/frames.h"
 #include "tools/ctl/payload.h"
@@ -152,6 +153,9 @@ Result run_command(RouterClient& router,
     const std::vector<std::string>& words = *loaded;
     if (!words.empty() && words.front() == "events") {
         return run_events(router, words, settings, print);
+    }
+    if (!words.empty() && words.front() == "backup") {
+        return run_backup(router, words, settings);
     }
     if (!words.empty() && (words.front() == "trace" || words.front() == "capture")) {
         return run_frames(router, words, settings);

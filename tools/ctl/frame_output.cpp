@@ -51,6 +51,10 @@ bool FrameOutput::wants_more() const {
     return output_interrupted == 0 && error_ == 0 && ::poll(&state, 1, 0) == 0;
 }
 
+bool FrameOutput::is_complete() const {
+    return output_interrupted == 0 && error_ == 0;
+}
+
 std::string FrameOutput::error() const {
     if (error_ == 0 || error_ == EPIPE || error_ == EINTR) {
         return "";

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// FrameOutput: the file, pipe or terminal to which `trace` and `capture` write.
+// FrameOutput: the file, pipe or terminal to which `trace`, `capture` and `backup` write.
 //
 // While it exists, SIGINT and SIGTERM end the command instead of the program, so that a file is
 // complete. A second signal ends the program.
@@ -25,6 +25,8 @@ class FrameOutput {
     void write(std::string_view bytes);
     // False after a signal or an error, and when the reader of a pipe has gone.
     [[nodiscard]] bool wants_more() const;
+    // Whether all bytes were written, and no signal has come.
+    [[nodiscard]] bool is_complete() const;
     // One sentence; empty: no error. A closed pipe is none.
     [[nodiscard]] std::string error() const;
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <cstdio>
 #include <cstring>
 #include <memory>
@@ -72,6 +73,16 @@ tl::expected<std::vector<std::string>, std::string> load_payload(std::vector<std
     }
     *payload = std::move(*digits);
     return words;
+}
+
+std::string bytes_of_hex(const std::string& digits) {
+    std::string bytes;
+    for (std::size_t at = 0; at + 1 < digits.size(); at += 2) {
+        std::uint8_t byte = 0;
+        std::from_chars(&digits[at], &digits[at] + 2, byte, 16);
+        bytes.push_back(static_cast<char>(byte));
+    }
+    return bytes;
 }
 
 }  // namespace posthaste::tools

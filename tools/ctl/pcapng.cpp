@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/ctl/pcapng.h"
 
-#include <charconv>
+#include "tools/ctl/payload.h"
 
 namespace posthaste::tools {
 
@@ -49,16 +49,6 @@ std::string pcapng_block(PcapngBlock type, std::string body) {
     return little_endian(static_cast<std::uint32_t>(type), 4) + length + body + length;
 }
 
-std::string bytes_of_hex(const std::string& digits) {
-    std::string bytes;
-    for (std::size_t at = 0; at + 1 < digits.size(); at += 2) {
-        std::uint8_t byte = 0;
-        std::from_chars(&digits[at], &digits[at] + 2, byte, 16);
-        bytes.push_back(static_cast<char>(byte));
-    }
-    return bytes;
-}
-
 }  // namespace
 
 std::string pcapng_header(const Json& start) {
@@ -88,6 +78,10 @@ std::string pcapng_packet(const Json& frame, std::uint64_t lost) {
     body += little_endian(frame.at("bytes").get<std::uint32_t>(), 4);
     body += in_words(data);
     body += pcapng_option(PcapngOption::comment, frame.at("comment").get<std::string>());
+    if (const Json name = frame.value("capability", Json()); name.is_string()) {
+        // The frame has only its id. posthaste.lua reads this comment.
+        body += pcapng_option(PcapngOption::comment, "capability " + name.get<std::string>());
+    }
     body += pcapng_option(PcapngOption::epb_flags, little_endian(direction, 4));
     if (lost != 0) {
         body += pcapng_option(PcapngOption::epb_dropcount, little_endian(lost, 8));

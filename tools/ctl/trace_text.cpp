@@ -21,6 +21,22 @@ std::string labelled(const char* before, const Json& object, const char* key) {
                : before + printable(value.is_string() ? value.get<std::string>() : value.dump());
 }
 
+// "request from ID to capability NAME", "answer from ID to ID, capability NAME"
+std::string frame_title(const Json& frame) {
+    const std::string kind = labelled("", frame, "kind");  // earlier routers do not tell it
+    const std::string capability = labelled("capability ", frame, "capability");
+    const std::string addressing = labelled("", frame, "addressing");
+    std::string to = labelled(" to ", frame, "destination");
+    if (addressing.starts_with("capability")) {
+        to = (addressing == "capability-all" ? " to all providers of " : " to ") +
+             (capability.empty() ? labelled("capability ", frame, "destination") : capability);
+    } else if (!capability.empty()) {
+        to += ", " + capability;
+    }
+    return (kind.empty() ? labelled("", frame, "type") : kind) +
+           labelled(" from ", frame, "source") + to;
+}
+
 void write_hop(std::ostream& out, const Json& hop) {
     out << "  " << utc(hop.at("at_ns").get<std::uint64_t>() / 1'000'000)
         << labelled(" router ", hop, "router") << labelled(", port ", hop, "port")
@@ -49,8 +65,14 @@ void add_attribute(Json& attributes, const std::string& key, const Json& value) 
 // Without ids.
 Json span_of_hop(const Json& frame, const Json& hop) {
     Json attributes;
-    for (const std::string key :
-         {"source", "destination", "capability", "conversation", "message", "fragment", "bytes"}) {
+    for (const std::string key : {"kind",
+                                  "source",
+                                  "destination",
+                                  "capability",
+                                  "conversation",
+                                  "message",
+                                  "fragment",
+                                  "bytes"}) {
         add_attribute(attributes, "posthaste." + key, frame.value(key, Json()));
     }
     for (const std::string key : {"port", "verdict", "reason", "egress", "next_router"}) {
@@ -76,11 +98,10 @@ Json span_of_hop(const Json& frame, const Json& hop) {
 
 std::string trace_text(const Json& frame) {
     std::ostringstream out;
-    out << labelled("", frame, "type") << labelled(" from ", frame, "source")
-        << labelled(" to ", frame, "destination") << labelled(", ", frame, "bytes") << " bytes"
+    out << frame_title(frame) << labelled(", ", frame, "bytes") << " bytes"
         << labelled("\n  conversation ", frame, "conversation")
-        << labelled(", message ", frame, "message") << labelled(", fragment ", frame, "fragment")
-        << labelled(", capability ", frame, "capability")
+        << labelled(", message ", frame, "message") << labelled(", of request ", frame, "request")
+        << labelled(", fragment ", frame, "fragment")
         << labelled("\n  traceparent ", frame, "traceparent") << '\n';
     const Json& hops = frame.at("hops");
     for (const Json& hop : hops) {

@@ -34,6 +34,8 @@ class FakeTraceHost final : public TraceHost {
 
     std::string router_name(std::uint16_t) const override { return peers()[0]; }
 
+    std::string capability_name(const routing::AgentId&) const override { return {}; }
+
     std::uint64_t now_ms() const override { return network_.now_ms; }
 
     std::uint64_t nanoseconds(std::uint64_t cycles) const override { return cycles; }
