@@ -81,7 +81,7 @@ class CAgent:
 
     def __init__(self, routers: str, capabilities: list[str], id: str = "0" * 32,
                  **files: str) -> None:
-        library = self.library = ctypes.CDLL("libposthaste.so", use_errno=True)
+        library = self.library = ctypes.CDLL("libposthaste.so.1", use_errno=True)
         library.ph_open_as.restype = c_void_p
         library.ph_agent_id.restype = Id
         library.ph_to.restype = Address
