@@ -42,6 +42,7 @@ def write_debian_folder(folder: pathlib.Path, build: pathlib.Path, version: str 
     maintainer, = re.findall(r"^Maintainer: (.*)", (folder / "control").read_text(), flags=re.M)
     (folder / "changelog").write_text(
         f"posthaste ({version}) bookworm; urgency=medium\n\n  * Packages of Posthaste {release}."
+        "\n    See /usr/share/doc/posthaste/release-notes.md."
         f"\n\n -- {maintainer}  {email.utils.formatdate(changed)}\n")
 
 
