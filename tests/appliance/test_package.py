@@ -155,10 +155,10 @@ def test_file_and_agents_survive_an_upgrade_and_going_back(
 def test_a_backup_brings_the_agents_back(lab: Laboratory, debian: Container) -> None:
     agent = lab.agent(lab.namespaces["agents"], "192.0.2.2", "192.0.2.1")
     agent.register(lease_ms=600_000)
-    while_stopped = "systemctl stop posthaste; {}; systemctl start posthaste".format
-    debian.shell(while_stopped("tar -C /var/lib -cf /backup.tar posthaste"))
+    debian.shell("posthastectl backup /backup.tar")
     debian.shell(f"posthastectl agent remove {agent.id}")
-    debian.shell(while_stopped("rm /var/lib/posthaste/store.db*; tar -C /var/lib -xf /backup.tar"))
+    debian.shell("systemctl stop posthaste; tar -C /var/lib/posthaste -xf /backup.tar; "
+                 "systemctl start posthaste")
     assert str(agent.id) in debian.output("posthastectl show agents")
 
 

@@ -14,6 +14,7 @@
 #include <string>
 
 #include "controlplane/cluster/cluster_module.h"
+#include "controlplane/identity/identity_module.h"
 #include "controlplane/router_catalog.h"
 #include "controlplane/routes/lookup_module.h"
 #include "tests/support/eal_fixture.h"
@@ -43,6 +44,7 @@ const bool kArguments =
 constexpr const char* kInCluster[] = {
     "help",
     "tree",
+    "backup",
     "capture",
     "trace",
     "lookup " AGENT_1,
@@ -75,6 +77,7 @@ constexpr const char* kInCluster[] = {
     "show policy secrets",
     "show policy copies --limit 1",
     "show ports",
+    "show refusals",
     "show routers",
     "show routes",
     "show routes --limit 1",
@@ -152,7 +155,7 @@ void add_answer(Shapes& shapes, LiveRouter& router, const std::string& line) {
 }
 
 // Damage in the copy of the peer's claims, two claims for an agent, an agent that moved too often,
-// a name that two members have, and bytes that are no message.
+// a name that two members have, bytes that are no message, and a refused agent.
 void make_trouble(LiveRouter& router) {
     controlplane::Cluster& cluster = router.module<ClusterModule>().cluster();
     gossip::claims::RoutePlane& routes = cluster.routes();
@@ -173,6 +176,10 @@ void make_trouble(LiveRouter& router) {
     same_name.member.name = "west-2";
     commands.note(same_name);
     commands.note({.kind = gossip::claims::EventKind::inconsistent, .router = peer, .number = 3});
+    router.module<IdentityModule>().authenticator().refusals().note(
+        {.agent = agent,
+         .from = {.ip = *routing::IpAddress::from_text("10.0.0.7"), .port = 0},
+         .at_ms = router.now_ms()});
 }
 
 // Top talkers are forgotten within seconds, so they get new samples. The worker is idle.

@@ -43,6 +43,12 @@ TEST(keyring_file, keys_stand_one_a_line_and_the_first_is_the_primary) {
     EXPECT_EQ(*keys, (std::vector<std::string>{kTwo, kOne}));
 }
 
+TEST(keyring_file, lines_may_end_with_cr_alone) {
+    std::string text = "# keys\n" + text_of_keys({kTwo, kOne});
+    std::ranges::replace(text, '\n', '\r');
+    EXPECT_EQ(parse_keyring(text, "k"), (std::vector<std::string>{kTwo, kOne}));
+}
+
 TEST(keyring_file, what_is_wrong_is_named_with_its_line_and_what_is_allowed) {
     EXPECT_EQ(parse_keyring(text_of_keys({kOne}) + "AAAA\n", "/k").error(),
               "keyring /k:2: not a key; allowed: 16, 24 or 32 bytes in standard base64.");

@@ -66,6 +66,14 @@ class policy_rules : public ::testing::Test {
 
 }  // namespace
 
+TEST(rules_file, lines_may_end_with_cr_alone) {
+    PolicyErrors errors;
+    const auto rules = rules_of("# all of them\r\rfirst\rsecond\r", errors);
+    ASSERT_EQ(rules.size(), 2U);
+    EXPECT_EQ(rules[1].expression.text, "second");
+    EXPECT_EQ(rules[1].where, "a.rules:4");
+}
+
 TEST(rules_file, has_one_rule_on_each_line) {
     PolicyErrors errors;
     const auto rules =

@@ -7,6 +7,7 @@ test(
       'pending_acks_test.cpp',
       'saved_agents_test.cpp',
       'settled_answer_test.cpp',
+      'store_copy_test.cpp',
       'store_file_test.cpp',
       'store_test.cpp',
       'stored_test.cpp',
