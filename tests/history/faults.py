@@ -87,6 +87,26 @@ def after_move(router: int, inject: Inject, site: Site, agents: Processes) -> Fa
     return inject(site, agents)
 
 
+def die_at_backup(site: Site, agents: Processes) -> Fault:
+    """Agents at the shared address die while router 2 serves it, and start again under router 1.
+
+    An outage first raises their epochs above those of new processes. Router 2 keeps their sessions,
+    because each "port unreachable" goes to the shared address."""
+    names = ("c-shared", "old-py-shared")
+    with site.faults.kill(*ROUTERS):
+        time.sleep(BRIEF_SECONDS)
+    site.await_cluster()
+    time.sleep(GAP_SECONDS)
+    paused = site.faults.pause(1)
+    time.sleep(BRIEF_SECONDS)
+    with site.faults.drop("icmp type destination-unreachable"):  # pings would cause one at once
+        for name in names:
+            agents.kill(name)
+        paused.undo()
+        site.await_cluster()
+    return Fault(*(partial(agents.start, name) for name in names))
+
+
 def process_faults() -> Iterator[Kind]:
     for n in (1, 2):
         kind = partial(Kind, damage=Damage(down=(n,)), needs=(n,))
@@ -144,6 +164,8 @@ def agent_faults() -> Iterator[Kind]:
     yield kind("provider restarts after a move", partial(after_move, 3, in_place), "c-list", 3)
     yield kind("agent rescheduled", elsewhere, "py-moving")
     yield kind("agent rescheduled after a move", partial(after_move, 1, elsewhere), "py-moving", 1)
+    yield Kind("shared agents restart after a move", die_at_backup, Damage(down=ROUTERS), 0.0,
+               pairs=False)
     # Another key is rightly refused while the holder's router cannot be asked.
     yield kind("agent rescheduled with a new key", partial(reschedule, True), "py-moving",
                pairs=False)
