@@ -24,6 +24,7 @@
 #include "controlplane/ports/ports.h"
 #include "controlplane/reload/reload_module.h"
 #include "controlplane/router_catalog.h"
+#include "controlplane/routes/host_mtu_module.h"
 #include "controlplane/routes/lookup_module.h"
 #include "controlplane/routes/paths_module.h"
 #include "controlplane/routes/route_commands.h"
@@ -61,6 +62,7 @@ using AllModules = ModuleKinds<Tables,
                                LookupModule,
                                RoutesModule,
                                PathsModule,
+                               HostMtuModule,
                                SettlingModule,
                                RouteCommands,
                                IdentityModule,
@@ -183,14 +185,15 @@ void Router::add_routes() {
     auto& lookups = add<LookupModule>({config_, clock_, fib, rib, get<Workers>(), io});
     auto& routes = add<RoutesModule>(
         {config_, clock_, fib, rib, events_, neighbours, lookups.fib_maintenance()});
-    const auto& paths = add<PathsModule>({config_,
-                                          clock_,
-                                          *publisher_,
-                                          io,
-                                          events_,
-                                          get<Ports>(),
-                                          neighbours,
-                                          routes.router_table()});
+    auto& paths = add<PathsModule>({config_,
+                                    clock_,
+                                    *publisher_,
+                                    io,
+                                    events_,
+                                    get<Ports>(),
+                                    neighbours,
+                                    routes.router_table()});
+    add<HostMtuModule>({config_, rib, *publisher_, get<NeighboursModule>(), paths});
     add<SettlingModule>({*publisher_, routes.router_table()});
     add<RouteCommands>({config_,
                         clock_,
@@ -200,7 +203,8 @@ void Router::add_routes() {
                         neighbours,
                         routes.router_table(),
                         routes.fib_writer(),
-                        paths.path_tests()});
+                        paths.path_tests(),
+                        paths.mtu_probes()});
 }
 
 Router::Result Router::open_agents() {

@@ -20,6 +20,7 @@ pipeline_lib = static_library(
     'overload/shed.cpp',
     'stages/answer.cpp',
     'stages/capability.cpp',
+    'stages/detours.cpp',
     'stages/error_flags.cpp',
     'stages/error_text.cpp',
     'stages/fan_out.cpp',

@@ -11,6 +11,7 @@
 #include "dataplane/stages/answer.h"
 #include "dataplane/stages/ask_routers.h"
 #include "dataplane/stages/capability.h"
+#include "dataplane/stages/detours.h"
 #include "dataplane/stages/heartbeat.h"
 #include "dataplane/stages/lookup_timing.h"
 #include "dataplane/stages/parse.h"
@@ -318,6 +319,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
 
     parse(burst_, port);
     answer_path_tests(burst_, tx_);
+    pass_detours(burst_, forwarding, fib_.routers(), tx_);
     prefetch_lookups(burst_, port, lookups_, flows_, *resolver_, tables);
     timer.lap(Stage::parse, frames);
     lookup(burst_, lookups_, flows_, *resolver_, tables);

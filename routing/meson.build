@@ -17,6 +17,7 @@ routing_lib = static_library(
     'capability/provider_set_make.cpp',
     'capability/provider_sets.cpp',
     'frame/checksum.cpp',
+    'frame/detour.cpp',
     'frame/header_pattern.cpp',
     'frame/header_template.cpp',
     'frame/message.cpp',

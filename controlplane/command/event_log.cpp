@@ -44,6 +44,9 @@ constexpr std::array<std::pair<std::string_view, EventTopic>, kNotedKinds> kKind
     {"generations spent", EventTopic::routes},
     {"path up", EventTopic::routes},
     {"path down", EventTopic::routes},
+    {"detour begun", EventTopic::routes},
+    {"detour ended", EventTopic::routes},
+    {"path mtu changed", EventTopic::routes},
 }};
 
 }  // namespace

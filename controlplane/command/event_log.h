@@ -65,6 +65,9 @@ enum class NotedKind : std::uint8_t {
     generations_spent,
     path_up,
     path_down,
+    detour_begun,
+    detour_ended,
+    path_mtu_changed,
     count,
 };
 

@@ -146,8 +146,9 @@ Parsed parse_echo(Bytes icmp, NeighbourMessage message) noexcept {
     return message;
 }
 
-// Reads the quoted datagram: its IP header and UDP ports. The rest of the quote is ignored.
-Parsed parse_unreachable(Bytes icmp, NeighbourMessage message) noexcept {
+// Reads the quoted datagram of an error.
+Parsed parse_error(Bytes icmp, NeighbourMessageKind kind, NeighbourMessage message) noexcept {
+    constexpr std::size_t kUdpBytes = 8;
     constexpr std::size_t kPortsBytes = 4;
     const bool four = message.family == Family::ipv4;
     const Bytes quote = icmp.subspan(kIcmpBytesMin);
@@ -161,7 +162,11 @@ Parsed parse_unreachable(Bytes icmp, NeighbourMessage message) noexcept {
     message.refused_source = read_ip(quote, four ? 12 : 8, message.family);
     message.target = read_ip(quote, four ? 16 : 24, message.family);
     message.refused_port = read_u16(quote, header_bytes + 2);
-    message.kind = NeighbourMessageKind::port_unreachable;
+    message.refused_bytes =
+        four ? read_u16(quote, 2) : read_u16(quote, 4) + std::uint32_t{kIpv6Bytes};
+    message.refused_payload = quote.subspan(std::min(quote.size(), header_bytes + kUdpBytes));
+    message.mtu = (four ? 0 : std::uint32_t{read_u16(icmp, 4)} << 16) | read_u16(icmp, 6);
+    message.kind = kind;
     return message;
 }
 
@@ -197,7 +202,10 @@ Parsed parse_ipv4(Bytes packet, NeighbourMessage message) noexcept {
     message.source = read_ip(packet, 12, Family::ipv4);
     message.destination = read_ip(packet, 16, Family::ipv4);
     if (icmp[0] == kUnreachable4 && icmp[1] == kPortUnreachable4) {
-        return parse_unreachable(icmp, message);
+        return parse_error(icmp, NeighbourMessageKind::port_unreachable, message);
+    }
+    if (icmp[0] == kUnreachable4 && icmp[1] == kFragmentationNeeded4) {
+        return parse_error(icmp, NeighbourMessageKind::too_big, message);
     }
     return icmp[0] == kEchoRequest4 ? parse_echo(icmp, message) : Parsed(message);
 }
@@ -234,8 +242,11 @@ Parsed parse_ipv6(Bytes packet, NeighbourMessage message) noexcept {
         case kAdvertisement:
             return parse_discovery(icmp, packet[7], message);
         case kUnreachable6:
-            return icmp[1] == kPortUnreachable6 ? parse_unreachable(icmp, message)
-                                                : Parsed(message);
+            return icmp[1] == kPortUnreachable6
+                       ? parse_error(icmp, NeighbourMessageKind::port_unreachable, message)
+                       : Parsed(message);
+        case kTooBig6:
+            return parse_error(icmp, NeighbourMessageKind::too_big, message);
         default:
             return message;
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reads and writes frames of ARP, IPv6 neighbour discovery, ICMP echo, "port unreachable" and
-// MLD.
+// Reads and writes frames of ARP, IPv6 neighbour discovery, ICMP echo, "port unreachable",
+// "packet too big" and MLD.
 //
 // Pure functions. parse_neighbour_frame() accepts any bytes, reads nothing outside the frame,
 // and returns a message or a drop reason. The functions that write return whole frames: with the
@@ -29,6 +29,7 @@ enum class NeighbourMessageKind : std::uint8_t {
     advertisement,  // NA
     echo_request,
     port_unreachable,
+    too_big,  // IPv4's "fragmentation needed", or IPv6's "packet too big"
     ignored,  // valid, but without effect here: RS, RA, redirect, echo reply, other ICMP
 };
 
@@ -44,10 +45,13 @@ struct NeighbourMessage {
     bool solicited = false;                    // NA only
     bool override_known = false;               // NA only
     std::span<const std::uint8_t> icmp;        // echo only: the ICMP message, into the frame
-    // Port unreachable only: the source address of the rejected datagram. `target` is its
+    // Port unreachable and too big: the source address of the rejected datagram. `target` is its
     // destination.
     routing::IpAddress refused_source;
-    std::uint16_t refused_port = 0;  // its destination port
+    std::uint16_t refused_port = 0;                 // its destination port
+    std::uint32_t refused_bytes = 0;                // its length as an IP packet
+    std::span<const std::uint8_t> refused_payload;  // as much as is quoted, into the frame
+    std::uint32_t mtu = 0;                          // too big only; 0: the sender does not tell it
 };
 
 // `vlan` as in PortRules: 0 accepts untagged frames and tag 0, another value exactly that tag.

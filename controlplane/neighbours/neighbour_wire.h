@@ -37,6 +37,8 @@ inline constexpr std::uint8_t kDiscoveryHopLimit = 255;
 // Types and codes; RFC 792 and RFC 4443.
 inline constexpr std::uint8_t kUnreachable4 = 3;
 inline constexpr std::uint8_t kPortUnreachable4 = 3;
+inline constexpr std::uint8_t kFragmentationNeeded4 = 4;
+inline constexpr std::uint8_t kTooBig6 = 2;
 inline constexpr std::uint8_t kUnreachable6 = 1;
 inline constexpr std::uint8_t kPortUnreachable6 = 4;
 inline constexpr std::uint8_t kEchoRequest4 = 8;

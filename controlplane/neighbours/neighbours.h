@@ -28,6 +28,7 @@
 #include "routing/base/address.h"
 #include "routing/base/token_bucket.h"
 #include "routing/frame/drop.h"
+#include "routing/frame/message.h"
 
 namespace posthaste::controlplane {
 
@@ -88,6 +89,14 @@ struct NeighbourCounters {
     std::uint64_t hold_refused = 0;
 };
 
+// An ICMP report that a datagram from a port of this router was too long for a link on its way.
+struct TooBig {
+    routing::Endpoint to;  // with the MAC address that the report came from
+    std::uint32_t packet_bytes = 0;
+    std::uint32_t mtu = 0;                      // 0: not told
+    std::optional<routing::WireHeader> header;  // if the report quotes so much
+};
+
 struct NeighbourOutput {
     struct Frame {
         std::uint16_t port = 0;
@@ -106,6 +115,7 @@ struct NeighbourOutput {
     std::vector<Conflict> conflicts;
     std::vector<HeldFrame> resubmit;  // reduce their lifetime by now - held_at_ms
     std::vector<DroppedFrame> dropped;
+    std::vector<TooBig> too_big;
     std::vector<routing::Endpoint> unreachable;  // sockets without an agent, as their hosts report
     std::vector<std::pair<std::uint16_t, routing::IpAddress>>
         answered;                      // by ARP or ND, with their port
@@ -250,6 +260,7 @@ class Neighbours {
     void receive_advertisement(std::uint16_t port,
                                const NeighbourMessage& message,
                                std::uint64_t now_ms);
+    void receive_too_big(std::uint16_t port, const NeighbourMessage& message);
     void receive_unreachable(std::uint16_t port, const NeighbourMessage& message);
     void receive_echo(std::uint16_t port, const NeighbourMessage& message, std::uint64_t now_ms);
     [[nodiscard]] bool refuse_conflict(std::uint16_t port,

@@ -173,6 +173,9 @@ void NeighboursModule::serve_neighbour_output(std::uint64_t now_ms) {
     for (const routing::Endpoint& endpoint : output.unreachable) {
         unreachable_(endpoint, now_ms);
     }
+    for (const TooBig& report : output.too_big) {
+        too_big_(report, now_ms);
+    }
     for (const auto& [port, ip] : output.answered) {
         answered_(port, ip);
     }

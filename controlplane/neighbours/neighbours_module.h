@@ -37,6 +37,7 @@ class NeighboursModule final : public Module {
     // A host has reported that no process has the endpoint's UDP port.
     using Unreachable =
         std::function<void(const routing::Endpoint& endpoint, std::uint64_t now_ms)>;
+    using TooBigReported = std::function<void(const TooBig& report, std::uint64_t now_ms)>;
     // A host has answered ARP or ND.
     using Answered = std::function<void(std::uint16_t port, const routing::IpAddress& ip)>;
 
@@ -58,6 +59,8 @@ class NeighboursModule final : public Module {
 
     void on_unreachable(Unreachable observer) { unreachable_ = std::move(observer); }
 
+    void on_too_big(TooBigReported observer) { too_big_ = std::move(observer); }
+
     void on_answer(Answered observer) { answered_ = std::move(observer); }
 
     [[nodiscard]] Neighbours& neighbours() noexcept { return neighbours_; }
@@ -76,6 +79,7 @@ class NeighboursModule final : public Module {
     Parts parts_;
     Neighbours neighbours_;
     Unreachable unreachable_ = [](const routing::Endpoint&, std::uint64_t) {};
+    TooBigReported too_big_ = [](const TooBig&, std::uint64_t) {};
     Answered answered_ = [](std::uint16_t, const routing::IpAddress&) {};
     std::vector<HeldFrame> waiting_frames_;  // wait until the ForwardingState has their next hop
 };

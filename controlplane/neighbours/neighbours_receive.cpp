@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Neighbours: what received frames change.
+#include <cstring>
+
 #include "controlplane/neighbours/neighbours.h"
 
 namespace posthaste::controlplane {
@@ -47,6 +49,9 @@ Drop Neighbours::receive(std::uint16_t port,
             break;
         case NeighbourMessageKind::port_unreachable:
             receive_unreachable(port, *parsed);
+            break;
+        case NeighbourMessageKind::too_big:
+            receive_too_big(port, *parsed);
             break;
         case NeighbourMessageKind::ignored:
             ++counters_.ignored;
@@ -160,6 +165,25 @@ void Neighbours::receive_unreachable(std::uint16_t port, const NeighbourMessage&
                                    .udp_port = message.refused_port,
                                    .mac = message.frame_source,
                                    .port = port});
+}
+
+// Any router on the way may report. The receiver of the output checks the quoted destination.
+void Neighbours::receive_too_big(std::uint16_t port, const NeighbourMessage& message) {
+    if (!is_own(port, message.refused_source) || message.destination != message.refused_source) {
+        ++counters_.ignored;
+        return;
+    }
+    TooBig& report = output_.too_big.emplace_back();
+    report.to = {.ip = message.target,
+                 .udp_port = message.refused_port,
+                 .mac = message.frame_source,
+                 .port = port};
+    report.packet_bytes = message.refused_bytes;
+    report.mtu = message.mtu;
+    if (message.refused_payload.size() >= sizeof(routing::WireHeader)) {
+        report.header = routing::WireHeader{};
+        std::memcpy(&*report.header, message.refused_payload.data(), sizeof(routing::WireHeader));
+    }
 }
 
 // Another host claims `ip`. If it is our address, announce it again, at a limited rate (RFC

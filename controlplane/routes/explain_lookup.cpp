@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/routes/explain_lookup.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -30,8 +31,10 @@ void explain_hop(const LookupBasis& basis, const routing::FibEntry& entry, Expla
     std::uint16_t port = entry.endpoint.port;
     routing::IpAddress ip = entry.endpoint.ip;
     const dataplane::ForwardingState& forwarding = basis.state;
+    std::uint32_t bytes_max = dataplane::Adjacency{}.bytes_max;
     if (entry.endpoint.adjacency != routing::kNoAdjacency) {
         const dataplane::Adjacency& adjacency = forwarding.adjacencies[entry.endpoint.adjacency];
+        bytes_max = adjacency.bytes_max;
         if (!local) {
             port = adjacency.port;
             ip = adjacency.ip;
@@ -57,8 +60,7 @@ void explain_hop(const LookupBasis& basis, const routing::FibEntry& entry, Expla
         found.drop = Drop::port_down;
         return;
     }
-    const std::size_t headers =
-        (ip.family == routing::Family::ipv6 ? 40U : 20U) + 8U + routing::kHeaderBytesMin;
+    bytes_max = std::min(bytes_max, forwarding.bytes_max_to(port, ip));
     const bool has_source = ip.family == routing::Family::ipv6 ? egress.rules.ipv6_count > 0
                                                                : egress.rules.ipv4_count > 0;
     if (!has_source) {
@@ -66,8 +68,9 @@ void explain_hop(const LookupBasis& basis, const routing::FibEntry& entry, Expla
         return;
     }
     found.steps.push_back(step("mtu",
-                               std::to_string(egress.mtu),
-                               "payloads of up to " + std::to_string(egress.mtu - headers) +
+                               std::to_string(bytes_max + routing::ip_udp_bytes(ip.family)),
+                               "payloads of up to " +
+                                   std::to_string(bytes_max - routing::kHeaderBytesMin) +
                                    " bytes fit behind a header without TLVs"));
 }
 
@@ -91,6 +94,12 @@ void explain_route(const LookupBasis& basis, const routing::FibEntry& entry, Exp
     if (entry.router < routers.size()) {
         const RouterConfig& next = routers[entry.router].config;
         found.steps.push_back(step("router", next.name, "listens at " + next.address.to_text()));
+        if (const auto& detour = routers[entry.router].detour) {
+            found.steps.push_back(
+                step("detour",
+                     routers[detour->via].config.name,
+                     "the direct path does not answer; this router passes frames on"));
+        }
     }
     if (!is_good(basis, entry)) {
         found.steps.push_back(basis.fib.routers().out(entry.router)

@@ -45,7 +45,11 @@ void PathTests::set_paths(std::span<const Path> paths, std::uint64_t now_ms) {
         State state;
         // A router that answered tests may have gone back to an earlier release, which does not.
         const bool went_back = known != paths_.end() && known->second.path.answers && !path.answers;
-        if (known != paths_.end() && !went_back) {
+        // The seldom tests of a router that was not known to answer say little about it now.
+        const bool is_judged_now = known != paths_.end() && path.answers &&
+                                   !known->second.path.answers &&
+                                   known->second.state == PathState::untested;
+        if (known != paths_.end() && !went_back && !is_judged_now) {
             state = known->second;
         } else {
             // The tests of many paths are spread over time.
@@ -95,15 +99,14 @@ PathTests::Test PathTests::next_test(State& path, std::uint64_t now_ms) {
     ++path.sent;
     path.sent_ms = now_ms;
     path.due_ms = now_ms + repeat_ms(path.path);  // to see whether it was answered
-    const bool full_size = path.sent % kFullSizeEvery == 0;
-    if (full_size) {
-        judge_full_size(path);
-    }
     const std::uint16_t adjacency = path.path.adjacency;
-    return {adjacency, std::uint64_t{adjacency} << kAdjacencyShift | path.sent, full_size};
+    return {adjacency, std::uint64_t{adjacency} << kAdjacencyShift | path.sent};
 }
 
-void PathTests::take_answer(std::uint64_t session, std::uint64_t number, std::uint64_t now_ms) {
+void PathTests::take_answer(std::uint64_t session,
+                            std::uint64_t number,
+                            std::uint64_t now_ms,
+                            bool knows_detours) {
     const auto found = paths_.find(static_cast<std::uint16_t>(number >> kAdjacencyShift));
     const std::uint64_t answered = number & kNumberMask;
     if (session != session_ || found == paths_.end() || answered <= found->second.answered ||
@@ -113,7 +116,7 @@ void PathTests::take_answer(std::uint64_t session, std::uint64_t number, std::ui
     State& path = found->second;
     path.in_a_row = answered == path.answered + 1 ? path.in_a_row + 1 : 1;
     path.answered = answered;
-    path.full_size_answered |= answered % kFullSizeEvery == 0;
+    path.knows_detours = knows_detours;
     if (path.state == PathState::untested ||
         (path.state == PathState::down && path.in_a_row >= kAnswersToReturn)) {
         set(path, PathState::up, now_ms);
@@ -123,20 +126,6 @@ void PathTests::take_answer(std::uint64_t session, std::uint64_t number, std::ui
         path.due_ms = now_ms;
         next_due_ms_ = now_ms;
     }
-}
-
-// Called before the next test of full size is sent.
-void PathTests::judge_full_size(State& path) {
-    const bool lost = !std::exchange(path.full_size_answered, false);
-    const bool passed = path.full_size_lost < kFullSizeLostMin;
-    path.full_size_lost = lost && path.state == PathState::up ? path.full_size_lost + 1 : 0;
-    if (const bool passes = path.full_size_lost < kFullSizeLostMin; passes != passed) {
-        size_changes_.push_back({path.path.adjacency, passes});
-    }
-}
-
-std::vector<PathTests::SizeChange> PathTests::take_size_changes() {
-    return std::exchange(size_changes_, {});
 }
 
 void PathTests::set(State& path, PathState state, std::uint64_t now_ms) {
@@ -149,6 +138,33 @@ void PathTests::set(State& path, PathState state, std::uint64_t now_ms) {
 
 std::vector<PathTests::Change> PathTests::take_changes() {
     return std::exchange(changes_, {});
+}
+
+Silence PathTests::silence_of(std::uint16_t adjacency, std::uint64_t now_ms) const {
+    const auto found = paths_.find(adjacency);
+    if (found == paths_.end() || found->second.sent == 0) {
+        return Silence::none;
+    }
+    const State& path = found->second;
+    const std::uint64_t repeats = (now_ms - path.heard_ms) / repeat_ms(path.path);
+    const std::uint64_t unanswered = path.sent - path.answered;
+    if (path.state == PathState::down) {
+        return Silence::lasting;
+    }
+    if (!is_judged(path.path, path.state)) {
+        return repeats >= 5 ? Silence::brief : Silence::none;
+    }
+    if (repeats >= 8 && unanswered >= 5) {
+        return Silence::lasting;
+    }
+    return repeats >= 5 && unanswered >= 2 ? Silence::brief : Silence::none;
+}
+
+std::optional<std::uint64_t> PathTests::answer_for_detours(std::uint16_t adjacency) const {
+    const auto found = paths_.find(adjacency);
+    const bool usable = found != paths_.end() && found->second.state == PathState::up &&
+                        found->second.knows_detours;
+    return usable ? std::optional(found->second.answered) : std::nullopt;
 }
 
 PathState PathTests::state_of(std::uint16_t adjacency) const {

@@ -9,15 +9,13 @@
 // row, which takes some milliseconds: a router that was started again must get messages at once.
 //
 // A pause of this thread is no silence of the others: only tests that were sent count.
-//
-// One test in kFullSizeEvery is as long as the port allows. If these are lost and the others are
-// not, the network between takes only shorter frames.
 #pragma once
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -31,6 +29,13 @@ enum class PathState : std::uint8_t {
 };
 
 inline constexpr std::array<std::string_view, 3> kPathStateNames = {"untested", "up", "down"};
+
+// For how long a path has not answered, in steps that lie before `down`.
+enum class Silence : std::uint8_t {
+    none,
+    brief,    // 250 ms with the default timeout: time to look for a detour
+    lasting,  // 400 ms: time to take one
+};
 
 // One way to another router. It is named by its next hop.
 struct Path {
@@ -48,8 +53,6 @@ class PathTests {
     // Silence must last for at least so many tests.
     static constexpr std::uint32_t kUnansweredMin = 8;
     static constexpr std::uint32_t kAnswersToReturn = 3;
-    static constexpr std::uint64_t kFullSizeEvery = 16;
-    static constexpr std::uint32_t kFullSizeLostMin = 3;
     // From a path of which it is not known whether the other router answers tests.
     static constexpr std::uint32_t kSeldomMs = 1'000;
 
@@ -59,7 +62,6 @@ class PathTests {
     struct Test {
         std::uint16_t adjacency = 0;
         std::uint64_t number = 0;
-        bool full_size = false;
     };
 
     struct Change {
@@ -69,20 +71,22 @@ class PathTests {
         std::uint64_t silent_ms = 0;  // since the last answer, or since the first test
     };
 
-    struct SizeChange {
-        std::uint16_t adjacency = 0;
-        bool full_size_passes = true;
-    };
-
     // Replaces the list of paths. What is known of the remaining ones is kept.
     void set_paths(std::span<const Path> paths, std::uint64_t now_ms);
     // The tests to send now. Take all answers that have arrived before this call.
     [[nodiscard]] std::vector<Test> take_due(std::uint64_t now_ms);
-    void take_answer(std::uint64_t session, std::uint64_t number, std::uint64_t now_ms);
+    void take_answer(std::uint64_t session,
+                     std::uint64_t number,
+                     std::uint64_t now_ms,
+                     bool knows_detours = false);
     [[nodiscard]] std::vector<Change> take_changes();
-    [[nodiscard]] std::vector<SizeChange> take_size_changes();
 
     [[nodiscard]] PathState state_of(std::uint16_t adjacency) const;
+
+    // A path that is not tested has none. That of a router which may not answer tests stays brief.
+    [[nodiscard]] Silence silence_of(std::uint16_t adjacency, std::uint64_t now_ms) const;
+    // Of a path that is up and whose router knows detours: the number of its last answer.
+    [[nodiscard]] std::optional<std::uint64_t> answer_for_detours(std::uint16_t adjacency) const;
 
     [[nodiscard]] bool is_up(std::uint16_t adjacency) const {
         return state_of(adjacency) == PathState::up;
@@ -96,25 +100,22 @@ class PathTests {
         PathState state = PathState::untested;
         std::uint64_t heard_ms = 0;  // last answer; before the first one, the first test
         std::uint64_t sent_ms = 0;
-        std::uint64_t due_ms = 0;          // look at it again
-        std::uint64_t sent = 0;            // number of the last test
-        std::uint64_t answered = 0;        // highest number answered
-        std::uint32_t in_a_row = 0;        // answers without a loss between them
-        bool full_size_answered = true;    // the last test of full size
-        std::uint32_t full_size_lost = 0;  // in a row, while the path was up
+        std::uint64_t due_ms = 0;    // look at it again
+        std::uint64_t sent = 0;      // number of the last test
+        std::uint64_t answered = 0;  // highest number answered
+        std::uint32_t in_a_row = 0;  // answers without a loss between them
+        bool knows_detours = false;  // as its last answer says
     };
 
     // Declares a path dead that has been silent for too long.
     void judge(State& path, std::uint64_t now_ms);
     [[nodiscard]] Test next_test(State& path, std::uint64_t now_ms);
     void set(State& path, PathState state, std::uint64_t now_ms);
-    void judge_full_size(State& path);
 
     std::uint64_t session_;
     std::uint64_t next_due_ms_ = 0;
     std::map<std::uint16_t, State> paths_;  // by adjacency
     std::vector<Change> changes_;
-    std::vector<SizeChange> size_changes_;
 };
 
 }  // namespace posthaste::controlplane

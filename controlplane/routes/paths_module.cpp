@@ -6,29 +6,55 @@
 #include <vector>
 
 #include "controlplane/core/punted_frame.h"
-#include "controlplane/process/log.h"
 #include "routing/frame/path_test.h"
 
 namespace posthaste::controlplane {
 
 namespace {
 
-const RouterSlot* router_at(const std::vector<RouterSlot>& routers, std::uint16_t adjacency) {
-    const auto slot = std::ranges::find_if(routers, [adjacency](const RouterSlot& router) {
-        return router.used &&
-               (router.adjacency == adjacency || router.second_adjacency == adjacency);
-    });
-    return slot == routers.end() ? nullptr : &*slot;
+constexpr std::uint32_t kChooseMs = Detours::kAskMs / 2;
+
+// The number of a test that is a probe or a question has one of these bits, and three values of 16
+// bits in the others. PathTests never counts so far.
+constexpr std::uint64_t kProbeBit = std::uint64_t{1} << 47;
+constexpr std::uint64_t kQuestionBit = std::uint64_t{1} << 46;
+
+std::uint64_t number_of(std::uint64_t bit,
+                        std::uint16_t high,
+                        std::uint16_t middle,
+                        std::uint16_t low) {
+    return std::uint64_t{high} << 48 | bit | std::uint64_t{middle} << 16 | low;
+}
+
+bool has_address(const RouterSlot& slot, const routing::IpAddress& ip) {
+    return slot.used && (slot.config.address == ip || slot.config.second_address == ip);
+}
+
+// Two routers may know a third one by different addresses, or by different names.
+std::optional<std::uint16_t> router_in(const routing::DetourQuestion& question,
+                                       const RouterTable& table) {
+    const std::vector<RouterSlot>& routers = table.routers();
+    for (const routing::IpAddress& ip : question.addresses) {
+        const auto slot = std::ranges::find_if(
+            routers, [&ip](const RouterSlot& router) { return has_address(router, ip); });
+        if (slot != routers.end()) {
+            return static_cast<std::uint16_t>(slot - routers.begin());
+        }
+    }
+    return table.find_router(question.name);
 }
 
 }  // namespace
 
-PathsModule::PathsModule(const Parts& parts) : parts_(parts) {
-    parts.io.receive(dataplane::PuntClass::path_reply,
-                     [this](unsigned, const dataplane::Punted& punted, std::uint64_t now_ms) {
-                         serve_path_reply(punted, now_ms);
-                         return true;
-                     });
+PathsModule::PathsModule(const Parts& parts)
+    : parts_(parts),
+      notes_({parts.config, parts.clock, parts.events, parts.neighbours, parts.router_table}) {
+    parts.io.receive(
+        dataplane::PuntClass::path_reply,
+        [this](unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms) {
+            serve(worker, punted, now_ms);
+            return true;
+        });
 }
 
 tl::expected<void, std::string> PathsModule::configure(const Config& /*config*/,
@@ -40,11 +66,45 @@ tl::expected<void, std::string> PathsModule::configure(const Config& /*config*/,
 bool PathsModule::poll(Phase phase, std::uint64_t now_ms) {
     if (phase == Phase::timers) {
         test_paths(now_ms);
+        probe_mtus(now_ms);
+    } else if (phase == Phase::every_second) {
+        list_probed_paths(now_ms);  // the MTU of a port may have changed
     }
     return false;
 }
 
-void PathsModule::serve_path_reply(const dataplane::Punted& punted, std::uint64_t now_ms) {
+std::uint16_t PathsModule::bytes_max_of(std::uint16_t adjacency) const {
+    const auto mtu = mtu_probes_.mtu_of(adjacency);
+    const routing::Family family = parts_.neighbours.adjacencies()[adjacency].ip.family;
+    return mtu ? static_cast<std::uint16_t>(*mtu - routing::ip_udp_bytes(family))
+               : dataplane::Adjacency{}.bytes_max;
+}
+
+// Routes name the first adjacency of their router. It gets the data of the way that is in use.
+void PathsModule::contribute(dataplane::ForwardingState& state) const {
+    const std::vector<RouterSlot>& routers = parts_.router_table.routers();
+    state.detour_labels.assign(routers.size(), routing::kNoDetour);
+    for (std::size_t i = 0; i < routers.size(); ++i) {
+        const RouterSlot& slot = routers[i];
+        if (!slot.used) {
+            continue;
+        }
+        state.detour_labels[i] =
+            routing::detour_label(static_cast<std::uint16_t>(i), slot.config.name);
+        const bool by_detour = slot.detour && routers[slot.detour->via].used;
+        const std::uint16_t next =
+            (by_detour ? routers[slot.detour->via] : slot).direct_adjacency();
+        dataplane::Adjacency& way = state.adjacencies[slot.adjacency];
+        way = parts_.neighbours.adjacencies()[next];
+        way.bytes_max = bytes_max_of(next);
+        if (by_detour) {
+            way.bytes_max = std::min(way.bytes_max, slot.detour->bytes_max);
+            way.detour = slot.detour->label;
+        }
+    }
+}
+
+void PathsModule::serve(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms) {
     const dataplane::PortView& port = parts_.publisher.state().ports[punted.ingress];
     routing::FrameView view;
     const routing::WireHeader* const header = header_of(punted.frame, port.rules, view);
@@ -52,8 +112,59 @@ void PathsModule::serve_path_reply(const dataplane::Punted& punted, std::uint64_
         parts_.io.drop(punted.frame, punted.ingress, routing::Drop::bad_length);
         return;
     }
-    path_tests_.take_answer(header->conversation, header->message, now_ms);
-    parts_.io.finish(punted, routing::Drop::none);
+    const std::span frame = first_segment(punted.frame);
+    const std::span payload = frame.subspan(view.message + view.header_bytes, view.payload_bytes);
+    if (header->type == static_cast<std::uint8_t>(routing::Type::path_reply)) {
+        take_reply(*header, payload, now_ms);
+        parts_.io.finish(punted, routing::Drop::none);
+        return;
+    }
+    const auto offer = offer_for(routing::read_detour_question(payload),
+                                 routing::outer_source(frame.data(), view).ip);
+    const std::size_t bytes = routing::answer_in_place(
+        frame,
+        view,
+        routing::Type::path_reply,
+        routing::ErrorCode::none,
+        offer ? routing::write_detour_offer(*offer) : std::vector<std::uint8_t>());
+    parts_.io.note_consumed(punted.ingress);
+    parts_.io.send_answer(worker, punted.frame, punted.ingress, bytes);
+}
+
+void PathsModule::take_reply(const routing::WireHeader& header,
+                             std::span<const std::uint8_t> payload,
+                             std::uint64_t now_ms) {
+    if (header.conversation != path_tests_.session()) {
+        return;
+    }
+    const std::uint64_t number = header.message;
+    const auto part = [number](unsigned shift) {
+        return static_cast<std::uint16_t>(number >> shift);
+    };
+    if ((number & kProbeBit) != 0) {
+        mtu_probes_.take_answer({part(48), part(16), part(0)}, now_ms);
+    } else if ((number & kQuestionBit) != 0) {
+        detours_.take_answer({part(16), part(0)}, routing::read_detour_offer(payload), now_ms);
+    } else {
+        path_tests_.take_answer(header.conversation, number, now_ms, header.performative != 0);
+    }
+}
+
+// The far router must know detours too, or its answers would not come back.
+std::optional<routing::DetourOffer> PathsModule::offer_for(const routing::DetourQuestion& question,
+                                                           const routing::IpAddress& asker) const {
+    const auto router = router_in(question, parts_.router_table);
+    if (!router) {
+        return std::nullopt;
+    }
+    const RouterSlot& slot = parts_.router_table.routers()[*router];
+    const auto heard = path_tests_.answer_for_detours(slot.direct_adjacency());
+    if (!heard || !slot.in_use() || slot.detour || has_address(slot, asker)) {
+        return std::nullopt;
+    }
+    return routing::DetourOffer{routing::detour_label(*router, slot.config.name),
+                                bytes_max_of(slot.direct_adjacency()),
+                                static_cast<std::uint32_t>(*heard)};
 }
 
 void PathsModule::test_paths(std::uint64_t now_ms) {
@@ -65,30 +176,94 @@ void PathsModule::test_paths(std::uint64_t now_ms) {
         path_tests_.set_paths(table.paths(parts_.config, ports_up), now_ms);
     }
     for (const PathTests::Test& test : path_tests_.take_due(now_ms)) {
-        send_path_test(test);
-    }
-    for (const PathTests::SizeChange& change : path_tests_.take_size_changes()) {
-        note_path(change);
+        send_test(test.adjacency, {.number = test.number});
     }
     const auto changes = path_tests_.take_changes();
     for (const PathTests::Change& change : changes) {
-        note_path(change);
+        notes_.note(change);
     }
-    if (!other_paths && changes.empty()) {
+    const bool has_changed = other_paths || !changes.empty();
+    if (!has_changed && now_ms < choose_at_ms_) {
         return;
     }
-    parts_.publisher.invalidate_if(table.choose_paths(path_tests_, ports_up));
+    if (!choose_paths(ports_up, now_ms) && !has_changed) {
+        return;
+    }
+    list_probed_paths(now_ms);
     for (std::size_t i = 0; i < table.routers().size(); ++i) {
         const RouterSlot& slot = table.routers()[i];
         reached_(static_cast<std::uint16_t>(i),
-                 path_tests_.is_up(slot.adjacency) || path_tests_.is_up(slot.second_adjacency),
+                 path_tests_.is_up(slot.adjacency) || path_tests_.is_up(slot.second_adjacency) ||
+                     slot.detour,
                  now_ms);
     }
 }
 
+bool PathsModule::choose_paths(std::uint32_t ports_up, std::uint64_t now_ms) {
+    RouterTable& table = parts_.router_table;
+    choose_at_ms_ = now_ms + kChooseMs;
+    for (const Detours::Question& question :
+         detours_.advance(table.router_paths(path_tests_, ports_up, now_ms), now_ms)) {
+        ask(question);
+    }
+    if (!table.choose_paths(path_tests_, detours_, ports_up)) {
+        return false;
+    }
+    parts_.publisher.invalidate();
+    notes_.note_detours();
+    return true;
+}
+
+void PathsModule::list_probed_paths(std::uint64_t now_ms) {
+    std::vector<MtuProbes::Path> paths;
+    for (const RouterSlot& slot : parts_.router_table.routers()) {
+        for (const std::uint16_t adjacency : {slot.adjacency, slot.second_adjacency}) {
+            if (path_tests_.is_up(adjacency)) {
+                const std::uint16_t port = parts_.neighbours.adjacencies()[adjacency].port;
+                paths.push_back({adjacency, parts_.publisher.state().ports[port].mtu});
+            }
+        }
+    }
+    parts_.publisher.invalidate_if(mtu_probes_.set_paths(paths, now_ms));
+}
+
+void PathsModule::probe_mtus(std::uint64_t now_ms) {
+    for (const MtuProbes::Probe& probe : mtu_probes_.take_due(now_ms)) {
+        send_test(probe.adjacency,
+                  {.number = number_of(kProbeBit, probe.adjacency, probe.round, probe.bytes),
+                   .ip_bytes = std::min(probe.bytes, parts_.io.longest_packet())});
+    }
+    for (const MtuProbes::Change& change : mtu_probes_.take_changes()) {
+        parts_.publisher.invalidate();
+        notes_.note(change);
+    }
+}
+
+void PathsModule::check_mtu(std::uint16_t port, const routing::IpAddress& ip) {
+    for (const RouterSlot& slot : parts_.router_table.routers()) {
+        if (has_address(slot, ip)) {
+            mtu_probes_.check_soon(slot.port == port ? slot.adjacency : slot.second_adjacency);
+        }
+    }
+}
+
+void PathsModule::ask(const Detours::Question& question) {
+    const std::vector<RouterSlot>& routers = parts_.router_table.routers();
+    const RouterConfig& far = routers[question.far].config;
+    routing::DetourQuestion about{far.name, {far.address}};
+    if (far.second_address) {
+        about.addresses.push_back(*far.second_address);
+    }
+    send_test(routers[question.via].direct_adjacency(),
+              {.number = number_of(kQuestionBit, 0, question.via, question.far)},
+              &about);
+}
+
 // A test that cannot be sent counts as unanswered: a message could not be sent either.
-void PathsModule::send_path_test(const PathTests::Test& test) {
-    const dataplane::Adjacency& to = parts_.neighbours.adjacencies()[test.adjacency];
+void PathsModule::send_test(std::uint16_t adjacency,
+                            routing::PathTest test,
+                            const routing::DetourQuestion* question) {
+    const dataplane::Adjacency& to = parts_.neighbours.adjacencies()[adjacency];
     const dataplane::PortView& port = parts_.publisher.state().ports[to.port];
     const bool ipv6 = to.ip.family == routing::Family::ipv6;
     if (!to.resolved || (ipv6 ? port.rules.ipv6_count : port.rules.ipv4_count) == 0) {
@@ -102,57 +277,10 @@ void PathsModule::send_path_test(const PathTests::Test& test) {
     hop.destination_ip = to.ip;
     hop.udp_port = to.udp_port;
     hop.udp_source = port.rules.udp_port;
-    const std::uint64_t session = path_tests_.session();
-    const std::uint16_t full_bytes = std::min(port.mtu, parts_.io.longest_packet());
-    parts_.io.originate(
-        to.port,
-        routing::write_path_test(hop,
-                                 {.session = session,
-                                  .number = test.number,
-                                  .ip_bytes = test.full_size ? full_bytes : std::uint16_t{0}}));
-}
-
-void PathsModule::note_path(const PathTests::Change& change) {
-    const bool up = change.now == PathState::up;
-    const RouterSlot* const slot = router_at(parts_.router_table.routers(), change.adjacency);
-    if (slot == nullptr || (change.before == PathState::untested && up)) {
-        return;  // a new router's path works, as expected
-    }
-    const dataplane::Adjacency& to = parts_.neighbours.adjacencies()[change.adjacency];
-    const std::string path = to.ip.to_text() + " on port " + parts_.config.ports[to.port].name;
-    parts_.events.note({.kind = up ? NotedKind::path_up : NotedKind::path_down,
-                        .at_ms = parts_.clock.wall_ms(),
-                        .name = slot->config.name,
-                        .detail = path});
-    if (up) {
-        log_notice("router " + slot->config.name + " answers at " + path);
-    } else {
-        log_warning("router " + slot->config.name + " has not answered at " + path + " for " +
-                    std::to_string(change.silent_ms) +
-                    " ms: it gets no messages there; check the network between the fabric ports, "
-                    "and whether UDP port " +
-                    std::to_string(to.udp_port) + " is open");
-    }
-}
-
-void PathsModule::note_path(const PathTests::SizeChange& change) {
-    const RouterSlot* const slot = router_at(parts_.router_table.routers(), change.adjacency);
-    if (slot == nullptr) {
-        return;
-    }
-    const dataplane::Adjacency& to = parts_.neighbours.adjacencies()[change.adjacency];
-    const PortConfig& port = parts_.config.ports[to.port];
-    const std::string where =
-        "router " + slot->config.name + " at " + to.ip.to_text() + " on port " + port.name;
-    const std::string bytes = std::to_string(std::min(port.mtu, parts_.io.longest_packet()));
-    if (change.full_size_passes) {
-        log_notice("packets of " + bytes + " bytes arrive at " + where + " again");
-    } else {
-        log_warning(
-            "packets of " + bytes + " bytes are lost on the way to " + where +
-            ", shorter ones arrive: the MTU is smaller there or between; set the same mtu on "
-            "both ports, and at least that on the network between");
-    }
+    test.session = path_tests_.session();
+    parts_.io.originate(to.port,
+                        question == nullptr ? routing::write_path_test(hop, test)
+                                            : routing::write_detour_question(hop, test, *question));
 }
 
 }  // namespace posthaste::controlplane

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// PathsModule: tests the paths to other routers, and uses those that work. Control thread only.
+// PathsModule: tests the paths to other routers and their MTUs, and uses those that work, or else a
+// detour. Control thread only.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +17,9 @@
 #include "controlplane/core/publisher.h"
 #include "controlplane/neighbours/neighbours.h"
 #include "controlplane/ports/ports.h"
+#include "controlplane/routes/detours.h"
+#include "controlplane/routes/mtu_probes.h"
+#include "controlplane/routes/path_notes.h"
 #include "controlplane/routes/path_tests.h"
 #include "controlplane/routes/router_table.h"
 
@@ -34,7 +38,8 @@ class PathsModule final : public Module {
         RouterTable& router_table;
     };
 
-    // Whether the router in that slot of the RouterTable answers on one of its paths.
+    // Whether the router in that slot of the RouterTable answers on one of its paths, or is reached
+    // by a detour.
     using Reached = std::function<void(std::uint16_t router, bool reached, std::uint64_t now_ms)>;
 
     explicit PathsModule(const Parts& parts);
@@ -42,11 +47,17 @@ class PathsModule final : public Module {
     [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
                                                             std::uint64_t now_ms) override;
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+    void contribute(dataplane::ForwardingState& state) const override;
 
     // The observer is called for all routers after any path has changed.
     void on_change(Reached observer) { reached_ = std::move(observer); }
 
+    // ICMP has reported a smaller MTU towards this address. Probes decide whether that is true.
+    void check_mtu(std::uint16_t port, const routing::IpAddress& ip);
+
     [[nodiscard]] const PathTests& path_tests() const noexcept { return path_tests_; }
+
+    [[nodiscard]] const MtuProbes& mtu_probes() const noexcept { return mtu_probes_; }
 
   private:
     // What the list of paths to test depends on.
@@ -56,15 +67,31 @@ class PathsModule final : public Module {
         friend bool operator==(const PathBasis&, const PathBasis&) = default;
     };
 
-    void serve_path_reply(const dataplane::Punted& punted, std::uint64_t now_ms);
+    void serve(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms);
+    void take_reply(const routing::WireHeader& header,
+                    std::span<const std::uint8_t> payload,
+                    std::uint64_t now_ms);
+    [[nodiscard]] std::optional<routing::DetourOffer> offer_for(
+        const routing::DetourQuestion& question, const routing::IpAddress& asker) const;
     void test_paths(std::uint64_t now_ms);
-    void send_path_test(const PathTests::Test& test);
-    void note_path(const PathTests::Change& change);
-    void note_path(const PathTests::SizeChange& change);
+    // True: a next hop has changed.
+    bool choose_paths(std::uint32_t ports_up, std::uint64_t now_ms);
+    void list_probed_paths(std::uint64_t now_ms);
+    void probe_mtus(std::uint64_t now_ms);
+    void ask(const Detours::Question& question);
+    // With a question, the test asks for a detour.
+    void send_test(std::uint16_t adjacency,
+                   routing::PathTest test,
+                   const routing::DetourQuestion* question = nullptr);
+    [[nodiscard]] std::uint16_t bytes_max_of(std::uint16_t adjacency) const;
 
     Parts parts_;
+    PathNotes notes_;
     PathTests path_tests_{routing::KeyHash::random_key().words[0]};
+    Detours detours_{path_tests_.session()};
+    MtuProbes mtu_probes_;
     std::optional<PathBasis> path_basis_;  // nullopt: the list must be made anew
+    std::uint64_t choose_at_ms_ = 0;
     Reached reached_ = [](std::uint16_t, bool, std::uint64_t) {};
 };
 

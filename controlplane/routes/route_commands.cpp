@@ -215,6 +215,10 @@ constexpr MetricSource kByPeer{"/routers", "peer", "router"};
 constexpr Metric kPeerMetrics[] = {
     {"peer_path_down", kGauge, kByPeer, "path_down",
      "1 if another router does not answer on one of its fabric paths."},
+    {"peer_detour", kGauge, kByPeer, "by_detour",
+     "1 if messages to another router go through a third one."},
+    {"peer_path_mtu_bytes", kGauge, kByPeer, "path_mtu_bytes",
+     "MTU of the direct fabric path to another router; 0 while it is not up."},
 };
 // clang-format on
 
@@ -233,6 +237,7 @@ void RouteCommands::report(Json& snapshot) {
         router["path_down"] =
             router["out"] == false && (router["path"] == "down" || router["second_path"] == "down");
         router["by_detour"] = !router["detour"].is_null();
+        router["path_mtu_bytes"] = router["path_mtu"].is_null() ? Json(0) : router["path_mtu"];
     }
 }
 
@@ -282,6 +287,7 @@ Outcome RouteCommands::show_routers() {
         const PortConfig& port = parts_.config.ports[slot.port];
         const bool on_link = is_on_link(port, slot.config.address);
         const auto& gateway = gateway_of(port, slot.config.address.family);
+        const auto mtu = parts_.mtu_probes.mtu_of(slot.direct_adjacency());
         rows.push_back(
             {{"router", slot.config.name},
              {"address", slot.config.address.to_text()},
@@ -306,6 +312,7 @@ Outcome RouteCommands::show_routers() {
              {"detour",
               slot.detour ? Json(parts_.router_table.routers()[slot.detour->via].config.name)
                           : Json(nullptr)},
+             {"path_mtu", mtu ? Json(*mtu) : Json(nullptr)},
              {"member", slot.member.has_value()},
              {"routes",
               parts_.rib.routes_to(static_cast<std::uint16_t>(i)) +

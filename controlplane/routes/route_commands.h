@@ -9,6 +9,7 @@
 #include "controlplane/core/module.h"
 #include "controlplane/core/publisher.h"
 #include "controlplane/neighbours/neighbours.h"
+#include "controlplane/routes/mtu_probes.h"
 #include "controlplane/routes/path_tests.h"
 #include "controlplane/routes/router_table.h"
 #include "routing/rib/fib_writer.h"
@@ -27,6 +28,7 @@ class RouteCommands final : public Module {
         RouterTable& router_table;
         const routing::FibWriter& fib_writer;
         const PathTests& path_tests;
+        const MtuProbes& mtu_probes;
     };
 
     static const ModuleInterface kInterface;
@@ -46,8 +48,9 @@ class RouteCommands final : public Module {
     // [{router, address, port, udp_port, next_hop: the router or a gateway, mac: string|null,
     // resolved, withdrawn: by the operator, out: failed or left, as the cluster reports, path:
     // "up"|"down"|"untested", whether it answers at `address`, second_address: string|null,
-    // second_path: as path, or null, on_second_path: messages go to second_address, member: of the
-    // cluster, routes: count}]
+    // second_path: as path, or null, on_second_path: messages go to second_address, reached:
+    // directly or by a detour, detour: the router in between|null, path_mtu: bytes, of the direct
+    // path in use|null if that is not up, member: of the cluster, routes: count}]
     [[nodiscard]] Outcome show_routers();
 
     // {router, outcome: "withdrawn"|"restored"|"unchanged"}
@@ -67,8 +70,9 @@ class RouteCommands final : public Module {
     // Tells how the router would handle a frame from an edge port to this agent now. The steps
     // are in the order of the decisions and end with the answer: "fib" (local, remote, unknown),
     // "state" (running, draining, stopped), "endpoint" (port, address, udp port) or "router"
-    // (name, address), "route" (withdrawn, stale; the answer is then unknown), "adjacency"
-    // (resolved, unresolved, none), "egress" (up, down), "mtu" (largest payload).
+    // (name, address), "detour" (the router in between), "route" (withdrawn, stale; the answer is
+    // then unknown), "adjacency" (resolved, unresolved, none), "egress" (up, down), "mtu" (largest
+    // payload).
     //
     // forwarded is also true for a frame that would first wait for a MAC address.
     [[nodiscard]] Outcome lookup(const routing::AgentId& agent);

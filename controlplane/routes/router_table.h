@@ -20,21 +20,13 @@
 
 #include "controlplane/config/config.h"
 #include "controlplane/neighbours/neighbours.h"
+#include "controlplane/routes/detours.h"
 #include "controlplane/routes/path_tests.h"
 #include "routing/lookup/router_mask.h"
 #include "routing/rib/fib_writer.h"
 #include "routing/rib/rib.h"
 
 namespace posthaste::controlplane {
-
-// The way to a router through another one.
-struct Detour {
-    std::uint16_t via = 0;    // slot of the router in between
-    std::uint16_t label = 0;  // that router's label for the far one
-    std::uint16_t mtu = 0;    // from there on
-
-    friend bool operator==(const Detour&, const Detour&) = default;
-};
 
 struct RouterSlot {
     RouterConfig config;     // from its section, or else from the cluster
@@ -120,10 +112,14 @@ class RouterTable {
     // `ports_up` has a bit for each port.
     // The paths to test: those on ports that are up.
     [[nodiscard]] std::vector<Path> paths(const Config& config, std::uint32_t ports_up) const;
-    // Chooses a path that works for each router, and masks routers without one. A router stays on
-    // its path as long as that works, so that messages are not overtaken by later ones. True: a
-    // next hop has changed.
-    bool choose_paths(const PathTests& tests, std::uint32_t ports_up);
+    // By slot: what the tests say, for Detours.
+    [[nodiscard]] std::vector<RouterPaths> router_paths(const PathTests& tests,
+                                                        std::uint32_t ports_up,
+                                                        std::uint64_t now_ms) const;
+    // Chooses a path or a detour that works for each router, and masks routers without one. A
+    // router stays on its path as long as that works, so that messages are not overtaken by later
+    // ones. True: a next hop has changed.
+    bool choose_paths(const PathTests& tests, const Detours& detours, std::uint32_t ports_up);
 
     // Incremented when a router may have been masked or unmasked, or may have moved.
     [[nodiscard]] std::uint64_t changes() const noexcept { return changes_; }

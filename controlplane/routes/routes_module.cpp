@@ -93,9 +93,6 @@ void RoutesModule::contribute(dataplane::ForwardingState& state) const {
         route.router = static_cast<std::uint16_t>(state.routers.size());
         route.endpoint.adjacency = slot.used ? slot.adjacency : routing::kNoAdjacency;
         state.routers.push_back(route);
-        if (slot.on_second_path) {
-            state.adjacencies[slot.adjacency] = state.adjacencies[slot.second_adjacency];
-        }
     }
 }
 

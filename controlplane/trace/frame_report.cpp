@@ -34,7 +34,9 @@ std::string frame_type_text(std::uint8_t type) {
                                           "hello",
                                           "cookie",
                                           "path-test",
-                                          "path-reply"};
+                                          "path-reply",
+                                          "detour-message",
+                                          "detour-error"};
     if (type == static_cast<std::uint8_t>(routing::Type::message)) {
         return "message";
     }

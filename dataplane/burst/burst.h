@@ -47,6 +47,7 @@ struct BurstLanes {
     LaneMask live;
     LaneMask heartbeats;  // answered on the lcore
     LaneMask path_tests;  // of other routers, answered on the lcore
+    LaneMask detours;     // other routers send them through this one
     LaneMask finished;
     LaneMask sent;
     LaneMask punted;
@@ -82,6 +83,7 @@ struct Burst : BurstLanes {
     std::array<std::uint16_t, kBurstMax> flags;        // message flags to set on rewrite
     std::array<std::uint8_t, kBurstMax> performative;  // of lanes in `messages`
     std::array<routing::Drop, kBurstMax> reason;       // of dropped lanes
+    std::array<std::uint16_t, kBurstMax> bytes_max;    // if too_large: the UDP payload that fits
     std::array<PuntClass, kBurstMax> punt_class;
     std::array<SlowReason, kBurstMax> slow_reason;
     std::array<std::uint8_t*, kBurstMax> message;  // set by the fast path: the message header

@@ -13,6 +13,7 @@
 
 #include "dataplane/burst/prepared_port.h"
 #include "routing/base/address.h"
+#include "routing/frame/detour.h"
 #include "routing/frame/frame.h"
 #include "routing/lookup/fib.h"
 
@@ -60,6 +61,20 @@ struct Adjacency {
     std::uint16_t udp_port = 0;  // of a router
     routing::IpAddress ip;       // of a router: its fabric address
     routing::Mac mac;            // of the host, or of the gateway towards it
+    // Of a router: the longest UDP payload that its path takes, if that is less than the port does.
+    std::uint16_t bytes_max = 0xffff;
+    // Of a router that is reached by a detour: the label for its frames. The other fields then
+    // describe the router in between.
+    std::uint16_t detour = routing::kNoDetour;
+};
+
+// A host of agents to which the path has a smaller MTU than the port.
+struct HostMtu {
+    std::uint16_t port = 0;
+    routing::IpAddress ip;
+    std::uint16_t mtu = 0;
+
+    friend auto operator<=>(const HostMtu&, const HostMtu&) = default;
 };
 
 struct ForwardingState {
@@ -83,6 +98,14 @@ struct ForwardingState {
 
     // By router number: the route to that router, used for copies of multicast frames.
     std::vector<routing::FibEntry> routers;
+    // By router number: the label with which other routers send frames through this one to it.
+    std::vector<std::uint16_t> detour_labels;
+    bool has_detours = false;        // some adjacency has one
+    std::vector<HostMtu> host_mtus;  // sorted
+
+    // The longest UDP payload that the port and the path take to this host.
+    [[nodiscard]] std::uint32_t bytes_max_to(std::uint16_t port,
+                                             const routing::IpAddress& host) const noexcept;
 
     // The MAC address that an agent's frames come from. Null if its adjacency is not resolved.
     [[nodiscard]] const routing::Mac* mac_of(const routing::Endpoint& agent) const noexcept {

@@ -18,7 +18,8 @@ struct PreparedPort {
     // --- frames that leave ---
     // From the shared address if there is one, otherwise from the first address.
     routing::Ipv4Template usual_ipv4;
-    // The longest message, with its header. 0: the port has no source address of that family.
+    // The longest message that reaches all hosts, with its header. 0: the port has no source
+    // address of that family.
     std::uint32_t ipv4_bytes_max = 0;
     std::uint32_t ipv6_bytes_max = 0;
     std::uint32_t vlan_tag = 0;  // as it lies in a frame; 0: none

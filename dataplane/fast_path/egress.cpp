@@ -2,6 +2,7 @@
 #include "dataplane/fast_path/egress.h"
 
 #include <bit>
+#include <cstring>
 
 #include "dataplane/stages/rewrite.h"
 
@@ -87,8 +88,22 @@ std::uint64_t Egress::old_addresses(unsigned lane) const noexcept {
     return fast_.ipv6.has(lane) ? ipv6_addresses(message) : ipv4_addresses(message);
 }
 
-// Whether the message may leave by this port. If not, it is left to the stages.
-bool Egress::fits(unsigned lane, std::uint32_t port, routing::Family family) noexcept {
+// For a message that is too long for some host of the port.
+bool Egress::fits_path(unsigned lane,
+                       std::uint32_t port,
+                       routing::Family family,
+                       __m128i host) const noexcept {
+    routing::IpAddress ip{.family = family};
+    std::memcpy(ip.bytes.data(), &host, ip.size());
+    return fast_.bytes[lane] <= fast_.forwarding.bytes_max_to(static_cast<std::uint16_t>(port), ip);
+}
+
+// Whether the message may leave by this port. If not, it is left to the stages. `host` begins with
+// the IP address that it goes to.
+bool Egress::fits(unsigned lane,
+                  std::uint32_t port,
+                  routing::Family family,
+                  __m128i host) noexcept {
     if (port >= 64 || (open_ >> port & 1) == 0) [[unlikely]] {
         const bool by_policy =
             port < fast_.forwarding.prepared.size() && ports_[port].has_egress_policy;
@@ -98,9 +113,12 @@ bool Egress::fits(unsigned lane, std::uint32_t port, routing::Family family) noe
         family == routing::Family::ipv4 ? ports_[port].ipv4_bytes_max : ports_[port].ipv6_bytes_max;
     const std::ptrdiff_t room =
         burst_.message[lane] - static_cast<std::uint8_t*>(burst_.frame[lane]->buf_addr);
-    if (fast_.bytes[lane] > bytes_max || room < std::ptrdiff_t(routing::outer_bytes(family, true)))
-        [[unlikely]] {
+    if (room < std::ptrdiff_t(routing::outer_bytes(family, true))) [[unlikely]] {
         return refuse(lane, SlowReason::egress);
+    }
+    if (fast_.bytes[lane] > bytes_max) [[unlikely]] {
+        return (bytes_max != 0 && fits_path(lane, port, family, host)) ||
+               refuse(lane, SlowReason::egress);
     }
     return true;
 }
@@ -131,7 +149,7 @@ bool Egress::over_ipv4(unsigned lane,
                        __m128i addresses,
                        bool at_own_address) noexcept {
     namespace outer = routing::outer;
-    if (!fits(lane, port, routing::Family::ipv4)) [[unlikely]] {
+    if (!fits(lane, port, routing::Family::ipv4, addresses)) [[unlikely]] {
         return false;
     }
     const PreparedPort& out = ports_[port];
@@ -155,7 +173,8 @@ bool Egress::over_ipv4(unsigned lane,
 }
 
 bool Egress::over_ipv6(unsigned lane, const Way& way) noexcept {
-    if (!fits(lane, way.port, routing::Family::ipv6)) [[unlikely]] {
+    if (!fits(lane, way.port, routing::Family::ipv6, routing::load_128(&way.ip.bytes)))
+        [[unlikely]] {
         return false;
     }
     std::uint8_t* const message = burst_.message[lane];
@@ -213,8 +232,14 @@ bool Egress::by_next_hop(unsigned lane) noexcept {
     if (router == nullptr) [[unlikely]] {
         return refuse(lane, SlowReason::destination);
     }
+    if (fast_.bytes[lane] > router->bytes_max) [[unlikely]] {
+        return refuse(lane, SlowReason::egress);
+    }
     const bool done = by_way(
         lane, {router->ip, router->mac, __builtin_bswap16(router->udp_port), router->port, false});
+    if (router->detour != routing::kNoDetour && done) [[unlikely]] {
+        routing::mark_for_detour(burst_.message[lane], router->detour);
+    }
     remote_ += done ? 1 : 0;
     return done;
 }

@@ -44,7 +44,12 @@ class Egress {
     [[nodiscard]] POSTHASTE_IN_LOOP bool over_ipv6(unsigned lane, const Way& way) noexcept;
     [[nodiscard]] POSTHASTE_IN_LOOP bool fits(unsigned lane,
                                               std::uint32_t port,
-                                              routing::Family family) noexcept;
+                                              routing::Family family,
+                                              __m128i host) noexcept;
+    [[nodiscard, gnu::noinline]] bool fits_path(unsigned lane,
+                                                std::uint32_t port,
+                                                routing::Family family,
+                                                __m128i host) const noexcept;
     POSTHASTE_IN_LOOP void finish(unsigned lane,
                                   std::uint32_t port,
                                   std::uint32_t outer_bytes) noexcept;

@@ -27,10 +27,9 @@ const routing::WireHeader* apparent_message(const rte_mbuf& frame) noexcept {
         return nullptr;
     }
     const auto* const header = reinterpret_cast<const routing::WireHeader*>(message);
-    return header->magic == routing::kMagic &&
-                   header->type == static_cast<std::uint8_t>(routing::Type::message)
-               ? header
-               : nullptr;
+    const auto type = static_cast<routing::Type>(header->type);
+    const bool is_message = type == routing::Type::message || type == routing::Type::detour_message;
+    return header->magic == routing::kMagic && is_message ? header : nullptr;
 }
 
 }  // namespace

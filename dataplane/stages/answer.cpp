@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/stages/answer.h"
 
+#include "dataplane/stages/detours.h"
 #include "dataplane/stages/error_flags.h"
 #include "dataplane/stages/error_text.h"
 #include "dataplane/stages/segments.h"
@@ -45,6 +46,10 @@ void answer(Burst& burst,
                                                            reasons);
         shorten(burst, lane, static_cast<std::uint32_t>(bytes));
         burst.answered.set(lane);
+        if (forwarding.has_detours && tables != nullptr &&
+            forwarding.ports[burst.ingress].role == Role::fabric) [[unlikely]] {
+            return_by_detour(burst, lane, forwarding, tables->fib);
+        }
     }
 }
 

@@ -35,17 +35,6 @@ std::string_view about_sender(const Burst& burst,
     return "another host has registered this id";
 }
 
-// The largest payload that fits the MTU of the egress port, for a frame that was too large.
-std::uint32_t payload_limit(const Burst& burst,
-                            unsigned lane,
-                            const ForwardingState& forwarding) noexcept {
-    const routing::FrameView& view = burst.view[lane];
-    const std::uint32_t ip_and_udp = view.family == routing::Family::ipv4 ? 28 : 48;
-    const std::uint32_t headers = ip_and_udp + view.header_bytes;
-    const std::uint32_t mtu = forwarding.ports[burst.egress[lane]].mtu;
-    return mtu > headers ? mtu - headers : 0;
-}
-
 constexpr std::size_t kLimitTextMax = 40;
 
 std::string_view limit_text(std::uint32_t bytes, std::array<char, kLimitTextMax>& out) noexcept {
@@ -82,7 +71,8 @@ ErrorText::ErrorText(const Burst& burst,
         text = is_replaced ? "another host has registered this id, or another process"
                            : "no valid tag of this session: register again";
     } else if (why == Drop::too_large) {
-        text = limit_text(payload_limit(burst, lane, forwarding), buffer);
+        const std::uint16_t limit = burst.bytes_max[lane];
+        text = limit_text(limit - std::min(limit, view.header_bytes), buffer);
     }
     says_taken_ = routing::says_taken(text);
     if (text.empty() || room <= kBefore) {
@@ -94,6 +84,11 @@ ErrorText::ErrorText(const Burst& burst,
     bytes_[2] = static_cast<std::uint8_t>(error_of(why));
     std::memcpy(&bytes_[kBefore], text.data(), text.size());
     size_ = kBefore + text.size();
+    if (why == Drop::too_large && (header_in(burst, lane).flags & routing::flag::extended) != 0) {
+        routing::TlvWriter more(std::span(bytes_).first(room).subspan(size_));
+        more.put(routing::Tlv::datagram_limit, routing::Be16(burst.bytes_max[lane]).bytes);
+        size_ += more.size();
+    }
 }
 
 }  // namespace posthaste::dataplane

@@ -18,7 +18,7 @@ class ErrorText {
     // the frame was.
     ErrorText(const Burst& burst, unsigned lane, const ForwardingState& forwarding) noexcept;
 
-    // One TLV, or nothing if the error code is enough.
+    // The text, and for too-large the limit as a number. Nothing if the error code is enough.
     [[nodiscard]] std::span<const std::uint8_t> tlvs() const noexcept {
         return std::span(bytes_).first(size_);
     }

@@ -9,6 +9,21 @@ using routing::Drop;
 using routing::FrameKind;
 using routing::FrameView;
 
+namespace {
+
+// For a datagram of which only the start has come: the longest one that would have come whole. A
+// first fragment is as long as the narrowest link on its way allows, less a rounding to 8 bytes and
+// IPv6's fragment header.
+std::uint16_t bytes_max_from(const FrameView& view, const PortView& port) noexcept {
+    constexpr std::uint32_t kBytesMin = 548;  // of the least MTU of a port
+    const std::uint32_t of_port = port.mtu - routing::ip_udp_bytes(view.family);
+    const std::uint32_t came = std::uint32_t{view.header_bytes} + view.payload_bytes;
+    const std::uint32_t slack = view.family == routing::Family::ipv6 ? 15 : 7;
+    return static_cast<std::uint16_t>(came >= kBytesMin && came + slack < of_port ? came : of_port);
+}
+
+}  // namespace
+
 void parse(Burst& burst, const PortView& port) noexcept {
     for (const unsigned lane : burst.live) {
         rte_mbuf* const frame = burst.frame[lane];
@@ -22,7 +37,7 @@ void parse(Burst& burst, const PortView& port) noexcept {
             continue;
         }
         if (result.drop != Drop::none) [[unlikely]] {
-            burst.egress[lane] = burst.ingress;  // for too_large, the error names this port's MTU
+            burst.bytes_max[lane] = bytes_max_from(view, port);
             burst.slow_reason[lane] = SlowReason::invalid;
             burst.drop(lane, result.drop);
             continue;
@@ -30,7 +45,8 @@ void parse(Burst& burst, const PortView& port) noexcept {
         if (result.checksum_partial) {
             write_udp_checksum(frame, view);
         }
-        if (view.kind != FrameKind::message && view.kind != FrameKind::heartbeat) {
+        if (view.kind != FrameKind::message && view.kind != FrameKind::heartbeat &&
+            view.kind != FrameKind::detour) {
             burst.slow_reason[lane] = SlowReason::control;
         }
         switch (view.kind) {
@@ -47,6 +63,9 @@ void parse(Burst& burst, const PortView& port) noexcept {
                 break;
             case FrameKind::path_test:
                 burst.path_tests.set(lane);
+                break;
+            case FrameKind::detour:
+                burst.detours.set(lane);
                 break;
             case FrameKind::path_reply:
                 burst.punt(lane, PuntClass::path_reply);

@@ -39,7 +39,7 @@ bool PlainHead::prepare(const Burst& burst,
     }
     const PortView& port = forwarding.ports[egress];
     if (((forwarding.open_ports & forwarding.direct_ports) >> egress & 1) == 0 ||
-        routing::frame_end(view) - view.l3 > port.mtu) {
+        routing::frame_end(view) - view.message > forwarding.prepared[egress].ipv4_bytes_max) {
         return false;
     }
     const std::uint8_t* const bytes = rte_pktmbuf_mtod(frame, const std::uint8_t*);

@@ -17,8 +17,6 @@ using routing::Family;
 
 namespace {
 
-constexpr std::uint32_t kUdpBytes = 8;
-
 routing::Hop hop_to(const Endpoint& endpoint, const routing::PortRules& rules) noexcept {
     routing::Hop hop;
     hop.source_mac = rules.mac;
@@ -99,7 +97,14 @@ Drop rewrite_lane(Burst& burst, unsigned lane, const ForwardingState& forwarding
     }
     const std::uint32_t message_bytes = std::uint32_t{view.header_bytes} + view.payload_bytes;
     const bool ipv6 = hop.destination_ip.family == Family::ipv6;
-    if ((ipv6 ? 40U : 20U) + kUdpBytes + message_bytes > port.mtu) {
+    static constexpr Adjacency kDirect;
+    const Adjacency& via = burst.adjacency[lane] == routing::kNoAdjacency
+                               ? kDirect
+                               : forwarding.adjacencies[burst.adjacency[lane]];
+    const std::uint32_t bytes_max = std::min<std::uint32_t>(
+        forwarding.bytes_max_to(burst.egress[lane], hop.destination_ip), via.bytes_max);
+    if (message_bytes > bytes_max) {
+        burst.bytes_max[lane] = static_cast<std::uint16_t>(bytes_max);
         return Drop::too_large;
     }
     const auto outer =
@@ -133,6 +138,9 @@ Drop rewrite_lane(Burst& burst, unsigned lane, const ForwardingState& forwarding
                                                 hop,
                                                 change);
     CHECK(written);
+    if (via.detour != routing::kNoDetour) [[unlikely]] {
+        routing::mark_for_detour(bytes_of(frame) + outer, via.detour);
+    }
     return Drop::none;
 }
 

@@ -69,7 +69,8 @@ enum class FrameKind : std::uint8_t {
     control,     // register, deregister: for the control thread
     neighbour,   // ARP, neighbour discovery, ping, VRRP: for the control thread
     path_test,   // of another router; answered on the lcore
-    path_reply,  // of another router, for the control thread
+    path_reply,  // of another router, or its question for a detour: for the control thread
+    detour,      // a message or an error that another router sends through this one
 };
 
 struct FrameView {
@@ -137,6 +138,7 @@ struct ParseResult {
         case Type::cookie:
         case Type::path_test:
         case Type::path_reply:
+        case Type::detour_error:
             return false;
         default:
             return (header.flags & flag::want_error) != 0;
@@ -151,6 +153,11 @@ struct OuterSource {
 };
 
 [[nodiscard]] OuterSource outer_source(const std::uint8_t* frame, const FrameView& view) noexcept;
+
+// Bytes of an IP packet before its UDP payload.
+[[nodiscard]] constexpr std::uint32_t ip_udp_bytes(Family family) noexcept {
+    return family == Family::ipv6 ? 48 : 28;
+}
 
 // Next hop of a frame: all values that the new outer header needs.
 struct Hop {
@@ -207,7 +214,8 @@ struct OldOuter {
 // - The source becomes kRouterId, the destination the old source.
 // - Conversation, message id, priority and the relayed flag are kept.
 // - An error or query reply to an extended frame gets the flags `reasons` (answer_flags.h).
-// - The performative byte of an ack is the type it acknowledges; in other answers it is `code`.
+// - The performative byte of an ack is the type it acknowledges, and a path reply repeats that of
+//   the test. In other answers it is `code`.
 // - The payload is replaced by `tlvs`, if they fit in full. `tlvs` must not lie in the frame.
 //
 // Returns the answer's length, never more than the frame's. `view.message` must be set, and `frame`

@@ -75,6 +75,9 @@ enum class Type : std::uint8_t {
     cookie = 24,
     path_test = 25,   // one router asks another whether its frames arrive
     path_reply = 26,  // the answer
+    // A message or an error on its way to the router that passes it on; see detour.h.
+    detour_message = 27,
+    detour_error = 28,
 };
 
 enum class Addressing : std::uint8_t { agent = 0, capability_any = 1, capability_all = 2 };
@@ -138,6 +141,9 @@ enum class Tlv : std::uint8_t {
     auth_tag = 4,
     error = 5,
     redirect_endpoint = 6,
+    datagram_limit = 9,   // u16, in the error too-large: the longest UDP payload that fits
+    router_address = 10,  // in a question for a detour: 4 or 16 bytes
+    detour_offer = 11,    // in its answer: see path_test.h
     agent_name = 32,
     lease_ms = 33,     // u32
     agent_state = 34,  // u8: AgentState

@@ -2,6 +2,8 @@
 // parse_frame(): parses a frame layer by layer.
 #include <algorithm>
 
+#include "routing/frame/detour.h"
+#include "routing/frame/path_test.h"
 #include "routing/frame/reading.h"
 
 namespace posthaste::routing {
@@ -43,10 +45,14 @@ struct IdWords {
             kind = FrameKind::control;
             return edge ? Drop::none : Drop::bad_type;
         case Type::path_test:
-            kind = FrameKind::path_test;
+            kind = is_detour_question(header) ? FrameKind::path_reply : FrameKind::path_test;
             return edge ? Drop::bad_type : Drop::none;
         case Type::path_reply:
             kind = FrameKind::path_reply;
+            return edge ? Drop::bad_type : Drop::none;
+        case Type::detour_message:
+        case Type::detour_error:
+            kind = FrameKind::detour;
             return edge ? Drop::bad_type : Drop::none;
         default:
             return Drop::bad_type;
@@ -77,7 +83,8 @@ POSTHASTE_HOT Drop check_header(const WireHeader& header,
     const IdWords source(header.source);
     const IdWords destination(header.destination);
     const IdWords router(kRouterId);
-    const bool error = header.type == static_cast<std::uint8_t>(Type::error);
+    const bool error = header.type == static_cast<std::uint8_t>(Type::error) ||
+                       header.type == static_cast<std::uint8_t>(Type::detour_error);
     if (destination.nil() || source.nil() || source == destination ||
         (source == router && !error)) {
         return Drop::bad_agent_id;
@@ -85,7 +92,7 @@ POSTHASTE_HOT Drop check_header(const WireHeader& header,
     if (header.addressing() > kAddressingMax || header.strategy() > kStrategyMax) {
         return Drop::bad_addressing;
     }
-    const bool request = !message && !error;
+    const bool request = !message && !error && kind != FrameKind::detour;
     if (request && (header.addressing() != 0 || destination != router)) {
         return Drop::bad_addressing;
     }
@@ -131,14 +138,19 @@ POSTHASTE_HOT Drop parse_message(Reading& in, std::uint32_t bytes) noexcept {
     Drop why = Drop::bad_version;
     if (header.version() == kVersion) [[likely]] {
         const auto header_bytes = static_cast<std::uint32_t>(header.header_bytes());
-        if (header_bytes < kHeaderBytesMin || header_bytes + header.payload_length != bytes) {
+        if (header_bytes < kHeaderBytesMin) {
             return Drop::bad_length;
+        }
+        if (header_bytes + header.payload_length != bytes) [[unlikely]] {
+            if (in.rules.edge || !has_detour_mark(header) || header_bytes > bytes) {
+                return Drop::bad_length;
+            }
         }
         if (const Drop far = in.reach(at + header_bytes); far != Drop::none) {
             return far;
         }
         view.header_bytes = static_cast<std::uint16_t>(header_bytes);
-        view.payload_bytes = header.payload_length;
+        view.payload_bytes = static_cast<std::uint16_t>(bytes - header_bytes);
         why = check_header(header, header_bytes, in.rules.edge, view.kind);
     }
     if (why == Drop::none || (!in.pending && answerable(header))) {

@@ -10,21 +10,25 @@ using namespace outer;
 
 namespace {
 
-// Whether this is "port unreachable" (RFC 792, RFC 4443) for a datagram that a router sent. The
-// ICMP message quotes the datagram after 8 bytes: its IP header and at least 8 more bytes.
+// Whether this is "port unreachable" or "packet too big" (RFC 792, RFC 1191, RFC 4443) for a
+// datagram that a router sent. The ICMP message quotes the datagram after 8 bytes: its IP header
+// and at least 8 more bytes.
 [[nodiscard]] bool refuses_message(const Reading& in, std::uint32_t payload_bytes) noexcept {
     constexpr std::uint32_t kQuote = 8;
     const bool four = in.view.family == Family::ipv4;
     const std::uint8_t* const icmp = in.bytes + in.view.l4;
     const std::uint8_t* const ip = icmp + kQuote;
     const std::uint32_t there = std::min(payload_bytes, in.first - in.view.l4);
-    if (icmp[0] != (four ? 3 : 1) || icmp[1] != (four ? 3 : 4) ||
-        there < kQuote + (four ? kIpv4Bytes : kIpv6Bytes)) {
+    const bool closed = icmp[0] == (four ? 3 : 1) && icmp[1] == (four ? 3 : 4);
+    const bool too_big = four ? icmp[0] == 3 && icmp[1] == 4 : icmp[0] == 2;
+    if ((!closed && !too_big) || there < kQuote + (four ? kIpv4Bytes : kIpv6Bytes)) {
         return false;
     }
     const std::uint32_t ip_bytes = four ? (ip[0] & 0x0fU) * 4 : kIpv6Bytes;
+    // Between routers the source port may be any.
+    const bool any_port = too_big && !in.rules.edge;
     return ip[four ? 9 : 6] == kProtocolUdp && there >= kQuote + ip_bytes + kUdpBytes &&
-           load_be16(ip + ip_bytes + kUdpSource) == in.rules.udp_port;
+           (any_port || load_be16(ip + ip_bytes + kUdpSource) == in.rules.udp_port);
 }
 
 }  // namespace
@@ -63,7 +67,7 @@ Drop parse_arp(Reading& in) noexcept {
     return Drop::none;
 }
 
-// Accepts echo requests, neighbour discovery, and "port unreachable".
+// Accepts echo requests, neighbour discovery, "port unreachable" and "packet too big".
 Drop parse_icmp(Reading& in,
                 std::uint32_t payload_bytes,
                 std::uint8_t echo_request,

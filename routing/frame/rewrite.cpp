@@ -165,6 +165,9 @@ WireHeader answer_header(const WireHeader& request, Type type, ErrorCode code) n
     answer.version_length = kVersion << 4 | kHeaderBytesMin / 16;
     answer.type = static_cast<std::uint8_t>(type);
     answer.performative = type == Type::ack ? request.type : static_cast<std::uint8_t>(code);
+    if (type == Type::path_reply) {
+        answer.performative = request.performative;
+    }
     answer.priority = request.priority & 0xf0;
     answer.hop_limit = kHopLimitDefault;
     answer.destination = request.source;

@@ -52,15 +52,27 @@ class EndpointIndex {
         }
         for (Record* record = chain_of(at).first(); record != nullptr;
              record = Chain::after(*record)) {
-            const Endpoint& held = record->registration.endpoint;
-            if (held.udp_port == at.udp_port && same_host(held, at)) {
+            if (is_at(*record, at)) {
                 found.push_back(record);
             }
         }
         return found;
     }
 
+    [[nodiscard]] bool contains(const Endpoint& at) {
+        Record* record = chains_.empty() ? nullptr : chain_of(at).first();
+        while (record != nullptr && !is_at(*record, at)) {
+            record = Chain::after(*record);
+        }
+        return record != nullptr;
+    }
+
   private:
+    [[nodiscard]] static bool is_at(const Record& record, const Endpoint& at) noexcept {
+        const Endpoint& held = record.registration.endpoint;
+        return held.udp_port == at.udp_port && same_host(held, at);
+    }
+
     static constexpr std::size_t kChainsMin = 64;
 
     [[nodiscard]] Chain& chain_of(const Endpoint& at) noexcept {

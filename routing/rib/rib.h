@@ -198,6 +198,9 @@ class Rib {
     std::size_t set_unreachable(const Endpoint& at,
                                 std::uint64_t now_ms,
                                 const LastHeard& last_heard);
+
+    [[nodiscard]] bool has_agent_at(const Endpoint& at) { return endpoints_.contains(at); }
+
     // Checks `budget` unreachable agents, in turn. Returns how many are reachable again.
     [[nodiscard]] std::size_t revive(std::uint64_t now_ms,
                                      const LastHeard& last_heard,

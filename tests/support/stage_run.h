@@ -12,6 +12,7 @@
 #include "dataplane/stages/account_and_free.h"
 #include "dataplane/stages/answer.h"
 #include "dataplane/stages/ask_routers.h"
+#include "dataplane/stages/detours.h"
 #include "dataplane/stages/misrouted.h"
 #include "dataplane/stages/parse.h"
 #include "dataplane/stages/path_tests.h"
@@ -83,6 +84,7 @@ class StageRun {
         dataplane::parse(burst, port);
         sound &= conserved(burst);
         answer_path_tests(burst, tx);
+        pass_detours(burst, forwarding, routers, tx);
         sound &= conserved(burst);
         look_up();
         source_check(burst, forwarding);

@@ -271,6 +271,7 @@ Json lasting(Json answer) {
                                       "second_path",
                                       "on_second_path",
                                       "reached",
+                                      "path_mtu",
                                       "in_use",
                                       "scratch_bytes"}) {
             answer.erase(key);

@@ -130,28 +130,30 @@ TEST(path_tests, answers_of_other_sessions_old_tests_and_unknown_paths_are_ignor
     EXPECT_EQ(path.state(), PathState::down);
 }
 
-TEST(path_tests, tells_if_only_the_longest_frames_are_lost) {
+TEST(path_tests, silence_grows_in_steps_before_the_path_is_down) {
     OnePath path;
-    static_cast<void>(path.pass(1'000, 0.0));
-    const auto pass = [&](bool long_frames_arrive) {
-        for (const std::uint64_t end_ms = path.now_ms + 10'000; path.now_ms < end_ms;
-             ++path.now_ms) {
-            for (const PathTests::Test& test : path.tests.take_due(path.now_ms)) {
-                if (long_frames_arrive || !test.full_size) {
-                    path.tests.take_answer(kSession, test.number, path.now_ms);
-                }
-            }
-        }
-        return path.tests.take_size_changes();
-    };
-    EXPECT_TRUE(pass(true).empty());
-    const auto lost = pass(false);
-    ASSERT_EQ(lost.size(), 1U);
-    EXPECT_FALSE(lost[0].full_size_passes);
-    EXPECT_EQ(path.state(), PathState::up);
-    const auto back = pass(true);
-    ASSERT_EQ(back.size(), 1U);
-    EXPECT_TRUE(back[0].full_size_passes);
+    static_cast<void>(path.pass(1, 0.0));
+    std::vector<Silence> steps;
+    for (const std::uint64_t ms : {240U, 20U, 130U, 20U}) {
+        ASSERT_FALSE(path.pass(ms, 1.0));
+        steps.push_back(path.tests.silence_of(5, path.now_ms));
+    }
+    EXPECT_EQ(steps,
+              (std::vector{Silence::none, Silence::brief, Silence::brief, Silence::lasting}));
+    ASSERT_FALSE(path.pass(50, 0.0));
+    EXPECT_EQ(path.tests.silence_of(5, path.now_ms), Silence::none);
+    EXPECT_EQ(path.tests.silence_of(5, path.now_ms + 60'000), Silence::none)
+        << "this router paused";
+}
+
+TEST(path_tests, a_router_that_is_found_to_answer_tests_gets_its_whole_timeout) {
+    OnePath path(false);
+    ASSERT_FALSE(path.pass(60'000, 1.0));
+    EXPECT_EQ(path.tests.silence_of(5, path.now_ms), Silence::brief);
+    const Path known{.adjacency = 5, .timeout_ms = 700, .answers = true};
+    path.tests.set_paths(std::span(&known, 1), path.now_ms);
+    EXPECT_FALSE(path.pass(650, 1.0));
+    EXPECT_TRUE(path.pass(100, 1.0));
 }
 
 TEST(path_tests, a_change_of_the_list_keeps_what_is_known) {

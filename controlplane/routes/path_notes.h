@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// PathNotes: tells the log and the event log about paths, their MTUs and detours. Control thread
+// only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "controlplane/command/event_log.h"
+#include "controlplane/core/control_clock.h"
+#include "controlplane/routes/mtu_probes.h"
+#include "controlplane/routes/router_table.h"
+
+namespace posthaste::controlplane {
+
+class PathNotes {
+  public:
+    struct Parts {
+        const Config& config;
+        const ControlClock& clock;
+        EventLog& events;
+        const Neighbours& neighbours;
+        const RouterTable& router_table;
+    };
+
+    explicit PathNotes(const Parts& parts) : parts_(parts) {}
+
+    void note(const PathTests::Change& change);
+    void note(const MtuProbes::Change& change);
+    // Notes the detours that have begun, moved or ended since the last call.
+    void note_detours();
+
+  private:
+    [[nodiscard]] std::string path_text(std::uint16_t adjacency) const;
+    void add_event(NotedKind kind, const std::string& router, const std::string& detail);
+
+    Parts parts_;
+    std::map<std::string, std::string> detours_;  // names: the router in between, by the far one
+};
+
+}  // namespace posthaste::controlplane
