@@ -160,8 +160,10 @@ class CCore:
 
     def send(self, call, now):
         call.timeout = None  # it has none
-        assert self.c.ph_core_send_in(*self._arguments(call), ACKNOWLEDGE, micro(now)) == OK
-        self.messages.append(call)
+        flags = 0 if call.once else ACKNOWLEDGE
+        assert self.c.ph_core_send_in(*self._arguments(call), flags, micro(now)) == OK
+        if not call.once:
+            self.messages.append(call)
 
     def reply(self, request, data, headers, last, now):
         send = self.c.ph_core_reply_with if last else self.c.ph_core_reply_part

@@ -26,10 +26,11 @@ class Received(NamedTuple):
 
 @dataclasses.dataclass(eq=False)
 class Call:
-    """A request, or an acknowledged message."""
+    """A request, or a message."""
     to: bytes | str
     size: int = 8
     is_request: bool = True
+    once: bool = False  # a message without acknowledgement
     timeout: float = 30.0
     conversation: int | None = None
     strategy: str = "sticky"

@@ -41,6 +41,8 @@ class Link:
     bits_per_second: float = 1e10
     queue: float = 1.0  # seconds
     cut: bool = False
+    datagram_bytes: int = 65_507  # longer ones vanish
+    longest: int = 0  # that has passed
     free_at: float = 0.0
     bytes: int = 0  # with IP and UDP headers
     datagrams: int = 0
@@ -50,8 +52,9 @@ class Link:
         clock, chance = self.clock, self.clock.random.random
         self.bytes += size + 28
         self.datagrams += 1
-        if self.cut or self.loss and chance() < self.loss:
+        if self.cut or size > self.datagram_bytes or self.loss and chance() < self.loss:
             return
+        self.longest = max(self.longest, size)
         if self.free_at - clock.now > self.queue:
             self.dropped += 1
             return

@@ -95,7 +95,7 @@ class PythonCore:
             call.fail(type(error).__name__, error.delivered) if error else call.answer(b"", {})
 
         self.core.send(self._to(call), call.data, now, conversation=call.conversation,
-                       timeout=call.timeout, done=done)
+                       timeout=call.timeout, done=None if call.once else done)
 
     def reply(self, arrival, data, headers, last, now):
         self.core.reply(arrival, data, now, ignore, INFORM, encode_headers(headers), last)

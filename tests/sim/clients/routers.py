@@ -33,6 +33,7 @@ class Cluster:
         self.crashed_at = [0.0] * routers
         self.sessions = {}
         self.datagram_bytes = 1_472
+        self.tells_limit = False  # in the error too-large
         self.forbidden = None  # a policy drops frames that end so
         self.lease = LEASE_SECONDS
         self.version = 0  # of the providers
@@ -110,7 +111,9 @@ class Cluster:
 
     def _refuse(self, process, router, header, code, flags=EXTENDED):
         if header[2] != MESSAGE or header[7] & WANT_ERROR:
-            self._answer(process, router, header, ERROR, code, flags | header[7] & ATTEMPT)
+            limit = struct.pack("!BBH", 9, 2, self.datagram_bytes)
+            self._answer(process, router, header, ERROR, code, flags | header[7] & ATTEMPT,
+                         limit if code == TOO_LARGE and self.tells_limit else b"")
 
     def _available(self, session):
         return session.state == RUNNING and self.up[session.router]

@@ -118,6 +118,11 @@ static inline bool is_undelivered(const struct delivery* delivery) {
     return !delivery->doubt && !may_have_arrived(delivery);
 }
 
+/* Of the first missing one. A report about them is no longer than a fragment. */
+static inline unsigned fragments_ahead(const struct delivery* delivery) {
+    return (unsigned)earlier(FRAGMENTS_AHEAD, 8 * (uint64_t)(delivery->fragment_bytes - 32));
+}
+
 /* The acknowledged messages of one conversation with one destination. */
 struct sequence {
     struct entry entry;
@@ -157,6 +162,30 @@ struct listed {
     uint64_t at;
 };
 
+/* The size of a path's datagrams, and its probes. */
+struct sizing {
+    unsigned datagram_bytes; /* the longest that arrives, as far as is known */
+    bool confirmed;          /* by the last round of probes */
+    unsigned long_repeats;   /* since then */
+    bool has_misfits;        /* a message may be divided for a larger size */
+    unsigned round;          /* the number of the one that is on its way; 0: none */
+    /* In a row: without any report, and without that of the size. */
+    unsigned rounds_silent, rounds_lost;
+    unsigned longest_probe; /* that was reported in these rounds */
+    ph_address* to;         /* of probes to a capability; else NULL */
+    uint64_t conversation;
+    uint64_t probe_at; /* no round begins before */
+    uint64_t raise_at; /* then larger sizes are tried */
+};
+
+/* A round of probes to a capability, or a frame that was sent once. */
+struct recent {
+    ph_id path;
+    uint64_t conversation, number;
+};
+
+enum { RECENT = 16 };
+
 /* An agent or a capability. All messages to it share its window. */
 struct path {
     struct entry entry;
@@ -173,6 +202,7 @@ struct path {
     struct pack pack[2];                        /* messages without and with acknowledgement */
     struct reports* reports;                    /* for the agent */
 
+    struct sizing sizing;
     struct round_trip trip;
     struct window window;
     struct link flight, ready, deliveries;
@@ -207,7 +237,10 @@ struct deliveries {
     struct link stirred; /* paths; transmit() must be called for them */
     struct link packing; /* paths with packs */
     struct timers timers;
-    unsigned datagram_bytes;
+    unsigned datagram_bytes; /* that the agent's own network takes */
+    unsigned round;          /* the number of the last round of probes */
+    struct recent recent[RECENT];
+    size_t recent_count;
     size_t bytes;        /* of messages that have not arrived, without probes */
     size_t packed_bytes; /* of acknowledged messages that wait for others */
     size_t answer_bytes;
@@ -237,7 +270,25 @@ struct sequence* sequence_get(ph_core* core, const ph_address* to, uint64_t conv
 void paths_tidy(ph_core* core);
 void paths_close(ph_core* core);
 
+/* --- sizing.c --- */
+unsigned size_of(const ph_core* core, const struct path* path);
+/* For frames that are sent once. */
+unsigned size_safe(const ph_core* core, const struct path* path);
+void size_lower(ph_core* core, struct path* path, unsigned size, uint64_t now);
+/* A long frame was sent again. */
+void size_repeated(ph_core* core, const struct delivery* delivery, size_t size, uint64_t now);
+void size_divided(ph_core* core, const struct delivery* delivery, uint64_t now);
+/* A long frame is about to be sent once, and so its loss will not be noticed. Returns flags for it:
+ * without probes, only a router's error can tell. */
+uint16_t size_sent_once(
+    ph_core* core, struct path* path, uint64_t conversation, uint64_t number, uint64_t now);
+/* Takes a report, or the error too-large, that is about no open message. */
+void size_reported(ph_core* core, const uint8_t* report, struct path* peer, uint64_t now);
+void size_refused(ph_core* core, const struct frame* error, unsigned limit, uint64_t now);
+
 /* --- framing.c --- */
+/* Whether its frames are short enough for its path. */
+bool frames_fit(const ph_core* core, const struct delivery* delivery);
 unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery);
 /* Makes it one frame again, that was never sent. */
 void undivide(struct delivery* delivery);
@@ -285,6 +336,8 @@ void call(
     ph_core* core, struct delivery* delivery, enum progress state, bool at_once, uint64_t now);
 /* Sends the first frame again, within the window. */
 void resend(ph_core* core, struct delivery* delivery, bool first);
+/* Has transmit() divide the messages anew whose frames are too long for the path. */
+void refit(ph_core* core, struct path* path);
 
 /* --- sending.c --- */
 /* NULL: no memory. The headers must be valid. */

@@ -16,6 +16,7 @@ enum {
     HEADER = 64,
     MESSAGE_MAX = 10 << 20,
     DATAGRAM_SMALL = 1232,  /* fits any IPv6 network */
+    DATAGRAM_MIN = 548,     /* fits any IPv4 network */
     FIRST_FRAGMENTS = 32,   /* sent before the receiver has said anything */
     FRAGMENTS_AHEAD = 8000, /* of the first missing one; so many bits fit a report */
     HEADERS_MAX = 16384,
@@ -55,6 +56,8 @@ enum { ALL_STATES = 1, ONLY_UNAVAILABLE = 4 }; /* flags of a query */
 enum { FAILURE = 0x07, INFORM = 0x08, REQUEST = 0x13 }; /* FIPA00069 */
 
 enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_TRACE = 3, TLV_TAG = 4, TLV_ERROR = 5, TLV_ADDS = 42 };
+
+enum { TLV_LIMIT = 9 }; /* in the error too-large */
 
 enum { TLV_ORDER = 7, TLV_PART = 8, ORDER_BYTES = 12, PART_BYTES = 12, FRAGMENT_BYTES = 4 };
 

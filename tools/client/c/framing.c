@@ -37,7 +37,21 @@ unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery)
     const size_t longest = (name != 0 ? 2 + name : 0) + trace_tlv_bytes(&delivery->trace) +
                            (has_origin(delivery) ? 2 + PART_BYTES : 0) +
                            (delivery->sequence != NULL ? 2 + ORDER_BYTES : 0) + 2 + FRAGMENT_BYTES;
-    return core->deliveries.datagram_bytes - HEADER - TAG_ROOM - (unsigned)padded(longest);
+    return size_of(core, delivery->path) - HEADER - TAG_ROOM - (unsigned)padded(longest);
+}
+
+static size_t header_bytes(const ph_core* core, size_t tlv_bytes) {
+    return HEADER + tag_room(&core->identity, TYPE_MESSAGE) + padded(tlv_bytes);
+}
+
+static bool is_one_frame(const ph_core* core, const struct delivery* delivery, size_t tlv_bytes) {
+    return header_bytes(core, tlv_bytes) + delivery->payload_bytes <= size_of(core, delivery->path);
+}
+
+bool frames_fit(const ph_core* core, const struct delivery* delivery) {
+    uint8_t tlvs[TLVS_MAX];
+    return delivery->count == 1 ? is_one_frame(core, delivery, write_tlvs(core, delivery, tlvs))
+                                : delivery->fragment_bytes <= fragment_bytes_of(core, delivery);
 }
 
 void undivide(struct delivery* delivery) {
@@ -78,7 +92,8 @@ bool divide(ph_core* core, struct delivery* delivery, uint64_t now) {
         delivery->fragments = fragments;
         delivery->arrived = (uint8_t*)(fragments + count);
         delivery->count = count;
-        delivery->limit = (unsigned)earlier(count, known ? FRAGMENTS_AHEAD : FIRST_FRAGMENTS);
+        delivery->limit =
+            (unsigned)earlier(count, known ? fragments_ahead(delivery) : FIRST_FRAGMENTS);
     }
     return true;
 }
@@ -106,12 +121,13 @@ static uint16_t count_attempt(struct delivery* delivery, uint64_t now) {
 void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now) {
     uint8_t tlvs[TLVS_MAX];
     size_t tlv_bytes = write_tlvs(core, delivery, tlvs);
-    const size_t header = HEADER + tag_room(&core->identity, TYPE_MESSAGE) + padded(tlv_bytes);
-    if (delivery->count == 1 &&
-        header + delivery->payload_bytes > core->deliveries.datagram_bytes &&
-        !divide(core, delivery, now)) {
-        return;
+    if (delivery->count == 1 && !is_one_frame(core, delivery, tlv_bytes)) {
+        if (!divide(core, delivery, now)) {
+            return;
+        }
+        size_divided(core, delivery, now);
     }
+    const bool repeated = index < delivery->sent;
     struct frame frame = {.to = delivery->path->id,
                           .from = core->id,
                           .conversation = delivery->conversation,
@@ -124,7 +140,7 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64
                           .bytes = delivery->payload_bytes};
     if (index == 0) {
         frame.flags |= count_attempt(delivery, now);
-    } else if (index < delivery->sent) {
+    } else if (repeated) {
         frame.flags |= WANT_ERROR; /* a policy may drop just this one */
         delivery->resent = true;
     }
@@ -151,5 +167,10 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64
     uint8_t* const data = output_frame(core, &frame);
     if (data != NULL && frame.bytes != 0) {
         memcpy(data, delivery->data + first, frame.bytes);
+    }
+    const size_t size = header_bytes(core, tlv_bytes) + frame.bytes;
+    if (repeated && size > DATAGRAM_MIN && delivery->path->code == PH_OK &&
+        delivery->state != EARLY) {
+        size_repeated(core, delivery, size, now);
     }
 }

@@ -42,6 +42,7 @@ client_sources = files(
   'seen.c',
   'send.c',
   'sending.c',
+  'sizing.c',
   'sockets.c',
   'table.c',
   'timers.c',

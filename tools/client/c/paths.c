@@ -48,6 +48,7 @@ struct path* path_get(ph_core* core, const ph_id* id) {
         path->next_number = 1;
         path->reordering = REORDERING;
         path->watch_at = path->denied_at = NEVER;
+        path->sizing = (struct sizing){.datagram_bytes = UINT16_MAX, .raise_at = NEVER};
         list_clear(&path->flight);
         list_clear(&path->ready);
         list_clear(&path->deliveries);
@@ -65,6 +66,7 @@ static void path_delete(struct deliveries* all, struct path* path) {
     free(path->pack[1].bytes);
     free(path->reports);
     free(path->listed);
+    free(path->sizing.to);
     free(path);
 }
 

@@ -45,6 +45,7 @@
 #define fragment_bytes_of ph_private_fragment_bytes_of
 #define fragments_arrived ph_private_fragments_arrived
 #define frame_read ph_private_frame_read
+#define frames_fit ph_private_frames_fit
 #define ground ph_private_ground
 #define hash_key ph_private_hash_key
 #define headers_are_valid ph_private_headers_are_valid
@@ -122,6 +123,7 @@
 #define query_forget ph_private_query_forget
 #define random_id ph_private_random_id
 #define redirect ph_private_redirect
+#define refit ph_private_refit
 #define refuse_requests ph_private_refuse_requests
 #define registration_answer ph_private_registration_answer
 #define registration_check ph_private_registration_check
@@ -162,6 +164,14 @@
 #define sequence_open ph_private_sequence_open
 #define serve ph_private_serve
 #define settle ph_private_settle
+#define size_divided ph_private_size_divided
+#define size_lower ph_private_size_lower
+#define size_of ph_private_size_of
+#define size_refused ph_private_size_refused
+#define size_repeated ph_private_size_repeated
+#define size_reported ph_private_size_reported
+#define size_safe ph_private_size_safe
+#define size_sent_once ph_private_size_sent_once
 #define sockets_close ph_private_sockets_close
 #define sockets_open ph_private_sockets_open
 #define sockets_send ph_private_sockets_send

@@ -65,9 +65,12 @@ void met(ph_core* core, struct delivery* probe, struct path* peer, ph_error erro
 }
 
 void pin(ph_core* core, struct delivery* delivery, struct path* peer, uint64_t now) {
-    const struct path* const before = delivery->path;
+    struct path* const before = delivery->path;
     if (before == peer) {
         return;
+    }
+    if (!delivery->held && now < peer->sizing.raise_at) { /* first frames must reach any provider */
+        size_lower(core, before, peer->sizing.datagram_bytes, now);
     }
     leave_path(core, delivery, now);
     if (peer->trip.smoothed <= 0 && before->trip.smoothed > 0) {

@@ -8,7 +8,10 @@ enum { TLV_PROVIDER = 38, TLV_CURSOR, TLV_FLAGS, PROVIDER_BYTES = 24, PROVIDERS_
 
 enum { TLV_SINCE = 48 };
 
-enum { PAGE_BYTES = 1024 }; /* a reply is never longer than its query */
+enum {
+    PAGE_BYTES = 1024,                        /* a reply is never longer than its query */
+    SMALL_PAGE_BYTES = DATAGRAM_MIN - HEADER, /* once a page was lost, or too large */
+};
 
 struct query {
     struct query* next;
@@ -23,21 +26,23 @@ struct query {
     uint64_t since;       /* providers whose router was out of use before are left out */
     struct link searches; /* that wait for it, if it has no ticket */
     bool unsettled;       /* the list may be incomplete */
+    bool small;           /* its pages */
 };
 
 static const uint64_t kWaitFirst = 250 * MS, kWaitMax = 1000 * MS;
 
 static void send_query(ph_core* core, struct query* query, uint64_t wait, uint64_t now) {
+    query->small |= wait > kWaitFirst;
     const struct frame frame = {.to = router_id(),
                                 .from = core->id,
                                 .conversation = query->conversation,
                                 .number = query->cursor,
                                 .flags = EXTENDED,
                                 .type = TYPE_QUERY,
-                                .bytes = PAGE_BYTES};
+                                .bytes = query->small ? SMALL_PAGE_BYTES : PAGE_BYTES};
     uint8_t* at = output_frame(core, &frame);
     if (at != NULL) {
-        memset(at, 0, PAGE_BYTES);
+        memset(at, 0, frame.bytes);
         at += write_name(&query->to, at);
         *at++ = TLV_CURSOR;
         *at++ = 4;
@@ -186,7 +191,10 @@ bool query_answer(ph_core* core, const struct frame* frame, uint64_t now) {
     query->unsettled |= (frame->flags & EXTENDED) != 0
                             ? (frame->flags & (UNSETTLED | UNREACHABLE)) != 0
                             : is_unsettled(core, now);
-    if (frame->type == TYPE_ERROR && !is_transient(frame->performative)) {
+    if (frame->type == TYPE_ERROR && frame->performative == PH_TOO_LARGE && !query->small) {
+        query->small = true;
+        send_query(core, query, kWaitFirst, now);
+    } else if (frame->type == TYPE_ERROR && !is_transient(frame->performative)) {
         const bool nobody = frame->performative == PH_UNKNOWN_CAPABILITY;
         end(core, at, nobody ? PH_OK : (ph_error)frame->performative);
     } else if (frame->type == TYPE_QUERY_REPLY) {

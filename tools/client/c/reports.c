@@ -275,7 +275,7 @@ static void other(ph_core* core, struct delivery* delivery, const struct report*
         if (read16(r->details) == delivery->count &&
             (delivery->held || is_received(&has, 0) || !delivery->grounded)) {
             partial(core, delivery, r, &has, now);
-            go_on(core, delivery, has.received + FRAGMENTS_AHEAD, &has);
+            go_on(core, delivery, has.received + fragments_ahead(delivery), &has);
         }
     } else if (r->state == READY) {
         if (delivery->numbered && first_open(delivery->sequence)->state == RESTING) {
@@ -299,6 +299,7 @@ static void other(ph_core* core, struct delivery* delivery, const struct report*
 static void basic(ph_core* core, struct path* peer, const uint8_t* report, uint64_t now) {
     struct delivery* const delivery = find(core, report, peer, false);
     if (delivery == NULL) {
+        size_reported(core, report, peer, now);
         return;
     }
     const struct report r = {.peer = peer, .attempt = 1, .delay = NEVER};
@@ -341,6 +342,7 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report, ui
                              read16(report + 20)};
     struct delivery* const delivery = find(core, report, peer, r.state == TAKEN);
     if (delivery == NULL) {
+        size_reported(core, report, peer, now);
         return;
     }
     heard(core, delivery, r.state != NOT_SEEN, now);

@@ -106,22 +106,38 @@ static void absent(ph_core* core,
     }
 }
 
-static void too_large(ph_core* core, struct delivery* delivery, uint64_t now) {
-    struct deliveries* const all = &core->deliveries;
-    all->datagram_bytes = (unsigned)earlier(all->datagram_bytes, DATAGRAM_SMALL);
-    if (delivery->fragment_bytes == 0 ||
-        delivery->fragment_bytes > fragment_bytes_of(core, delivery)) {
+/* The longest datagram that fits, after the error too-large. */
+static unsigned limit_of(const struct frame* frame) {
+    size_t bytes = 0;
+    const uint8_t* const value = tlv_find(frame->data, frame->bytes, TLV_LIMIT, &bytes);
+    return value != NULL && bytes == 2 ? read16(value) : DATAGRAM_SMALL;
+}
+
+static void too_large(ph_core* core, struct delivery* delivery, unsigned limit, uint64_t now) {
+    struct path* const path = delivery->path;
+    size_lower(core, path, limit, now);
+    const bool fits = delivery->fragment_bytes != 0 &&
+                      delivery->fragment_bytes <= fragment_bytes_of(core, delivery);
+    if (fits && now <= delivery->divided_at + kStale) {
+        if (delivery->state != RESTING) {
+            rest(core, delivery, RESTING, now);
+        }
+    } else if (fits && size_of(core, path) <= DATAGRAM_MIN) {
+        delivery_fail(core, delivery, PH_TOO_LARGE, now);
+    } else {
+        if (fits) { /* the router has not told the limit, or does not know it */
+            size_lower(core, path, size_of(core, path) > DATAGRAM_SMALL ? DATAGRAM_SMALL : 0, now);
+        }
         resend(core, delivery, true);
         divide(core, delivery, now);
-    } else if (now > delivery->divided_at + kStale) {
-        delivery_fail(core, delivery, PH_TOO_LARGE, now);
-    } else if (delivery->state != RESTING) {
-        rest(core, delivery, RESTING, now);
     }
 }
 
 void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
     struct delivery* const delivery = delivery_find(core, frame->conversation, frame->number, NULL);
+    if (delivery == NULL && frame->performative == PH_TOO_LARGE) {
+        size_refused(core, frame, limit_of(frame), now);
+    }
     /* An error does not name the destination, so it could be about any with these ids. */
     if (delivery == NULL || delivery->state == WAITING || delivery->state == IN_HAND ||
         delivery_find(core, frame->conversation, frame->number, delivery) != NULL) {
@@ -140,7 +156,7 @@ void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
     if (code <= PH_NO_PROVIDER) {
         absent(core, delivery, frame, now);
     } else if (code == PH_TOO_LARGE) {
-        too_large(core, delivery, now);
+        too_large(core, delivery, limit_of(frame), now);
     } else if ((frame->flags & FINAL) != 0 || !is_transient(code)) {
         delivery_fail(core, delivery, code < PH_NO_ANSWER ? code : MALFORMED, now);
     } else if (delivery->state == SENDING) {

@@ -10,8 +10,9 @@ static const uint64_t kPackWait = 200;      /* a message that follows this soon 
 static const uint64_t kAskPeer = 1000 * MS; /* between two questions whether an agent reports */
 
 /* The router may ask for tags before a pack has arrived. */
-static size_t pack_room(const ph_core* core, bool acknowledge) {
-    return core->deliveries.datagram_bytes - HEADER - TAG_ROOM - (acknowledge ? ORDER_ROOM : 0);
+static size_t pack_room(const ph_core* core, const struct path* peer, bool acknowledge) {
+    return (acknowledge ? size_of(core, peer) - ORDER_ROOM : size_safe(core, peer)) - HEADER -
+           TAG_ROOM;
 }
 
 /* Takes over an acknowledged message. */
@@ -44,11 +45,14 @@ static void send_pack(ph_core* core, struct path* peer, bool acknowledge, uint64
         }
         core->deliveries.packed_bytes -= pack->used;
     } else {
+        const uint16_t flags = HEADER + TAG_ROOM + pack->used > DATAGRAM_MIN
+                                   ? size_sent_once(core, peer, core->own, pack->number, now)
+                                   : 0;
         const struct frame frame = {.to = peer->id,
                                     .from = core->id,
                                     .conversation = core->own,
                                     .number = pack->number,
-                                    .flags = PACKED | EXTENDED,
+                                    .flags = PACKED | EXTENDED | flags,
                                     .type = TYPE_MESSAGE,
                                     .bytes = pack->used};
         uint8_t* const data = output_frame(core, &frame);
@@ -66,8 +70,8 @@ static ph_error pack_message(ph_core* core,
                              bool acknowledge,
                              uint64_t now) {
     struct pack* const pack = &peer->pack[acknowledge];
-    const size_t room = pack_room(core, acknowledge);
-    if (pack->bytes == NULL && (pack->bytes = malloc(room)) == NULL) {
+    const size_t room = pack_room(core, peer, acknowledge);
+    if (pack->bytes == NULL && (pack->bytes = malloc(core->deliveries.datagram_bytes)) == NULL) {
         return PH_NO_MEMORY;
     }
     const uint64_t number = next_ticket(core);
@@ -138,6 +142,46 @@ static uint16_t question_flag(struct path* peer, uint64_t now) {
     return ACKNOWLEDGE;
 }
 
+/* `frame` has its ids and its length. */
+static ph_error send_reliably(ph_core* core,
+                              const ph_address* to,
+                              const struct frame* frame,
+                              const void* data,
+                              const struct trace* trace,
+                              bool ordered,
+                              uint64_t now) {
+    struct delivery* const delivery = delivery_new(FOR_PROGRAM, to, data, frame->bytes, NULL);
+    if (delivery == NULL) {
+        return PH_NO_MEMORY;
+    }
+    delivery->conversation = frame->conversation;
+    delivery->number = frame->number;
+    delivery->trace = *trace;
+    delivery->careful = is_for_offer(to);
+    return start_message(core, delivery, ordered, now) ? PH_OK : PH_NO_MEMORY;
+}
+
+/* With a `provider`, the frame goes to its id. */
+static ph_error send_once(ph_core* core,
+                          struct frame frame,
+                          const void* data,
+                          const struct path* provider) {
+    frame.from = core->id;
+    frame.type = TYPE_MESSAGE;
+    if (provider != NULL) {
+        frame.to = provider->id;
+        frame.addressing = TO_AGENT;
+    }
+    uint8_t* const at = output_frame(core, &frame);
+    if (at == NULL) {
+        return PH_NO_MEMORY;
+    }
+    if (frame.bytes != 0) {
+        memcpy(at, data, frame.bytes);
+    }
+    return PH_OK;
+}
+
 static ph_error send_message(ph_core* core,
                              const ph_address* to,
                              const void* data,
@@ -151,20 +195,20 @@ static ph_error send_message(ph_core* core,
     uint8_t tlvs[TLVS_MAX];
     size_t tlv_bytes = write_name(to, tlvs);
     tlv_bytes += write_trace(trace, tlvs + tlv_bytes);
-    const size_t room = core->deliveries.datagram_bytes - HEADER - padded(tlv_bytes) -
-                        tag_room(&core->identity, TYPE_MESSAGE);
+    const size_t size =
+        HEADER + padded(tlv_bytes) + tag_room(&core->identity, TYPE_MESSAGE) + bytes;
     if (core->ended) {
         return PH_CLOSED;
     }
     if (message_error(to, bytes) != PH_OK) {
         return message_error(to, bytes);
     }
-    if (to->addressing == TO_ALL && (acknowledge || bytes > room)) {
+    if (to->addressing == TO_ALL && (acknowledge || size > core->deliveries.datagram_bytes)) {
         return acknowledge ? PH_INVALID : PH_TOO_LARGE;
     }
     struct path* const peer = to->addressing == TO_AGENT ? path_get(core, &to->id) : NULL;
     if (peer != NULL && peer->unpacks && tlv_bytes == 0 && conversation == 0 &&
-        bytes + RECORD_ROOM <= pack_room(core, acknowledge)) {
+        bytes + RECORD_ROOM <= pack_room(core, peer, acknowledge)) {
         return pack_message(core, peer, data, bytes, acknowledge, now);
     }
     if (peer != NULL) {
@@ -174,39 +218,29 @@ static ph_error send_message(ph_core* core,
     if (conversation == 0) {
         conversation = to->addressing == TO_AGENT ? core->own : random_id(core);
     }
-    if (acknowledge || bytes > room || is_for_offer(to)) {
-        struct delivery* const delivery = delivery_new(FOR_PROGRAM, to, data, bytes, NULL);
-        if (delivery == NULL) {
-            return PH_NO_MEMORY;
-        }
-        delivery->conversation = conversation;
-        delivery->number = next_ticket(core);
-        delivery->trace = *trace;
-        delivery->careful = is_for_offer(to);
-        return start_message(core, delivery, ordered, now) ? PH_OK : PH_NO_MEMORY;
-    }
-    const struct path* const provider = ordered && (to->addressing & 15) == TO_ANY
-                                            ? provider_of(core, to, conversation, now)
-                                            : NULL;
-    const struct frame frame = {
-        .to = provider != NULL ? provider->id : to->id,
-        .from = core->id,
-        .conversation = conversation,
-        .number = next_ticket(core),
-        .flags = (uint16_t)(EXTENDED | question_flag(peer, now) | trace_flag(trace)),
-        .type = TYPE_MESSAGE,
-        .addressing = provider != NULL ? TO_AGENT : to->addressing,
-        .tlvs = tlvs,
-        .tlv_bytes = tlv_bytes,
-        .bytes = bytes};
-    uint8_t* const at = output_frame(core, &frame);
-    if (at == NULL) {
+    const bool is_long = !acknowledge && size > DATAGRAM_MIN && to->addressing != TO_ALL;
+    struct path* const path = is_long ? path_get(core, &to->id) : NULL;
+    if (is_long && path == NULL) {
         return PH_NO_MEMORY;
     }
-    if (bytes != 0) {
-        memcpy(at, data, bytes);
+    struct frame frame = {.to = to->id,
+                          .conversation = conversation,
+                          .number = next_ticket(core),
+                          .addressing = to->addressing,
+                          .tlvs = tlvs,
+                          .tlv_bytes = tlv_bytes,
+                          .bytes = bytes};
+    if (acknowledge || is_for_offer(to) || (is_long && size > size_safe(core, path))) {
+        const ph_error error = send_reliably(core, to, &frame, data, trace, ordered, now);
+        if (is_long && size_safe(core, path) < size_of(core, path)) {
+            size_sent_once(core, path, conversation, frame.number, now);
+        }
+        return error;
     }
-    return PH_OK;
+    frame.flags = (uint16_t)(EXTENDED | question_flag(peer, now) | trace_flag(trace));
+    frame.flags |= is_long ? size_sent_once(core, path, conversation, frame.number, now) : 0;
+    const bool follows = ordered && (to->addressing & 15) == TO_ANY;
+    return send_once(core, frame, data, follows ? provider_of(core, to, conversation, now) : NULL);
 }
 
 ph_error ph_core_send(ph_core* core,

@@ -335,7 +335,28 @@ static void time_out(ph_core* core, struct path* path, uint64_t now) {
     path->sent_at = now - earlier(now, wait - jitter(core, wait));
 }
 
+void refit(ph_core* core, struct path* path) {
+    path->sizing.has_misfits = true;
+    stir(core, path);
+}
+
+static void divide_misfits(ph_core* core, struct path* path, uint64_t now) {
+    path->sizing.has_misfits = false;
+    for (struct link* at = path->deliveries.next; at != &path->deliveries && path->scout == NULL;
+         at = at->next) {
+        struct delivery* const delivery = OWNER(at, struct delivery, in_path);
+        if ((delivery->state == SENDING || delivery->state == CALLING) &&
+            delivery->search == NULL && may_repeat(delivery) && !frames_fit(core, delivery)) {
+            resend(core, delivery, false);
+            divide(core, delivery, now);
+        }
+    }
+}
+
 void transmit(ph_core* core, struct path* path, uint64_t now) {
+    if (path->sizing.has_misfits) {
+        divide_misfits(core, path, now);
+    }
     find_losses(core, path, now);
     if (!list_is_empty(&path->ready)) {
         pump(core, path, now);

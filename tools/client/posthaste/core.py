@@ -14,9 +14,9 @@ from .delivery import ENDED as DELIVERY_ENDED
 from .delivery import REPEAT_IF_GONE, REPEAT_NEVER, Delivery, Done, ignore
 from .errors import Closed, PosthasteError, TooLarge, with_delivery
 from .frame import (
-    ACKNOWLEDGE, ANSWERS, CANCEL, EXTENDED, INFORM, MESSAGE_BYTES_MAX, NUMBERS, PACKED, PART,
-    PROBE_PAYLOAD, READY, REPEATED, REPORT, REQUEST, TAG_ROOM, TOO_LARGE, UNAUTHORISED, Frame,
-    Record, name_tlv, padded)
+    ACKNOWLEDGE, ANSWERS, CANCEL, DATAGRAM_MIN, EXTENDED, INFORM, MESSAGE_BYTES_MAX, NUMBERS,
+    PACKED, PART, PROBE_PAYLOAD, READY, REPEATED, REPORT, REQUEST, TAG_ROOM, TOO_LARGE,
+    UNAUTHORISED, Frame, Record, name_tlv, padded)
 from .inbox import Inbox
 from .jobs import Jobs
 from .packing import RECORD_ROOM, Packs
@@ -180,36 +180,46 @@ class Core:
         long as its receiver reports; watch() gives its Done."""
         self.check(data)
         deliveries, trace = self.deliveries, trace_tlv(traceparent)
-        room = deliveries.transmitter.datagram_bytes - HEADER_BYTES
+        sizes = deliveries.transmitter.sizes
         path = None
         if to.addressing == AGENT:
             conversation = self.own if conversation is None else conversation
             path = deliveries.paths[to.id]
             # The router may ask for tags before a pack has arrived.
-            pack_room = room - TAG_ROOM - (0 if done is None else ORDER_ROOM)
+            pack_room = (sizes.safe(path) if done is None else sizes.of(path) - ORDER_ROOM) - \
+                HEADER_BYTES - TAG_ROOM
             if path.unpacks and not trace and len(data) + RECORD_ROOM <= pack_room:
                 self.packs.add(path, Record(data, 0, conversation, deliveries.next_message()), done,
                                pack_room, timeout, now)
                 return
         # It is sent once, so it says the name at once, for routers and agents that need it.
         tlvs = (name_tlv(to.capability) if to.capability else b"") + trace
-        room -= padded(tlvs) + self.registration.tag_room()
-        if to.addressing & 15 == CAPABILITY_ALL and len(data) > room:
-            raise TooLarge(TOO_LARGE, f"messages to all providers have at most {room} bytes")
-        if done is not None or len(data) > room:
+        header = HEADER_BYTES + padded(tlvs) + self.registration.tag_room()
+        size, long = sizes.datagram_bytes, None
+        if to.addressing & 15 == CAPABILITY_ALL:
+            if header + len(data) > size:
+                raise TooLarge(TOO_LARGE,
+                               f"messages to all providers have at most {size - header} bytes")
+        elif done is None and header + len(data) > DATAGRAM_MIN:
+            long = deliveries.paths[to.id]
+            size = sizes.safe(long)
+        if done is not None or header + len(data) > size:
             message = self._delivery(to, data, conversation, 0, trace, now + timeout,
                                      done or watch(), now)
             message.patience = timeout if done is None else 0.0
             deliveries.start(message, now)
+            if long is not None and size < sizes.of(long):
+                sizes.sent_once(long, message.conversation, message.message, now)
             return
         self.packs.send_to(to.id, now)
         flags = EXTENDED | trace_flag(trace) | (0 if path is None else self._question(path, now))
         if path is None and to.addressing & 15 != CAPABILITY_ALL and conversation is not None:
             to = self._provider_of(to, conversation, now)
-        self.outbox.append(Frame(
-            to.id, self.agent, data, addressing=to.addressing, flags=flags,
-            conversation=self.random() if conversation is None else conversation,
-            message=deliveries.next_message(), tlvs=tlvs).encode())
+        ids = self.random() if conversation is None else conversation, deliveries.next_message()
+        if long is not None:
+            flags |= sizes.sent_once(long, *ids, now)
+        self.outbox.append(Frame(to.id, self.agent, data, addressing=to.addressing, flags=flags,
+                                 conversation=ids[0], message=ids[1], tlvs=tlvs).encode())
 
     def _provider_of(self, to: Destination, conversation: int, now: float) -> Destination:
         """A message that is sent once follows the acknowledged ones of its conversation."""

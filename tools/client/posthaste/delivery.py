@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from posthaste_client import AGENT
 
 from .errors import PosthasteError
-from .frame import ACKNOWLEDGE, EXTENDED, NUMBERS
+from .frame import ACKNOWLEDGE, EXTENDED, FRAGMENTS_AHEAD, NUMBERS
 from .timers import NEVER
 
 if TYPE_CHECKING:
@@ -100,6 +100,10 @@ class Delivery:
 
     def first_holder(self) -> bytes:
         return self.destination if self.addressing == AGENT else b""
+
+    def fragments_ahead(self) -> int:
+        """Of the first missing one. A report about them is no longer than a fragment."""
+        return min(FRAGMENTS_AHEAD, 8 * (self.fragment_bytes - 32))
 
     def may_have_arrived(self) -> bool:
         """Whether a copy may have reached the program where it is sent to now."""

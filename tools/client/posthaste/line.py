@@ -121,9 +121,8 @@ class Line:
 
     def _move(self, router: int) -> None:
         self.router = self.addresses[router]
-        transmitter = self._core.deliveries.transmitter
-        transmitter.datagram_bytes = min(transmitter.datagram_bytes,
-                                         self._mtu - ip_udp_bytes(self.router))
+        sizes = self._core.deliveries.transmitter.sizes
+        sizes.datagram_bytes = min(sizes.datagram_bytes, self._mtu - ip_udp_bytes(self.router))
 
     def _renew_addresses(self) -> None:
         """The routers in use stay in the list, even if their names have other addresses now."""

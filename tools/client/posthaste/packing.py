@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from posthaste_client import AGENT
+from posthaste_client import AGENT, HEADER_BYTES
 
 from .delivery import Delivery, Done
 from .errors import PosthasteError
-from .frame import EXTENDED, PACKED, Frame, Record, encode_record
+from .frame import DATAGRAM_MIN, EXTENDED, PACKED, TAG_ROOM, Frame, Record, encode_record
 from .path import Path
 from .sending import Deliveries
 from .timers import NEVER
@@ -41,6 +41,7 @@ class Packs:
         self.agent = agent
         self.emit = emit
         self.deliveries = deliveries
+        self.sizes = deliveries.transmitter.sizes
         self.waiting: dict[bytes, dict[int | None, Pack]] = {}
 
     def add(self, path: Path, record: Record, done: Done | None, room: int, timeout: float,
@@ -68,10 +69,14 @@ class Packs:
         pack = self.waiting[destination].pop(key)
         if not self.waiting[destination]:
             del self.waiting[destination]
-        self.deliveries.paths[destination].packed_at = now
+        path = self.deliveries.paths[destination]
+        path.packed_at = now
         data, (_, _, conversation, message) = b"".join(pack.records), pack.first
         if key is None:
-            self.emit(Frame(destination, self.agent, data, flags=PACKED | EXTENDED,
+            flags = PACKED | EXTENDED
+            if HEADER_BYTES + TAG_ROOM + len(data) > DATAGRAM_MIN:
+                flags |= self.sizes.sent_once(path, conversation, message, now)
+            self.emit(Frame(destination, self.agent, data, flags=flags,
                             conversation=conversation, message=message).encode())
             return
         delivery = Delivery(destination, data, conversation, message, 0, now + pack.timeout,

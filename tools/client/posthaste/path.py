@@ -6,6 +6,7 @@ import collections
 
 from .congestion import RoundTrip, Window
 from .delivery import Delivery
+from .frame import Frame
 from .timers import NEVER
 
 PATHS_MAX = 10_000  # then those that are not in use are forgotten
@@ -48,6 +49,17 @@ class Path:
     paced_until = 0.0
     wake_at = watch_at = NEVER
 
+    datagram_bytes = 0xffff  # the longest that arrives, as far as is known
+    size_confirmed = False  # by the last round of probes
+    long_repeats = 0  # since then
+    has_misfits = False  # a message may be divided for a larger size
+    round = 0  # the number of the one that is on its way; 0: none
+    rounds_silent = rounds_lost = 0  # in a row: without any report, and without that of the size
+    longest_probe = 0  # that was reported in these rounds
+    probe: Frame | None = None  # how those to a capability are addressed
+    probe_at = 0.0  # no round begins before
+    raise_at = NEVER  # then larger sizes are tried
+
     scout: Delivery | None = None  # routers refuse the destination; only this one is repeated
     scout_wait = 0.0
     denied_at = NEVER  # since when they say that it does not exist
@@ -67,6 +79,10 @@ class Path:
         self.flight: collections.deque[Sent] = collections.deque()
         self.ready: collections.OrderedDict[Delivery, None] = collections.OrderedDict()
         self.deliveries: dict[Delivery, None] = {}
+
+    def is_extended(self) -> bool:
+        """Whether it is an agent that is known to keep the contract."""
+        return self.unpacks and not self.basic
 
 
 class Paths(dict[bytes, Path]):

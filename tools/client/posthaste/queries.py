@@ -9,17 +9,19 @@ from typing import NamedTuple
 
 import posthaste_client
 from posthaste_client import (
-    ERROR, QUERY, QUERY_REPLY, ROUTER_ID, TLV_CAPABILITY, TLV_CURSOR, TLV_PROVIDER, TLV_QUERY_FLAGS,
-    decode_tlvs, encode_tlvs)
+    ERROR, HEADER_BYTES, QUERY, QUERY_REPLY, ROUTER_ID, TLV_CAPABILITY, TLV_CURSOR, TLV_PROVIDER,
+    TLV_QUERY_FLAGS, decode_tlvs, encode_tlvs)
 
 from .delivery import Done
 from .errors import NoAnswer, PosthasteError, refusal
 from .frame import (
-    EXTENDED, NUMBERS, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED, WORD, Frame)
+    DATAGRAM_MIN, EXTENDED, NUMBERS, TOO_LARGE, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE,
+    UNSETTLED, WORD, Frame)
 from .registration import TRY_SECONDS, TRY_SECONDS_MAX, reason_of
 from .timers import NEVER, Random, jitter
 
 PAGE_BYTES = 1_024  # a reply is no longer than its query
+SMALL_PAGE_BYTES = DATAGRAM_MIN - HEADER_BYTES  # once a page was lost, or too large
 DISCOVER_SECONDS = 0.1  # for a router that knows no provider to ask the other routers
 TLV_SINCE = 48
 ALL_STATES, ONLY_UNAVAILABLE = 1, 4  # flags of a query
@@ -50,6 +52,7 @@ class Query:
     extended: bool = False  # the router has this flag
     unsettled: bool = False  # it says that the list may be incomplete
     wait: float = TRY_SECONDS
+    page_bytes: int = PAGE_BYTES
 
 
 class Queries:
@@ -90,7 +93,10 @@ class Queries:
             self.start(query) if cursor else query.done(None)
         elif query is not None and frame.type == ERROR and frame.performative not in TRANSIENT:
             del self.open[frame.message]
-            if frame.performative != UNKNOWN_CAPABILITY:
+            if frame.performative == TOO_LARGE and query.page_bytes > SMALL_PAGE_BYTES:
+                query.page_bytes = SMALL_PAGE_BYTES
+                self.start(query)
+            elif frame.performative != UNKNOWN_CAPABILITY:
                 query.done(refusal(frame.performative, reason_of(frame)))
             elif query.denied or now + 2 * DISCOVER_SECONDS > query.deadline:
                 query.done(None)
@@ -105,6 +111,8 @@ class Queries:
             if now >= query.deadline:
                 self.open.pop(message).done(NoAnswer("the router does not answer"))
             elif now >= query.again_at:
+                if query.wait > TRY_SECONDS:
+                    query.page_bytes = SMALL_PAGE_BYTES
                 query.again_at = min(now + jitter(query.wait, self.random), query.deadline)
                 query.wait = min(TRY_SECONDS_MAX, 2 * query.wait)
                 flags = ALL_STATES * query.unavailable | ONLY_UNAVAILABLE * query.only_unavailable
@@ -113,7 +121,7 @@ class Queries:
                 if query.since != -NEVER:
                     since_ms = min(NUMBERS - 1, round((now - query.since) * 1_000))
                     tlvs += encode_tlvs([(TLV_SINCE, WORD.pack(since_ms))])
-                self.emit(Frame(ROUTER_ID.bytes, self.agent, tlvs.ljust(PAGE_BYTES, b"\0"),
+                self.emit(Frame(ROUTER_ID.bytes, self.agent, tlvs.ljust(query.page_bytes, b"\0"),
                                 type=QUERY, conversation=self.conversation,
                                 message=message).encode())
         return min((query.again_at for query in self.open.values()), default=NEVER)

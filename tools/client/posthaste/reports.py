@@ -7,7 +7,7 @@ from posthaste_client import AGENT
 from .delivery import CALLING, EARLY, ENDED, IN_HAND, REPEAT_NEVER, RESTING, WAITING, Delivery
 from .errors import refusal
 from .frame import (
-    DELAY_UNIT, DRAINING, EXTENDED, FRAGMENTS_AHEAD, HELD, NOT_SEEN, OVERLOADED, PARTIAL, RANGE,
+    DELAY_UNIT, DRAINING, EXTENDED, HELD, NOT_SEEN, OVERLOADED, PARTIAL, RANGE,
     READY, REFUSED, REQUEST, RUN, TAKEN, UNKNOWN_AGENT, UNKNOWN_CAPABILITY, WORD, BasicReport,
     Frame, decode_basic_reports, decode_reports, precedes)
 from .path import Path
@@ -30,10 +30,13 @@ class Reports:
             for report in decode_basic_reports(frame.payload):
                 if (delivery := self._find(report.conversation, report.message, peer)) is not None:
                     self._basic(delivery, report, peer, now)
+                else:
+                    self.transmitter.sizes.reported(report.message, peer, now)
         elif self.is_current(peer, frame.conversation, now):
             for conversation, message, state, attempt, delay, details in \
                     decode_reports(frame.payload):
                 if (delivery := self._find(conversation, message, peer, state == TAKEN)) is None:
+                    self.transmitter.sizes.reported(message, peer, now)
                     continue
                 self._heard(delivery, now, state != NOT_SEEN)
                 if state == TAKEN:
@@ -140,7 +143,7 @@ class Reports:
             # Without a provider, only the fate of the first frame tells where the rest may go.
             if count == delivery.count and (delivery.holder or bits & 1 or not delivery.grounded):
                 self._partial(delivery, peer, bits, attempt, delay, now)
-                self._go_on(delivery, received + FRAGMENTS_AHEAD, bits)
+                self._go_on(delivery, received + delivery.fragments_ahead(), bits)
         elif state == READY:
             if delivery.sequence is not None and delivery.number >= 0 and \
                     (first := delivery.sequence.first()).state == RESTING:

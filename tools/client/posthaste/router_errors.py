@@ -6,8 +6,9 @@ from posthaste_client import AGENT
 
 from .delivery import CALLING, EARLY, IN_HAND, REPEAT_NEVER, RESTING, SENDING, WAITING, Delivery
 from .frame import (
-    ANSWERS, DATAGRAM_SMALL, EXTENDED, FINAL, NO_PROVIDER, OVERLOADED, PROBE, RATE_LIMITED,
-    TOO_LARGE, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED, Frame)
+    ANSWERS, DATAGRAM_MIN, DATAGRAM_SMALL, EXTENDED, FINAL, NO_PROVIDER, OVERLOADED, PROBE,
+    RATE_LIMITED, TLV_LIMIT, TOO_LARGE, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED, Frame,
+    read_tlvs)
 from .path import Path
 from .registration import reason_of
 from .search import Searches
@@ -19,6 +20,12 @@ SILENT_TIMEOUTS = 2  # an agent that deregisters reports until then
 STALE_SECONDS = 0.2  # errors may come so late after the frames that they are about
 
 
+def limit_of(frame: Frame) -> int:
+    """The longest datagram that fits, after the error too-large. Raises Malformed."""
+    value = read_tlvs(frame.payload).get(TLV_LIMIT, b"")
+    return int.from_bytes(value, "big") if len(value) == 2 else DATAGRAM_SMALL
+
+
 class RouterErrors:
     def __init__(self, deliveries: Deliveries, searches: Searches) -> None:
         self.deliveries = deliveries
@@ -27,6 +34,8 @@ class RouterErrors:
 
     def frame(self, frame: Frame, now: float) -> None:
         delivery = self.deliveries.open.get((frame.conversation, frame.message))
+        if delivery is None and frame.performative == TOO_LARGE:
+            self.transmitter.sizes.refused(frame, limit_of(frame), now)
         # An error does not name the destination, so it could be about any with these ids.
         if delivery is None or delivery.same is not None or delivery.state in (WAITING, IN_HAND):
             return
@@ -42,7 +51,7 @@ class RouterErrors:
         if frame.flags & FINAL or code not in (*TRANSIENT, *ABSENT, TOO_LARGE):
             self.deliveries.fail(delivery, code, now, reason_of(frame))
         elif code == TOO_LARGE:
-            self._too_large(delivery, reason_of(frame), now)
+            self._too_large(delivery, path, frame, now)
         elif code in ABSENT:
             self._absent(delivery, path, frame, now)
         elif delivery.state not in (RESTING, CALLING, EARLY):
@@ -51,16 +60,20 @@ class RouterErrors:
             delivery.code = code
             self.transmitter.rest(delivery, now)
 
-    def _too_large(self, delivery: Delivery, reason: str, now: float) -> None:
-        transmitter = self.transmitter
-        transmitter.datagram_bytes = min(transmitter.datagram_bytes, DATAGRAM_SMALL)
-        if not 0 < delivery.fragment_bytes <= transmitter.fragment_bytes(delivery):
+    def _too_large(self, delivery: Delivery, path: Path, frame: Frame, now: float) -> None:
+        transmitter, sizes = self.transmitter, self.transmitter.sizes
+        sizes.lower(path, limit_of(frame), now)
+        fits = 0 < delivery.fragment_bytes <= transmitter.fragment_bytes(delivery, path)
+        if fits and now - delivery.divided_at <= STALE_SECONDS:
+            if delivery.state != RESTING:
+                transmitter.rest(delivery, now)
+        elif fits and sizes.of(path) <= DATAGRAM_MIN:
+            self.deliveries.fail(delivery, TOO_LARGE, now, reason_of(frame))
+        else:
+            if fits:  # the router has not told the limit, or does not know it
+                sizes.lower(path, DATAGRAM_SMALL if sizes.of(path) > DATAGRAM_SMALL else 0, now)
             transmitter.resend(delivery)
-            transmitter.divide(delivery, now)
-        elif now - delivery.divided_at > STALE_SECONDS:
-            self.deliveries.fail(delivery, TOO_LARGE, now, reason)
-        elif delivery.state != RESTING:
-            transmitter.rest(delivery, now)
+            transmitter.divide(delivery, path, now)
 
     def _absent(self, delivery: Delivery, path: Path, frame: Frame, now: float) -> None:
         """The router does not find the destination. One message tries again for all."""

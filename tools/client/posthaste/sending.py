@@ -171,6 +171,8 @@ class Deliveries:
         self._leave_path(delivery, before)
         if not peer.trip.smoothed and before.trip.smoothed:
             peer.trip.sample(before.trip.smoothed, 0.0)
+        if not delivery.holder and now < peer.raise_at:  # first frames must reach any provider
+            self.transmitter.sizes.lower(before, peer.datagram_bytes, now)
         delivery.holder, delivery.path = peer.id, peer
         peer.deliveries[delivery] = None
         if delivery.state == IN_HAND:

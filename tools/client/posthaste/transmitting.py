@@ -10,13 +10,14 @@ from posthaste_client import (
 
 from .congestion import TIMEOUT_MIN, WINDOW_FIRST, WINDOW_MIN
 from .delivery import (
-    CALLING, REPEAT_IF_GONE, REPEAT_NEVER, RESTING, SENDING, Delivery, Sequence)
+    CALLING, EARLY, REPEAT_IF_GONE, REPEAT_NEVER, RESTING, SENDING, Delivery, Sequence)
 from .frame import (
-    ATTEMPT_MAX, ATTEMPT_SHIFT, FIRST_FRAGMENTS, FRAGMENT_TLV, FRAGMENTS_AHEAD, HOP_LIMIT, ORDER,
-    ORDER_TLV, PRIORITY_NORMAL, PROBE, RANGE, REPEATED, REQUEST, TAG_ROOM, TLV_FRAGMENT, TLV_ORDER,
-    name_tlv, padded)
+    ATTEMPT_MAX, ATTEMPT_SHIFT, DATAGRAM_MIN, FIRST_FRAGMENTS, FRAGMENT_TLV, HOP_LIMIT,
+    MESSAGE_BYTES_MAX, ORDER, ORDER_TLV, PRIORITY_NORMAL, PROBE, RANGE, REPEATED, REQUEST, TAG_ROOM,
+    TLV_FRAGMENT, TLV_ORDER, name_tlv, padded)
 from .path import Path, Sent
 from .registration import Registration
+from .sizing import Sizes
 from .timers import NEVER, Random, Timers, jitter
 
 ALL = -1  # the bits of all fragments
@@ -42,7 +43,7 @@ class Transmitter:
         self.agent = registration.agent
         self.emit = emit
         self.registration = registration
-        self.datagram_bytes = datagram_bytes
+        self.sizes = Sizes(emit, registration, datagram_bytes, random, self.timeout, self._refit)
         self.random = random
         self.sent_whole = sent_whole
         self.timers: Timers[Path | Delivery] = Timers()
@@ -59,21 +60,21 @@ class Transmitter:
                                    sequence.first().number)
         return tlvs
 
-    def _fits(self, delivery: Delivery, tlvs: bytes) -> bool:
-        room = self.datagram_bytes - HEADER_BYTES - len(delivery.payload)
+    def _fits(self, delivery: Delivery, path: Path, tlvs: bytes) -> bool:
+        room = self.sizes.of(path) - HEADER_BYTES - len(delivery.payload)
         return room >= 256 or room >= self.registration.tag_room() + padded(tlvs)
 
-    def fragment_bytes(self, delivery: Delivery) -> int:
+    def fragment_bytes(self, delivery: Delivery, path: Path) -> int:
         """Fragments have room for all TLVs that they may need later."""
         longest = delivery.tlvs + delivery.fragment_tlvs + bytes(FRAGMENT_TLV.size)
         longest += bytes(ORDER_TLV.size) if delivery.sequence else b""
         longest += name_tlv(delivery.capability) if delivery.capability else b""
-        return self.datagram_bytes - HEADER_BYTES - TAG_ROOM - padded(longest)
+        return self.sizes.of(path) - HEADER_BYTES - TAG_ROOM - padded(longest)
 
-    def divide(self, delivery: Delivery, now: float) -> None:
+    def divide(self, delivery: Delivery, path: Path, now: float) -> None:
         """Only by the count can a receiver tell that fragments of another size came before."""
         size, before = len(delivery.payload), delivery.fragment_bytes
-        each = min(self.fragment_bytes(delivery), before or self.datagram_bytes)
+        each = min(self.fragment_bytes(delivery, path), before or MESSAGE_BYTES_MAX)
         if each < before and (count := -(-size // before)) == -(-size // each) > 1:
             each = -(-size // (count + 1))
         delivery.fragment_bytes = each
@@ -81,19 +82,36 @@ class Transmitter:
         delivery.divided_at = now
         delivery.sent = delivery.arrived = 0
         delivery.lost = []
-        path = delivery.path
-        known = path is not None and delivery.holder and path.incarnation
-        delivery.limit = min(delivery.count, FRAGMENTS_AHEAD if known else FIRST_FRAGMENTS)
+        known = delivery.holder and path.incarnation
+        delivery.limit = min(delivery.count,
+                             delivery.fragments_ahead() if known else FIRST_FRAGMENTS)
+
+    def _refit(self, path: Path) -> None:
+        path.has_misfits = True
+        self.stirred[path] = None
+
+    def _divide_misfits(self, path: Path, now: float) -> None:
+        """Divides the messages anew whose frames are too long for the path."""
+        path.has_misfits = False
+        for delivery in [*path.deliveries] if path.scout is None else ():
+            fits = self._fits(delivery, path, self._tlvs(delivery, path)) if delivery.count == 1 \
+                else delivery.fragment_bytes <= self.fragment_bytes(delivery, path)
+            if not fits and delivery.state in (SENDING, CALLING) and delivery.search is None and \
+                    self._may_repeat(delivery, path):
+                self.resend(delivery, first=False)
+                self.divide(delivery, path, now)
 
     def _send(self, delivery: Delivery, path: Path, index: int, now: float) -> None:
         tlvs = self._tlvs(delivery, path) if delivery.capability or delivery.sequence else \
             delivery.tlvs
-        if delivery.count == 1 and not self._fits(delivery, tlvs):
-            self.divide(delivery, now)
+        if delivery.count == 1 and not self._fits(delivery, path, tlvs):
+            self.divide(delivery, path, now)
+            self.sizes.divided(delivery, path, now)
         flags, data = delivery.flags, delivery.payload
+        repeated = index < delivery.sent
         if index == 0:
             flags |= self._attempt(delivery, path, now)
-        elif index < delivery.sent:
+        elif repeated:
             flags |= WANT_ERROR  # a policy may drop just this one
             delivery.resent = True
         if delivery.count > 1:
@@ -116,6 +134,10 @@ class Transmitter:
             AGENT if delivery.holder else delivery.addressing, PRIORITY_NORMAL, HOP_LIMIT, flags,
             len(data), lifetime, path.id, self.agent, delivery.conversation,
             delivery.message) + tlvs + data)
+        if repeated and not path.code and delivery.state != EARLY:
+            size = HEADER_BYTES + self.registration.tag_room() + len(tlvs) + len(data)
+            if size > DATAGRAM_MIN:
+                self.sizes.repeated(delivery, path, size, now)
 
     @staticmethod
     def _attempt(delivery: Delivery, path: Path, now: float) -> int:
@@ -351,6 +373,8 @@ class Transmitter:
 
     def serve(self, path: Path, now: float) -> None:
         """Finds losses, and sends what may be sent."""
+        if path.has_misfits:
+            self._divide_misfits(path, now)
         self._find_losses(path, now)
         if path.ready:
             self._pump(path, now)

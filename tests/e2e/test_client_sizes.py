@@ -1,0 +1,112 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The cores of both clients find the size of datagrams that a path takes, in virtual time."""
+import pytest
+
+# The first import extends the search path for the others.
+from test_client_simulation import cores_by_language, maker_of_scenes  # noqa: F401
+from clients.history import History  # isort: skip
+
+
+def narrow(process, size, ways=("up", "down")):
+    for way in ways:
+        link = getattr(process, way)
+        link.datagram_bytes, link.longest = size, 0
+
+
+@pytest.mark.parametrize("size", [1_372, 1_172, 548])
+@pytest.mark.parametrize("way", ["up", "down"])
+@pytest.mark.parametrize("length", [1_350, 1_500, 200_000])
+def test_requests_and_answers_pass_a_black_hole(scenes, size, way, length):
+    scene = scenes()
+    narrow(scene.providers[0], size, [way])
+    assert scene.seconds("job", length, answer_size=length) < 1.5
+    assert scene.seconds("job", length, answer_size=length) < 0.5
+    assert len(scene.providers[0].received) == 2
+
+
+def test_packs_streams_and_headers_pass_a_black_hole_that_opens_later(scenes):
+    scene = scenes()
+    to = scene.providers[0].id
+    scene.seconds(to, 50_000, answer_size=50_000)
+    narrow(scene.caller, 1_000)
+    posted = [scene.ask(to, 100, is_request=False) for _ in range(300)]
+    calls = [scene.ask(parts=5, answer_size=3_000),
+             scene.ask("job", 1_300, repeat="never", headers={"a": "b"})]
+    scene.settle()
+    assert {call.outcome for call in calls} == {"ok"} and calls[0].parts_taken == 5
+    scene.clock.run(2)
+    assert [call for call in scene.providers[0].received if not call.is_request] == posted
+
+
+@pytest.mark.parametrize("by_id", [True, False])
+def test_a_larger_size_is_found_again(scenes, by_id):
+    scene = scenes()
+    to = scene.providers[0].id if by_id else "job"
+    link = scene.caller.up
+
+    def datagrams():
+        before = link.datagrams
+        scene.seconds(to, 28_000)
+        return link.datagrams - before
+    wide = datagrams()
+    narrow(scene.caller, 700)
+    datagrams()
+    assert datagrams() > 2 * wide
+    narrow(scene.caller, 1_472)
+    scene.clock.run(11)
+    datagrams()
+    assert datagrams() <= wide + 1
+
+
+def test_an_outage_and_loss_leave_the_size_as_it_is(scenes):
+    scene = scenes()
+    to, link = scene.providers[0].id, scene.caller.up
+    link.cut = True
+    scene.clock.after(2, setattr, link, "cut", False)
+    scene.seconds(to, 50_000)
+    link.loss = 0.05
+    scene.seconds(to, 2_000_000)
+    link.loss, link.longest = 0, 0
+    scene.seconds(to, 50_000)
+    assert link.longest > 1_420
+
+
+@pytest.mark.parametrize("tells_limit, least, seconds", [(True, 950, 0.05), (False, 500, 0.6)])
+def test_a_router_s_limit_is_followed(scenes, tells_limit, least, seconds):
+    scene = scenes()
+    scene.cluster.datagram_bytes, scene.cluster.tells_limit = 1_000, tells_limit
+    to = scene.providers[0].id
+    assert scene.seconds(to, 5_000) < seconds
+    assert least < scene.providers[0].down.longest <= 1_000
+
+
+def test_a_message_that_is_sent_once_passes_and_so_do_packs(scenes):
+    scene = scenes()
+    provider = scene.providers[0]
+    scene.seconds(provider.id)
+    narrow(provider, 1_372)
+    sent = [scene.ask(provider.id, size, is_request=False, once=True)
+            for size in (*[100] * 100, 1_400)]
+    scene.clock.run(1)
+    sent.append(scene.ask(provider.id, 1_400, is_request=False, once=True))
+    scene.clock.run(1)
+    assert provider.received[1:] == sent
+
+
+def test_messages_that_are_sent_once_to_a_capability_follow_a_router_s_error(scenes):
+    scene = scenes()
+    scene.cluster.datagram_bytes = 1_372
+    for _ in range(2):
+        last = scene.ask("job", 1_340, is_request=False, once=True)
+        scene.clock.run(0.1)
+    assert scene.providers[0].received == [last]
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_histories_keep_the_contract_while_paths_become_narrow(cores, seed):
+    history = History(seed, cores)
+    random = history.random
+    for process in random.sample(history.world.processes, 3):
+        history.clock.after(random.uniform(0, 2), narrow, process,
+                            random.choice((1_372, 1_172, 900)), [random.choice(("up", "down"))])
+    history.run()
