@@ -40,7 +40,7 @@ tl::unexpected<OperationError> no_holder(const routing::AgentId& agent) {
     return refuse(code::not_found, "no agent holds the id " + agent.to_text());
 }
 
-// Refusals that pass by themselves, and conflicts, have warnings of their own.
+// Full tables and conflicts have warnings of their own, and the other causes of `info` pass.
 LogLevel level_of(routing::RefusalCause cause) {
     using routing::RefusalCause;
     switch (cause) {
@@ -184,7 +184,7 @@ void IdentityModule::report(Json& snapshot) {
 // The log sums up the lines of one cause.
 void IdentityModule::tell_refusals() {
     for (const RefusedRequest& refused : authenticator_.refusals().take_new()) {
-        const std::string text = refusal_text(refused, parts_.config);
+        const std::string summary = refusal_summary(refused, parts_.config);
         const LogLevel level = level_of(refused.cause);
         // A refused change leaves the registration as it is, but not so a secret that is missing.
         const bool loses =
@@ -192,13 +192,14 @@ void IdentityModule::tell_refusals() {
                                        refused.cause == routing::RefusalCause::no_token);
         log_at(level,
                "refused " + std::string(name_of(refused.cause)),
-               "agent " + refused.agent.to_text() + " refused " + text +
+               "agent " + refused.agent.to_text() + " refused " + summary +
+                   (level == LogLevel::warning ? ": " + refused.text : "; see show refusals") +
                    (loses ? "; it loses its registration when its lease ends" : ""));
         parts_.events.note({.kind = NotedKind::agent_refused,
                             .at_ms = parts_.clock.wall_ms(),
                             .agent = refused.agent,
                             .name = parts_.config.ports[refused.from.port].name,
-                            .detail = text});
+                            .detail = summary + ": " + refused.text});
     }
 }
 

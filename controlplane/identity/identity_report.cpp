@@ -93,9 +93,9 @@ Json describe_refusals(const Refusals& refusals,
     return {{"causes", std::move(causes)}, {"latest", std::move(latest)}};
 }
 
-std::string refusal_text(const RefusedRequest& refused, const Config& config) {
+std::string refusal_summary(const RefusedRequest& refused, const Config& config) {
     return "at " + socket_text(refused.from) + " on port " + config.ports[refused.from.port].name +
-           ": " + std::string(name_of(refused.cause)) + ": " + refused.text;
+           ": " + std::string(name_of(refused.cause));
 }
 
 }  // namespace posthaste::controlplane

@@ -38,7 +38,7 @@ struct RefusalQuery {
                                      const RefusalQuery& query,
                                      std::uint64_t now_ms);
 
-// "at 10.0.0.2:4747 on port edge0: no_token: ...", for the log and for events.
-[[nodiscard]] std::string refusal_text(const RefusedRequest& refused, const Config& config);
+// "at 10.0.0.2:4747 on port edge0: no_token", for the log and for events.
+[[nodiscard]] std::string refusal_summary(const RefusedRequest& refused, const Config& config);
 
 }  // namespace posthaste::controlplane

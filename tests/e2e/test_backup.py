@@ -79,7 +79,7 @@ def test_a_router_that_is_restored_has_its_agents_and_rejoins(lab, backup, tmp_p
 
 def test_agents_register_while_a_backup_waits_for_its_reader(lab, build, backup, tmp_path):
     hosts = TwoHosts(lab, build)
-    router = with_store(hosts, tmp_path, 10_000)
+    router = with_store(hosts, tmp_path, 5_000)  # more than the router and the pipe buffer
     agent = lab.agent(hosts.hosts["a"], "10.61.0.2", hosts.addresses["a"])
     acknowledged, ended = [], threading.Event()
 
@@ -113,7 +113,7 @@ def test_agents_register_while_a_backup_waits_for_its_reader(lab, build, backup,
     assert copy.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
     ids = {row[0] for row in copy.execute("SELECT id FROM agent")}
     copy.close()
-    count = len(ids) - 10_000
+    count = len(ids) - 5_000
     assert before <= count <= begun + 1 and ids >= set(acknowledged[:count])
 
     given_up = backup(router)
