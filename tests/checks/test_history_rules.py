@@ -144,6 +144,12 @@ def test_a_call_to_a_living_agent_fails_only_late_and_without_a_way(fault, secon
     assert story.found() == expected
 
 
+def test_a_message_of_an_unsure_batch_must_have_arrived(story):
+    story.call(21.0, "unsure", ("c-list.0", 21.1), sender="c-shared")
+    story.call(21.0, "unsure", sender="c-shared")
+    assert story.found() == ["gave up"]
+
+
 def test_a_call_ends_by_its_timeout(story):
     story.call(21.0, "")
     story.call(22.0, "ok", ("c-list.0", 33.0), seconds=11.0)
@@ -251,6 +257,7 @@ def test_the_report_has_what_is_needed_to_trace_a_violation(story, tmp_path):
     (tmp_path / "r1.log").write_text("1970-01-01T01:00:05.000Z notice long before\n"
                                      "1970-01-01T01:00:20.700Z warning r2 has not answered\n")
     story.silence(FAULT, FAULT + 3.0)
+    story.call(21.0, "failed", to="old-c-list")
     report = Report(story.record, judge(story.record, True))
     assert [line.strip() for line in report.details()] == [
         "seed 5, round 1: kill r2; repaired at +20.00 s",
@@ -258,7 +265,7 @@ def test_the_report_has_what_is_needed_to_trace_a_violation(story, tmp_path):
         "2.5 s",
         "+0.70 r1 warning r2 has not answered",
         "again: tests/history/run.py --seed 5 --round 1 --fault 'kill r2'"]
-    assert "| kill r2 | 3.00 | 1 gap |" in report.faults_table()
+    assert "| kill r2 | 3.00 | 0 | 1 | 1 gap |" in report.faults_table()
     assert "where a working way exists, s | 3.00 | 2.5 |" in report.goals_table()
 
 

@@ -147,6 +147,7 @@ def network_faults() -> Iterator[Kind]:
     lasting = partial(Kind, seconds=BEYOND_TIMEOUT_SECONDS)
     yield lasting("5% loss", of_site(Faults.loss, 5))
     yield lasting("fabric MTU 1400 at the ports", of_site(Faults.port_mtu, 1400))
+    yield lasting("fabric MTU 1400 on the way", of_site(Faults.path_mtu, 1400))
     yield lasting("fabric MTU 1200 on the way", of_site(Faults.path_mtu, 1200))
     yield lasting("edge MTU 1300 on the way", of_site(Faults.path_mtu, 1300, "edge"))
     yield lasting("gateway MTU 1400 with ICMP", of_site(Faults.gateway_mtu, 1400))

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from . import rules_delivery, rules_health, rules_service
 from .faults import GAP_SECONDS, LINK_GAP_SECONDS
 from .record import Record, Round, Span
+from .rules_delivery import among_current, has_failed
 from .rules_service import gaps, goal_of, round_of
 from .violation import Violation
 
@@ -87,13 +88,18 @@ class Report:
         by_name = collections.defaultdict(list)
         for played in self.record.rounds:
             by_name[played.name].append(played.number)
+        failures = collections.Counter(
+            (played.name, among_current(call)) for call in self.record.calls.values()
+            if has_failed(call) and (played := self.record.round_at(call.begin)))
         rows = []
         for name, numbers in sorted(by_name.items()):
             counts = collections.Counter(found.rule + " (undecided)" * found.stalled
                                          for n in numbers for found in self.by_round.get(n, ()))
             rows.append((name, ", ".join(self._gap_text(self.longest.get(n)) for n in numbers),
+                         failures[name, True], failures[name, False],
                          ", ".join(f"{count} {rule}" for rule, count in counts.items())))
-        return table(("fault", "longest gap of each round, s", "violations"), rows)
+        return table(("fault", "longest gap of each round, s", "failed calls: today's clients",
+                      "with an earlier one", "violations"), rows)
 
     def _gap_text(self, gap: Span | None) -> str:
         if gap is None:

@@ -124,13 +124,19 @@ def hung(record: Record) -> Iterator[Violation]:
                         late.seconds - record.stalled(late) <= LATE_SECONDS)
 
 
+def has_failed(call: Call) -> bool:
+    """A message of an unsure batch has failed only if it has not arrived."""
+    return call.kind != "forbidden" and (call.outcome in ("failed", "undelivered")
+                                         or call.outcome == "unsure" and not call.arrivals)
+
+
 def failed(record: Record) -> Iterator[Violation]:
     """A call to a living agent is tried until its timeout, and succeeds over a working way."""
     hidden = with_hidden_agents(record)
     wayless = {name: without_way(record, agent) for name, agent in AGENTS.items()}
     for call in record.calls.values():
-        if (call.outcome not in ("failed", "undelivered") or call.kind == "forbidden"
-                or not among_current(call) or not steady(record, call.to, call.span)
+        if (not has_failed(call) or not among_current(call)
+                or not steady(record, call.to, call.span)
                 or call.sender.cause and call.sender.ended < call.end + 1.0
                 or any(map(call.span.overlaps, hidden))):
             continue
