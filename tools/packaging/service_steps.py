@@ -13,10 +13,12 @@ import os
 import pathlib
 import pwd
 import re
+import signal
 import subprocess
 import sys
 
 USER = "posthaste"
+UNREACHABLE = 3  # exit status of posthastectl
 PCI = pathlib.Path("/sys/bus/pci")
 HUGEPAGES = pathlib.Path("/sys/kernel/mm/hugepages")
 PCI_ADDRESS = re.compile(r"([0-9a-f]{4}:)?([0-9a-f]{2}:[0-9a-f]{2}\.[0-9a-f])")
@@ -151,6 +153,19 @@ def prepare(path: pathlib.Path) -> None:
         reserve_hugepages(int(needed[1]))
 
 
+def reload(path: pathlib.Path) -> int:
+    """A faulty file may not lead to the running router's socket. The router then gets SIGHUP, so
+    that it refuses the file itself and its health check says so."""
+    status = UNREACHABLE
+    try:
+        status = subprocess.call(
+            ["posthastectl", "--socket", admin_socket(read_settings(path)), "reload"])
+    finally:
+        if status == UNREACHABLE and (pid := int(os.environ.get("MAINPID") or 0)) > 0:
+            os.kill(pid, signal.SIGHUP)
+    return status
+
+
 def main(arguments: list[str]) -> int:
     if len(arguments) != 2 or arguments[0] not in ("prepare", "reload"):
         print(__doc__, file=sys.stderr)
@@ -158,8 +173,7 @@ def main(arguments: list[str]) -> int:
     path = pathlib.Path(arguments[1])
     try:
         if arguments[0] == "reload":
-            return subprocess.call(
-                ["posthastectl", "--socket", admin_socket(read_settings(path)), "reload"])
+            return reload(path)
         prepare(path)
     except (Refused, OSError, subprocess.CalledProcessError) as error:
         print(f"{path}: {error}", file=sys.stderr)
