@@ -329,6 +329,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     timer.lap(Stage::source_check, frames);
     heartbeat(burst_, forwarding, fib_, tx_);
     timer.lap(Stage::heartbeat, frames);
+    const LaneMask checked = burst_.live;
     const PolicyTables policies{forwarding, options_.id, counters_, tx_};
     if (burst_.origin != Origin::resubmitted) {
         policy_in(burst_, policies, *resolver_);
@@ -336,7 +337,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     }
     capability(burst_, flows_, tables);
     burst_.live |= std::exchange(burst_.routed, LaneMask());
-    sampler_.sample(burst_, burst_.live - burst_.multicast, fib_, sample_ring_);
+    sampler_.sample(burst_, burst_.live | (checked & burst_.dropped), fib_, sample_ring_);
     timer.lap(Stage::capability, frames);
     fan_out_.run(
         burst_,

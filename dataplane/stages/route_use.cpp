@@ -16,6 +16,22 @@ const routing::WireHeader& sampled_header(const Burst& burst, unsigned lane) noe
                : header_in(burst, lane);
 }
 
+const routing::FibEntry* sampled_route(const Burst& burst,
+                                       unsigned lane,
+                                       const routing::WireHeader& header,
+                                       const routing::Fib& fib) noexcept {
+    if (burst.dropped.has(lane) || burst.multicast.has(lane)) {
+        return nullptr;
+    }
+    const routing::FibEntry* route = burst.dst_route[lane];
+    if (burst.finished.has(lane) && !burst.anycast.has(lane)) {
+        // The fast path does not need the Fib entry, so it is looked up for the sample.
+        const routing::AgentId* const agent = &header.destination;
+        fib.lookup(std::span(&agent, 1), &route);
+    }
+    return route;
+}
+
 unsigned nth_lane(LaneMask lanes, unsigned skip) noexcept {
     for (; skip > 0; --skip) {
         lanes.clear(*lanes.begin());
@@ -65,21 +81,15 @@ void RouteSampler::sample(const Burst& burst,
     }
     const unsigned lane = nth_lane(lanes, random_below(count));
     const routing::WireHeader& header = sampled_header(burst, lane);
-    const routing::FibEntry* route = burst.dst_route[lane];
-    if (burst.finished.has(lane) && !burst.anycast.has(lane)) {
-        // The fast path does not need the Fib entry, so it is looked up for the sample.
-        const routing::AgentId* const agent = &header.destination;
-        fib.lookup(std::span(&agent, 1), &route);
-    }
+    const routing::FibEntry* const route = sampled_route(burst, lane, header, fib);
     // The route is the capability's own if no provider was chosen, because the router shuts down.
-    if (route != nullptr && route->kind != routing::RouteKind::capability) {
-        static_cast<void>(uses.push({route->agent_slot,
-                                     burst.now_ms,
-                                     route->version,
-                                     static_cast<std::uint16_t>(frames_),
-                                     !is_regular,
-                                     header.source}));
-    }
+    const bool is_routed = route != nullptr && route->kind != routing::RouteKind::capability;
+    static_cast<void>(uses.push({is_routed ? route->agent_slot : RouteUse::kNoRoute,
+                                 burst.now_ms,
+                                 is_routed ? route->version : 0,
+                                 static_cast<std::uint16_t>(frames_),
+                                 !is_regular || !is_routed,
+                                 header.source}));
     period_frames_ += frames_;
     frames_ = 0;
     extra_at_ = random_below(2 * extra_gap_ + 1);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Samples which routes are in use. One frame in kUseSampling is reported to the control thread over
 // a ring, which records how recently and how often a route is used (routing/rib/access_log.h). So
-// the lcores write no shared memory for this, and nothing at all for the other frames. Multicast
-// frames are not sampled.
+// the lcores write no shared memory for this, and nothing at all for the other frames. A frame
+// that is dropped or has no single route counts only for its sender.
 //
 // While there are few frames, extra samples are taken, so that `top` shows slow senders too.
 #pragma once
@@ -17,11 +17,13 @@ namespace posthaste::dataplane {
 inline constexpr std::uint32_t kUseSampling = 1024;
 
 struct alignas(16) RouteUse {
+    static constexpr std::uint32_t kNoRoute = ~std::uint32_t{0};  // as agent_slot
+
     std::uint32_t agent_slot = 0;  // of the Fib entry; the agent keeps it while it has a route
     std::uint32_t at_ms = 0;
     std::uint32_t version = 0;  // of the route when it was used
     std::uint16_t frames = 0;   // that the sample stands for
-    bool is_extra = false;
+    bool is_extra = false;      // it counts only for `top`
     routing::AgentId sender{};
 };
 
@@ -31,8 +33,9 @@ static_assert(sizeof(RouteUse) == 32);
 // so that periodic traffic is sampled evenly.
 class RouteSampler {
   public:
-    // `lanes`: frames that the fast path has finished, or live frames after capability(), which
-    // sets the route of anycast frames. If the ring is full, the sample is lost.
+    // `lanes`: frames that the fast path has finished, or frames with a checked source after
+    // capability(), which sets the route of anycast frames. If the ring is full, the sample is
+    // lost.
     void sample(const Burst& burst,
                 LaneMask lanes,
                 const routing::Fib& fib,
