@@ -19,6 +19,7 @@
 #include "controlplane/monitoring/memory_module.h"
 #include "controlplane/monitoring/monitoring_module.h"
 #include "controlplane/neighbours/neighbours_module.h"
+#include "controlplane/peers/peers_module.h"
 #include "controlplane/policy/policy_module.h"
 #include "controlplane/ports/port_commands.h"
 #include "controlplane/ports/ports.h"
@@ -75,7 +76,8 @@ using AllModules = ModuleKinds<Tables,
                                ReloadModule,
                                AdminModule,
                                MonitoringModule,
-                               MemoryModule>;
+                               MemoryModule,
+                               PeersModule>;
 
 }  // namespace
 
@@ -306,6 +308,13 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
                        agents.capabilities(),
                        agents.patterns(),
                        cluster == nullptr ? nullptr : &cluster->commands()});
+    add<PeersModule>({clock_,
+                      tables.rib(),
+                      routes.router_table(),
+                      get<SharedAddressModule>(),
+                      get<LookupModule>(),
+                      get<MonitoringModule>(),
+                      cluster});
 }
 
 tl::expected<void, std::string> Router::start() {

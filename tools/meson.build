@@ -7,6 +7,7 @@ ctl_lib = static_library(
     'ctl/backup.cpp',
     'ctl/batch.cpp',
     'ctl/check.cpp',
+    'ctl/cluster_check.cpp',
     'ctl/command.cpp',
     'ctl/completion.cpp',
     'ctl/frame_output.cpp',

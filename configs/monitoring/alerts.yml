@@ -54,14 +54,16 @@ groups:
       - alert: PosthasteOverloaded
         expr: >-
           rate(posthaste_port_dropped_frames_total{reason=~"shed|punt_full|tx_full|no_buffer"}[2m])
-          > 0
+          > 0 or on(instance) posthaste_health_findings{code="overloaded"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} drops frames as {{ $labels.reason }}"
           description: See posthastectl top. Add workers or faster ports.
       - alert: PosthasteMissesFrames
-        expr: rate(posthaste_port_missed_frames_total[2m]) > 0
+        expr: >-
+          rate(posthaste_port_missed_frames_total[2m]) > 0
+          or on(instance) posthaste_health_findings{code="frames_missed"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -94,3 +96,23 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has refused an agent whose id another one holds"
           description: posthastectl show log has the id and both endpoints.
+      # These two cover every finding of posthastectl check that has no rule above.
+      - alert: PosthasteCriticalFinding
+        expr: >-
+          posthaste_health_findings{severity="critical",
+          code!~"worker_hangs|port_down|no_port_up|store_fails|memory_low"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} loses messages or refuses agents: {{ $labels.code }}"
+          description: posthastectl check names the cause and the cure.
+      - alert: PosthasteWarningFinding
+        expr: >-
+          posthaste_health_findings{severity="warning",
+          code!~"table_fills|overloaded|frames_missed|member_failed|reload_refused|config_invalid"}
+          > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} needs attention: {{ $labels.code }}"
+          description: posthastectl check names the cause and the cure.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/agents/agent_commands.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstddef>
@@ -74,6 +75,17 @@ Reply begin_agent_remove(AgentCommands& agents, const Arguments& arguments) {
                                   : agents.remove_agents(arguments.text("port"));
 }
 
+// A search reads the name of every agent, so it examines fewer buckets in one call.
+constexpr std::size_t kBucketsPerSearch = 4'096;
+
+// Ignores the case of ASCII letters.
+bool name_contains(std::string_view name, std::string_view part) {
+    const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : +c; };
+    const auto same = [lower](char one, char other) { return lower(one) == lower(other); };
+    return part.empty() ||
+           std::search(name.begin(), name.end(), part.begin(), part.end(), same) != name.end();
+}
+
 constexpr std::array kAgentOrPort{
     Parameter{"agent", ValueKind::agent, Need::optional, "UUID of the agent."},
 };
@@ -99,6 +111,7 @@ constexpr std::array kAgentListOptions{
               ValueKind::name,
               Need::optional,
               "Only agents with the secret of this id; none: those without a valid token."},
+    Parameter{"name", ValueKind::name, Need::optional, "Only agents with this text in their name."},
 };
 
 constexpr std::array kAgentCommands{
@@ -148,7 +161,7 @@ constexpr std::array kAgentCommands{
             kAgentListOptions,
             "List the agents attached to this router.",
             call<AgentCommands>([](AgentCommands& agents, const Arguments& a) {
-                return agents.show_agents(page_of(a), a.text("secret"));
+                return agents.show_agents(page_of(a), a.text("secret"), a.text("name"));
             })},
 };
 
@@ -189,7 +202,9 @@ Json AgentCommands::agent_row(const routing::AgentRecord& record) const {
             {"secret", describe_secret(agent.credentials)}};
 }
 
-Outcome AgentCommands::show_agents(const Page& page, const std::string& secret) {
+Outcome AgentCommands::show_agents(const Page& page,
+                                   const std::string& secret,
+                                   const std::string& name) {
     std::uint64_t id = 0;  // of the secret
     const char* const end = secret.data() + secret.size();
     if (!secret.empty() && secret != "none" &&
@@ -207,16 +222,18 @@ Outcome AgentCommands::show_agents(const Page& page, const std::string& secret) 
     const auto is_wanted = [&](const routing::Registration& agent) {
         const bool has_lease = agent.origin == Origin::registered;
         return (only == kNoPort || agent.endpoint.port == only) &&
+               name_contains(agent.name, name) &&
                (secret == "none" ? routing::lacks_token(agent.credentials, has_lease)
                                  : secret.empty() || agent.credentials.secret == id);
     };
-    Outcome found = page_of(
-        parts_.rib.agents(), page, "agents", [&](const routing::AgentRecord& record, Json& rows) {
-            if (is_wanted(record.registration)) {
-                rows.push_back(agent_row(record));
-                rows.back()["capability_count"] = record.offers.size();
-            }
-        });
+    const auto add_row = [&](const routing::AgentRecord& record, Json& rows) {
+        if (is_wanted(record.registration)) {
+            rows.push_back(agent_row(record));
+            rows.back()["capability_count"] = record.offers.size();
+        }
+    };
+    const std::size_t buckets_max = name.empty() ? kBucketsPerPage : kBucketsPerSearch;
+    Outcome found = page_of(parts_.rib.agents(), page, "agents", add_row, buckets_max);
     if (found && only != kNoPort) {
         (*found)["total"] = parts_.rib.agents_on_port(only);
     }

@@ -57,7 +57,10 @@ class AgentCommands final : public Module {
     // Not sorted. An agent that stays registered appears exactly once over all pages. If the
     // table was rebuilt in between, the error is stale_cursor. not_found: no port of that name.
     // `secret`: only agents with the secret of this id, or with "none"; empty: all.
-    [[nodiscard]] Outcome show_agents(const Page& page, const std::string& secret);
+    // `name`: only agents whose name contains it, in any case. `total` ignores both.
+    [[nodiscard]] Outcome show_agents(const Page& page,
+                                      const std::string& secret,
+                                      const std::string& name);
 
     // {agent, name, state, origin, port, address, udp_port, unreachable, mac, expires_in_ms, moves:
     // as above, lease_ms: number|null, last_heard_ms: ago|null, registered_ms: ago, stability:

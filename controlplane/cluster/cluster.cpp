@@ -89,6 +89,7 @@ tl::expected<std::unique_ptr<Cluster>, std::string> Cluster::open(const ClusterC
                             socket_address(start.fabric, start.fabric_port),
                             start.second_fabric);
     tags.emplace(kVersionTag, version());
+    tags.insert(start.tags.begin(), start.tags.end());
     auto options = membership_options(config, node, members->address, tags);
     if (!options) {
         return tl::unexpected(options.error());
@@ -140,6 +141,17 @@ std::vector<RouterMember> Cluster::take_router_changes() {
     return transport_->routers.take_changes();
 }
 
+DirectMessages Cluster::take_direct(char topic) {
+    DirectMessages& wanted = direct_[topic];
+    for (auto& message : transport_->membership.take_direct()) {
+        const auto queue = direct_.find(message.second[0]);  // an empty text has '\0' there
+        if (queue != direct_.end() && queue->second.size() < kEventsMax) {
+            queue->second.push_back(std::move(message));
+        }
+    }
+    return std::exchange(wanted, {});
+}
+
 void Cluster::set_reached(gossip::claims::RouterId router, bool reached, std::uint64_t now_ms) {
     if (const auto changed = transport_->routers.set_reached(router, reached)) {
         transport_->apply(*changed, now_ms);
@@ -168,6 +180,10 @@ std::vector<RouterMember> Cluster::routers() const {
 
 gossip::claims::RouterId Cluster::self() const noexcept {
     return transport_->self;
+}
+
+bool Cluster::has_seeds() const noexcept {
+    return !transport_->seeds.empty();
 }
 
 std::uint64_t Cluster::claims_ms(std::uint64_t now_ms) const noexcept {

@@ -8,10 +8,12 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <tl/expected.hpp>
+#include <utility>
 #include <vector>
 
 #include "controlplane/cluster/route_links.h"
@@ -30,7 +32,10 @@ struct ClusterStart {
     std::vector<std::string> keys{};                    // raw keys, the primary first
     std::uint64_t random_seed = 0;
     std::uint64_t wall_ahead_ms = 0;  // see ClaimsClock
+    gossip::membership::Tags tags{};  // of features outside this class
 };
+
+using DirectMessages = std::vector<std::pair<std::string, std::string>>;
 
 struct ClusterCounters {
     LinkCounters links;
@@ -75,6 +80,10 @@ class Cluster {
     // each.
     [[nodiscard]] std::vector<RouterMember> take_router_changes();
 
+    // Sender and text of the direct messages that begin with `topic`, since the last call. Those of
+    // a topic that nobody takes are dropped.
+    [[nodiscard]] DirectMessages take_direct(char topic);
+
     // Tells whether the router answers on the fabric; see Routers::set_reached().
     void set_reached(gossip::claims::RouterId router, bool reached, std::uint64_t now_ms);
 
@@ -84,6 +93,8 @@ class Cluster {
     // Valid until the next turn(); null: there is no such router.
     [[nodiscard]] const RouterMember* router(gossip::claims::RouterId id) const;
     [[nodiscard]] gossip::claims::RouterId self() const noexcept;
+    // Whether the configuration has a seed other than this router.
+    [[nodiscard]] bool has_seeds() const noexcept;
     // The time of the ClaimsClock at the instant `now_ms`. The route plane uses only this clock.
     [[nodiscard]] std::uint64_t claims_ms(std::uint64_t now_ms) const noexcept;
     // Call this now and then; see ClaimsClock::follow().
@@ -98,6 +109,7 @@ class Cluster {
     class Transport;
     explicit Cluster(std::unique_ptr<Transport> transport);
     std::unique_ptr<Transport> transport_;
+    std::map<char, DirectMessages> direct_;  // by topic; each has at most kEventsMax
 };
 
 }  // namespace posthaste::controlplane

@@ -3,16 +3,14 @@
 #include "controlplane/cluster/cluster_commands.h"
 
 #include <algorithm>
-#include <set>
 
+#include "controlplane/cluster/cluster_check.h"
 #include "controlplane/cluster/cluster_text.h"
 #include "routing/capability/capability_name.h"
 
 namespace posthaste::controlplane {
 
-using gossip::claims::PeerComparison;
 using gossip::claims::RouterId;
-using gossip::claims::RowDifference;
 using gossip::membership::KeyAction;
 using gossip::membership::KeyAnswers;
 using gossip::membership::MemberEvent;
@@ -112,149 +110,6 @@ class ClusterCommands::KeyQuestion final : public StreamingReply {
     std::uint64_t until_ms_;
 };
 
-// Compares digests with all routers that are alive.
-class ClusterCommands::Check final : public StreamingReply {
-  public:
-    Check(ClusterCommands& commands, unsigned expected)
-        : commands_(commands),
-          expected_(expected),
-          started_ms_(commands.source_.now_ms()),
-          again_ms_(started_ms_) {
-        const RouterId self = commands_.source_.routes().store().self();
-        for (const RouterMember& router : commands_.source_.routers()) {
-            if (router.id != self && router.membership == gossip::claims::Membership::alive) {
-                peers_.push_back({router.id, router.name, number_of(router.id)});
-            }
-        }
-    }
-
-    [[nodiscard]] std::optional<Answer> next() override {
-        const std::uint64_t now_ms = commands_.source_.now_ms();
-        bool settled = true;
-        for (Peer& peer : peers_) {
-            note_inconsistencies(peer);
-            peer.equal = peer.equal || is_equal(peer);
-            settled = settled && peer.equal;
-        }
-        if (settled || now_ms >= started_ms_ + kCheckMs) {
-            return Answer{result(now_ms)};
-        }
-        if (now_ms >= again_ms_) {
-            commands_.source_.routes().compare_all();
-            again_ms_ = now_ms + kCheckAgainMs;
-        }
-        return std::nullopt;
-    }
-
-    [[nodiscard]] bool is_endless() const override { return false; }
-
-  private:
-    struct Peer {
-        RouterId id{};
-        std::string name;
-        std::uint64_t before = 0;  // comparisons
-        bool equal = false;
-        std::set<RouterId> inconsistencies{};  // of all comparisons, since the first repairs them
-    };
-
-    [[nodiscard]] const PeerComparison* comparison(RouterId router) const {
-        return commands_.source_.routes().comparison_with(router);
-    }
-
-    [[nodiscard]] std::uint64_t number_of(RouterId router) const {
-        const PeerComparison* const seen = comparison(router);
-        return seen == nullptr ? 0 : seen->number;
-    }
-
-    [[nodiscard]] bool is_equal(const Peer& peer) const {
-        const PeerComparison* const seen = comparison(peer.id);
-        return seen != nullptr && seen->number != peer.before && seen->differences.empty();
-    }
-
-    void note_inconsistencies(Peer& peer) const {
-        const PeerComparison* const seen = comparison(peer.id);
-        if (seen != nullptr && seen->number != peer.before) {
-            peer.inconsistencies.insert(seen->inconsistencies.begin(), seen->inconsistencies.end());
-        }
-    }
-
-    // Who is not there, one sentence each.
-    [[nodiscard]] Json problems() const {
-        Json sentences = Json::array();
-        for (const gossip::membership::MemberView& member : commands_.source_.members()) {
-            if (member.status == gossip::membership::MemberStatus::failed) {
-                sentences.push_back(member.name + " has failed");
-            }
-        }
-        const std::size_t alive = peers_.size() + 1;
-        if (peers_.empty() && commands_.source_.has_seeds()) {
-            sentences.push_back("this router is alone, but has seeds");
-        }
-        if (alive < expected_) {
-            sentences.push_back(std::to_string(alive) + " of " + std::to_string(expected_) +
-                                " routers are alive");
-        }
-        return sentences;
-    }
-
-    [[nodiscard]] Json result(std::uint64_t now_ms) const {
-        Json problems = this->problems();
-        Json rows = Json::array();
-        Json differences = Json::array();
-        Json inconsistencies = Json::array();
-        bool unanswered = false;
-        for (const Peer& peer : peers_) {
-            const PeerComparison* const seen = comparison(peer.id);
-            const bool answered = peer.equal || (seen != nullptr && seen->number != peer.before);
-            unanswered = unanswered || !answered;
-            const bool apart = answered && !peer.equal;
-            for (const RouterId router : peer.inconsistencies) {
-                inconsistencies.push_back(
-                    {{"peer", peer.name}, {"router", commands_.router_text(router)}});
-            }
-            rows.push_back({{"router", peer.name},
-                            {"answer",
-                             apart      ? "different"
-                             : answered ? "equal"
-                                        : "none"},
-                            {"drift_sum", apart ? seen->drift.sum : 0},
-                            {"drift_max", apart ? seen->drift.max : 0}});
-            if (apart) {
-                for (const RowDifference& row : seen->differences) {
-                    differences.push_back(describe(peer, row));
-                }
-            }
-        }
-        return {{"result",
-                 !differences.empty() ? "different"
-                 : !problems.empty()  ? "incomplete"
-                 : unanswered         ? "unanswered"
-                                      : "equal"},
-                {"problems", std::move(problems)},
-                {"took_ms", now_ms - started_ms_},
-                {"routers", peers_.size() + 1},
-                {"peers", std::move(rows)},
-                {"differences", std::move(differences)},
-                {"inconsistencies", std::move(inconsistencies)}};
-    }
-
-    [[nodiscard]] Json describe(const Peer& peer, const RowDifference& row) const {
-        const char* const kind = row.peer == row.local  ? "content"
-                                 : row.peer < row.local ? "behind"
-                                                        : "ahead";
-        return {{"peer", peer.name},
-                {"router", commands_.router_text(row.router)},
-                {"kind", kind},
-                {"changes", gossip::claims::lag(row.local, row.peer)}};
-    }
-
-    ClusterCommands& commands_;
-    unsigned expected_;  // routers; 0: any number
-    std::uint64_t started_ms_;
-    std::uint64_t again_ms_;
-    std::vector<Peer> peers_;
-};
-
 void ClusterCommands::note(const MemberEvent& event) {
     if (event.kind == MemberEventKind::keys_answered) {
         const auto asked = questions_.find(event.keys.number);
@@ -344,8 +199,10 @@ Reply ClusterCommands::keys(KeyAction action, const std::string& key) {
     return {Json(), std::make_unique<KeyQuestion>(*this, *number)};
 }
 
-Reply ClusterCommands::check(unsigned expected) {
-    return {Json(), std::make_unique<Check>(*this, expected)};
+Reply ClusterCommands::check(unsigned expected, std::uint64_t limit_ms) {
+    ClusterCheck::Parts parts{
+        source_, health_, [this](RouterId router) { return router_text(router); }};
+    return {Json(), std::make_unique<ClusterCheck>(std::move(parts), expected, limit_ms)};
 }
 
 }  // namespace posthaste::controlplane

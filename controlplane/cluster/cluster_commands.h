@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "controlplane/cluster/cluster_source.h"
+#include "controlplane/cluster/member_health.h"
 #include "controlplane/command/event_log.h"
 #include "controlplane/command/streaming_reply.h"
 
@@ -24,7 +25,6 @@ class ClusterCommands {
     static constexpr std::size_t kQuestionsMax = 8;
     static constexpr std::uint64_t kKeysWaitMs = 25'000;
     static constexpr std::uint64_t kCheckMs = 3'000;
-    static constexpr std::uint64_t kCheckAgainMs = 200;
 
     // Both must outlive the object.
     ClusterCommands(ClusterSource& source, EventLog& log) : source_(source), log_(log) {}
@@ -85,15 +85,20 @@ class ClusterCommands {
     // primary: members that encrypt with it}], failures: [{member, why}]}
     [[nodiscard]] Reply keys(gossip::membership::KeyAction action, const std::string& key);
     // {result: "equal"|"different"|"incomplete"|"unanswered", problems: [one sentence], took_ms,
-    // routers: how many are alive, peers: [{router, answer:
-    // "equal"|"different"|"none", drift_sum, drift_max}], differences: [{peer, router, kind:
+    // routers: how many are alive, peers: [{router, answer: "equal"|"different"|"none", health:
+    // "ok"|"warning"|"critical"|null (it does not tell), drift_sum, drift_max}], findings:
+    // [{router, status, code, fails: this check, text}], differences: [{peer, router, kind:
     // "behind"|"ahead"|"content", changes}], inconsistencies: [{peer, router}]}
-    // Compares with every living router, and repeats this for kCheckMs while there are
-    // differences. Claims that change all the time are never quite equal. content: equal
+    // Compares with every living router, and repeats this for `limit_ms` until the result is
+    // equal. Claims that change all the time are never quite equal. content: equal
     // versions with different claims, which means damage. inconsistencies lists all damage that
     // this check has seen, also if it was repaired meanwhile. incomplete: a member has failed, this
-    // router is alone though it has seeds, or fewer than `expected` routers are alive.
-    [[nodiscard]] Reply check(unsigned expected = 0);
+    // router is alone though it has seeds, fewer than `expected` routers are alive, or a finding
+    // fails the check.
+    [[nodiscard]] Reply check(unsigned expected = 0, std::uint64_t limit_ms = kCheckMs);
+
+    // Gives check() the findings of all routers. `health` must outlive each check.
+    void judge_with(MemberHealth& health) noexcept { health_ = &health; }
 
     // The configured port of membership.
     [[nodiscard]] std::uint16_t port() const { return source_.port(); }
@@ -107,7 +112,6 @@ class ClusterCommands {
 
   private:
     class KeyQuestion;
-    class Check;
 
     [[nodiscard]] std::string router_text(gossip::claims::RouterId router) const;
     [[nodiscard]] Json peer_row(const gossip::membership::MemberView& member,
@@ -120,6 +124,7 @@ class ClusterCommands {
 
     ClusterSource& source_;
     EventLog& log_;
+    MemberHealth* health_ = nullptr;
     // By the number of the question; nullopt: there is no answer yet.
     std::map<std::uint32_t, std::optional<gossip::membership::KeyAnswers>> questions_;
 };

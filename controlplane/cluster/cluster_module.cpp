@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/cluster/cluster_module.h"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
+#include <optional>
 #include <utility>
 
+#include "controlplane/cluster/cluster_health.h"
 #include "controlplane/cluster/cluster_text.h"
 #include "controlplane/cluster/keyring_file.h"
 #include "controlplane/command/parameters.h"
@@ -20,20 +23,26 @@ using gossip::membership::KeyAction;
 
 constexpr std::size_t kClaimsPerCycle = 256;  // takes half a millisecond if all are new routes
 
-constexpr FindingKind kMemberFailed{"member_failed", Severity::warning, Fails::cluster_check};
-constexpr FindingKind kRouterAlone{"router_alone", Severity::warning, Fails::cluster_check};
-constexpr std::array kClusterFindings{kMemberFailed, kRouterAlone};
+// A route connection follows a join within this time, also after a first try has failed.
+constexpr std::uint64_t kSessionDueMs = 3'000;
 
-void judge_cluster(const Json& snapshot, HealthFindings& found) {
-    if (snapshot.contains("cluster")) {
-        const Json& cluster = snapshot.at("cluster");
-        if (const Json& failed = cluster.at("members").at("failed"); failed != 0) {
-            found.add(kMemberFailed,
-                      "failed members of the cluster: " + failed.dump() + "; see show peers");
-        } else if (cluster.at("alone") == true) {
-            found.add(kRouterAlone, "this router is alone, but has seeds; see show peers");
-        }
+// The address at which other machines reach the status page; nullopt: they do not.
+std::optional<std::string> status_page_address(const Config& config) {
+    const std::optional<EndpointText> local = endpoint_from_text(config.http.listen);
+    if (!local || is_loopback_address(local->address)) {
+        return std::nullopt;
     }
+    const bool is_any = local->address.bytes == routing::IpAddress{}.bytes;
+    return text_of(is_any ? *config.cluster.address : local->address,
+                   local->port.value_or(HttpConfig::kPort));
+}
+
+Reply run_check(ClusterCommands& cluster, const Arguments& arguments) {
+    const std::uint64_t wait_ms = std::uint64_t{arguments.number("wait", 0)} * 1'000;
+    const std::uint64_t patience_ms =
+        std::max<std::uint64_t>(arguments.caller.answer_within_ms(), kOngoingMsMax);
+    return cluster.check(arguments.number("expect", 0),
+                         std::clamp(wait_ms, ClusterCommands::kCheckMs, patience_ms));
 }
 
 Outcome run_join(ClusterCommands& cluster, const Arguments& arguments) {
@@ -58,6 +67,10 @@ constexpr std::array kCheckOptions{
               ValueKind::number,
               Need::optional,
               "Routers that the cluster has, with this one. Default: not checked."},
+    Parameter{"wait",
+              ValueKind::count,
+              Need::optional,
+              "Seconds to wait for a good result, also while this router starts. Default: 3."},
 };
 
 constexpr std::array kForceLeaveOptions{
@@ -76,9 +89,9 @@ constexpr std::array kClusterCommands{
             Access::monitor,
             {},
             kCheckOptions,
-            "Check that all members are there, and compare the route data of all routers.",
+            "Check that all routers are there, are healthy, and have the same route data.",
             call<ClusterModule>([](ClusterModule& module, const Arguments& a) {
-                return module.commands().check(a.number("expect", 0));
+                return run_check(module.commands(), a);
             })},
     Command{"cluster force-leave",
             Access::change,
@@ -218,6 +231,10 @@ tl::expected<std::unique_ptr<ClusterModule>, std::string> ClusterModule::open(co
     start.fabric_port = config.dataplane.udp_port;
     start.random_seed = routing::KeyHash::random_key().words[0];
     start.wall_ahead_ms = parts.clock.wall_ahead_ms();
+    start.tags = {{kPeerQuestionsTag, "1"}};
+    if (const auto address = status_page_address(config)) {
+        start.tags.emplace(kHttpTag, *address);
+    }
     if (!config.cluster.keyring.empty()) {
         auto keys = read_keyring(config.cluster.keyring);
         if (!keys) {
@@ -286,6 +303,7 @@ bool ClusterModule::poll(Phase phase, std::uint64_t now_ms) {
             return serve_sockets(now_ms);
         case Phase::every_second:
             cluster_->follow_wall_clock(parts_.clock.wall_ahead_ms());
+            note_sessions(now_ms);
             return false;
         default:
             return false;
@@ -302,7 +320,34 @@ void ClusterModule::contribute(dataplane::ForwardingState& state) const {
 
 void ClusterModule::report(Json& snapshot) {
     Json& cluster = snapshot["cluster"] = *commands_.show_gossip();
-    cluster["alone"] = cluster["members"]["alive"] <= 1 && !parts_.config.cluster.seeds.empty();
+    const auto is_alive = [](const RouterMember& router) {
+        return router.membership == gossip::claims::Membership::alive;
+    };
+    cluster["alone"] = cluster_->has_seeds() && std::ranges::none_of(cluster_->routers(), is_alive);
+    cluster["refused_routers"] = Json::array();
+    for (const auto& [id, refused] : cluster_routes_->refused_routers()) {
+        if (is_alive(refused.member)) {
+            cluster["refused_routers"].push_back(
+                {{"router", refused.member.name}, {"why", refused.why}});
+        }
+    }
+    cluster["without_session"] = Json::array();
+    for (const auto& [router, since_ms] : without_session_) {
+        if (parts_.clock.now_ms() >= since_ms + kSessionDueMs) {
+            cluster["without_session"].push_back(router);
+        }
+    }
+}
+
+void ClusterModule::note_sessions(std::uint64_t now_ms) {
+    std::map<std::string, std::uint64_t> without;
+    for (const RouterMember& router : cluster_->routers()) {
+        if (router.membership == gossip::claims::Membership::alive && !router.connected &&
+            !router.failed && !router.leaving && !source_.leaving()) {
+            without.insert(*without_session_.try_emplace(router.name, now_ms).first);
+        }
+    }
+    without_session_ = std::move(without);
 }
 
 void ClusterModule::begin_drain(std::uint64_t now_ms) {

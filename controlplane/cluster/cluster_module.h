@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -77,6 +78,7 @@ class ClusterModule final : public Module {
     // The same, for the sockets.
     [[nodiscard]] bool serve_sockets(std::uint64_t now_ms);
     void note_arrivals(std::span<const gossip::claims::Event> events, std::uint64_t now_ms);
+    void note_sessions(std::uint64_t now_ms);
 
     Parts parts_;
     ClusterConfig applied_;  // the settings that cluster_ has
@@ -87,6 +89,8 @@ class ClusterModule final : public Module {
     ClusterCommands commands_;
     TableAlarm claims_alarm_;
     std::uint64_t snapshots_ = 0;  // of other routers' claims, as seen last
+    // Living routers that have no route connection with this one, and since when.
+    std::map<std::string, std::uint64_t> without_session_;
 };
 
 }  // namespace posthaste::controlplane

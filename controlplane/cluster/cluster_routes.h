@@ -141,6 +141,15 @@ class ClusterRoutes final : public ClusterAdmission,
 
     [[nodiscard]] ClusterRoutesCounts counts() const;
 
+    // A member that has no next hop.
+    struct RefusedRouter {
+        RouterMember member;
+        std::string why;
+    };
+
+    // By the number of the router's id.
+    [[nodiscard]] const auto& refused_routers() const noexcept { return refused_routers_; }
+
     // The router in a slot; nullopt: it is not in the cluster.
     [[nodiscard]] std::optional<gossip::claims::RouterId> router_at(std::uint16_t slot) const;
 
@@ -213,7 +222,7 @@ class ClusterRoutes final : public ClusterAdmission,
 
     std::unordered_map<std::uint64_t, Peer> peers_;                    // by router id
     std::vector<std::optional<gossip::claims::RouterId>> routers_at_;  // by slot
-    std::unordered_map<std::uint64_t, RouterMember> refused_routers_;
+    std::unordered_map<std::uint64_t, RefusedRouter> refused_routers_;
     bool routers_changed_ = false;
     std::vector<NextHop> next_hops_;  // by slot, as seen last
     std::uint64_t next_hop_changes_ = 0;

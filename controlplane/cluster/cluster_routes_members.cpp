@@ -64,7 +64,7 @@ void ClusterRoutes::serve_router(const RouterMember& member) {
         if (!waits) {
             log_warning("router " + member.name + " of the cluster: " + slot.error());
         }
-        refused_routers_.emplace(id, member);
+        refused_routers_.emplace(id, RefusedRouter{member, slot.error()});
         return;
     }
     routers_changed_ = true;
@@ -126,8 +126,8 @@ void ClusterRoutes::drop_leaving(std::size_t budget) {
 
 void ClusterRoutes::retry_routers() {
     const auto refused = refused_routers_;
-    for (const auto& [id, member] : refused) {
-        serve_router(member);
+    for (const auto& [id, router] : refused) {
+        serve_router(router.member);
     }
 }
 

@@ -26,7 +26,7 @@ class LiveCluster final : public ClusterSource {
 
     [[nodiscard]] std::uint16_t port() const override { return parts_.config.cluster.port; }
 
-    [[nodiscard]] bool has_seeds() const override { return !parts_.config.cluster.seeds.empty(); }
+    [[nodiscard]] bool has_seeds() const override { return parts_.cluster.has_seeds(); }
 
     [[nodiscard]] std::vector<gossip::membership::MemberView> members() const override {
         return parts_.cluster.membership().members();

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A router as its member tags describe it: role=posthaste, rid (16 hex digits), rp (port of the
 // route plane), dp (ADDRESS:PORT of the fabric), dp2 (a second address there, optional), pt=1 (it
-// answers path tests), hq=1 (it answers questions about the holder of an id), ver (its
-// version; routers of 0.1.0 have no such tag).
+// answers path tests), hq=1 (it answers questions about the holder of an id), pq=1 (it
+// answers the questions of controlplane/peers/), http (ADDRESS:PORT of its status page, unless that
+// is off or on loopback), ver (its version; routers of 0.1.0 have no such tag).
 #pragma once
 
 #include <cstdint>
@@ -16,6 +17,8 @@
 namespace posthaste::controlplane {
 
 inline constexpr const char* kVersionTag = "ver";
+inline constexpr const char* kPeerQuestionsTag = "pq";
+inline constexpr const char* kHttpTag = "http";
 
 struct RouterMember {
     std::string name;
@@ -27,6 +30,7 @@ struct RouterMember {
     std::optional<routing::IpAddress> second_fabric{};
     bool answers_path_tests = false;
     bool answers_holder_questions = false;
+    bool answers_peer_questions = false;
     gossip::claims::Membership membership = gossip::claims::Membership::alive;
     bool leaving = false;    // it will leave, but still forwards
     bool connected = false;  // its route connection is up

@@ -97,6 +97,7 @@ tl::expected<std::optional<RouterMember>, MemberRefusal> router_of(const MemberV
                         .second_fabric = second ? std::optional(ip_of(*second)) : std::nullopt,
                         .answers_path_tests = !tag(member.tags, "pt").empty(),
                         .answers_holder_questions = !tag(member.tags, "hq").empty(),
+                        .answers_peer_questions = !tag(member.tags, kPeerQuestionsTag).empty(),
                         .membership = membership_of(member.status),
                         .leaving = member.status == MemberStatus::leaving,
                         .failed = member.status == MemberStatus::failed};

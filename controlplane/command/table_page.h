@@ -47,14 +47,15 @@ template <typename Table, typename Row>
 tl::expected<Json, OperationError> page_of(const Table& table,
                                            const Page& page,
                                            const char* name,
-                                           const Row& row) {
+                                           const Row& row,
+                                           std::size_t buckets_max = kBucketsPerPage) {
     const auto cursor = read_cursor(page.after, table);
     if (!cursor.has_value()) {
         return tl::unexpected(cursor.error());
     }
     Json rows = Json::array();
     std::size_t bucket = cursor->next;
-    const std::size_t last = std::min(cursor->buckets, bucket + kBucketsPerPage);
+    const std::size_t last = std::min(cursor->buckets, bucket + buckets_max);
     for (; bucket < last; ++bucket) {
         if (!rows.empty() && rows.size() + table.bucket_size(bucket) > page.limit) {
             break;

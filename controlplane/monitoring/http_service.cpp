@@ -3,18 +3,11 @@
 
 #include <utility>
 
+#include "controlplane/cluster/cluster_text.h"
 #include "controlplane/config/endpoint_text.h"
 #include "controlplane/process/log.h"
 
 namespace posthaste::controlplane {
-
-namespace {
-
-bool is_loopback_address(const routing::IpAddress& ip) {
-    return ip.family == routing::Family::ipv4 ? ip.bytes[0] == 127 : ip.to_text() == "::1";
-}
-
-}  // namespace
 
 std::optional<SocketAddress> http_address(const HttpConfig& config) {
     const std::optional<EndpointText> local = endpoint_from_text(config.listen);

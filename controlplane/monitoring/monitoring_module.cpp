@@ -80,7 +80,7 @@ Outcome MonitoringModule::snapshot() {
 }
 
 Outcome MonitoringModule::readiness() {
-    return readiness_of(judge(reports()));
+    return readiness_of(findings());
 }
 
 Json MonitoringModule::reports() const {

@@ -42,6 +42,8 @@ class MonitoringModule final : public Module {
     // values: {agents, received_per_second, transmitted_per_second, dropped_per_second}}
     [[nodiscard]] Outcome check_health();
 
+    [[nodiscard]] HealthFindings findings() const { return judge(reports()); }
+
     // For HTTP: the values of all metrics, and why the router is not live or not ready. Their keys
     // are no contract.
     [[nodiscard]] Outcome snapshot();

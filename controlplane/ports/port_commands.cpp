@@ -148,6 +148,12 @@ constexpr std::array kPortCommands{
             {},
             "Show the ports, with link state and counters.",
             call<&PortCommands::show_ports>()},
+    Command{"show rate-history",
+            Access::monitor,
+            {},
+            {},
+            "Show the frames a second of all ports together, for the last 30 minutes.",
+            call<&PortCommands::show_rate_history>()},
     Command{"show rates",
             Access::monitor,
             {},
@@ -173,7 +179,9 @@ const ModuleInterface PortCommands::kInterface{.commands = kPortCommands,
 
 bool PortCommands::poll(Phase phase, std::uint64_t now_ms) {
     if (phase == Phase::upkeep && rates_.wants_sample(now_ms)) {
-        rates_.add(port_totals());
+        RateSample totals = port_totals();
+        history_.add(totals);
+        rates_.add(std::move(totals));
     }
     return false;
 }
@@ -386,6 +394,7 @@ RateSample PortCommands::port_totals() const {
     RateSample sample{parts_.clock.now_ms(), std::vector<PortTotals>(parts_.ports.size())};
     for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
         PortTotals& totals = sample.ports[i];
+        totals.missed = parts_.ports[i].device->stats().rx_missed;
         totals.drops = parts_.io.counters()[i].drops;
         for (const auto& worker : parts_.workers) {
             const PortCounters& port = worker->counters().port[i];

@@ -13,6 +13,7 @@
 #include "controlplane/core/workers.h"
 #include "controlplane/ports/counter_base.h"
 #include "controlplane/ports/ports.h"
+#include "controlplane/ports/rate_history.h"
 #include "controlplane/ports/rates.h"
 #include "controlplane/workers/fast_path_totals.h"
 
@@ -86,9 +87,13 @@ class PortCommands final : public Module {
     [[nodiscard]] Outcome show_drops(bool all);
 
     // {interval_ms, ports: [{port, received_per_second, transmitted_per_second,
-    // dropped_per_second, rx_bits_per_second, tx_bits_per_second}], drops: [{port, reason,
-    // dropped_per_second}]}
+    // dropped_per_second, missed_per_second, rx_bits_per_second, tx_bits_per_second}], drops:
+    // [{port, reason, dropped_per_second}]}
     [[nodiscard]] Outcome show_rates(unsigned seconds);
+
+    // [{ago_ms: end of the interval, interval_ms, received_per_second, transmitted_per_second,
+    // dropped_per_second}], the oldest first
+    [[nodiscard]] Outcome show_rate_history() { return history_.rows(parts_.clock.now_ms()); }
 
     // {outcome: "cleared"}. The frame counters of show_ports(), show_drops(), show_lcores() and
     // show_stages() begin at 0 again.
@@ -110,6 +115,7 @@ class PortCommands final : public Module {
     std::vector<BusySample> last_busy_;  // by worker
     CounterBase cleared_;
     Rates rates_;
+    RateHistory history_;
 };
 
 }  // namespace posthaste::controlplane

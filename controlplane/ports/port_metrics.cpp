@@ -46,6 +46,7 @@ constexpr Metric kPortMetrics[] = {
 constexpr FindingKind kPortDown{"port_down", Severity::critical, Fails::cluster_check};
 constexpr FindingKind kNoPortUp{"no_port_up", Severity::critical, Fails::readiness};
 constexpr FindingKind kOverloaded{"overloaded", Severity::warning};
+constexpr FindingKind kFramesMissed{"frames_missed", Severity::warning};
 
 // Other drops are caused by what senders send, and say nothing about the router.
 void judge_overload(const Json& rates, HealthFindings& found) {
@@ -59,13 +60,22 @@ void judge_overload(const Json& rates, HealthFindings& found) {
                           " are dropped as " + reason + "; see show rates");
         }
     }
+    for (const Json& port : rates.at("ports")) {
+        if (port.at("missed_per_second") != 0) {
+            found.add(kFramesMissed,
+                      "port " + port.at("port").get<std::string>() +
+                          " has lost frames in the last minute because its receive queue was "
+                          "full; add queues and workers, or keep other programs off their cores");
+        }
+    }
 }
 
 }  // namespace
 
 constexpr std::array<MetricGroup, 1> kPortMetricGroups = {{{50, kPortMetrics}}};
 
-constexpr std::array<FindingKind, 3> kPortFindings = {kPortDown, kNoPortUp, kOverloaded};
+constexpr std::array<FindingKind, 4> kPortFindings = {
+    kPortDown, kNoPortUp, kOverloaded, kFramesMissed};
 
 void judge_ports(const Json& snapshot, HealthFindings& found) {
     bool any_up = false;

@@ -38,11 +38,13 @@ Json Rates::until(const RateSample& now,
                                  {"dropped_per_second", per_second(frames, ms)}});
             }
         }
+        const std::uint64_t missed = to.missed >= from.missed ? to.missed - from.missed : to.missed;
         ports.push_back(
             {{"port", names[i]},
              {"received_per_second", per_second(to.received - from.received, ms)},
              {"transmitted_per_second", per_second(to.transmitted - from.transmitted, ms)},
              {"dropped_per_second", per_second(dropped, ms)},
+             {"missed_per_second", per_second(missed, ms)},
              {"rx_bits_per_second", per_second((to.received_bytes - from.received_bytes) * 8, ms)},
              {"tx_bits_per_second",
               per_second((to.transmitted_bytes - from.transmitted_bytes) * 8, ms)}});

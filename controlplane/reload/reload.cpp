@@ -36,7 +36,9 @@ void log_outcome(const Outcome& outcome) {
 
 Reload::Result Reload::begin(const std::string& path) {
     if (result_ != nullptr) {
+        const std::optional<OperationError> earlier = refusal_;  // this says nothing about the file
         finish(refuse(code::refused, "a later reload has replaced this one; it changed nothing"));
+        refusal_ = earlier;
     }
     path_ = path;
     result_ = std::make_shared<std::optional<Outcome>>();
@@ -105,7 +107,7 @@ void Reload::submit(Builder::Job job) {
 
 void Reload::finish(Outcome outcome) {
     log_outcome(outcome);
-    failed_ = !outcome.has_value();
+    refusal_ = outcome.has_value() ? std::nullopt : std::optional(outcome.error());
     *std::exchange(result_, nullptr) = std::move(outcome);
 }
 

@@ -49,8 +49,8 @@ class Reload {
 
     [[nodiscard]] bool is_running() const noexcept { return result_ != nullptr; }
 
-    // Whether the last reload that has ended was refused.
-    [[nodiscard]] bool has_failed() const noexcept { return failed_; }
+    // Why the last reload that has ended was refused; nullopt: it was not.
+    [[nodiscard]] const std::optional<OperationError>& refusal() const noexcept { return refusal_; }
 
     // The errors of the policies that the last reload has refused, one per line; empty: none.
     [[nodiscard]] const std::string& policy_errors() const noexcept { return policy_errors_; }
@@ -66,7 +66,7 @@ class Reload {
     std::string path_;
     std::shared_ptr<std::optional<Outcome>> result_;  // null: no reload is running
     bool building_ = false;                           // a job, perhaps of a replaced reload
-    bool failed_ = false;
+    std::optional<OperationError> refusal_;
     std::string policy_errors_;
 };
 

@@ -39,14 +39,22 @@ std::vector<std::string> changed_rule_files(const BuiltPolicies& running,
     return changes;
 }
 
-// The next start would fail too, or run with another configuration.
+// A restart would fail, so an upgrade must wait.
+constexpr FindingKind kConfigInvalid{"config_invalid", Severity::warning, Fails::cluster_check};
+// A restart is often the cure, so this must not stop a rolling restart.
 constexpr FindingKind kReloadRefused{"reload_refused", Severity::warning};
-constexpr std::array kReloadFindings{kReloadRefused};
+constexpr std::array kReloadFindings{kConfigInvalid, kReloadRefused};
 
 void judge_reload(const Json& snapshot, HealthFindings& found) {
-    if (snapshot.at("router").at("reload_failed") == true) {
+    const Json& router = snapshot.at("router");
+    if (router.at("config_invalid") == true) {
+        found.add(kConfigInvalid,
+                  "the last reload was refused for errors in the configuration, so the next start "
+                  "would fail; see show log, correct them and reload");
+    } else if (router.at("reload_failed") == true) {
         found.add(kReloadRefused,
-                  "the last reload was refused, so the file is not what runs; see show log");
+                  "the last reload was refused, so the file is not what runs; see show log, then "
+                  "restart, or undo the change and reload");
     }
 }
 
@@ -104,7 +112,9 @@ tl::expected<void, std::string> ReloadModule::configure(const Config& config,
 }
 
 void ReloadModule::report(Json& snapshot) {
-    snapshot["router"]["reload_failed"] = reload_.has_failed();
+    const std::optional<OperationError>& refusal = reload_.refusal();
+    snapshot["router"]["reload_failed"] = refusal.has_value();
+    snapshot["router"]["config_invalid"] = refusal.has_value() && refusal->code == code::bad_config;
 }
 
 tl::expected<void, std::string> ReloadModule::apply(const Config& next,

@@ -48,23 +48,6 @@ Json ages_of(const routing::AccessLog& log) {
     return rows;
 }
 
-Json talker_rows(const LookupModule::Parts& parts, const TopTalkers& talkers, unsigned count) {
-    const std::uint64_t ms = parts.clock.now_ms() - talkers.since_ms();
-    Json rows = Json::array();
-    for (const TopTalkers::Talker& talker : talkers.top(count)) {
-        const routing::AgentRecord* const here = parts.rib.find_agent(talker.agent);
-        const bool is_named = here != nullptr && !here->registration.name.empty();
-        rows.push_back(
-            {{"agent", talker.agent.to_text()},
-             {"name", is_named ? Json(here->registration.name) : Json()},
-             {"port",
-              here == nullptr ? Json()
-                              : Json(parts.config.ports[here->registration.endpoint.port].name)},
-             {"frames_per_second", per_second(talker.frames, ms)}});
-    }
-    return rows;
-}
-
 constexpr std::array kTopOptions{
     Parameter{"limit", ValueKind::number, Need::optional, "Number of agents. Default: 20."},
 };
@@ -308,9 +291,34 @@ Outcome LookupModule::show_top(unsigned count) {
     return answer;
 }
 
+Json LookupModule::talker_rows(const TopTalkers& talkers, unsigned count) const {
+    const std::uint64_t ms = parts_.clock.now_ms() - talkers.since_ms();
+    Json rows = Json::array();
+    for (const TopTalkers::Talker& talker : talkers.top(count)) {
+        std::string name;
+        Json port;
+        Json router;
+        const routing::FibEntry* const route = parts_.fib.find(talker.agent);
+        if (const routing::AgentRecord* const here = parts_.rib.find_agent(talker.agent)) {
+            name = here->registration.name;
+            port = parts_.config.ports[here->registration.endpoint.port].name;
+        } else if (route != nullptr && route->kind == routing::RouteKind::remote) {
+            RemoteAgent remote = describe_remote_(talker.agent, route->router);
+            name = std::move(remote.name);
+            router = std::move(remote.router);
+        }
+        rows.push_back({{"agent", talker.agent.to_text()},
+                        {"name", name.empty() ? Json() : Json(name)},
+                        {"port", std::move(port)},
+                        {"router", std::move(router)},
+                        {"frames_per_second", per_second(talker.frames, ms)}});
+    }
+    return rows;
+}
+
 Outcome LookupModule::top(unsigned count) {
-    return Json{{"senders", talker_rows(parts_, fib_maintenance_.senders(), count)},
-                {"receivers", talker_rows(parts_, fib_maintenance_.receivers(), count)}};
+    return Json{{"senders", talker_rows(fib_maintenance_.senders(), count)},
+                {"receivers", talker_rows(fib_maintenance_.receivers(), count)}};
 }
 
 Outcome LookupModule::show_rekey() {

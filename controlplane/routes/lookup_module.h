@@ -5,8 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <tl/expected.hpp>
+#include <utility>
 
 #include "controlplane/core/control_clock.h"
 #include "controlplane/core/frame_io.h"
@@ -27,6 +29,15 @@ class LookupModule final : public Module {
         const Workers& workers;
         FrameIo& io;
     };
+
+    struct RemoteAgent {
+        std::string router;
+        std::string name{};  // empty: not known
+    };
+
+    // `router` is the slot of the agent's router.
+    using DescribeRemote =
+        std::function<RemoteAgent(const routing::AgentId& agent, std::uint16_t router)>;
 
     static const ModuleInterface kInterface;
 
@@ -68,8 +79,12 @@ class LookupModule final : public Module {
     [[nodiscard]] Outcome show_top(unsigned count);
 
     // {senders, receivers: [{agent, name: string|null, port: string|null (not attached here),
-    // frames_per_second: in the last 5 to 10 s, from samples}]}, most frames first
+    // router: string|null (not behind another router), frames_per_second: in the last 5 to 10 s,
+    // from samples}]}, most frames first. Frames that were dropped count for their sender. Another
+    // router is asked for the name of its agent, so only later answers have that name.
     [[nodiscard]] Outcome top(unsigned count);
+
+    void describe_remote_agents(DescribeRemote describe) { describe_remote_ = std::move(describe); }
 
     // {state: "never"|"running"|"done"|"given_up", reason: "operator"|"spilled"|null, took_ms:
     // number|null, rekeyed: how often in total, spilled: ids for which the table has no room,
@@ -86,8 +101,10 @@ class LookupModule final : public Module {
     void settle_waits(std::uint64_t now_ms);
     // Saves the most used agents for the caches of the next run. An error is only logged.
     void keep_warm_list() const;
+    [[nodiscard]] Json talker_rows(const TopTalkers& talkers, unsigned count) const;
 
     Parts parts_;
+    DescribeRemote describe_remote_;
     FibMaintenance fib_maintenance_;
     RouteWaits route_waits_{HoldLimits{}};
 };

@@ -15,6 +15,7 @@
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/routes/explain_lookup.h"
+#include "controlplane/routes/path_health.h"
 
 namespace posthaste::controlplane {
 
@@ -25,8 +26,16 @@ using routing::Origin;
 
 constexpr std::string_view kClaimedCursor = "claimed:";
 
+bool is_port_up(const RouteCommands::Parts& parts, std::uint16_t port) {
+    return parts.publisher.state().ports[port].up;
+}
+
+// A path on a port that is down gets no tests.
 std::string_view path_state(const RouteCommands::Parts& parts, std::uint16_t adjacency) {
-    return kPathStateNames[static_cast<std::size_t>(parts.path_tests.state_of(adjacency))];
+    const PathState state = is_port_up(parts, parts.neighbours.adjacencies()[adjacency].port)
+                                ? parts.path_tests.state_of(adjacency)
+                                : PathState::down;
+    return kPathStateNames[static_cast<std::size_t>(state)];
 }
 
 struct RouteRow {
@@ -117,19 +126,6 @@ void add_claimed_routes(const RouteCommands::Parts& parts,
     page["next"] = slot < fib.entry_count()
                        ? Json(std::string(kClaimedCursor) + std::to_string(slot))
                        : Json(nullptr);
-}
-
-constexpr FindingKind kPathDown{"path_down", Severity::warning, Fails::cluster_check};
-constexpr std::array kPathFindings{kPathDown};
-
-void judge_paths(const Json& snapshot, HealthFindings& found) {
-    for (const Json& router : snapshot.at("routers")) {
-        if (router.at("path_down") == true) {
-            found.add(kPathDown,
-                      "router " + router.at("router").get<std::string>() +
-                          " does not answer on the fabric; see show routers");
-        }
-    }
 }
 
 constexpr std::array kRouteTarget{
@@ -238,6 +234,15 @@ void RouteCommands::report(Json& snapshot) {
             router["out"] == false && (router["path"] == "down" || router["second_path"] == "down");
         router["by_detour"] = !router["detour"].is_null();
         router["path_mtu_bytes"] = router["path_mtu"].is_null() ? Json(0) : router["path_mtu"];
+        const RouterSlot& slot =
+            parts_.router_table
+                .routers()[*parts_.router_table.find_router(router["router"].get<std::string>())];
+        router["port_up"] = is_port_up(parts_, slot.port);
+        // Early releases answer no tests, but every router answers ARP and neighbour discovery.
+        const bool is_tested = slot.member && slot.member->answers_path_tests &&
+                               parts_.config.ports[slot.port].path_timeout_ms != 0;
+        router["answer_due"] =
+            router["path"] == "untested" && (is_tested || router["resolved"] == false);
     }
 }
 

@@ -80,7 +80,7 @@ class LiveTraceHost final : public TraceHost {
 
     std::vector<Message> receive() override {
         return parts_.cluster == nullptr ? std::vector<Message>()
-                                         : parts_.cluster->membership().take_direct();
+                                         : parts_.cluster->take_direct('{');  // JSON
     }
 
   private:

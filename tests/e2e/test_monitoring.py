@@ -113,6 +113,27 @@ def test_top_names_a_slow_sender_and_its_receiver(lab):
     assert [(row["agent"], row["port"]) for row in top["receivers"]] == [(str(receiver.id), None)]
 
 
+@pytest.mark.parametrize("reason", ["unknown_agent", "no_provider"])
+def test_top_has_a_sender_whose_frames_are_all_dropped(lab, reason):
+    network = TwoRouters(lab).start()
+    sender = network.registered("a1")
+
+    def send():
+        return sender.call("nobody") if reason == "no_provider" else sender.send(uuid.uuid4())
+    wait_until(lambda: send() and network.west.command("top")["senders"])
+    top = network.west.command("top")
+    assert ([row["name"] for row in top["senders"]], top["receivers"]) == (["a1"], [])
+    wait_until(lambda: network.west.drops(reason))
+
+
+def test_agents_are_listed_by_a_part_of_their_name(network):
+    network.agent("a1").register(name="Billing-7")
+    network.registered("a2")
+    for part, names in (("bILL", ["Billing-7"]), ("g-7", ["Billing-7"]), ("*", [])):
+        assert [row["name"] for row in
+                network.west.command("show", "agents", name=part)["agents"]] == names
+
+
 def test_http_has_the_answers_of_show(network):
     west, agent = network.west, network.registered("a1", capabilities=["vision/ocr"])
     assert json.loads(west.http("/show/config")[1]) == west.command("show", "config")

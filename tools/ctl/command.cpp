@@ -7,6 +7,7 @@
 
 #include "tools/ctl/backup.h"
 #include "tools/ctl/check.h"
+#include "tools/ctl/cluster_check.h"
 #include "tools/ctl/frames.h"
 #include "tools/ctl/payload.h"
 #include "tools/ctl/render.h"
@@ -161,7 +162,12 @@ Result run_command(RouterClient& router,
         return run_frames(router, words, settings);
     }
     if (!words.empty() && words.front() == "check") {
-        return check_result(router.ask(words), settings);
+        const auto answer = router.ask(words);
+        return router.is_denied() ? check_unknown(answer.error(), settings)
+                                  : check_result(answer, settings);
+    }
+    if (is_check(words)) {
+        return run_cluster_check(router, words, settings);
     }
     const PageRequest request = split_page_request(words);
     std::vector<std::string> first = words;
@@ -180,8 +186,7 @@ Result run_command(RouterClient& router,
         return failure(settings, kExitUnreachable, "unreachable", answer.error());
     }
     if (!(*answer)["ok"].get<bool>()) {
-        const Json& error = (*answer)["error"];
-        return refused(settings, is_check(words) ? kExitUnanswered : exit_code_of(error), error);
+        return failure_of(answer, settings);
     }
     Json& data = (*answer)["data"];
     const auto pages = fetch_pages(router, request, data);

@@ -36,7 +36,8 @@ constexpr const char* kFooter =
     "\n"
     "Exit status: 0 success, 1 refused by the router, 2 wrong usage, 3 router not reachable.\n"
     "check: 0 ok, 1 warning, 2 critical or router not reachable, 3 unknown.\n"
-    "cluster check: 0 all routers agree, 1 they differ or some are missing, 2 not all answered.";
+    "cluster check: 0 all is well, 1 routers differ, are missing or are not healthy, 2 not all\n"
+    "answered.";
 
 struct Line {
     Settings settings;

@@ -90,6 +90,7 @@ tl::expected<Json, std::string> RouterClient::read_answer(long deadline_ms) {
 
 tl::expected<void, std::string> RouterClient::connect() {
     const std::string prefix = "cannot reach the router at " + path_ + ": ";
+    is_denied_ = false;
     sockaddr_un address{};
     address.sun_family = AF_UNIX;
     if (path_.empty() || path_.size() >= sizeof address.sun_path) {
@@ -105,6 +106,7 @@ tl::expected<void, std::string> RouterClient::connect() {
             0 ||
         ::fcntl(socket_.get(), F_SETFL, O_NONBLOCK) != 0) {
         const int error = errno;
+        is_denied_ = error == EACCES || error == EPERM;
         disconnect();
         return tl::unexpected(prefix + advice_for(error));
     }

@@ -33,6 +33,9 @@ class RouterClient {
     // Closes the connection. The next request opens another one.
     void disconnect();
 
+    // Whether the last try to connect failed for lack of permission.
+    [[nodiscard]] bool is_denied() const noexcept { return is_denied_; }
+
   private:
     [[nodiscard]] tl::expected<void, std::string> connect();
     [[nodiscard]] tl::expected<void, std::string> send(std::string_view line, long deadline_ms);
@@ -46,6 +49,7 @@ class RouterClient {
     int waits_ms_ = 0;  // time limit of the current request
     controlplane::Descriptor socket_;
     std::string input_;
+    bool is_denied_ = false;
 };
 
 }  // namespace posthaste::tools

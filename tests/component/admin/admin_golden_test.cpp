@@ -100,6 +100,7 @@ constexpr const char* kInCluster[] = {
     "events --count 1",
     "events --count 1 --topic routes",
     "cluster check",
+    "show rate-history",
     "show claims " AGENT_1,
     "show claims " MOVED,
     "show conflicts",
@@ -120,6 +121,7 @@ constexpr const char* kInCluster[] = {
 };
 constexpr const char* kAlone[] = {
     "show rates --seconds 60",
+    "show agents --name WORKER",
     "show rekey",
     "rekey",
     "show lcores",

@@ -97,8 +97,9 @@ TEST_F(posthastectl, prints_tables_for_people_and_json_for_programs) {
 
 TEST_F(posthastectl, a_check_of_the_cluster_tells_by_its_exit_status_and_lists_what_differs) {
     Server server(path, LiveRouter::Kind::in_cluster);
-    const Finished equal = run({"cluster", "check"});
-    EXPECT_EQ(equal.status, 0) << equal.out << equal.err;
+    const Finished unhealthy = run({"cluster", "check"});
+    EXPECT_EQ(unhealthy.status, 1) << unhealthy.out << unhealthy.err;
+    EXPECT_NE(unhealthy.out.find("port edge2 is down"), std::string::npos) << unhealthy.out;
     server.router.keep_changing();
     const Finished check = run({"--json", "cluster", "check"});
     EXPECT_EQ(check.status, 1) << check.out << check.err;

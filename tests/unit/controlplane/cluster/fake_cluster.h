@@ -65,6 +65,8 @@ class FakeCluster final : public controlplane::ClusterSource {
     [[nodiscard]] tl::expected<std::uint32_t, std::string> ask_keys(
         gossip::membership::KeyAction action, std::string_view key) override;
 
+    [[nodiscard]] controlplane::RouterMember& second() { return routers_.front(); }
+
     // Who is told the answers; null: nobody answers.
     controlplane::ClusterCommands* answers_to = nullptr;
     mutable support::PlaneGroup group{2};

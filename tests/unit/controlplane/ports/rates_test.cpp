@@ -20,6 +20,19 @@ TEST(rates, are_averages_over_the_time_asked_for) {
               R"([{"port":"edge0","reason":"shed","dropped_per_second":1}])");
 }
 
+TEST(rates, missed_frames_are_forgotten_after_a_minute_and_survive_a_new_device) {
+    Rates rates;
+    const auto missed_at = [&rates](std::uint64_t second, std::uint64_t total) {
+        const RateSample now{second * 1'000, {{.missed = total}}};
+        rates.add(now);
+        return rates.until(now, 60, {"edge0"})["ports"][0]["missed_per_second"];
+    };
+    EXPECT_EQ(missed_at(0, 500), 0);
+    EXPECT_EQ(missed_at(1, 501), 1);
+    EXPECT_EQ(missed_at(61, 501), 0);
+    EXPECT_EQ(missed_at(62, 0), 0);
+}
+
 TEST(rates, are_zero_before_the_first_sample) {
     EXPECT_EQ(
         Rates().until({5, {{.received = 9}}}, 1, {"edge0"})["ports"][0]["received_per_second"], 0);

@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/cluster/cluster_check.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace posthaste::controlplane {
+
+namespace {
+
+using gossip::claims::PeerComparison;
+using gossip::claims::RouterId;
+using gossip::claims::RowDifference;
+
+// A verdict runs all health checks of this router, so it is not sought in every cycle.
+constexpr std::uint64_t kVerdictMs = 50;
+
+Json health_of(const std::optional<RouterFindings>& findings) {
+    if (!findings) {
+        return nullptr;
+    }
+    if (std::ranges::any_of(*findings, &RouterFinding::is_critical)) {
+        return "critical";
+    }
+    return findings->empty() ? "ok" : "warning";
+}
+
+// True: one of them fails the check.
+bool add_findings(const std::string& router, const RouterFindings& findings, Json& rows) {
+    for (const RouterFinding& finding : findings) {
+        rows.push_back({{"router", router},
+                        {"status", finding.is_critical ? "critical" : "warning"},
+                        {"code", finding.code},
+                        {"fails", finding.fails_cluster_check},
+                        {"text", finding.text}});
+    }
+    return std::ranges::any_of(findings, &RouterFinding::fails_cluster_check);
+}
+
+const char* kind_of_difference(const RowDifference& row) {
+    if (row.peer == row.local) {
+        return "content";
+    }
+    return row.peer < row.local ? "behind" : "ahead";
+}
+
+}  // namespace
+
+ClusterCheck::ClusterCheck(Parts parts, unsigned expected, std::uint64_t limit_ms)
+    : parts_(std::move(parts)),
+      expected_(expected),
+      started_ms_(parts_.source.now_ms()),
+      until_ms_(started_ms_ + limit_ms),
+      next_round_ms_(started_ms_),
+      next_verdict_ms_(started_ms_) {}
+
+std::optional<StreamingReply::Answer> ClusterCheck::next() {
+    const std::uint64_t now_ms = parts_.source.now_ms();
+    const bool is_over = now_ms >= until_ms_;
+    if (now_ms >= next_round_ms_) {
+        begin_round(now_ms);
+    }
+    bool settled = true;
+    for (auto& [name, peer] : peers_) {
+        settled = follow(name, peer, now_ms) && settled;
+    }
+    if (!is_over && (!settled || now_ms < next_verdict_ms_)) {
+        return std::nullopt;
+    }
+    next_verdict_ms_ = now_ms + kVerdictMs;
+    Json answer = result(now_ms);
+    if (!is_over && answer["result"] != "equal") {
+        return std::nullopt;
+    }
+    return Answer{std::move(answer)};
+}
+
+// Routers may have come or gone since the last round.
+void ClusterCheck::begin_round(std::uint64_t now_ms) {
+    next_round_ms_ = now_ms + kRoundMs;
+    gossip::claims::RoutePlane& routes = parts_.source.routes();
+    std::map<std::string, Peer> alive;
+    for (const RouterMember& router : parts_.source.routers()) {
+        if (router.id == routes.store().self() ||
+            router.membership != gossip::claims::Membership::alive) {
+            continue;
+        }
+        const auto known = peers_.find(router.name);
+        const PeerComparison* const seen = routes.comparison_with(router.id);
+        Peer& peer = alive[router.name] =
+            known != peers_.end()
+                ? std::move(known->second)
+                : Peer{.id = router.id, .before = seen == nullptr ? 0 : seen->number};
+        peer.tells_findings = parts_.health != nullptr && router.answers_peer_questions;
+    }
+    peers_ = std::move(alive);
+    if (!std::ranges::all_of(peers_, [](const auto& entry) { return entry.second.equal; })) {
+        routes.compare_all();
+    }
+    if (parts_.health != nullptr) {
+        parts_.health->ask_for_findings();
+    }
+}
+
+bool ClusterCheck::follow(const std::string& name, Peer& peer, std::uint64_t now_ms) const {
+    if (const PeerComparison* const seen = comparison_with(peer)) {
+        peer.inconsistencies.insert(seen->inconsistencies.begin(), seen->inconsistencies.end());
+        peer.equal = peer.equal || seen->differences.empty();
+    }
+    if (peer.tells_findings) {
+        const std::uint64_t age_ms = std::min(now_ms - started_ms_, kFindingsAgeMs);
+        peer.findings = parts_.health->findings_of(name, now_ms - age_ms);
+    }
+    return peer.equal && (peer.findings.has_value() || !peer.tells_findings);
+}
+
+const PeerComparison* ClusterCheck::comparison_with(const Peer& peer) const {
+    const PeerComparison* const seen = parts_.source.routes().comparison_with(peer.id);
+    return seen != nullptr && seen->number != peer.before ? seen : nullptr;
+}
+
+Json ClusterCheck::missing_members() const {
+    Json sentences = Json::array();
+    for (const gossip::membership::MemberView& member : parts_.source.members()) {
+        if (member.status == gossip::membership::MemberStatus::failed) {
+            sentences.push_back(member.name + " has failed");
+        }
+    }
+    if (peers_.empty() && parts_.source.has_seeds()) {
+        sentences.push_back("this router is alone, but has seeds");
+    }
+    if (const std::size_t alive = peers_.size() + 1; alive < expected_) {
+        sentences.push_back(std::to_string(alive) + " of " + std::to_string(expected_) +
+                            " routers are alive");
+    }
+    return sentences;
+}
+
+void ClusterCheck::add_peer(const std::string& name, const Peer& peer, Json& answer) const {
+    const PeerComparison* const apart = peer.equal ? nullptr : comparison_with(peer);
+    const bool answered = peer.equal && (peer.findings.has_value() || !peer.tells_findings);
+    answer["peers"].push_back({{"router", name},
+                               {"answer",
+                                apart != nullptr ? "different"
+                                : answered       ? "equal"
+                                                 : "none"},
+                               {"health", health_of(peer.findings)},
+                               {"drift_sum", apart != nullptr ? apart->drift.sum : 0},
+                               {"drift_max", apart != nullptr ? apart->drift.max : 0}});
+    for (const RouterId router : peer.inconsistencies) {
+        answer["inconsistencies"].push_back(
+            {{"peer", name}, {"router", parts_.router_text(router)}});
+    }
+    if (apart == nullptr) {
+        return;
+    }
+    for (const RowDifference& row : apart->differences) {
+        answer["differences"].push_back({{"peer", name},
+                                         {"router", parts_.router_text(row.router)},
+                                         {"kind", kind_of_difference(row)},
+                                         {"changes", gossip::claims::lag(row.local, row.peer)}});
+    }
+}
+
+Json ClusterCheck::result(std::uint64_t now_ms) const {
+    Json answer = {{"result", "equal"},
+                   {"problems", missing_members()},
+                   {"took_ms", now_ms - started_ms_},
+                   {"routers", peers_.size() + 1},
+                   {"peers", Json::array()},
+                   {"findings", Json::array()},
+                   {"differences", Json::array()},
+                   {"inconsistencies", Json::array()}};
+    const auto judge = [&answer](const std::string& router, const RouterFindings& findings) {
+        if (add_findings(router, findings, answer["findings"])) {
+            answer["problems"].push_back(router + " is not healthy");
+        }
+    };
+    if (parts_.health != nullptr) {
+        judge(parts_.source.node(), parts_.health->own_findings());
+    }
+    for (const auto& [name, peer] : peers_) {
+        add_peer(name, peer, answer);
+        judge(name, peer.findings.value_or(RouterFindings{}));
+    }
+    const auto is_silent = [](const Json& peer) { return peer.at("answer") == "none"; };
+    if (!answer["differences"].empty()) {
+        answer["result"] = "different";
+    } else if (!answer["problems"].empty()) {
+        answer["result"] = "incomplete";
+    } else if (std::ranges::any_of(answer["peers"], is_silent)) {
+        answer["result"] = "unanswered";
+    }
+    return answer;
+}
+
+}  // namespace posthaste::controlplane

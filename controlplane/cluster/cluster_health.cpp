@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/cluster/cluster_health.h"
+
+#include <string>
+
+namespace posthaste::controlplane {
+
+namespace {
+
+constexpr FindingKind kNoFabricRoute{"no_fabric_route", Severity::critical, Fails::cluster_check};
+constexpr FindingKind kMemberFailed{"member_failed", Severity::warning, Fails::cluster_check};
+constexpr FindingKind kRouterAlone{"router_alone", Severity::warning, Fails::cluster_check};
+// `cluster check` has the result "unanswered" for it.
+constexpr FindingKind kNoRouteSession{"no_route_session", Severity::warning};
+constexpr FindingKind kClusterKinds[] = {
+    kNoFabricRoute, kMemberFailed, kRouterAlone, kNoRouteSession};
+
+}  // namespace
+
+constexpr std::span<const FindingKind> kClusterFindings = kClusterKinds;
+
+void judge_cluster(const Json& snapshot, HealthFindings& found) {
+    if (!snapshot.contains("cluster")) {
+        return;
+    }
+    const Json& cluster = snapshot.at("cluster");
+    for (const Json& router : cluster.at("refused_routers")) {
+        found.add(kNoFabricRoute,
+                  "no message reaches router " + router.at("router").get<std::string>() + ": " +
+                      router.at("why").get<std::string>() +
+                      "; compare the fabric ports of both routers");
+    }
+    if (const Json& failed = cluster.at("members").at("failed"); failed != 0) {
+        found.add(kMemberFailed,
+                  "failed members of the cluster: " + failed.dump() + "; see show peers");
+    }
+    if (cluster.at("leaving") == true) {
+        if (snapshot.at("router").at("draining") == false) {
+            found.add(kRouterAlone, "this router has left the cluster; restart it to join again");
+        }
+    } else if (cluster.at("alone") == true) {
+        found.add(kRouterAlone,
+                  "this router is alone, but has seeds; check the management network and the "
+                  "keyring, and see show log");
+    }
+    for (const Json& router : cluster.at("without_session")) {
+        found.add(kNoRouteSession,
+                  "there is no route connection with router " + router.get<std::string>() +
+                      ", so its new agents may be unknown here; open the TCP port of [cluster] "
+                      "route_port between both");
+    }
+}
+
+}  // namespace posthaste::controlplane

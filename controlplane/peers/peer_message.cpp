@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/peers/peer_message.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "controlplane/command/protocol.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+constexpr std::size_t kFindingTextMax = 240;
+
+bool fits_a_datagram(const Json& object) {
+    return 1 + to_line(object).size() <= kPeerMessageBytesMax;
+}
+
+Json object_of(const ReportQuestion& question) {
+    return {
+        {"kind", "ask"}, {"asked_ms", question.asked_ms}, {"findings", question.wants_findings}};
+}
+
+Json object_of(const PeerReport& report) {
+    Json object = {{"kind", "report"},
+                   {"asked_ms", report.asked_ms},
+                   {"tenants", report.tenants.rules},
+                   {"secrets", report.tenants.secrets},
+                   {"served", report.served}};
+    if (!report.findings) {
+        return object;
+    }
+    RouterFindings findings = *report.findings;
+    std::ranges::stable_sort(findings, std::greater{}, &RouterFinding::fails_cluster_check);
+    Json& rows = object["findings"] = Json::array();
+    for (const RouterFinding& finding : findings) {
+        rows.push_back({{"code", finding.code},
+                        {"critical", finding.is_critical},
+                        {"fails", finding.fails_cluster_check},
+                        {"text", finding.text.substr(0, kFindingTextMax)}});
+        if (fits_a_datagram(object)) {
+            continue;
+        }
+        if (rows.size() == 1) {
+            rows.back()["text"] = "see its check";  // the verdict must arrive
+        } else {
+            rows.erase(rows.size() - 1);
+        }
+        break;
+    }
+    return object;
+}
+
+Json object_of(const NameQuestion& question) {
+    return {{"kind", "ask-name"}, {"agent", question.agent.to_text()}};
+}
+
+Json object_of(const NameAnswer& answer) {
+    Json object = {{"kind", "name"}, {"agent", answer.agent.to_text()}, {"name", answer.name}};
+    if (!fits_a_datagram(object)) {  // JSON writes a control character as six bytes
+        object["name"] = answer.name.substr(0, kPeerMessageBytesMax / 8);
+    }
+    return object;
+}
+
+std::string text_at(Json& object, const char* key) {
+    return object[key].is_string() ? object[key].get<std::string>() : std::string();
+}
+
+std::optional<PeerMessage> report_of(Json& object) {
+    const auto is_number = [](const Json& value) { return value.is_number_unsigned(); };
+    if (!is_number(object["asked_ms"]) || !is_number(object["tenants"]) ||
+        !is_number(object["secrets"]) || !object["served"].is_array() ||
+        !std::ranges::all_of(object["served"], is_number)) {
+        return std::nullopt;
+    }
+    PeerReport report;
+    object["asked_ms"].get_to(report.asked_ms);
+    object["tenants"].get_to(report.tenants.rules);
+    object["secrets"].get_to(report.tenants.secrets);
+    object["served"].get_to(report.served);
+    if (!object["findings"].is_array()) {
+        return report;
+    }
+    report.findings.emplace();
+    for (Json& row : object["findings"]) {
+        if (!row.is_object()) {
+            return std::nullopt;
+        }
+        report.findings->push_back({.code = text_at(row, "code"),
+                                    .text = text_at(row, "text"),
+                                    .is_critical = row["critical"] == true,
+                                    .fails_cluster_check = row["fails"] == true});
+    }
+    return report;
+}
+
+}  // namespace
+
+std::string encode_peer_message(const PeerMessage& message) {
+    return kPeerTopic + to_line(std::visit([](const auto& of) { return object_of(of); }, message));
+}
+
+std::optional<PeerMessage> decode_peer_message(std::string_view text) {
+    Json object =
+        text.starts_with(kPeerTopic) ? Json::parse(text.substr(1), nullptr, false) : Json();
+    if (!object.is_object()) {
+        return std::nullopt;
+    }
+    const std::string kind = text_at(object, "kind");
+    if (kind == "ask" && object["asked_ms"].is_number_unsigned()) {
+        return ReportQuestion{object["asked_ms"].get<std::uint64_t>(), object["findings"] == true};
+    }
+    if (kind == "report") {
+        return report_of(object);
+    }
+    const auto agent = routing::AgentId::from_text(text_at(object, "agent"));
+    if (kind == "ask-name" && agent) {
+        return NameQuestion{*agent};
+    }
+    if (kind == "name" && agent) {
+        return NameAnswer{*agent, text_at(object, "name")};
+    }
+    return std::nullopt;
+}
+
+}  // namespace posthaste::controlplane

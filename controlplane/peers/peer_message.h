@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The messages of README.md, and their encoding. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "controlplane/cluster/member_health.h"
+#include "controlplane/peers/tenant_digest.h"
+#include "routing/base/agent_id.h"
+
+namespace posthaste::controlplane {
+
+inline constexpr char kPeerTopic = 'P';
+// Leaves room in a datagram of 1400 bytes for the sender's name, the label and encryption.
+inline constexpr std::size_t kPeerMessageBytesMax = 900;
+
+struct ReportQuestion {
+    std::uint64_t asked_ms = 0;  // by the clock of the router that asks
+    bool wants_findings = false;
+};
+
+struct PeerReport {
+    std::uint64_t asked_ms = 0;  // of the question
+    TenantDigest tenants{};
+    std::vector<std::uint64_t> served{};  // see group_number()
+    std::optional<RouterFindings> findings{};
+};
+
+struct NameQuestion {
+    routing::AgentId agent;
+};
+
+struct NameAnswer {
+    routing::AgentId agent;
+    std::string name;  // empty: it has none, or is not there
+};
+
+using PeerMessage = std::variant<ReportQuestion, PeerReport, NameQuestion, NameAnswer>;
+
+// Leaves out the findings that do not fit. Those that fail `cluster check` come first.
+[[nodiscard]] std::string encode_peer_message(const PeerMessage& message);
+// nullopt: it is malformed, or of an unknown kind.
+[[nodiscard]] std::optional<PeerMessage> decode_peer_message(std::string_view text);
+
+}  // namespace posthaste::controlplane

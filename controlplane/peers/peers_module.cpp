@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/peers/peers_module.h"
+
+#include <utility>
+
+#include "controlplane/core/module_interface.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+// However many routers ask, the health checks run at most once in this time.
+constexpr std::uint64_t kFindingsPauseMs = 50;
+
+constexpr FindingKind kTenantsDiffer{"tenants_differ", Severity::warning, Fails::cluster_check};
+constexpr FindingKind kSecretsDiffer{"secrets_differ", Severity::warning, Fails::cluster_check};
+constexpr FindingKind kTwoMasters{"two_masters", Severity::warning, Fails::cluster_check};
+constexpr FindingKind kPeerFindings[] = {kTenantsDiffer, kSecretsDiffer, kTwoMasters};
+
+void judge_peers(const Json& snapshot, HealthFindings& found) {
+    const Json& peers = snapshot.at("peers");
+    for (const Json& router : peers.at("other_tenants")) {
+        found.add(kTenantsDiffer,
+                  "router " + router.get<std::string>() +
+                      " has other tenants than this router, so agents that move may be refused; "
+                      "give both the same [tenant] sections, and reload");
+    }
+    for (const Json& router : peers.at("other_secrets")) {
+        found.add(kSecretsDiffer,
+                  "router " + router.get<std::string>() +
+                      " has other secrets of tenants than this router, so agents that move may be "
+                      "refused; compare posthastectl tenant at both, and reload");
+    }
+    for (const Json& rival : peers.at("rival_masters")) {
+        const auto router = rival.at("router").get<std::string>();
+        found.add(kTwoMasters,
+                  (router.empty() ? "another router" : "router " + router) +
+                      " and this router both serve the shared address " +
+                      rival.at("address").get<std::string>() +
+                      "; let VRRP pass between their edge ports in both directions");
+    }
+}
+
+}  // namespace
+
+const ModuleInterface PeersModule::kInterface{.health = judge_peers, .findings = kPeerFindings};
+
+PeersModule::PeersModule(const Parts& parts) : parts_(parts) {
+    parts.lookups.describe_remote_agents([this](const routing::AgentId& agent, std::uint16_t at) {
+        return remote_agent(agent, at);
+    });
+    if (parts.cluster != nullptr) {
+        parts.cluster->commands().judge_with(*this);
+    }
+}
+
+tl::expected<void, std::string> PeersModule::configure(const Config& config,
+                                                       std::uint64_t /*now_ms*/) {
+    tenants_ = digest_of(config.tenants);
+    return {};
+}
+
+bool PeersModule::poll(Phase phase, std::uint64_t now_ms) {
+    if (phase == Phase::every_second) {
+        rival_masters_.note_own(served(), now_ms);
+        names_.forget_unused(now_ms);
+        ask_all(false);
+    } else if (phase == Phase::upkeep && parts_.cluster != nullptr) {
+        exchange_messages(now_ms);
+    }
+    return false;
+}
+
+void PeersModule::report(Json& snapshot) {
+    Json& peers = snapshot["peers"] = {{"other_tenants", Json::array()},
+                                       {"other_secrets", Json::array()},
+                                       {"rival_masters", Json::array()}};
+    for (const auto& [router, tenants] : reports_.tenants(parts_.clock.now_ms())) {
+        if (tenants != tenants_) {
+            peers[tenants.rules != tenants_.rules ? "other_tenants" : "other_secrets"].push_back(
+                router);
+        }
+    }
+    for (const RivalMasters::Rival& rival : rival_masters_.rivals()) {
+        peers["rival_masters"].push_back({{"address", rival.address}, {"router", rival.router}});
+    }
+}
+
+RouterFindings PeersModule::own_findings() const {
+    const HealthFindings found = parts_.monitoring.findings();
+    RouterFindings findings;
+    for (const Finding& finding : found.all()) {
+        findings.push_back({.code = std::string(finding.kind.code),
+                            .text = finding.text,
+                            .is_critical = finding.kind.severity == Severity::critical,
+                            .fails_cluster_check = finding.kind.fails >= Fails::cluster_check});
+    }
+    return findings;
+}
+
+void PeersModule::ask_all(bool for_findings) {
+    if (parts_.cluster == nullptr) {
+        return;
+    }
+    std::vector<std::string> routers;
+    for (RouterMember& router : parts_.cluster->cluster().routers()) {
+        if (router.answers_peer_questions &&
+            router.membership == gossip::claims::Membership::alive) {
+            routers.push_back(std::move(router.name));
+        }
+    }
+    reports_.ask(routers, for_findings);
+}
+
+void PeersModule::exchange_messages(std::uint64_t now_ms) {
+    for (const auto& [router, text] : parts_.cluster->cluster().take_direct(kPeerTopic)) {
+        if (const auto message = decode_peer_message(text)) {
+            take(router, *message, now_ms);
+        }
+    }
+    tell_findings(now_ms);
+    for (const auto& [router, question] : reports_.take_questions(now_ms)) {
+        send(router, question);
+    }
+    for (const auto& [router, question] : names_.take_questions()) {
+        send(router, question);
+    }
+}
+
+void PeersModule::take(const std::string& router,
+                       const PeerMessage& message,
+                       std::uint64_t now_ms) {
+    if (const auto* const question = std::get_if<ReportQuestion>(&message)) {
+        if (question->wants_findings) {
+            askers_[router] = question->asked_ms;
+        } else {
+            send(router, own_report(question->asked_ms));
+        }
+    } else if (const auto* const report = std::get_if<PeerReport>(&message)) {
+        if (reports_.take(router, *report, now_ms)) {
+            rival_masters_.note_report(router, report->served, now_ms);
+        }
+    } else if (const auto* const wanted = std::get_if<NameQuestion>(&message)) {
+        const routing::AgentRecord* const agent = parts_.rib.find_agent(wanted->agent);
+        send(router, NameAnswer{wanted->agent, agent == nullptr ? "" : agent->registration.name});
+    } else {
+        names_.take(router, std::get<NameAnswer>(message));
+    }
+}
+
+void PeersModule::tell_findings(std::uint64_t now_ms) {
+    if (askers_.empty() || now_ms < next_findings_ms_) {
+        return;
+    }
+    next_findings_ms_ = now_ms + kFindingsPauseMs;
+    PeerReport report = own_report(0);
+    report.findings = own_findings();
+    for (const auto& [router, asked_ms] : std::exchange(askers_, {})) {
+        report.asked_ms = asked_ms;
+        send(router, report);
+    }
+}
+
+void PeersModule::send(const std::string& router, const PeerMessage& message) {
+    parts_.cluster->cluster().membership().send_direct(router, encode_peer_message(message));
+}
+
+std::vector<RivalMasters::Served> PeersModule::served() const {
+    std::vector<RivalMasters::Served> addresses;
+    const Outcome rows = parts_.shared_addresses.show_shared_addresses();
+    for (const Json& row : *rows) {
+        if (row.at("state") == "master") {
+            const auto address = row.at("address").get<std::string>();
+            addresses.push_back({group_number(*routing::IpAddress::from_text(address),
+                                              row.at("id").get<std::uint8_t>()),
+                                 address,
+                                 row.at("advertisements_received").get<std::uint64_t>()});
+        }
+    }
+    return addresses;
+}
+
+PeerReport PeersModule::own_report(std::uint64_t asked_ms) const {
+    PeerReport report{.asked_ms = asked_ms, .tenants = tenants_};
+    for (const RivalMasters::Served& address : served()) {
+        report.served.push_back(address.group);
+    }
+    return report;
+}
+
+LookupModule::RemoteAgent PeersModule::remote_agent(const routing::AgentId& agent,
+                                                    std::uint16_t router) {
+    const RouterSlot& slot = parts_.router_table.routers()[router];
+    LookupModule::RemoteAgent remote{.router = slot.config.name};
+    if (slot.member.has_value()) {  // earlier releases ignore the question
+        remote.name = names_.name_of(agent, remote.router, parts_.clock.now_ms());
+    }
+    return remote;
+}
+
+}  // namespace posthaste::controlplane

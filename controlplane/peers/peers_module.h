@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// PeersModule: asks the other routers for their reports and for the names of their agents, and
+// answers their questions. Without a cluster it only watches for a second VRRP master. Control
+// thread only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "controlplane/cluster/cluster_module.h"
+#include "controlplane/cluster/member_health.h"
+#include "controlplane/monitoring/monitoring_module.h"
+#include "controlplane/peers/peer_reports.h"
+#include "controlplane/peers/remote_names.h"
+#include "controlplane/peers/rival_masters.h"
+#include "controlplane/routes/lookup_module.h"
+#include "controlplane/shared_address/shared_address_module.h"
+
+namespace posthaste::controlplane {
+
+class PeersModule final : public Module, public MemberHealth {
+  public:
+    struct Parts {
+        const ControlClock& clock;
+        const routing::Rib& rib;
+        const RouterTable& router_table;
+        SharedAddressModule& shared_addresses;
+        LookupModule& lookups;
+        const MonitoringModule& monitoring;
+        ClusterModule* cluster;  // null: this router is in none
+    };
+
+    static const ModuleInterface kInterface;
+
+    explicit PeersModule(const Parts& parts);
+
+    [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
+                                                            std::uint64_t now_ms) override;
+    [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+    void report(Json& snapshot) override;
+
+    void ask_for_findings() override { ask_all(true); }
+
+    [[nodiscard]] std::optional<RouterFindings> findings_of(const std::string& router,
+                                                            std::uint64_t since_ms) const override {
+        return reports_.findings_of(router, since_ms);
+    }
+
+    [[nodiscard]] RouterFindings own_findings() const override;
+
+  private:
+    void ask_all(bool for_findings);
+    void exchange_messages(std::uint64_t now_ms);
+    void take(const std::string& router, const PeerMessage& message, std::uint64_t now_ms);
+    void tell_findings(std::uint64_t now_ms);
+    void send(const std::string& router, const PeerMessage& message);
+    [[nodiscard]] std::vector<RivalMasters::Served> served() const;
+    [[nodiscard]] PeerReport own_report(std::uint64_t asked_ms) const;
+    [[nodiscard]] LookupModule::RemoteAgent remote_agent(const routing::AgentId& agent,
+                                                         std::uint16_t router);
+
+    Parts parts_;
+    TenantDigest tenants_;
+    PeerReports reports_;
+    RivalMasters rival_masters_;
+    RemoteNames names_;
+    // The routers that wait for this router's findings, with the time of their question.
+    std::map<std::string, std::uint64_t> askers_;
+    std::uint64_t next_findings_ms_ = 0;
+};
+
+}  // namespace posthaste::controlplane

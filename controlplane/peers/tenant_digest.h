@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// TenantDigest: what routers compare to learn whether they admit the same tenants. Pure.
+#pragma once
+
+#include <cstdint>
+#include <span>
+
+#include "controlplane/config/config.h"
+
+namespace posthaste::controlplane {
+
+// The order of tenants, rules and secrets does not count. Neither do `ports`, `agents_max` and the
+// name of the secret file, which belong to one router.
+struct TenantDigest {
+    std::uint64_t rules = 0;    // names, ids and capabilities
+    std::uint64_t secrets = 0;  // made from HMACs, so it tells no more than a token does
+
+    friend bool operator==(const TenantDigest&, const TenantDigest&) = default;
+};
+
+[[nodiscard]] TenantDigest digest_of(std::span<const TenantConfig> tenants);
+
+}  // namespace posthaste::controlplane

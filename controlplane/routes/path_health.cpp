@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/routes/path_health.h"
+
+#include <string>
+
+namespace posthaste::controlplane {
+
+namespace {
+
+constexpr FindingKind kRouterUnreachable{
+    "router_unreachable", Severity::critical, Fails::cluster_check};
+constexpr FindingKind kPathDown{"path_down", Severity::warning, Fails::cluster_check};
+constexpr FindingKind kPathUntested{"path_untested", Severity::warning, Fails::cluster_check};
+// The operator may have withdrawn it for the upgrade.
+constexpr FindingKind kRouterWithdrawn{"router_withdrawn", Severity::warning};
+constexpr FindingKind kPathKinds[] = {
+    kRouterUnreachable, kPathDown, kPathUntested, kRouterWithdrawn};
+
+std::string cause_of_silence(const Json& router) {
+    const auto port = router.at("port").get<std::string>();
+    if (router.at("port_up") == false) {
+        return "port " + port + " is down; check its link";
+    }
+    return "it does not answer at " + router.at("address").get<std::string>() + " on port " + port +
+           "; check the fabric in both directions, and UDP port " + router.at("udp_port").dump();
+}
+
+void judge_router(const Json& router, HealthFindings& found) {
+    const auto name = router.at("router").get<std::string>();
+    if (router.at("withdrawn") == true) {
+        found.add(kRouterWithdrawn,
+                  "router " + name + " is withdrawn and gets no messages; use router restore");
+    } else if (router.at("reached") == false) {
+        found.add(kRouterUnreachable,
+                  "no message reaches router " + name + ": " + cause_of_silence(router));
+    } else if (router.at("detour").is_string()) {
+        found.add(kPathDown,
+                  "messages to router " + name + " take a detour through router " +
+                      router.at("detour").get<std::string>() + ": " + cause_of_silence(router));
+    } else if (router.at("path_down") == true) {
+        found.add(kPathDown,
+                  "a fabric path to router " + name +
+                      " is down, so messages take another one; see show routers");
+    } else if (router.at("answer_due") == true) {
+        found.add(kPathUntested,
+                  "router " + name + " has not answered at " +
+                      router.at("address").get<std::string>() +
+                      " yet; if this lasts, check that address and the fabric");
+    }
+}
+
+}  // namespace
+
+constexpr std::span<const FindingKind> kPathFindings = kPathKinds;
+
+void judge_paths(const Json& snapshot, HealthFindings& found) {
+    for (const Json& router : snapshot.at("routers")) {
+        if (router.at("out") == false) {  // the cluster reports the others
+            judge_router(router, found);
+        }
+    }
+}
+
+}  // namespace posthaste::controlplane
