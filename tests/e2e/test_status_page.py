@@ -5,6 +5,7 @@ import os
 import shutil
 import uuid
 
+from lab.cluster import Cluster
 from lab.laboratory import TwoRouters
 from lab.namespaces import wait_until
 from selenium import webdriver
@@ -61,3 +62,50 @@ def test_the_page_follows_the_router_and_shows_names_as_text(lab):
         await_text(page, "findings", "port edge2 is down")
         assert network.west.stop() == 0
         await_text(page, "status", "unreachable")
+
+
+def texts(page, selector):
+    return page.execute_script(
+        "return [...document.querySelectorAll(arguments[0])].map((it) => it.textContent)", selector)
+
+
+def test_the_page_of_a_cluster_has_history_names_links_and_faults(lab):
+    cluster = Cluster(lab, 2)
+    for number, listen in ((1, "127.0.0.1"), (2, "0.0.0.0:9000")):
+        router = cluster.routers[number]
+        router.configure([*router.sections, ("http", {"listen": listen})])
+    first = cluster.start().routers[1]
+    sender = cluster.agent(1, name="Front desk", lease_ms=600_000)
+    provider = cluster.agent(2, name=MARKUP, capabilities=["vision/ocr"], lease_ms=600_000)
+    cluster.agent(1, name="bystander", lease_ms=600_000)
+    cluster.await_route(provider.id, at=2)
+
+    def send():
+        return sender.send(provider.id)
+    wait_until(lambda: send() and len(first.command("show", "rate-history")) >= 5, 20.0, pause=0.02)
+    with page_of(first) as page:
+        await_text(page, "chart", "now")
+        line = page.execute_script("return document.querySelector('#chart .received').points")
+        assert len(line) >= 5
+        await_text(page, "receivers", MARKUP, send)
+        for text, names in (("front", ["Front desk"]), (MARKUP, [MARKUP]), ("nobody", []),
+                            ("vision/ocr", [MARKUP]), ("stander", ["bystander"])):
+            page.find_element("id", "find").clear()
+            page.find_element("id", "find").send_keys(text)
+            wait_until(lambda: send() and texts(page, "#agents td.text") == names, 20.0, text,
+                       pause=0.1)
+        assert not page.find_elements("css selector", "img, b")
+        assert not texts(page, "#capabilities tr.critical")
+        page.save_screenshot(str(lab.build / "status-page-cluster.png"))
+
+        cluster.spaces[1].ip("link", "set", "fabric", "down")
+        wait_until(lambda: texts(page, "#map polyline.down"), 20.0, pause=0.1)
+        assert texts(page, "#map g.down title") == ["r2: down, by fabric"]
+        await_text(page, "capabilities", "no provider is available")
+        page.save_screenshot(str(lab.build / "status-page-fault.png"))
+
+        page.find_element("css selector", "#map a").click()
+        wait_until(lambda: page.current_url == "http://10.9.0.2:9000/", 20.0, pause=0.1)
+        await_text(page, "name", "r2")
+        await_text(page, "map", "r1")
+        assert not texts(page, "#map a"), "r1 listens on loopback only"

@@ -20,7 +20,8 @@ from lab.router import Router  # noqa: E402
 
 SCRAPES = 10
 PAGE = ("/check", *(f"/show/{what}" for what in (
-    "version", "ports", "rates", "routers", "drops", "top", "log", "agents", "capabilities")))
+    "version", "ports", "rates", "rate-history", "routers", "drops", "top", "log", "agents",
+    "capabilities")))
 
 
 def fetch(router: Router, path: str) -> None:
