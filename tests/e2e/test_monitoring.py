@@ -117,9 +117,10 @@ def test_top_names_a_slow_sender_and_its_receiver(lab):
 def test_top_has_a_sender_whose_frames_are_all_dropped(lab, reason):
     network = TwoRouters(lab).start()
     sender = network.registered("a1")
+    network.registered("a2", capabilities=["idle"], state="stopped")
 
     def send():
-        return sender.call("nobody") if reason == "no_provider" else sender.send(uuid.uuid4())
+        return sender.call("idle") if reason == "no_provider" else sender.send(uuid.uuid4())
     wait_until(lambda: send() and network.west.command("top")["senders"])
     top = network.west.command("top")
     assert ([row["name"] for row in top["senders"]], top["receivers"]) == (["a1"], [])
