@@ -316,6 +316,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     const ForwardingState& forwarding = tables.forwarding;
     const PortView& port = forwarding.ports[burst_.ingress];
     const unsigned frames = (burst_.live | burst_.routed).count();
+    const LaneMask unserved = burst_.dropped & burst_.anycast;  // by the fast path
 
     parse(burst_, port);
     answer_path_tests(burst_, tx_);
@@ -329,7 +330,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     timer.lap(Stage::source_check, frames);
     heartbeat(burst_, forwarding, fib_, tx_);
     timer.lap(Stage::heartbeat, frames);
-    const LaneMask checked = burst_.live;
+    const LaneMask checked = burst_.live | unserved;
     const PolicyTables policies{forwarding, options_.id, counters_, tx_};
     if (burst_.origin != Origin::resubmitted) {
         policy_in(burst_, policies, *resolver_);
