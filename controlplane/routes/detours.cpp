@@ -39,7 +39,8 @@ std::vector<Detours::Question> Detours::advance(std::span<const RouterPaths> rou
         choose(search, routers[far].silence, routers, now_ms);
         if (search.due_ms <= now_ms && questions.size() + kAskedAtOnce < kQuestionsMax) {
             ask(search, far, routers, questions);
-            search.due_ms = now_ms + (now_ms < search.eager_until_ms ? kAskMs : kAskSeldomMs);
+            const bool is_eager = search.in_use || now_ms < search.eager_until_ms;
+            search.due_ms = now_ms + (is_eager ? kAskMs : kAskSeldomMs);
             turn_ = static_cast<std::uint16_t>(far + 1);
         }
     }

@@ -85,7 +85,7 @@ ErrorText::ErrorText(const Burst& burst,
     std::memcpy(&bytes_[kBefore], text.data(), text.size());
     size_ = kBefore + text.size();
     if (why == Drop::too_large && (header_in(burst, lane).flags & routing::flag::extended) != 0) {
-        routing::TlvWriter more(std::span(bytes_).first(room).subspan(size_));
+        routing::TlvWriter more({bytes_.data() + size_, room - size_});
         more.put(routing::Tlv::datagram_limit, routing::Be16(burst.bytes_max[lane]).bytes);
         size_ += more.size();
     }

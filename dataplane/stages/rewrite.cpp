@@ -101,8 +101,12 @@ Drop rewrite_lane(Burst& burst, unsigned lane, const ForwardingState& forwarding
     const Adjacency& via = burst.adjacency[lane] == routing::kNoAdjacency
                                ? kDirect
                                : forwarding.adjacencies[burst.adjacency[lane]];
-    const std::uint32_t bytes_max = std::min<std::uint32_t>(
-        forwarding.bytes_max_to(burst.egress[lane], hop.destination_ip), via.bytes_max);
+    std::uint32_t bytes_max = std::min<std::uint32_t>(
+        port.mtu - routing::ip_udp_bytes(hop.destination_ip.family), via.bytes_max);
+    if (!forwarding.host_mtus.empty()) [[unlikely]] {
+        bytes_max =
+            std::min(bytes_max, forwarding.bytes_max_to(burst.egress[lane], hop.destination_ip));
+    }
     if (message_bytes > bytes_max) {
         burst.bytes_max[lane] = static_cast<std::uint16_t>(bytes_max);
         return Drop::too_large;
