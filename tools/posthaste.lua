@@ -15,8 +15,10 @@ local kNamespace = "971377dbe540595a95652be427ee1e9c"  -- of the ids of capabili
 local types = {
     [1] = "message", [16] = "register", [17] = "heartbeat", [18] = "deregister", [19] = "query",
     [20] = "query-reply", [21] = "ack", [22] = "error", [23] = "hello", [24] = "cookie",
-    [25] = "path-test", [26] = "path-reply",
+    [25] = "path-test", [26] = "path-reply", [27] = "detour-message", [28] = "detour-error",
 }
+-- The types that frames on a detour stand for. They have a label in place of the payload length.
+local detoured = { [27] = 1, [28] = 22 }
 local addressings = { [0] = "agent", [1] = "capability-any", [2] = "capability-all" }
 local strategies = { [0] = "sticky", [1] = "priority", [2] = "weighted", [3] = "least-loaded" }
 local priorities = { [1] = "low", [5] = "normal", [8] = "high", [10] = "critical" }
@@ -29,6 +31,7 @@ local errors = {
 local tlv_types = {
     [0] = "padding", [1] = "capability-name", [2] = "fragment", [3] = "trace-context",
     [4] = "auth-tag", [5] = "error", [6] = "redirect-endpoint", [7] = "order", [8] = "part",
+    [9] = "limit", [10] = "router-address", [11] = "detour-offer",
     [32] = "agent-name", [35] = "load", [36] = "capability", [37] = "pattern", [38] = "provider",
     [39] = "cursor", [40] = "query-flags",
     [33] = "lease-ms", [34] = "agent-state", [41] = "session", [42] = "adds", [43] = "public-key",
@@ -41,6 +44,7 @@ local f = {
     version = ProtoField.uint8("posthaste.version", "Version", base.DEC, nil, 0xf0),
     header_bytes = ProtoField.uint16("posthaste.header_bytes", "Header length"),
     type = ProtoField.uint8("posthaste.type", "Type", base.DEC, types),
+    detour_label = ProtoField.uint16("posthaste.detour_label", "Detour label", base.HEX),
     kind = ProtoField.string("posthaste.kind", "Kind"),
     capability = ProtoField.string("posthaste.capability", "Capability"),
     request_in = ProtoField.framenum("posthaste.request_in", "Request in", base.NONE,
@@ -267,7 +271,7 @@ local function add_fixed(buffer, tree, kind)
     for _, name in ipairs((kind == 20 or kind == 22) and answer_flags or message_flags) do
         flags:add(f[name], buffer(8, 2))
     end
-    tree:add(f.payload_bytes, buffer(10, 2))
+    tree:add(detoured[buffer(3, 1):uint()] and f.detour_label or f.payload_bytes, buffer(10, 2))
     tree:add(f.lifetime, buffer(12, 4))
     tree:add(f.destination, buffer(16, 16))
     tree:add(f.source, buffer(32, 16))
@@ -356,11 +360,13 @@ function posthaste.dissector(buffer, packet, root)
         return 0
     end
     packet.cols.protocol = "Posthaste"
-    local kind = buffer(3, 1):uint()
+    local on_detour = detoured[buffer(3, 1):uint()]
+    local kind = on_detour or buffer(3, 1):uint()
     local tree = root:add(posthaste, buffer())
     add_fixed(buffer, tree, kind)
     local header_bytes = bit.band(buffer(2, 1):uint(), 0x0f) * 16
-    local payload_bytes = buffer(10, 2):uint()
+    local payload_bytes = on_detour and math.max(0, buffer:reported_len() - header_bytes) or
+        buffer(10, 2):uint()
     local told = { capabilities = {} }
     if header_bytes < kHeaderBytesMin or header_bytes + payload_bytes ~= buffer:reported_len() then
         tree:add_proto_expert_info(unsound, "Lengths disagree with UDP")
@@ -378,6 +384,9 @@ function posthaste.dissector(buffer, packet, root)
     end
     packet.cols.info = kind == 1 and message_summary(buffer, packet, tree, told) or
         control_summary(buffer, tree, kind, told)
+    if on_detour then
+        packet.cols.info:append(", on a detour")
+    end
     return buffer:len()
 end
 

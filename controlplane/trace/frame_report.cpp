@@ -109,8 +109,14 @@ void describe_tlvs(std::span<const std::uint8_t> bytes, Json& frame) {
 
 std::string frame_verdict_text(const FrameRecord& record, const TraceHost& host) {
     switch (record.verdict) {
-        case FrameVerdict::forwarded:
-            return "forwarded to port " + host.ports()[record.egress];
+        case FrameVerdict::forwarded: {
+            // Only a frame on a detour has a route without a lookup.
+            const bool on_detour =
+                record.route.found && !record.has_entered(dataplane::Stage::lookup);
+            return "forwarded to port " + host.ports()[record.egress] +
+                   (on_detour ? ", on a detour to router " + host.router_name(record.route.router)
+                              : "");
+        }
         case FrameVerdict::punted:
             return std::string("to the control thread: ") +
                    kPuntWords[static_cast<std::size_t>(record.punt_class)];

@@ -109,6 +109,8 @@ void BurstTracer::complete(FrameRecord& record, unsigned lane) const noexcept {
     if (record.has_entered(Stage::lookup)) {
         record.looked_up = recorded_route(looked_up_[lane]);
         record.route = recorded_route(burst_.dst_route[lane]);
+    } else if ((burst_.detours - burst_.dropped).has(lane)) {
+        record.route = recorded_route(burst_.dst_route[lane]);
     }
 }
 

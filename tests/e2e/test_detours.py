@@ -8,6 +8,7 @@ import pytest
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client, port, program
 from lab.namespaces import link, wait_until
+from test_trace import Recorder
 
 GAP_SECONDS = 1.0
 
@@ -122,6 +123,21 @@ def test_capabilities_errors_and_sizes_on_a_detour(lab):
     assert len(far.receive(2.0).payload) == 1208
 
 
+def test_a_trace_follows_a_detour(lab, build):
+    cluster = Cluster(lab, 3).start()
+    sender, receiver = cluster.agent(1), cluster.agent(3)
+    cluster.await_route(receiver.id, 3)
+    cut(cluster, 1, 3)
+    await_row(cluster.routers[1], "r3", detour="r2")
+    trace = Recorder(lab, build, cluster.routers[1], ["--json", "trace", "--agent", sender.id,
+                                                      "--count", 1])
+    sender.send(receiver.id, b"hello", flags=client.TRACE)
+    hops = trace.lines()[0]["hops"]
+    assert [(hop["router"], hop["next_router"]) for hop in hops] == [
+        ("r1", "r3"), ("r2", "r3"), ("r3", None)]
+    assert hops[1]["stages"] == {"parse": "forwarded to port fabric, on a detour to router r3"}
+
+
 def test_a_detour_moves_to_another_router_and_has_only_one_between(lab):
     cluster = Cluster(lab, 4).start()
     first = cluster.routers[1]
@@ -175,6 +191,7 @@ def test_routers_of_the_ini_file_go_round_a_link_that_never_worked(lab, v6):
         router.await_ready()
     await_row(routers[1], "r3", detour="r2", path="down")
     await_row(routers[3], "r1", detour="r2")
+    await_row(routers[1], "r2", path_mtu=1500)
 
     agents[1].register()
     agents[1].send(ids[3], b"hello", want_error=True)
