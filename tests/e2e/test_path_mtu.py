@@ -93,8 +93,8 @@ def test_probes_find_the_mtu_of_the_fabric_and_its_return(lab):
     router = cluster.routers[1]
     for mtu in (1397, 1000):
         cluster.between.run("nft", "add table bridge lab; add chain bridge lab links { type filter "
-                            f"hook forward priority 0; }}; add rule bridge lab links ip length > {mtu} "
-                            "drop")
+                            f"hook forward priority 0; }}; "
+                            f"add rule bridge lab links ip length > {mtu} drop")
         wait_until(lambda mtu=mtu: router.command("show", "routers")[0]["path_mtu"] == mtu, 10.0)
         limit = mtu - 28 - client.HEADER_BYTES
         sender.send(receiver.id, bytes(limit + 1), want_error=True)

@@ -228,6 +228,16 @@ ForwardingState any_state(Draw& draw) {
     }
     for (Adjacency& adjacency : made.adjacencies) {
         adjacency.resolved = adjacency.resolved && !draw.odd(6);
+        if (adjacency.port == kFabric) {
+            adjacency.bytes_max = draw.one_in(4) ? 700 : adjacency.bytes_max;
+            adjacency.detour = draw.of<std::uint16_t>({routing::kNoDetour, routing::kNoDetour, 77});
+        }
+    }
+    if (draw.one_in(3)) {
+        made.host_mtus = {{kEdge, edge_agent(kNeighbours).endpoint.ip, 700},
+                          {kEdge, ip("10.0.0.20"), 576},
+                          {kEdge, ipv6(200), 1'280}};
+        std::ranges::sort(made.host_mtus);
     }
     if (draw.one_in(10)) {
         made.policies = any_policies(draw);

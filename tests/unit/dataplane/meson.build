@@ -34,6 +34,7 @@ test(
       'stages/frames_test.cpp',
       'stages/misrouted_test.cpp',
       'stages/name_check_test.cpp',
+      'stages/detours_test.cpp',
       'stages/path_tests_test.cpp',
       'stages/punt_test.cpp',
       'stages/resolve_test.cpp',

@@ -7,8 +7,8 @@ from posthaste_client import AGENT
 from .delivery import CALLING, EARLY, IN_HAND, REPEAT_NEVER, RESTING, SENDING, WAITING, Delivery
 from .frame import (
     ANSWERS, DATAGRAM_MIN, DATAGRAM_SMALL, EXTENDED, FINAL, NO_PROVIDER, OVERLOADED, PROBE,
-    RATE_LIMITED, TLV_LIMIT, TOO_LARGE, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED, Frame,
-    read_tlvs)
+    RATE_LIMITED, TLV_LIMIT, TOO_LARGE, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED,
+    Frame, read_tlvs)
 from .path import Path
 from .registration import reason_of
 from .search import Searches

@@ -22,7 +22,7 @@ TEST(router_table, a_reload_leaves_agents_drained_that_an_operator_has_drained) 
     routing::Rib rib({.routes_max = 10});
     Neighbours neighbours{{}, support::links_of(config)};
     routing::RouterMask mask;
-    RouterMask avoid;
+    routing::RouterMask avoid;
     RouterTable table(rib, neighbours, mask, avoid);
     ASSERT_TRUE(table.apply(config, 0));
     ASSERT_TRUE(rib.set_state(numbered_id(1), AgentState::draining));
