@@ -69,7 +69,7 @@ static int await_registration(ph_agent* agent) {
         waited = await(agent, FOR_CHANGE, begun + (round > OPEN_MS ? round : OPEN_MS) * MS);
     }
     const ph_state state = agent->state;
-    const ph_error cause = agent->cause;
+    const ph_error cause = agent->cause, refusal = agent->core->registration.refusal;
     pthread_mutex_unlock(&agent->lock);
     if (state >= PH_REFUSED) {
         return cause == PH_INVALID ? EINVAL : cause == PH_ID_IN_USE ? EADDRINUSE : EACCES;
@@ -77,7 +77,10 @@ static int await_registration(ph_agent* agent) {
     if (waited == PH_INTERRUPTED) {
         return EINTR;
     }
-    return state == PH_NEW ? ETIMEDOUT : 0;
+    if (state == PH_NEW) {
+        return refusal == PH_OK || is_for_a_while(refusal) ? ETIMEDOUT : EACCES;
+    }
+    return 0;
 }
 
 static ph_agent* open_agent(const char* routers,

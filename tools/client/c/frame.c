@@ -139,6 +139,7 @@ bool output_is_for_old_router(const ph_core* core, const uint8_t* datagram) {
 }
 
 size_t ph_core_output_to(ph_core* core, const uint8_t** datagram, unsigned* router) {
+    core->registration.may_try = true;
     const size_t bytes = ph_core_output(core, datagram);
     const bool old = bytes != 0 && output_is_for_old_router(core, *datagram);
     *router = old ? core->registration.joined : core->registration.router;

@@ -6,6 +6,7 @@
 
 #include "arrival.h"
 #include "identity.h"
+#include "trials.h"
 
 /* --- address.c --- */
 /* A capability or a pattern that the agent registers. */
@@ -190,7 +191,13 @@ struct registration {
     uint64_t conversation, number;
     uint8_t asked; /* type of the request that waits for an answer; 0: none */
     unsigned tries;
-    unsigned refusals; /* for a while */
+    unsigned delays;   /* refusals for a while, in a row */
+    unsigned refusals; /* routers that have turned the agent away, in a row */
+    ph_error refusal;  /* the last one since the agent was registered */
+    struct trials trials;
+    bool may_try;          /* the program sends each datagram to its own router */
+    bool on_trial;         /* `router` is asked although `joined` still has the agent */
+    uint64_t heartbeat_at; /* the next one, during a trial */
     uint64_t next_at, interval;
     uint64_t lease;      /* as granted; 0: none */
     uint64_t renewed_at; /* when the router last renewed it, at the earliest */
@@ -291,6 +298,13 @@ void streams_close(ph_core* core);
 uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now);
 /* So that a message in a frame of its own does not overtake them. */
 void packs_send_to(ph_core* core, const ph_id* agent, uint64_t now);
+
+/* --- refusals.c --- */
+/* Gives the text of a router's error to the program. */
+void tell_reason(const ph_core* core, ph_error what, const struct frame* frame);
+bool is_taken(const struct frame* frame);       /* another process holds the id */
+bool is_holder_down(const struct frame* frame); /* at a router that is down, so it may be dead */
+bool is_for_a_while(ph_error refusal);          /* it ends by itself */
 
 /* --- registration.c --- */
 /* For how long the router has had the agent's offers without a change. */

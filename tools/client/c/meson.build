@@ -32,6 +32,7 @@ client_sources = files(
   'providers.c',
   'query.c',
   'receiving.c',
+  'refusals.c',
   'registration.c',
   'reporting.c',
   'reports.c',
@@ -49,6 +50,7 @@ client_sources = files(
   'trace.c',
   'transfer.c',
   'transmitting.c',
+  'trials.c',
   'waiting.c',
 )
 client_lib = library(

@@ -182,8 +182,8 @@ typedef enum ph_flags {
 typedef enum ph_state {
     PH_NEW,
     PH_REGISTERED,
-    PH_LOST,    /* no router answers; the agent keeps trying */
-    PH_REFUSED, /* by a router, for good */
+    PH_LOST,    /* no router answers, or takes the agent; it keeps trying */
+    PH_REFUSED, /* for good: by all routers when it opens, or since another key has the id */
     PH_TAKEN,   /* another process has registered the id */
     PH_ENDED
 } ph_state;
@@ -194,8 +194,8 @@ typedef struct ph_agent ph_agent;
 /* Registers. `routers`: up to 16 addresses or host names, separated by commas; the first that
  * answers is taken. Up to 8 addresses of each name are tried, IPv4 and IPv6, and names are looked
  * up again when the router is lost. `options` may be NULL. NULL: failed; errno is ETIMEDOUT if no
- * router answered in 10 s (longer with more than 8 addresses), EACCES if one refused, EADDRINUSE if
- * the id is in use, EINVAL if no router has an address or an option is wrong. */
+ * router answered in 10 s (longer with more than 8 addresses), EACCES if they refused, EADDRINUSE
+ * if the id is in use, EINVAL if no router has an address or an option is wrong. */
 ph_agent* ph_open(const char* routers, const ph_options* options);
 /* The same with an identity, which may be NULL. errno is EINVAL if a file cannot be used. */
 ph_agent* ph_open_as(const char* routers, const ph_options* options, const ph_identity* identity);

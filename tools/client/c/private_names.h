@@ -59,8 +59,11 @@
 #define inbox_accept ph_private_inbox_accept
 #define inbox_refusal ph_private_inbox_refusal
 #define is_current ph_private_is_current
+#define is_for_a_while ph_private_is_for_a_while
+#define is_holder_down ph_private_is_holder_down
 #define is_name ph_private_is_name
 #define is_received ph_private_is_received
+#define is_taken ph_private_is_taken
 #define is_unsettled ph_private_is_unsettled
 #define jitter ph_private_jitter
 #define job_abandon ph_private_job_abandon
@@ -186,6 +189,7 @@
 #define table_remove ph_private_table_remove
 #define take_in_hand ph_private_take_in_hand
 #define tally_release ph_private_tally_release
+#define tell_reason ph_private_tell_reason
 #define timer_close ph_private_timer_close
 #define timer_open ph_private_timer_open
 #define timer_set ph_private_timer_set
@@ -199,6 +203,10 @@
 #define transfers_due ph_private_transfers_due
 #define transmit ph_private_transmit
 #define transmit_first ph_private_transmit_first
+#define trials_choose ph_private_trials_choose
+#define trials_failed ph_private_trials_failed
+#define trials_is_better ph_private_trials_is_better
+#define trials_moved ph_private_trials_moved
 #define trip_loss_delay ph_private_trip_loss_delay
 #define trip_sample ph_private_trip_sample
 #define trip_timeout ph_private_trip_timeout

@@ -8,12 +8,15 @@ enum {
     TRIES = 4,        /* datagrams without an answer until another router is tried */
     HELD_TRIES = 10,  /* of a register that may wait 1.5 s, while the id's holder is asked */
     COOKIES_MAX = 12, /* for one request; each repetition may get one */
+    DELAYS_MAX = 4,   /* refusals for a while in a row; then the next router is asked */
     TLV_STATE = 34,
     STATE_DRAINING = 2,
 };
 
 static const uint64_t kHeartbeat = 1000 * MS; /* so that a restarted router is noticed soon */
 static const uint64_t kRefused = 500 * MS;
+/* Until the next round, after all routers have refused a running agent. */
+static const uint64_t kAllRefused = 2000 * MS;
 /* The wait doubles each time that all routers are silent. */
 static const uint64_t kTry = REGISTER_TRY_MS * MS, kTryMax = 1000 * MS;
 static const uint64_t kSettle = 2500 * MS; /* after a router's start, until its agents are back */
@@ -33,6 +36,9 @@ static uint64_t pause_of(const ph_core* core, uint64_t pause, uint64_t now) {
 /* A longer wait does not keep the agent from its other routers for long. */
 static unsigned tries_max(const ph_core* core) {
     const struct registration* const r = &core->registration;
+    if (r->on_trial) {
+        return r->asked == TYPE_HELLO ? 1 : TRIES;
+    }
     if (may_be_held(core)) {
         return HELD_TRIES;
     }
@@ -41,8 +47,8 @@ static unsigned tries_max(const ph_core* core) {
 
 uint64_t offered_time(const ph_core* core, uint64_t now) {
     const struct registration* const r = &core->registration;
-    const bool changing =
-        r->state != PH_REGISTERED || r->returning || (r->asked != 0 && r->asked != TYPE_HEARTBEAT);
+    const bool changing = r->state != PH_REGISTERED || r->returning || r->asked == TYPE_REGISTER ||
+                          r->asked == TYPE_DEREGISTER;
     return changing ? 0 : now - r->registered_at;
 }
 
@@ -63,7 +69,7 @@ static void changed(ph_core* core, ph_state state, ph_error error) {
         r->asked = 0;
         r->next_at = NEVER;
     }
-    if (r->state == state) {
+    if (r->state == state && state != PH_LOST) {
         return;
     }
     r->state = state;
@@ -108,9 +114,12 @@ static void encode_request(ph_core* core, uint64_t now) {
                                 .type = r->asked,
                                 .data = r->tlvs,
                                 .bytes = r->tlv_bytes};
-    const size_t bytes = r->asked == TYPE_HEARTBEAT
-                             ? (size_t)(write_load(&core->offers, r->request) - r->request)
-                             : identity_prove(&core->identity, &frame, r->request);
+    size_t bytes = 0;
+    if (r->asked == TYPE_HEARTBEAT) {
+        bytes = (size_t)(write_load(&core->offers, r->request) - r->request);
+    } else if (r->asked != TYPE_HELLO) {
+        bytes = identity_prove(&core->identity, &frame, r->request);
+    }
     memset(r->request + bytes, 0, REASON_ROOM);
     r->request_bytes = bytes + REASON_ROOM;
 }
@@ -136,8 +145,17 @@ static void ask_offers(ph_core* core, uint8_t* at, uint64_t now) {
     ask(core, TYPE_REGISTER, now);
 }
 
+static void end_trial(struct registration* r) {
+    if (r->on_trial) {
+        r->on_trial = r->moving = false;
+        r->router = r->joined;
+        r->epoch += r->returning; /* the other router may have taken a register */
+    }
+}
+
 void registration_start(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
+    end_trial(r);
     uint8_t* at = r->tlvs;
     if (r->name != NULL && r->name[0] != 0) {
         const size_t length = strnlen(r->name, 255);
@@ -167,11 +185,13 @@ void registration_start(ph_core* core, uint64_t now) {
 }
 
 static void heartbeat(ph_core* core, uint64_t now) {
+    end_trial(&core->registration);
     ask(core, TYPE_HEARTBEAT, now);
 }
 
 void registration_check(ph_core* core, uint64_t now) {
-    if (core->registration.state == PH_REGISTERED && core->registration.asked == 0) {
+    const struct registration* const r = &core->registration;
+    if (r->state == PH_REGISTERED && (r->asked == 0 || r->asked == TYPE_HELLO)) {
         heartbeat(core, now);
     }
 }
@@ -187,6 +207,7 @@ void ph_core_end(ph_core* core, uint64_t now) {
     }
     packs_due(core, NEVER, now);
     reports_flush(core, now);
+    end_trial(r);
     if (r->moving && r->state == PH_REGISTERED) { /* the old router has the registration */
         r->router = r->joined;
         r->moving = false;
@@ -195,23 +216,73 @@ void ph_core_end(ph_core* core, uint64_t now) {
     ask(core, TYPE_DEREGISTER, now);
 }
 
-static void ask_next(ph_core* core, uint64_t now) {
+static void ask_next(ph_core* core, uint64_t pause, uint64_t now) {
     struct registration* const r = &core->registration;
     if (r->state == PH_REGISTERED || r->state == PH_LOST) {
         ++r->epoch; /* a session at another router outranks the one that may be left */
         r->moving = r->returning = true;
     }
+    r->delays = 0;
     r->router = (r->router + 1) % r->routers;
     ++r->moves;
-    registration_start(core, now);
+    if (pause != 0) {
+        r->next_at = now + jitter(core, pause);
+    } else {
+        registration_start(core, now);
+    }
 }
 
 static void next_router(ph_core* core, uint64_t now) {
     ++core->registration.silent;
+    core->registration.refusals = 0;
     if (core->registration.state == PH_REGISTERED) {
         changed(core, PH_LOST, PH_NO_ANSWER);
     }
-    ask_next(core, now);
+    ask_next(core, 0, now);
+}
+
+static void look_around(ph_core* core, enum condition condition, bool urgent, uint64_t now) {
+    struct registration* const r = &core->registration;
+    const unsigned router = trials_choose(core, condition, urgent, now);
+    if (router != r->joined && !core->offers.draining) {
+        r->heartbeat_at = r->next_at;
+        r->router = router;
+        r->on_trial = r->moving = true;
+        ++r->moves;
+        ask(core, TYPE_HELLO, now);
+    }
+}
+
+static void give_up_trial(ph_core* core, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (r->returning) { /* it has sent a register */
+        trials_failed(&r->trials, now);
+        registration_start(core, now);
+        return;
+    }
+    end_trial(r);
+    r->asked = 0;
+    r->next_at = r->trials.left != 0 ? now : r->heartbeat_at;
+}
+
+static enum condition condition_in(const struct frame* frame, enum condition otherwise) {
+    size_t bytes = 0;
+    const uint8_t* const value = tlv_find(frame->data, frame->bytes, TLV_CONDITION, &bytes);
+    return bytes != 1 ? otherwise : (enum condition)earlier(value[0], CONDITION_UNKNOWN);
+}
+
+static void hello_answered(ph_core* core, const struct frame* frame, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (frame->type != TYPE_COOKIE ||
+        !trials_is_better(&r->trials, condition_in(frame, CONDITION_UNKNOWN))) {
+        give_up_trial(core, now);
+        return;
+    }
+    ++r->epoch;
+    r->on_trial = false;
+    r->returning = true;
+    registration_start(core, now);
+    r->on_trial = true;
 }
 
 /* The router shuts down. It forwards messages until another one has taken the agent. */
@@ -219,7 +290,7 @@ static void leave_router(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     r->restarts_until = now + kRestart;
     if (r->routers > 1) {
-        ask_next(core, now);
+        ask_next(core, 0, now);
     } else {
         r->next_at = now + kRestartTry;
     }
@@ -240,25 +311,12 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
         try_again(core, now);
     } else if (r->asked == TYPE_DEREGISTER) {
         changed(core, PH_ENDED, PH_OK);
+    } else if (r->on_trial) {
+        give_up_trial(core, now);
     } else {
         next_router(core, now);
     }
     return r->next_at;
-}
-
-static bool begins(const uint8_t* text, size_t bytes, const char* with) {
-    return text != NULL && bytes > strlen(with) && memcmp(text + 1, with, strlen(with)) == 0;
-}
-
-/* Gives the text of a router's error to the program. */
-static void tell_reason(const ph_core* core, ph_error what, const struct frame* frame) {
-    size_t bytes = 0;
-    const uint8_t* const text = tlv_find(frame->data, frame->bytes, TLV_ERROR, &bytes);
-    if (bytes > 1) {
-        identity_notify(&core->identity, what, "%.*s", (int)bytes - 1, (const char*)text + 1);
-    } else {
-        identity_notify(&core->identity, what, "%s", ph_error_text(what));
-    }
 }
 
 /* Another endpoint claims the id. A new heartbeat shows that this agent lives. */
@@ -267,7 +325,8 @@ void registration_conflict(ph_core* core, const struct frame* frame, uint64_t no
     if (r->state != PH_REGISTERED) {
         return;
     }
-    if (now >= r->conflict_heartbeat_at && (r->asked == 0 || r->asked == TYPE_HEARTBEAT)) {
+    if (now >= r->conflict_heartbeat_at && r->asked != TYPE_REGISTER &&
+        r->asked != TYPE_DEREGISTER) {
         r->conflict_heartbeat_at = now + kConflictHeartbeat;
         heartbeat(core, now);
     }
@@ -294,87 +353,86 @@ static void return_cookie(ph_core* core, const struct frame* frame, uint64_t now
     }
 }
 
-/* Routers without the flag EXTENDED say it only in their reason. */
-static bool is_taken(const struct frame* frame) {
-    size_t bytes = 0;
-    const uint8_t* const text = tlv_find(frame->data, frame->bytes, TLV_ERROR, &bytes);
-    if ((frame->flags & EXTENDED) != 0) {
-        return (frame->flags & ID_TAKEN) != 0;
+/* Tells the program that no router has the agent, and each new cause of that. */
+static void tell_lost(ph_core* core, const struct frame* frame, ph_error error) {
+    struct registration* const r = &core->registration;
+    if (r->refusal != error) {
+        r->refusal = error;
+        tell_reason(core, error, frame);
+        if (r->state != PH_NEW) {
+            changed(core, PH_LOST, error);
+        }
     }
-    return begins(text, bytes, "another host has registered") ||
-           begins(text, bytes, "registered at another router") || begins(text, bytes, "id in use");
+}
+
+static void delayed(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
+    struct registration* const r = &core->registration;
+    const bool drains = frame->performative == DRAINING;
+    /* A change of offers may wait while the router has the agent. */
+    const bool has_agent = asked == TYPE_REGISTER && r->state == PH_REGISTERED && !r->returning &&
+                           !may_have_lapsed(core, now);
+    ++r->delays;
+    if (drains && ++r->refusals % r->routers != 0) {
+        ask_next(core, 0, now); /* until all have refused: then a pause */
+    } else if (r->delays >= DELAYS_MAX && !has_agent && !drains) {
+        tell_lost(core, frame, frame->performative);
+        ask_next(core, r->routers == 1 ? kRefused : 0, now);
+    } else {
+        r->asked = asked; /* the same again */
+        r->tries = r->cookies = 0;
+        r->next_at = now + jitter(core, pause_of(core, kRefused, now));
+    }
 }
 
 static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
-    const ph_error code = frame->performative;
-    if (asked == TYPE_DEREGISTER) {
-        changed(core, PH_ENDED, PH_OK);
-    } else if (code == SUPERSEDED || (asked == TYPE_HEARTBEAT && is_taken(frame))) {
+    const bool taken = is_taken(frame);
+    const ph_error error = taken ? PH_ID_IN_USE : frame->performative;
+    if (asked == TYPE_HEARTBEAT && (error == SUPERSEDED || taken)) {
         tell_reason(core, PH_CLOSED, frame);
         changed(core, PH_TAKEN, PH_CLOSED);
-    } else if (code == RATE_LIMITED || code == DRAINING || code == OVERLOADED) { /* for a while */
-        ++r->refusals;
-        if (code == DRAINING && r->refusals % r->routers != 0) {
-            ask_next(core, now); /* until all have refused: then a pause */
-            return;
-        }
-        r->asked = asked; /* the same again */
-        r->tries = r->cookies = 0;
-        r->next_at = now + jitter(core, pause_of(core, kRefused, now));
     } else if (asked == TYPE_HEARTBEAT) {
-        r->returning = true; /* the router has forgotten the agent */
+        r->returning = true; /* the router has forgotten the agent, or its way has changed */
         registration_start(core, now);
-    } else {
-        const ph_error error = is_taken(frame) ? PH_ID_IN_USE : code;
+    } else if (core->offers.changing) { /* the previous offers may still be welcome */
         tell_reason(core, error, frame);
-        if (core->offers.changing) { /* the previous offers may still be welcome */
-            offers_settled(core, error);
-            registration_start(core, now);
-        } else {
+        offers_settled(core, error);
+        registration_start(core, now);
+    } else if (taken && (r->state == PH_NEW || !is_holder_down(frame))) {
+        tell_reason(core, error, frame);
+        changed(core, PH_REFUSED, error);
+    } else { /* another router may have other rules, and those of this one may change */
+        const bool all_refused = ++r->refusals % r->routers == 0;
+        tell_lost(core, frame, error);
+        if (all_refused && r->state == PH_NEW) {
             changed(core, PH_REFUSED, error);
+        } else {
+            ask_next(core, all_refused ? kAllRefused : 0, now);
         }
     }
 }
 
-void registration_answer(ph_core* core, const struct frame* frame, uint64_t now) {
+static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
-    if (frame->number != r->number || r->asked == 0) {
-        return; /* to a request that was repeated */
-    }
-    r->silent = 0;
-    if (r->asked_at <= now &&
-        (frame->type == TYPE_COOKIE || !may_be_held(core) || r->last_round_trip == NEVER)) {
-        r->round_trip = earlier(now - r->asked_at, r->last_round_trip);
-        r->last_round_trip = now - r->asked_at;
-    }
-    r->asked_at = NEVER;
-    if (frame->type == TYPE_COOKIE) {
-        return_cookie(core, frame, now);
-        return;
-    }
-    const uint8_t asked = r->asked;
-    r->asked = 0;
-    if (frame->type != TYPE_ACK) {
-        refused(core, frame, asked, now);
-        return;
-    }
-    if (asked == TYPE_DEREGISTER) {
-        changed(core, PH_ENDED, PH_OK);
-        return;
-    }
     r->renewed_at = now - earlier(now, r->last_round_trip);
     size_t bytes = 0;
     const uint8_t* const state = tlv_find(frame->data, frame->bytes, TLV_STATE, &bytes);
-    if (asked == TYPE_HEARTBEAT && bytes == 1 && state[0] == STATE_DRAINING) {
+    const bool leaves = asked == TYPE_HEARTBEAT && bytes == 1 && state[0] == STATE_DRAINING;
+    const bool may_try = asked == TYPE_HEARTBEAT && r->may_try;
+    const enum condition condition = condition_in(frame, WELL);
+    r->delays = 0;
+    if (leaves && !(may_try && condition == CUT_OFF)) {
         leave_router(core, now);
         return;
     }
     if (asked == TYPE_REGISTER) {
         core->identity.session = core->identity.offered;
+        if (r->joined != r->router) {
+            trials_moved(&r->trials, r->router < r->joined, now);
+        }
         r->joined = r->router;
         ++r->joins;
-        r->moving = false;
+        r->moving = r->on_trial = false;
         const uint8_t* const lease = tlv_find(frame->data, frame->bytes, 33, &bytes);
         if (lease != NULL && bytes == 4) {
             r->lease = read32(lease) * MS;
@@ -390,8 +448,48 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
         r->registered_at = now;
         r->joined_at = r->returning ? now : r->joined_at;
         r->returning = false;
+        r->refusals = 0;
+        r->refusal = PH_OK;
         offers_settled(core, PH_OK);
     }
     r->next_at = now + (r->interval != 0 ? r->interval : kHeartbeat);
     changed(core, PH_REGISTERED, PH_OK);
+    if (may_try) {
+        look_around(core, condition, leaves, now);
+    }
+}
+
+void registration_answer(ph_core* core, const struct frame* frame, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (frame->number != r->number || r->asked == 0) {
+        return; /* to a request that was repeated */
+    }
+    if (r->asked == TYPE_HELLO) {
+        hello_answered(core, frame, now);
+        return;
+    }
+    r->silent = 0;
+    if (r->asked_at <= now &&
+        (frame->type == TYPE_COOKIE || !may_be_held(core) || r->last_round_trip == NEVER)) {
+        r->round_trip = earlier(now - r->asked_at, r->last_round_trip);
+        r->last_round_trip = now - r->asked_at;
+    }
+    r->asked_at = NEVER;
+    if (frame->type == TYPE_COOKIE) {
+        return_cookie(core, frame, now);
+        return;
+    }
+    const uint8_t asked = r->asked;
+    r->asked = 0;
+    if (asked == TYPE_DEREGISTER) {
+        changed(core, PH_ENDED, PH_OK);
+    } else if (frame->type == TYPE_ACK) {
+        acknowledged(core, frame, asked, now);
+    } else if (r->on_trial) {
+        give_up_trial(core, now);
+    } else if (is_for_a_while(frame->performative)) {
+        delayed(core, frame, asked, now);
+    } else {
+        refused(core, frame, asked, now);
+    }
 }

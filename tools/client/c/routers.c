@@ -193,7 +193,9 @@ static void replace_addresses(ph_agent* agent, unsigned index, const struct addr
     }
     *known = merged;
     r->routers = count_addresses(all);
+    const bool has_joined = r->router == r->joined;
     r->router = all->started ? (passed + r->routers - 1) % r->routers : 0;
+    r->joined = has_joined ? r->router : r->joined % r->routers;
 }
 
 /* Lets the core begin when all names are looked up, or when some take long. */
@@ -202,6 +204,7 @@ static uint64_t start_when_ready(ph_agent* agent, bool looking, uint64_t now) {
     const unsigned count = count_addresses(all);
     if (count != 0 && (!looking || now >= all->start_at)) {
         agent->core->registration.routers = count;
+        agent->core->registration.may_try = true;
         agent->core->registration.next_at =
             now + REGISTER_TRY_MS * MS; /* the first one leaves now */
         all->started = true;
@@ -217,9 +220,10 @@ static uint64_t start_when_ready(ph_agent* agent, bool looking, uint64_t now) {
 
 uint64_t routers_due(ph_agent* agent, uint64_t now) {
     struct routers* const all = &agent->routers;
-    const bool moved = all->moves != agent->core->registration.moves;
+    const struct registration* const r = &agent->core->registration;
+    const bool moved = all->moves != r->moves && !r->on_trial;
     bool looking = false;
-    all->moves = agent->core->registration.moves;
+    all->moves = r->moves;
     for (unsigned i = 0; i < all->names; ++i) {
         struct router_name* const name = &all->name[i];
         struct addresses found;

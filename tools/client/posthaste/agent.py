@@ -43,8 +43,10 @@ class Agent(Base):
     name: for operators. lease: seconds; by default the router's.
     port: UDP port of the routers; by default 4747. mtu: bytes of the longest frame that the network
     carries, with its IP header.
-    on_state: called with "registered"; "lost" while no router answers; "refused", or "taken" if
-    another host has registered the id, with the reason; and "closed". It must return soon.
+    on_state: called with "registered"; "lost", with the reason, while no router has the agent;
+    "refused" if it cannot open or another key has its id, or "taken" if another process has, with
+    the reason; and "closed". "registered" with an error says that the router has refused a new
+    capability, which is withdrawn. It must return soon.
     on_conflict: called with the router's text, at most once a second, if another process claims the
     id without the key; by default a warning is logged. The agent stays registered.
     handlers_max: async handlers that run at a time; further messages wait."""
@@ -81,8 +83,7 @@ class Agent(Base):
             self._when(ENDED, lambda error: self._call(self._messages.put_nowait, None))
             await self._wait(self._begin, until - time.monotonic())
         except asyncio.TimeoutError:
-            self._hang_up()
-            raise NoAnswer(f"no answer from {', '.join(self._routers)}") from None
+            raise self._give_up_opening() from None
         except BaseException:
             self._hang_up()
             raise

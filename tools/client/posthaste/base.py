@@ -27,6 +27,7 @@ from .message import Message, as_bytes
 from .offers import Account, Cancellable, Handler, Offers
 from .queries import Provider, Query
 from .receiving import Arrival
+from .refusals import FOR_A_WHILE
 from .registration import ENDED
 from .routers import Routers
 from .streams import Parts
@@ -190,6 +191,7 @@ class Base:
                 raise Closed("the agent is closing")
             registration.identity = self._identity
             registration.on_conflict = functools.partial(self._call, self._conflict)
+            registration.on_offers_refused = self._offers_refused
             registration.name = self.name
             registration.lease_ms = None if self.lease is None else round(self.lease * 1000)
             registration.capabilities = [each.text for each in offers if each.pattern is None]
@@ -236,6 +238,25 @@ class Base:
             self.on_state(state, error)
         except Exception:
             log.exception("on_state failed")
+
+    def _offers_refused(self, error: PosthasteError, texts: set[str]) -> None:
+        for offer, _ in [*self._offers.offered.values()]:
+            if offer.text in texts:
+                self._offers.withdraw(offer.name)
+        log.error("the router refuses %s: %s", ", ".join(sorted(texts)), error)
+        if self.on_state is not None:
+            self._call(self._tell, self.state, error)
+
+    def _give_up_opening(self) -> PosthasteError:
+        """Hangs up, since no router has taken the agent in time. Returns the error to raise."""
+        with self.line as (core, _):
+            refusal = core.registration.refusal
+        self._hang_up()
+        if refusal is not None and refusal.code not in FOR_A_WHILE:
+            return refusal
+        routers = ", ".join(self._routers)
+        return NoAnswer(f"no answer from {routers}" if refusal is None else
+                        f"not registered at {routers} in time: {refusal}")
 
     def _conflict(self, text: str) -> None:
         if self.on_conflict is None:

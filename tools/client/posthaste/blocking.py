@@ -108,8 +108,7 @@ class Agent(Base):
         try:
             self._await(self._begin, until - time.monotonic())
         except NoAnswer:
-            self._hang_up()
-            raise NoAnswer(f"no answer from {', '.join(self._routers)}") from None
+            raise self._give_up_opening() from None
         except BaseException:
             self._hang_up()
             raise

@@ -15,7 +15,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from posthaste_client import ACK, MESSAGE, REGISTER, Malformed
+from posthaste_client import ACK, MESSAGE, QUERY, REGISTER, Malformed
 
 from .core import Core
 from .errors import PosthasteError
@@ -157,6 +157,8 @@ class Line:
             for datagram in datagrams:
                 if datagram[TYPE_AT] == MESSAGE:
                     datagram, to = registration.tag(datagram), self.router
+                elif datagram[TYPE_AT] == QUERY:
+                    to = self.router
                 else:
                     to = self.addresses[registration.router]
                 if backlog.datagrams:

@@ -17,7 +17,8 @@ from .errors import NoAnswer, PosthasteError, refusal
 from .frame import (
     DATAGRAM_MIN, EXTENDED, NUMBERS, TOO_LARGE, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE,
     UNSETTLED, WORD, Frame)
-from .registration import TRY_SECONDS, TRY_SECONDS_MAX, reason_of
+from .refusals import reason_of
+from .registration import TRY_SECONDS, TRY_SECONDS_MAX
 from .timers import NEVER, Random, jitter
 
 PAGE_BYTES = 1_024  # a reply is no longer than its query

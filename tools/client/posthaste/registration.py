@@ -6,16 +6,16 @@ import struct
 from collections.abc import Callable, Sequence
 
 from posthaste_client import (
-    ACK, COOKIE, DEREGISTER, ERROR, ERROR_NAMES, HEARTBEAT, LOAD, REASON_ROOM, REGISTER,
-    REGISTER_BYTES_MAX, ROUTER_ID, STATES, TLV_ADDS, TLV_ERROR, TLV_LEASE, TLV_LOAD, TLV_NAME,
-    TLV_SESSION, TLV_STATE, Malformed, decode_tlvs, encode_offer, encode_pattern, encode_tlvs,
-    split_tlvs)
+    ACK, COOKIE, DEREGISTER, ERROR, ERROR_NAMES, HEARTBEAT, HELLO, LOAD, REASON_ROOM, REGISTER,
+    REGISTER_BYTES_MAX, ROUTER_ID, STATES, TLV_ADDS, TLV_LEASE, TLV_LOAD, TLV_NAME, TLV_SESSION,
+    TLV_STATE, decode_tlvs, encode_offer, encode_pattern, encode_tlvs, split_tlvs)
 
-from .errors import Closed, IdInUse, NoAnswer, PosthasteError, refusal
-from .frame import (
-    DRAINING, EXTENDED, ID_TAKEN, OVERLOADED, RATE_LIMITED, SUPERSEDED, TAG_ROOM, Frame)
+from .errors import Closed, IdInUse, NoAnswer, PosthasteError, Refused
+from .frame import DRAINING, EXTENDED, SUPERSEDED, TAG_ROOM, Frame
 from .identity import PROOF_ROOM, Identity, Session
+from .refusals import FOR_A_WHILE, error_in, is_holder_down, reason_of
 from .timers import NEVER, Random, jitter
+from .trials import CUT_OFF, TLV_CONDITION, WELL, Trials
 
 ROUTER = ROUTER_ID.bytes
 HEARTBEAT_SECONDS = 1.0  # so that a restarted router is noticed soon; a third of a short lease
@@ -31,21 +31,21 @@ CONFLICT_NOTICE_SECONDS = 1.0  # at least, between two conflicts that the progra
 RESTART_SECONDS = 10.0
 RESTART_TRY_SECONDS = 0.1
 REFUSED_SECONDS = 0.5  # until a request is repeated that was refused for a while
+DELAYS_MAX = 4  # such refusals in a row; then the next router is asked
+ALL_REFUSED_SECONDS = 2.0  # until the next round, after all routers have refused a running agent
 CONFLICT = ERROR_NAMES.index("conflict")
-FOR_A_WHILE = {DRAINING, RATE_LIMITED, OVERLOADED}  # refusals that end by themselves
 ENDED = ("refused", "taken", "closed")  # states that last
-# Routers without the flag EXTENDED begin their reason so, instead of setting ID_TAKEN.
-TAKEN_REASONS = ("another host has registered", "registered at another router", "id in use")
 
 Changed = Callable[[str, PosthasteError | None], None]
 
 
 class Registration:
-    """Registers at the first router that answers, in the order given, and stays there.
+    """Registers at the first router that takes the agent, in the order given. It moves on when that
+    fails, and returns when that is well again.
 
-    `changed` is called with "registered"; "lost" while no router answers; "refused" or "taken",
-    with the reason, when it gives up. `router` is the index of the router that is asked. `moved` is
-    called with it when messages should go there."""
+    `changed` is called with "registered"; "lost", with the reason, while no router has the agent;
+    "refused" or "taken", with the reason, when it gives up. `router` is the index of the router
+    that is asked. `moved` is called with it when messages should go there."""
 
     def __init__(self, agent: bytes, emit: Callable[[bytes], None], routers: int,
                  changed: Changed, moved: Callable[[int], None], random: Random) -> None:
@@ -67,6 +67,9 @@ class Registration:
         self.draining = False
         self.identity: Identity | None = None  # None: the agent has no key
         self.on_conflict: Callable[[str], None] = lambda text: None
+        # Called with the reason and the new offers if the router refuses these. The others stay.
+        self.on_offers_refused: Callable[[Refused, set[str]], None] = lambda error, texts: None
+        self.accepted: set[str] = set()  # the offers that a router has acknowledged last
         self.session: Session | None = None  # at the router that messages go to
         self.offered: Session | None = None  # by the cookie in the request
         self.cookies = 0  # that came for the request
@@ -82,7 +85,12 @@ class Registration:
         self.tlvs = b""        # its payload without key, cookie and proofs
         self.parts: list[bytes] = []  # of the registration, still to be sent
         self.tries = 0
-        self.refusals = 0      # for a while
+        self.delays = 0        # refusals for a while, in a row
+        self.refusals = 0      # routers that have turned the agent away, in a row
+        self.refusal: Refused | None = None  # the last one since the agent was registered
+        self.trials = Trials(random)
+        self.on_trial = False  # `router` is asked although `joined` still has the agent
+        self.heartbeat_at = 0.0  # the next one, during a trial
         self.next_at: float | None = None
         self.interval = HEARTBEAT_SECONDS
         self.lease = NEVER  # seconds, as granted
@@ -111,7 +119,7 @@ class Registration:
     def offered_seconds(self, now: float) -> float:
         """For how long the router has had the agent's offers without a change."""
         changing = self.state != "registered" or self.returning or \
-            self.request and self.kind != HEARTBEAT
+            self.request and self.kind == REGISTER
         return 0.0 if changing else now - self.registered_at
 
     def may_have_lapsed(self, now: float) -> bool:
@@ -125,6 +133,7 @@ class Registration:
 
     def start(self, now: float) -> None:
         """Registers, or registers anew with what has changed."""
+        self._end_trial()
         tlvs: list[tuple[int, bytes]] = [(TLV_NAME, self.name.encode())] if self.name else []
         if self.lease_ms is not None:
             tlvs.append((TLV_LEASE, struct.pack("!I", self.lease_ms)))
@@ -150,7 +159,7 @@ class Registration:
         self.message += 1
         self.asked_at = now
         payload = self.tlvs
-        if self.identity is not None and self.kind != HEARTBEAT:
+        if self.identity is not None and self.kind not in (HEARTBEAT, HELLO):
             payload = self.identity.key_tlv + payload if self.offered is None else \
                 self.identity.prove(self._frame(payload), self.offered)
         self.request = self._frame(payload + bytes(REASON_ROOM)).encode()
@@ -179,6 +188,8 @@ class Registration:
 
     def _tries_max(self) -> int:
         """A longer wait does not keep the agent from its other routers for long."""
+        if self.on_trial:
+            return 1 if self.kind == HELLO else TRIES
         if self._may_be_held():
             return HELD_TRIES
         return TRIES if self.silent < self.routers or self.state == "closing" else TRIES // 2
@@ -188,10 +199,11 @@ class Registration:
 
     def check(self, now: float) -> None:
         """Asks the router at once whether the agent is still registered."""
-        if self.state == "registered" and not self.request:
+        if self.state == "registered" and (not self.request or self.kind == HELLO):
             self._heartbeat(now)
 
     def _heartbeat(self, now: float) -> None:
+        self._end_trial()
         load = b"" if self.load is None else encode_tlvs([(TLV_LOAD, LOAD.pack(*self.load()))])
         self._ask(HEARTBEAT, load, now)
 
@@ -201,6 +213,7 @@ class Registration:
             self._close("closed", None)
         else:
             self.state = "closing"
+            self._end_trial()
             self._ask(DEREGISTER, b"", now)
 
     def abandon(self) -> None:
@@ -221,25 +234,39 @@ class Registration:
             self._try(now)
         elif self.state == "closing":
             self._close("closed", None)
+        elif self.on_trial:
+            self._give_up_trial(now)
         else:
-            self._next_router(now)
+            self.silent += 1
+            self.refusals = 0
+            self._lose(NoAnswer("the router does not answer"))
+            self._ask_next(now)
         return self.next_at
 
-    def _next_router(self, now: float) -> None:
-        self.silent += 1
+    def _lose(self, error: PosthasteError) -> None:
+        """Tells the program that no router has the agent, and each new cause of that."""
+        known = self.refusal
+        if isinstance(error, Refused):
+            self.refusal = error
         if self.state == "registered":
             self.epoch += 1  # a session at another router outranks the one that may be left
-            self.state = "lost"
-            self.changed("lost", NoAnswer("the router does not answer"))
-        self._ask_next(now)
+        elif self.state != "lost" or not isinstance(error, Refused) or \
+                known is not None and known.code == error.code:
+            return
+        self.state = "lost"
+        self.changed("lost", error)
 
-    def _ask_next(self, now: float) -> None:
+    def _ask_next(self, now: float, pause: float = 0.0) -> None:
         if self.state == "registered":
             self.epoch += 1  # a session at another router outranks the one here
         self.returning |= self.state != "new"
+        self.delays = 0
         self.searching()
         self.router = (self.router + 1) % self.routers
-        self.start(now)
+        if pause:
+            self.next_at = now + jitter(pause, self.random)
+        else:
+            self.start(now)
 
     def _leave(self, now: float) -> None:
         """The router shuts down. It forwards messages until another one has taken the agent."""
@@ -248,6 +275,39 @@ class Registration:
             self._ask_next(now)
         else:
             self.next_at = now + RESTART_TRY_SECONDS
+
+    # Trials.
+
+    def _look_around(self, condition: int, urgent: bool, now: float) -> None:
+        router = self.trials.choose(condition, urgent, self.joined, self.routers, now)
+        if router is not None and not self.draining:
+            self.heartbeat_at = self.next_at or now
+            self.router, self.on_trial = router, True
+            self._ask(HELLO, b"", now)
+
+    def _hello_answered(self, frame: Frame, now: float) -> None:
+        told = dict(decode_tlvs(bytes(frame.payload))) if frame.type == COOKIE else {}
+        if not self.trials.is_better(condition_in(told)):
+            self._give_up_trial(now)
+            return
+        self.epoch += 1
+        self.on_trial, self.returning = False, True
+        self.start(now)
+        self.on_trial = True
+
+    def _end_trial(self) -> None:
+        if self.on_trial:
+            self.on_trial, self.router = False, self.joined
+            self.epoch += self.kind == REGISTER  # the other router may have taken it
+
+    def _give_up_trial(self, now: float) -> None:
+        if self.kind == REGISTER:
+            self.trials.failed(now)
+            self.start(now)
+            return
+        self._end_trial()
+        self.request = b""
+        self.next_at = now if self.trials.left else self.heartbeat_at
 
     # Answers.
 
@@ -261,6 +321,9 @@ class Registration:
             return False
         if frame.message != self.message or not self.request:
             return True  # to a request that was repeated
+        if self.kind == HELLO:
+            self._hello_answered(frame, now)
+            return True
         self.silent = 0
         if self.asked_at <= now and (frame.type == COOKIE or not self._may_be_held() or
                                      self.last_round_trip == NEVER):
@@ -273,14 +336,12 @@ class Registration:
         request, self.request = self.request, b""
         if frame.type == ACK:
             self._acknowledged(frame, now)
-        elif frame.performative in FOR_A_WHILE and self.kind != DEREGISTER:
-            self.refusals += 1
-            if frame.performative == DRAINING and self.refusals % self.routers:
-                self._ask_next(now)  # until all have refused: then a pause
-            else:
-                self.request = request
-                self.tries = self.cookies = 0
-                self.next_at = now + jitter(self._pause(REFUSED_SECONDS, now), self.random)
+        elif self.kind == DEREGISTER:
+            self._close("closed", None)
+        elif self.on_trial:
+            self._give_up_trial(now)
+        elif frame.performative in FOR_A_WHILE:
+            self._delayed(frame, request, now)
         else:
             self._refused(frame, now)
         return True
@@ -303,7 +364,7 @@ class Registration:
         """Another endpoint claims the id. A new heartbeat shows that this agent lives."""
         if self.state != "registered":
             return
-        if now >= self.conflict_heartbeat_at and (not self.request or self.kind == HEARTBEAT):
+        if now >= self.conflict_heartbeat_at and (not self.request or self.kind != REGISTER):
             self.conflict_heartbeat_at = now + CONFLICT_HEARTBEAT_SECONDS
             self._heartbeat(now)
         if now >= self.conflict_notice_at:
@@ -317,7 +378,12 @@ class Registration:
             return
         self.renewed_at = now - min(self.last_round_trip, self.lease)
         told = dict(decode_tlvs(bytes(frame.payload))) if frame.payload else {}
-        if self.kind == HEARTBEAT and told.get(TLV_STATE) == bytes((STATES["draining"],)):
+        self.delays = 0
+        # Without a key, an agent cannot be sure that another router takes it.
+        may_try = self.kind == HEARTBEAT and self.identity is not None
+        condition = condition_in(told) or WELL
+        leaves = self.kind == HEARTBEAT and told.get(TLV_STATE) == bytes((STATES["draining"],))
+        if leaves and not (may_try and condition == CUT_OFF):
             self._leave(now)
             return
         if self.kind == REGISTER:
@@ -331,10 +397,13 @@ class Registration:
                 self._ask(REGISTER, self.parts.pop(0), now)
                 return
             self.registered_at = now
+            self.refusals, self.refusal, self.on_trial = 0, None, False
+            self.accepted = {*self.capabilities, *self.patterns}
             if self.returning:
                 self.joined_at, self.returning = now, False
             self._tell(None)
             if self.joined != self.router:
+                self.trials.moved(self.router < self.joined, now)
                 self.joined = self.router
                 self.moved(self.router)
         self.next_at = now + self.interval
@@ -342,25 +411,60 @@ class Registration:
         if self.state != "registered":
             self.state = "registered"
             self.changed("registered", None)
+        if may_try:
+            self._look_around(condition, leaves, now)
 
     def _tell(self, error: PosthasteError | None) -> None:
         acknowledged, self.acknowledged = self.acknowledged, []
         for callback in acknowledged:
             callback(error)
 
+    def _delayed(self, frame: Frame, request: bytes, now: float) -> None:
+        """For a refusal that ends by itself."""
+        self.delays += 1
+        if frame.performative == DRAINING:
+            self.refusals += 1
+        # A change of offers may wait while the router has the agent.
+        has_agent = self.kind == REGISTER and self.state == "registered" and \
+            not self.returning and not self.may_have_lapsed(now)
+        if frame.performative == DRAINING and self.refusals % self.routers:
+            self._ask_next(now)  # until all have refused: then a pause
+        elif self.delays >= DELAYS_MAX and not has_agent and frame.performative != DRAINING:
+            self._lose(error_in(frame))
+            self._ask_next(now, REFUSED_SECONDS if self.routers == 1 else 0.0)
+        else:
+            self.request = request
+            self.tries = self.cookies = 0
+            self.next_at = now + jitter(self._pause(REFUSED_SECONDS, now), self.random)
+
     def _refused(self, frame: Frame, now: float) -> None:
-        code, reason = frame.performative, reason_of(frame)
-        taken = frame.flags & ID_TAKEN if frame.flags & EXTENDED else \
-            reason.startswith(TAKEN_REASONS)
-        if self.kind == DEREGISTER:
-            self._close("closed", None)
-        elif code == SUPERSEDED or taken and self.kind == HEARTBEAT:
-            self._close("taken", Closed(reason))
+        error = error_in(frame)
+        taken = isinstance(error, IdInUse)
+        new_offers = {*self.capabilities, *self.patterns} - self.accepted
+        if self.kind == HEARTBEAT and (error.code == SUPERSEDED or taken):
+            self._close("taken", Closed(error.detail))
         elif self.kind == HEARTBEAT:
-            self.returning = True  # the router has forgotten the agent
+            self.returning = True  # the router has forgotten the agent, or its way has changed
+            self.start(now)
+        elif taken and (self.state == "new" or not is_holder_down(frame)):
+            self._close("refused", error)
+        elif new_offers and self.state != "new":  # the previous offers may still be welcome
+            self.capabilities = [text for text in self.capabilities if text in self.accepted]
+            self.patterns = [text for text in self.patterns if text in self.accepted]
+            self.on_offers_refused(error, new_offers)
             self.start(now)
         else:
-            self._close("refused", IdInUse(code, reason) if taken else refusal(code, reason))
+            self._turned_away(error, now)
+
+    def _turned_away(self, error: Refused, now: float) -> None:
+        """Another router may have other rules, and those of this one may change."""
+        self.refusals += 1
+        self._lose(error)
+        all_refused = self.refusals % self.routers == 0
+        if all_refused and self.state == "new":
+            self._close("refused", error)
+        else:
+            self._ask_next(now, ALL_REFUSED_SECONDS if all_refused else 0.0)
 
     def _close(self, state: str, error: PosthasteError | None) -> None:
         self.state = state
@@ -370,10 +474,6 @@ class Registration:
         self._tell(error or Closed("the agent was closed"))
 
 
-def reason_of(frame: Frame) -> str:
-    """The text of an error."""
-    try:
-        text = dict(decode_tlvs(bytes(frame.payload))).get(TLV_ERROR, b"")
-    except Malformed:
-        return ""
-    return text[1:].decode(errors="replace")
+def condition_in(told: dict[int, bytes]) -> int | None:
+    value = told.get(TLV_CONDITION, b"")
+    return value[0] if len(value) == 1 else None

@@ -10,7 +10,7 @@ from .frame import (
     RATE_LIMITED, TLV_LIMIT, TOO_LARGE, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED,
     Frame, read_tlvs)
 from .path import Path
-from .registration import reason_of
+from .refusals import reason_of
 from .search import Searches
 from .sending import ABSENT, Deliveries
 from .timers import NEVER
