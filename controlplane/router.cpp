@@ -9,6 +9,7 @@
 #include "controlplane/agents/agent_commands.h"
 #include "controlplane/agents/agents_module.h"
 #include "controlplane/agents/capability_commands.h"
+#include "controlplane/agents/stray_module.h"
 #include "controlplane/backup/backup_module.h"
 #include "controlplane/cluster/cluster_module.h"
 #include "controlplane/core/frame_io.h"
@@ -31,6 +32,7 @@
 #include "controlplane/routes/route_commands.h"
 #include "controlplane/routes/routes_module.h"
 #include "controlplane/routes/settling_module.h"
+#include "controlplane/service/service_module.h"
 #include "controlplane/shared_address/shared_address_module.h"
 #include "controlplane/store/store_module.h"
 #include "controlplane/trace/trace_module.h"
@@ -68,9 +70,11 @@ using AllModules = ModuleKinds<Tables,
                                RouteCommands,
                                IdentityModule,
                                AgentsModule,
+                               StrayModule,
                                AgentCommands,
                                CapabilityCommands,
                                ClusterModule,
+                               ServiceModule,
                                TraceModule,
                                BackupModule,
                                ReloadModule,
@@ -173,8 +177,14 @@ Router::Result Router::open_network() {
     auto& ports = get<Ports>();
     add<PortCommands>({config_, clock_, ports, workers, io, tables.rib(), cpus_});
     add<NeighboursModule>({config_, clock_, *publisher_, io, ports});
-    add<SharedAddressModule>(
-        {config_, clock_, *publisher_, io, events_, ports, get<NeighboursModule>().neighbours()});
+    add<SharedAddressModule>({config_,
+                              clock_,
+                              *publisher_,
+                              workers,
+                              io,
+                              events_,
+                              ports,
+                              get<NeighboursModule>().neighbours()});
     add<PolicyModule>({config_, *publisher_, workers});
     return {};
 }
@@ -233,6 +243,8 @@ Router::Result Router::open_agents() {
                                       routes.fib_writer(),
                                       maintenance.discovery(),
                                       identity});
+    add<StrayModule>(
+        {config_, tables, *publisher_, io, neighbours, identity.ownership(), agents.registrar()});
     add<AgentCommands>({config_,
                         clock_,
                         tables.fib(),
@@ -272,6 +284,7 @@ Router::Result Router::open_cluster() {
                                                            get<PathsModule>(),
                                                            get<SettlingModule>(),
                                                            get<IdentityModule>().ownership(),
+                                                           get<StrayModule>().strays(),
                                                            get<AgentsModule>()});
 }
 
@@ -282,6 +295,14 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
     auto& routes = get<RoutesModule>();
     auto& agents = get<AgentsModule>();
     auto* const cluster = modules_.find<ClusterModule>();
+    add<ServiceModule>({config_,
+                        *publisher_,
+                        workers,
+                        get<SharedAddressModule>().addresses(),
+                        routes.router_table(),
+                        get<PathsModule>().path_tests(),
+                        get<SettlingModule>().settling(),
+                        cluster == nullptr ? nullptr : &cluster->cluster()});
     add<TraceModule>({config_,
                       plan_,
                       clock_,

@@ -149,6 +149,7 @@ bool AgentsModule::poll(Phase phase, std::uint64_t now_ms) {
         case Phase::admit:
             note_refusal();
             registrar_.set_unsettled(parts_.publisher.state().unsettled);
+            registrar_.set_condition(condition_for_newcomers());
             serve_tried_registrations(now_ms);
             break;
         case Phase::timers:
@@ -193,6 +194,16 @@ void AgentsModule::begin_drain(std::uint64_t /*now_ms*/) {
 void AgentsModule::note_refusal() {
     registrar_.refuse_growth(parts_.memory_guard.refusal());
     registrar_.refuse_changes(parts_.store.refusal_of_requests());
+}
+
+// An agent that has a router does not come to one that may not keep it.
+routing::RouterCondition AgentsModule::condition_for_newcomers() const {
+    const dataplane::ForwardingState& state = parts_.publisher.state();
+    const bool refuses = draining_ || !parts_.memory_guard.refusal().empty() ||
+                         !parts_.store.refusal_of_requests().empty();
+    return state.condition == routing::RouterCondition::well && (refuses || state.unsettled)
+               ? routing::RouterCondition::no_moves
+               : state.condition;
 }
 
 void AgentsModule::serve_registration(unsigned worker, const Punted& punted, std::uint64_t now_ms) {

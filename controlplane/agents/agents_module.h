@@ -73,6 +73,7 @@ class AgentsModule final : public Module {
   private:
     void receive_frames();
     void note_refusal();
+    [[nodiscard]] routing::RouterCondition condition_for_newcomers() const;
     void serve_registration(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms);
     void serve_tried_registrations(std::uint64_t now_ms);
     void answer_copy(std::uint16_t port,

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <utility>
+
+#include "controlplane/agents/sender_endpoint.h"
 #include "routing/frame/answer_flags.h"
 #include "routing/frame/own_frame.h"
 
@@ -25,54 +27,20 @@ namespace answer_flag = routing::answer_flag;
 
 namespace {
 
-bool is_own(const dataplane::PortView& port, const routing::IpAddress& ip) noexcept {
-    const auto& rules = port.rules;
-    const auto* const own4 = rules.ipv4.data();
-    const auto* const own6 = rules.ipv6.data();
-    return std::find(own4, own4 + rules.ipv4_count, ip) != own4 + rules.ipv4_count ||
-           std::find(own6, own6 + rules.ipv6_count, ip) != own6 + rules.ipv6_count;
-}
-
-// Whether the frame came to another address than the one that the port shares.
-bool is_beside_shared(const dataplane::PortView& port,
-                      std::span<const std::uint8_t> frame,
-                      const FrameView& view) noexcept {
-    constexpr std::size_t kIpv4Destination = 16;
-    const routing::IpAddress& shared = port.rules.shared_ip;
-    return view.family == routing::Family::ipv4 && !shared.is_none() &&
-           !std::equal(shared.bytes.begin(),
-                       shared.bytes.begin() + 4,
-                       frame.begin() + static_cast<std::ptrdiff_t>(view.l3 + kIpv4Destination));
-}
-
-// The endpoint of the sender, if answers and later messages can reach it.
-tl::expected<Endpoint, std::string> endpoint_of(std::uint16_t ingress,
-                                                const dataplane::PortView& port,
-                                                std::span<const std::uint8_t> frame,
-                                                const FrameView& view) {
-    const routing::OuterSource from = routing::outer_source(frame.data(), view);
-    if (from.mac.is_group() || from.mac.is_zero() || from.mac == port.rules.mac ||
-        from.mac == port.rules.shared_mac) {
-        return tl::unexpected(std::string("the source MAC is no host's"));
-    }
-    if (!from.ip.is_unicast_host() || is_own(port, from.ip)) {
-        return tl::unexpected(std::string("the source address is no host's"));
-    }
-    if (from.udp_port == 0) {
-        return tl::unexpected(std::string("the UDP source port is 0"));
-    }
-    return Endpoint{.ip = from.ip,
-                    .at_own_address = is_beside_shared(port, frame, view),
-                    .udp_port = from.udp_port,
-                    .mac = from.mac,
-                    .port = ingress};
-}
-
 // The earlier endpoint of the agent, if it is on another host.
 std::optional<Endpoint> other_host(const routing::AgentRecord* held, const Endpoint& now) {
     return held == nullptr || routing::same_host(held->registration.endpoint, now)
                ? std::nullopt
                : std::optional(held->registration.endpoint);
+}
+
+// Whether the process that has registered with a key sends the request, by whatever way. The caller
+// has verified the signature.
+bool is_by_holder(const routing::Rib& rib, const ControlRequest& request) {
+    const routing::AgentRecord* const held = rib.find_agent(request.header.source);
+    return held != nullptr && held->registration.origin == routing::Origin::registered &&
+           !held->registration.credentials.owner.is_none() &&
+           held->registration.credentials.process == request.header.conversation;
 }
 
 std::size_t answer_with(const ControlRequest& request,
@@ -81,6 +49,19 @@ std::size_t answer_with(const ControlRequest& request,
                         std::uint16_t reasons = 0) {
     return routing::answer_in_place(
         request.frame, request.view, type, ErrorCode::none, tlvs, reasons);
+}
+
+// A client that looks for a better router sends an extended hello.
+void add_condition(std::vector<std::uint8_t>& tlvs,
+                   const ControlRequest& request,
+                   routing::RouterCondition condition) {
+    const std::array<std::uint8_t, 3> told = {
+        static_cast<std::uint8_t>(Tlv::router_condition), 1, static_cast<std::uint8_t>(condition)};
+    if (request.header.type == static_cast<std::uint8_t>(Type::hello) &&
+        (request.header.flags & routing::flag::extended) != 0 &&
+        tlvs.size() + told.size() <= answer_room(request.view)) {
+        tlvs.insert(tlvs.end(), told.begin(), told.end());
+    }
 }
 
 std::size_t acknowledge_registration(const ControlRequest& request,
@@ -128,7 +109,7 @@ ControlOutcome Registrar::receive(std::uint16_t ingress,
         return {.drop = parsed.drop != Drop::none ? parsed.drop : Drop::control_refused};
     }
     // parse_frame() has checked that the destination is the router and the source an agent.
-    const auto from = endpoint_of(ingress, port, frame, view);
+    const auto from = sender_endpoint(ingress, port, frame, view);
     if (!from) {
         return refuse(ingress, frame, view, {ErrorCode::malformed, from.error()}, now_ms);
     }
@@ -152,10 +133,11 @@ Registrar::Served Registrar::serve(ControlRequest& request, std::uint64_t now_ms
         if (auto read = request.read_proofs(); !read) {
             return tl::unexpected(Refusal{ErrorCode::malformed, std::move(read.error())});
         }
-        if (const auto cookie = authenticator_->challenge(request, now_ms)) {
+        if (auto cookie = authenticator_->challenge(request, now_ms)) {
             if (cookie->size() > answer_room(request.view)) {
                 return tl::unexpected(Refusal{ErrorCode::too_large, "pad the payload to 60 bytes"});
             }
+            add_condition(*cookie, request, condition_);
             return ControlOutcome{.answer_bytes = answer_with(request, Type::cookie, *cookie)};
         }
     }
@@ -277,7 +259,8 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
                                  .epoch = asked->epoch,
                                  .lease_ms = asked->lease_ms,
                                  .name = std::move(asked->name),
-                                 .offers = std::move(asked->offers)};
+                                 .offers = std::move(asked->offers),
+                                 .credentials = {.process = request.header.conversation}};
     if (const auto decided = judge(request, wanted, now_ms); !decided.value_or(false)) {
         return decided.map([](bool) { return ControlOutcome{}; });
     }
@@ -322,7 +305,8 @@ Registrar::Served Registrar::deregister_agent(const ControlRequest& request, std
             return tl::unexpected(std::move(allowed.error()));
         }
     }
-    const auto gone = rib_.deregister_agent(agent, &request.from);
+    const auto gone =
+        rib_.deregister_agent(agent, is_by_holder(rib_, request) ? nullptr : &request.from);
     // The registration may still wait for its patterns. It is then cancelled.
     const bool yet_to_come = !gone && gone.error().code == ErrorCode::unknown_agent;
     const bool ended =
@@ -391,7 +375,8 @@ ControlOutcome Registrar::refuse(std::uint16_t ingress,
         routing::header_of(frame.data(), view).type == static_cast<std::uint8_t>(Type::query);
     const std::uint16_t reasons =
         (is_query || routing::is_about_destination(refusal.code) ? unsettled_flag() : 0) |
-        (routing::says_taken(refusal.detail) ? answer_flag::taken : 0);
+        (routing::says_taken(refusal.detail) ? answer_flag::taken : 0) |
+        (refusal.holder_is_down ? answer_flag::unreachable : 0);
     outcome.answer_bytes = routing::answer_in_place(
         frame,
         view,

@@ -99,6 +99,12 @@ class Registrar {
                                              routing::Drop why,
                                              std::uint64_t now_ms);
 
+    // Counts an error against the port's rate. False: it must not be sent.
+    [[nodiscard]] bool may_send_error(std::uint16_t ingress, std::uint64_t now_ms);
+
+    // What a client is told that asks whether it should move here.
+    void set_condition(routing::RouterCondition condition) noexcept { condition_ = condition; }
+
     // While the router drains, it refuses registrations and accepts deregistrations.
     void set_draining(bool draining) noexcept { draining_ = draining; }
 
@@ -167,7 +173,6 @@ class Registrar {
                                         std::uint64_t now_ms);
     // The answer flag `unsettled`, or 0.
     [[nodiscard]] std::uint16_t unsettled_flag() const noexcept;
-    [[nodiscard]] bool may_send_error(std::uint16_t ingress, std::uint64_t now_ms);
 
     routing::Rib& rib_;
     Directory& directory_;
@@ -186,6 +191,7 @@ class Registrar {
     std::function<bool(std::uint16_t)> may_wait_ = [](std::uint16_t) { return true; };
     bool draining_ = false;
     bool unsettled_ = false;
+    routing::RouterCondition condition_ = routing::RouterCondition::well;
     const KeptRequest* kept_ = nullptr;  // the kept request being served; null: a new one
     RegistrarCounters counters_;
 };

@@ -271,6 +271,7 @@ ClusterModule::ClusterModule(const Parts& parts, std::unique_ptr<Cluster> cluste
     parts.agents.on_registered(
         [this](const routing::AgentId& agent) { cluster_routes_->registered(agent); });
     parts.ownership.join(*cluster_routes_);
+    parts.strays.join(*cluster_routes_);
     if (!parts.config.cluster.seeds.empty()) {
         parts.settling.settling().expect_claims();
     }
@@ -296,7 +297,9 @@ bool ClusterModule::poll(Phase phase, std::uint64_t now_ms) {
             return serve_cluster(now_ms);
         case Phase::timers:
             for (const auto& message : cluster_->routes().take_holder_messages()) {
-                parts_.ownership.take(message, now_ms);
+                if (!parts_.strays.take(message, now_ms)) {
+                    parts_.ownership.take(message, now_ms);
+                }
             }
             return false;
         case Phase::upkeep:

@@ -22,6 +22,7 @@
 #include "controlplane/core/module.h"
 #include "controlplane/core/publisher.h"
 #include "controlplane/identity/ownership.h"
+#include "controlplane/identity/stray_heartbeats.h"
 #include "controlplane/memory/table_alarm.h"
 #include "controlplane/routes/fib_maintenance.h"
 #include "controlplane/routes/paths_module.h"
@@ -46,6 +47,7 @@ class ClusterModule final : public Module {
         PathsModule& paths;
         SettlingModule& settling;
         Ownership& ownership;
+        StrayHeartbeats& strays;
         AgentsModule& agents;
     };
 

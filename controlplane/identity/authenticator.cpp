@@ -156,7 +156,8 @@ Authenticator::Checked Authenticator::make_session_key(const ControlRequest& req
                                                        std::uint64_t now_ms) {
     key = {.last_message = request.header.message,
            .rules_version = rules_version_,
-           .is_secret = !request.key_share.empty()};
+           .is_secret = !request.key_share.empty(),
+           .udp_port = request.from.udp_port};
     if (!key.is_secret) {
         std::ranges::copy(request.cookie.last(key.bytes.size()), key.bytes.begin());
         return {};

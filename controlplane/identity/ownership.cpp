@@ -11,6 +11,8 @@ namespace posthaste::controlplane {
 
 namespace {
 
+constexpr const char* kSooner = ", at once with its key file or after posthastectl agent release";
+
 // An answer is no longer than its request, and is cut at its end. So with little room the endpoints
 // give way to the name of the setting.
 std::string with_setting(const ControlRequest& request,
@@ -33,6 +35,13 @@ std::string socket_text(const routing::Endpoint& endpoint) {
     const std::string ip = endpoint.ip.to_text();
     return (endpoint.ip.family == routing::Family::ipv6 ? '[' + ip + ']' : ip) + ':' +
            std::to_string(endpoint.udp_port);
+}
+
+std::uint32_t last_heard_of(const routing::AgentRecord& agent,
+                            const routing::Rib::LastHeard& by_workers) {
+    const auto by_rib = static_cast<std::uint32_t>(agent.heard_ms);
+    const std::uint32_t other = by_workers(agent.registration.agent).value_or(by_rib);
+    return static_cast<std::int32_t>(other - by_rib) > 0 ? other : by_rib;
 }
 
 Ownership::Ownership(routing::Rib& rib, const Config& config, Observers observers)
@@ -103,9 +112,10 @@ Ownership::Judgement Ownership::judge_elsewhere(const RemoteHolder& holder,
     }
     const std::string router = " at router " + cluster_->router_name(holder.router);
     if (holder.down_since_ms) {
-        const bool holds = now_ms < *holder.down_since_ms + config_.agents.owner_hold_ms;
-        return {holds ? HolderVerdict::lives : HolderVerdict::yields,
-                "another key" + router + ", which is down"};
+        const std::uint64_t free_at_ms = *holder.down_since_ms + config_.agents.owner_hold_ms;
+        return {.verdict = now_ms < free_at_ms ? HolderVerdict::lives : HolderVerdict::yields,
+                .holder = "another key" + router + ", which is down",
+                .free_at_ms = free_at_ms};
     }
     const auto asked = contest.questions.find(holder.router);
     if (asked != contest.questions.end() && asked->second.answer) {
@@ -197,10 +207,22 @@ tl::expected<bool, routing::RibError> Ownership::admit(const ControlRequest& req
     const std::string text = conflict_text(found.holder, contender);
     note_conflict({agent, text, now_ms, found.keyless});
     const bool lives = found.verdict == HolderVerdict::lives;
-    const std::string why = lives ? text : text + "; the holder is silent: try again";
-    return tl::unexpected(
-        routing::RibError{lives ? ErrorCode::unauthorised : ErrorCode::rate_limited,
-                          found.keyless ? with_setting(request, why, found.holder) : why});
+    routing::RibError refusal{lives ? ErrorCode::unauthorised : ErrorCode::rate_limited, text};
+    if (found.free_at_ms) {
+        const std::uint64_t seconds = (*found.free_at_ms - now_ms + 999) / 1'000;
+        refusal.detail += "; the id is free in " + std::to_string(seconds) + " s" + kSooner;
+        refusal.holder_is_down = true;
+    } else if (!lives) {
+        refusal.detail += found.keyless ? "; the holder is silent: try again"
+                                        : std::string(
+                                              "; the holder is silent: the id is free when "
+                                              "its lease ends") +
+                                              kSooner;
+    }
+    if (found.keyless) {
+        refusal.detail = with_setting(request, refusal.detail, found.holder);
+    }
+    return tl::unexpected(std::move(refusal));
 }
 
 std::optional<Ownership::Released> Ownership::releasable(const IdHolders& holders) {

@@ -29,6 +29,10 @@ namespace posthaste::controlplane {
 // "10.0.0.2:4747" or "[2001:db8::2]:4747".
 [[nodiscard]] std::string socket_text(const routing::Endpoint& endpoint);
 
+// When the agent's last heartbeat or register came, modulo 2^32.
+[[nodiscard]] std::uint32_t last_heard_of(const routing::AgentRecord& agent,
+                                          const routing::Rib::LastHeard& by_workers);
+
 // Ends the refusal, and its line in the log, if that setting would have let the id move.
 inline constexpr const char* kKeylessMovesHint =
     "; keyless_moves = yes on the holder's port allows such moves";
@@ -167,6 +171,7 @@ class Ownership {
         std::optional<HolderVerdict> verdict = HolderVerdict::yields;  // nullopt: not known yet
         std::string holder{};
         bool keyless = false;  // [port] keyless_moves would make the holder yield
+        std::optional<std::uint64_t> free_at_ms{};  // if the holder's router is down
     };
 
     [[nodiscard]] bool is_keyless_on_open_port(const routing::Registration& held) const;

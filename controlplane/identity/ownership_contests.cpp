@@ -77,10 +77,7 @@ void Ownership::probe(const routing::AgentRecord& holder, Contest& contest, std:
     }
     const routing::Registration& held = holder.registration;
     const routing::Endpoint& at = held.endpoint;
-    const auto by_rib = static_cast<std::uint32_t>(holder.heard_ms);
-    const std::uint32_t by_workers = observers_.last_heard(held.agent).value_or(by_rib);
-    const std::uint32_t heard =
-        static_cast<std::int32_t>(by_workers - by_rib) > 0 ? by_workers : by_rib;
+    const std::uint32_t heard = last_heard_of(holder, observers_.last_heard);
     const bool begins = !probes(contest, holder);
     if (begins) {
         contest.probe = Probe{at,
@@ -151,11 +148,12 @@ bool Ownership::advance_for_router(const routing::AgentId& agent,
     if (holder != nullptr && !yields_at_once(*holder, contest.contender)) {
         if (is_released({holder}, agent)) {
             released_.erase(agent);
-            static_cast<void>(
-                rib_.deregister_agent(agent, nullptr));  // its epoch could outrank the other
         } else {
             probe(*holder, contest, now_ms);
             found = judge_here(*holder, contest);
+        }
+        if (found.verdict == HolderVerdict::yields) {  // its epoch could outrank the new session
+            static_cast<void>(rib_.deregister_agent(agent, nullptr));
         }
     }
     if (!found.verdict) {

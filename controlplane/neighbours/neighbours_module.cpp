@@ -177,7 +177,9 @@ void NeighboursModule::serve_neighbour_output(std::uint64_t now_ms) {
         too_big_(report, now_ms);
     }
     for (const auto& [port, ip] : output.answered) {
-        answered_(port, ip);
+        for (const Answered& observer : answered_) {
+            observer(port, ip);
+        }
     }
     parts_.publisher.invalidate_if(output.adjacencies_changed);
     for (const HeldFrame& held : output.resubmit) {

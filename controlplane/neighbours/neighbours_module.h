@@ -61,7 +61,7 @@ class NeighboursModule final : public Module {
 
     void on_too_big(TooBigReported observer) { too_big_ = std::move(observer); }
 
-    void on_answer(Answered observer) { answered_ = std::move(observer); }
+    void on_answer(Answered observer) { answered_.push_back(std::move(observer)); }
 
     [[nodiscard]] Neighbours& neighbours() noexcept { return neighbours_; }
 
@@ -80,7 +80,7 @@ class NeighboursModule final : public Module {
     Neighbours neighbours_;
     Unreachable unreachable_ = [](const routing::Endpoint&, std::uint64_t) {};
     TooBigReported too_big_ = [](const TooBig&, std::uint64_t) {};
-    Answered answered_ = [](std::uint16_t, const routing::IpAddress&) {};
+    std::vector<Answered> answered_;
     std::vector<HeldFrame> waiting_frames_;  // wait until the ForwardingState has their next hop
 };
 

@@ -26,7 +26,7 @@ struct Advertisement {
     friend bool operator==(const Advertisement&, const Advertisement&) = default;
 };
 
-// `link.mac` should be virtual_router_mac(), so that switches learn where it is.
+// `link.mac` should be that of the shared address, so that switches learn where it is.
 [[nodiscard]] FrameBytes make_advertisement(const LinkSide& link, const Advertisement& content);
 
 // Whether the frame has an IPv4 datagram of protocol 112.

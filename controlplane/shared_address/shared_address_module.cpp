@@ -24,12 +24,35 @@ constexpr std::array kSharedAddressCommands{
             call<&SharedAddressModule::show_shared_addresses>()},
 };
 
+constexpr FindingKind kPortDeaf{"port_deaf"};
+constexpr FindingKind kForeignVrrpGroup{"foreign_vrrp_group"};
+constexpr FindingKind kSharedAddressFindings[] = {kPortDeaf, kForeignVrrpGroup};
+
+void judge_shared_addresses(const Json& snapshot, HealthFindings& found) {
+    for (const Json& row : snapshot.value("shared_addresses", Json::array())) {
+        const std::string port = "port " + row.at("port").get<std::string>();
+        if (row.at("deaf") == true) {
+            found.add(kPortDeaf,
+                      port +
+                          " receives nothing, and has given up the shared address; check its "
+                          "cable and the switch");
+        }
+        if (row.at("foreign_group") == true) {
+            found.add(kForeignVrrpGroup,
+                      port + ": other routers use the virtual router id " + row.at("id").dump() +
+                          " for another address; change shared_address_id of one of the groups");
+        }
+    }
+}
+
 }  // namespace
 
-const ModuleInterface SharedAddressModule::kInterface{.commands = kSharedAddressCommands};
+const ModuleInterface SharedAddressModule::kInterface{.commands = kSharedAddressCommands,
+                                                      .health = judge_shared_addresses,
+                                                      .findings = kSharedAddressFindings};
 
 SharedAddressModule::SharedAddressModule(const Parts& parts)
-    : parts_(parts), shared_addresses_(parts.config.ports, 0) {
+    : parts_(parts), shared_addresses_(parts.config.ports) {
     const auto follow_link = [this](std::uint16_t port, PortChange change, std::uint64_t now_ms) {
         if (change == PortChange::link) {
             shared_addresses_.set_port_up(port, parts_.ports[port].up, now_ms);
@@ -42,6 +65,10 @@ SharedAddressModule::SharedAddressModule(const Parts& parts)
     parts.io.receive(dataplane::PuntClass::neighbour,
                      [this](unsigned, const dataplane::Punted& punted, std::uint64_t now_ms) {
                          const auto frame = first_segment(punted.frame);
+                         if (shared_addresses_.receive_poll(punted.ingress, frame, now_ms)) {
+                             parts_.io.finish(punted, routing::Drop::none);
+                             return true;
+                         }
                          if (!is_vrrp(frame)) {
                              return false;
                          }
@@ -54,7 +81,6 @@ SharedAddressModule::SharedAddressModule(const Parts& parts)
 tl::expected<void, std::string> SharedAddressModule::configure(const Config& config,
                                                                std::uint64_t /*now_ms*/) {
     shared_addresses_.set_config(config.ports);
-    shared_addresses_.set_adopt_ms(config.agents.lease_default_ms);
     return {};
 }
 
@@ -67,14 +93,31 @@ bool SharedAddressModule::poll(Phase phase, std::uint64_t now_ms) {
 
 void SharedAddressModule::contribute(dataplane::ForwardingState& state) const {
     for (std::size_t i = 0; i < state.ports.size(); ++i) {
-        state.ports[i].adopts_agents = shared_addresses_.adopts_agents(i);
         if (const auto served = shared_addresses_.served(i)) {
             accept_served(state.ports[i].rules, *served);
         }
     }
 }
 
+void SharedAddressModule::report(Json& snapshot) {
+    snapshot["shared_addresses"] = *show_shared_addresses();
+}
+
+void SharedAddressModule::observe_ports() {
+    for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
+        if (shared_addresses_.virtual_router(i) == nullptr) {
+            continue;
+        }
+        SharedAddresses::PortFacts facts{.mac = parts_.publisher.state().ports[i].rules.mac};
+        for (const auto& worker : parts_.workers) {
+            facts.frames_received += worker->counters().port[i].received.read();
+        }
+        shared_addresses_.observe(static_cast<std::uint16_t>(i), facts);
+    }
+}
+
 void SharedAddressModule::serve_shared_addresses(std::uint64_t now_ms) {
+    observe_ports();
     shared_addresses_.advance(now_ms);
     for (const std::string& warning : shared_addresses_.take_warnings()) {
         log_warning(warning);
@@ -88,8 +131,10 @@ void SharedAddressModule::serve_shared_addresses(std::uint64_t now_ms) {
             parts_.publisher.invalidate();
             parts_.publisher.publish_state();
         }
-        if (!order.advertisement.empty() && parts_.ports[order.port].up) {
-            parts_.io.originate(order.port, order.advertisement);
+        for (const FrameBytes* const frame : {&order.advertisement, &order.poll}) {
+            if (!frame->empty() && parts_.ports[order.port].up) {
+                parts_.io.originate(order.port, *frame);
+            }
         }
         const auto served = shared_addresses_.served(order.port);
         if (order.announce || !served) {
@@ -131,11 +176,14 @@ Outcome SharedAddressModule::show_shared_addresses() {
                         {"id", virtual_router_id(port)},
                         {"state", kStates[static_cast<std::size_t>(shared->state())]},
                         {"priority", shared->options().priority},
+                        {"advertised_priority", shared->priority()},
                         {"served_by", server ? Json(server->to_text()) : Json(nullptr)},
                         {"times_served", counters.times_served},
                         {"advertisements_sent", counters.advertisements_sent},
                         {"advertisements_received", counters.advertisements_received},
-                        {"advertisements_refused", counters.advertisements_refused}});
+                        {"advertisements_refused", counters.advertisements_refused},
+                        {"deaf", shared_addresses_.is_deaf(i)},
+                        {"foreign_group", shared_addresses_.has_foreign_group(i)}});
     }
     return rows;
 }

@@ -12,6 +12,7 @@
 #include "controlplane/core/frame_io.h"
 #include "controlplane/core/module.h"
 #include "controlplane/core/publisher.h"
+#include "controlplane/core/workers.h"
 #include "controlplane/neighbours/neighbours.h"
 #include "controlplane/ports/ports.h"
 #include "controlplane/shared_address/shared_addresses.h"
@@ -24,6 +25,7 @@ class SharedAddressModule final : public Module {
         const Config& config;
         const ControlClock& clock;
         Publisher& publisher;
+        const Workers& workers;
         FrameIo& io;
         EventLog& events;
         Ports& ports;
@@ -38,16 +40,22 @@ class SharedAddressModule final : public Module {
                                                             std::uint64_t now_ms) override;
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
     void contribute(dataplane::ForwardingState& state) const override;
+    void report(Json& snapshot) override;
+
+    [[nodiscard]] SharedAddresses& addresses() noexcept { return shared_addresses_; }
 
     void begin_drain(std::uint64_t /*now_ms*/) override { shared_addresses_.leave(); }
 
-    // [{port, address, id, state: "initialize"|"backup"|"master", priority, served_by: address of a
-    // router, string|null, times_served, advertisements_sent, advertisements_received,
-    // advertisements_refused}], a row for each port that shares an address
+    // [{port, address, id, state: "initialize"|"backup"|"master", priority: as configured,
+    // advertised_priority, served_by: address of a router, string|null, times_served,
+    // advertisements_sent, advertisements_received, advertisements_refused, deaf: the port receives
+    // nothing, foreign_group: other routers use the id}], a row for each port that shares an
+    // address
     [[nodiscard]] Outcome show_shared_addresses();
 
   private:
     void serve_shared_addresses(std::uint64_t now_ms);
+    void observe_ports();
     void note_shared_address(std::uint16_t port);
 
     Parts parts_;

@@ -37,8 +37,7 @@ void accept_served(routing::PortRules& rules, const ServedAddress& served) {
     }
 }
 
-SharedAddresses::SharedAddresses(std::span<const PortConfig> ports, std::uint32_t adopt_ms)
-    : adopt_ms_(adopt_ms) {
+SharedAddresses::SharedAddresses(std::span<const PortConfig> ports) {
     for (const PortConfig& port : ports) {
         Port& made = ports_.emplace_back();
         if (port.shared_address) {
@@ -59,15 +58,33 @@ void SharedAddresses::set_config(std::span<const PortConfig> ports) {
     }
 }
 
-void SharedAddresses::set_port_up(std::uint16_t port, bool up, std::uint64_t now_ms) {
-    std::optional<VirtualRouter>& router = ports_[port].router;
-    if (!router) {
-        return;
+void SharedAddresses::set_fitness(Fitness fitness, bool reaches_router, std::uint64_t now_ms) {
+    reaches_router_ = reaches_router;
+    for (Port& port : ports_) {
+        if (port.router) {
+            port.router->set_fitness(fitness, now_ms);
+        }
     }
-    if (up && !leaving_) {
-        router->start(now_ms);
+}
+
+void SharedAddresses::observe(std::uint16_t port, const PortFacts& facts) {
+    ports_[port].facts = facts;
+}
+
+void SharedAddresses::set_port_up(std::uint16_t port, bool up, std::uint64_t now_ms) {
+    Port& at = ports_[port];
+    if (at.router) {
+        at.up = up;
+        at.hearing = {};
+        start_or_stop(at, now_ms);
+    }
+}
+
+void SharedAddresses::start_or_stop(Port& port, std::uint64_t now_ms) const {
+    if (port.up && !leaving_ && !port.hearing.is_deaf()) {
+        port.router->start(now_ms);
     } else {
-        router->stop();
+        port.router->stop();
     }
 }
 
@@ -97,17 +114,43 @@ Drop SharedAddresses::receive(std::uint16_t port,
     if (heard->id != at.id || heard->source == at.router->options().own) {
         return Drop::none;  // of another virtual router, or our own frame came back
     }
-    ++at.counters.advertisements_received;
     if (std::ranges::find(heard->addresses, at.address) == heard->addresses.end()) {
-        warnings_.push_back("port " + at.name + ": " + heard->source.to_text() +
-                            " uses the virtual router id " + std::to_string(at.id) +
-                            " for other addresses than " + at.address.to_text() +
-                            "; change shared_address or shared_address_id of one of the routers");
+        note_foreign_group(at, heard->source, now_ms);
+        return Drop::none;
     }
-    at.router->receive(
-        {.ip = heard->source, .priority = heard->priority, .interval_ms = heard->interval_ms},
-        now_ms);
+    ++at.counters.advertisements_received;
+    HeardRouter master{
+        .ip = heard->source, .priority = heard->priority, .interval_ms = heard->interval_ms};
+    std::ranges::copy(frame.subspan(master.mac.bytes.size(), master.mac.bytes.size()),
+                      master.mac.bytes.begin());
+    at.router->receive(master, now_ms);
+    at.wants_poll = reaches_router_;
     return Drop::none;
+}
+
+void SharedAddresses::note_foreign_group(Port& port,
+                                         const IpAddress& source,
+                                         std::uint64_t now_ms) {
+    if (std::exchange(port.foreign_until_ms, now_ms + kForeignMs) != 0) {
+        return;
+    }
+    port.router->announce_again(now_ms);
+    warnings_.push_back("port " + port.name + ": " + source.to_text() +
+                        " uses the virtual router id " + std::to_string(port.id) +
+                        " for other addresses than " + port.address.to_text() +
+                        ", which is now served with the MAC address of a port; change "
+                        "shared_address_id of one of the groups");
+}
+
+bool SharedAddresses::receive_poll(std::uint16_t port,
+                                   std::span<const std::uint8_t> frame,
+                                   std::uint64_t now_ms) {
+    Port& at = ports_[port];
+    if (!at.router || !is_poll(frame, at.vlan, at.address)) {
+        return false;
+    }
+    at.hearing.note_poll(now_ms);
+    return true;
 }
 
 void SharedAddresses::advance(std::uint64_t now_ms) {
@@ -115,15 +158,36 @@ void SharedAddresses::advance(std::uint64_t now_ms) {
         if (!port.router) {
             continue;
         }
-        port.router->advance(now_ms);
-        if (port.router->state() != VirtualRouterState::master) {
-            port.adopts_until_ms = 0;
-        } else if (port.told_state != VirtualRouterState::master) {
-            port.adopts_until_ms = now_ms + adopt_ms_;
-        } else if (port.adopts_until_ms <= now_ms) {
-            port.adopts_until_ms = 0;
+        if (port.foreign_until_ms != 0 && port.foreign_until_ms <= now_ms) {
+            port.foreign_until_ms = 0;
+            port.router->announce_again(now_ms);
         }
+        watch_hearing(port, now_ms);
+        port.router->advance(now_ms);
     }
+}
+
+void SharedAddresses::watch_hearing(Port& port, std::uint64_t now_ms) {
+    const bool was_deaf = port.hearing.is_deaf();
+    const VirtualRouterOptions& options = port.router->options();
+    port.hearing.advance({.frames_received = port.facts.frames_received,
+                          .interval_ms = options.interval_ms,
+                          .is_master = port.router->state() == VirtualRouterState::master,
+                          .may_give_up = reaches_router_ && options.priority != kOwnerPriority},
+                         now_ms);
+    if (port.hearing.is_deaf() == was_deaf) {
+        return;
+    }
+    start_or_stop(port, now_ms);
+    if (!was_deaf) {
+        warnings_.push_back("port " + port.name + " receives nothing, not even from the other " +
+                            "routers: it leaves " + port.address.to_text() +
+                            " to them until a frame comes; check its cable and the switch");
+    }
+}
+
+routing::Mac SharedAddresses::mac_of(const Port& port) noexcept {
+    return port.foreign_until_ms != 0 ? port.facts.mac : virtual_router_mac(port.id);
 }
 
 std::vector<SharedAddressOrder> SharedAddresses::take_orders() {
@@ -136,16 +200,16 @@ std::vector<SharedAddressOrder> SharedAddresses::take_orders() {
         const VirtualRouterOrders wanted = port.router->take_orders();
         const VirtualRouterState state = port.router->state();
         const std::optional<IpAddress> serving = server(i);
-        const bool adopts = adopts_agents(i);
+        const routing::Mac mac = mac_of(port);
         const bool turned = std::exchange(port.told_state, state) != state;
         SharedAddressOrder order;
         order.port = static_cast<std::uint16_t>(i);
         order.server_changed = std::exchange(port.told_server, serving) != serving;
-        order.state_changed = std::exchange(port.told_adopts, adopts) != adopts || turned;
+        order.state_changed = std::exchange(port.told_mac, mac) != mac || turned;
         order.announce = wanted.announce;
         if (wanted.advertise) {
             const VirtualRouterOptions& options = port.router->options();
-            order.advertisement = make_advertisement({virtual_router_mac(port.id), port.vlan},
+            order.advertisement = make_advertisement({mac, port.vlan},
                                                      {.source = options.own,
                                                       .id = port.id,
                                                       .priority = *wanted.advertise,
@@ -153,11 +217,15 @@ std::vector<SharedAddressOrder> SharedAddresses::take_orders() {
                                                       .addresses = {port.address}});
             ++port.counters.advertisements_sent;
         }
+        if (const auto& master = port.router->other_master();
+            std::exchange(port.wants_poll, false) && master) {
+            order.poll = make_poll({port.facts.mac, port.vlan}, master->mac, port.address);
+        }
         if (turned && state == VirtualRouterState::master) {
             ++port.counters.times_served;
         }
         if (order.server_changed || order.state_changed || order.announce ||
-            !order.advertisement.empty()) {
+            !order.advertisement.empty() || !order.poll.empty()) {
             orders.push_back(std::move(order));
         }
     }
@@ -189,11 +257,22 @@ std::optional<ServedAddress> SharedAddresses::served(std::size_t port) const noe
     if (!at.router || at.router->state() != VirtualRouterState::master) {
         return std::nullopt;
     }
-    return ServedAddress{.ip = at.address, .mac = virtual_router_mac(at.id)};
+    return ServedAddress{.ip = at.address, .mac = mac_of(at)};
 }
 
-bool SharedAddresses::adopts_agents(std::size_t port) const noexcept {
-    return ports_[port].adopts_until_ms != 0;
+bool SharedAddresses::has_foreign_group(std::size_t port) const noexcept {
+    return ports_[port].foreign_until_ms != 0;
+}
+
+bool SharedAddresses::is_deaf(std::size_t port) const noexcept {
+    return ports_[port].hearing.is_deaf();
+}
+
+bool SharedAddresses::hears_able_master() const noexcept {
+    return std::ranges::any_of(ports_, [](const Port& port) {
+        return port.router && port.router->other_master() &&
+               port.router->other_master()->priority > kLastResortPriority;
+    });
 }
 
 const SharedAddressCounters& SharedAddresses::counters(std::size_t port) const noexcept {

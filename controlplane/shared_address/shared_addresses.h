@@ -12,6 +12,7 @@
 #include "controlplane/config/config.h"
 #include "controlplane/neighbours/neighbours.h"
 #include "controlplane/shared_address/advertisement.h"
+#include "controlplane/shared_address/hearing_watch.h"
 #include "controlplane/shared_address/virtual_router.h"
 #include "routing/frame/drop.h"
 #include "routing/frame/frame.h"
@@ -31,6 +32,7 @@ struct SharedAddressOrder {
     bool server_changed = false;  // tell operators which router serves the address now
     bool state_changed = false;   // tell workers
     FrameBytes advertisement;     // to be sent; may be empty
+    FrameBytes poll;              // the same; see HearingWatch
     bool announce = false;        // announce the MAC address of the shared address
 };
 
@@ -39,15 +41,24 @@ void accept_served(routing::PortRules& rules, const ServedAddress& served);
 
 class SharedAddresses {
   public:
-    // The ports are down. `adopt_ms`: see adopts_agents().
-    SharedAddresses(std::span<const PortConfig> ports, std::uint32_t adopt_ms);
+    // After the last advertisement of another group with the same VRID; see has_foreign_group().
+    static constexpr std::uint64_t kForeignMs = 600'000;
+
+    // What the module knows of a port at each turn.
+    struct PortFacts {
+        routing::Mac mac;
+        std::uint64_t frames_received = 0;
+    };
+
+    // The ports are down.
+    explicit SharedAddresses(std::span<const PortConfig> ports);
 
     // For a reload. The shared addresses and their ids stay as they are.
     void set_config(std::span<const PortConfig> ports);
 
-    // For later changes of the master.
-    void set_adopt_ms(std::uint32_t adopt_ms) noexcept { adopt_ms_ = adopt_ms; }
-
+    // `reaches_router`: another router answers on the fabric.
+    void set_fitness(Fitness fitness, bool reaches_router, std::uint64_t now_ms);
+    void observe(std::uint16_t port, const PortFacts& facts);
     void set_port_up(std::uint16_t port, bool up, std::uint64_t now_ms);
     // The router shuts down: gives up all addresses for good.
     void leave();
@@ -55,6 +66,10 @@ class SharedAddresses {
     [[nodiscard]] routing::Drop receive(std::uint16_t port,
                                         std::span<const std::uint8_t> frame,
                                         std::uint64_t now_ms);
+    // Takes another punted frame. False: it is no poll of a backup.
+    [[nodiscard]] bool receive_poll(std::uint16_t port,
+                                    std::span<const std::uint8_t> frame,
+                                    std::uint64_t now_ms);
     void advance(std::uint64_t now_ms);
 
     [[nodiscard]] std::vector<SharedAddressOrder> take_orders();
@@ -67,9 +82,13 @@ class SharedAddresses {
     [[nodiscard]] std::optional<routing::IpAddress> server(std::size_t port) const noexcept;
     // The shared address while this router serves it.
     [[nodiscard]] std::optional<ServedAddress> served(std::size_t port) const noexcept;
-    // Whether this router has served the address for less than `adopt_ms`, so that agents of the
-    // router before it may still come.
-    [[nodiscard]] bool adopts_agents(std::size_t port) const noexcept;
+    // Whether routers with other addresses use the VRID. They have the same virtual MAC address, so
+    // the address is served with the port's own one.
+    [[nodiscard]] bool has_foreign_group(std::size_t port) const noexcept;
+    // Whether this router has given the address up because the port receives nothing.
+    [[nodiscard]] bool is_deaf(std::size_t port) const noexcept;
+    // Whether a router that is no last resort serves one of the addresses.
+    [[nodiscard]] bool hears_able_master() const noexcept;
     [[nodiscard]] const SharedAddressCounters& counters(std::size_t port) const noexcept;
 
   private:
@@ -79,15 +98,24 @@ class SharedAddresses {
         routing::IpAddress address;
         std::uint8_t id = 0;
         std::optional<VirtualRouter> router;  // none: the port shares no address
-        std::uint64_t adopts_until_ms = 0;    // 0: it does not
+        bool up = false;
+        PortFacts facts;
+        HearingWatch hearing;
+        std::uint64_t foreign_until_ms = 0;  // 0: there is no foreign group
+        bool wants_poll = false;
         VirtualRouterState told_state = VirtualRouterState::initialize;
         std::optional<routing::IpAddress> told_server;
-        bool told_adopts = false;
+        routing::Mac told_mac;
         SharedAddressCounters counters;
     };
 
+    void start_or_stop(Port& port, std::uint64_t now_ms) const;
+    void note_foreign_group(Port& port, const routing::IpAddress& source, std::uint64_t now_ms);
+    void watch_hearing(Port& port, std::uint64_t now_ms);
+    [[nodiscard]] static routing::Mac mac_of(const Port& port) noexcept;
+
     std::vector<Port> ports_;
-    std::uint32_t adopt_ms_;
+    bool reaches_router_ = false;
     std::vector<std::string> warnings_;
     bool leaving_ = false;
 };

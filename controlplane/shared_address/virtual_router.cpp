@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/shared_address/virtual_router.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace posthaste::controlplane {
@@ -8,7 +9,8 @@ namespace posthaste::controlplane {
 using State = VirtualRouterState;
 
 std::uint64_t VirtualRouter::skew_ms() const noexcept {
-    return (256U - options_.priority) * std::uint64_t{master_interval_ms_} / 256;
+    return (256U - options_.priority) * std::uint64_t{master_interval_ms_} / 256 +
+           (is_last_resort() ? master_interval_ms_ : 0);
 }
 
 std::uint64_t VirtualRouter::master_down_ms() const noexcept {
@@ -32,6 +34,7 @@ void VirtualRouter::stop() {
         orders_ = {.advertise = kLeavingPriority, .announce = false};
     }
     state_ = State::initialize;
+    has_kept_ = false;
     other_master_.reset();
 }
 
@@ -48,8 +51,11 @@ void VirtualRouter::receive(const HeardRouter& other, std::uint64_t now_ms) {
         return;
     }
     if (state_ == State::backup) {
-        // Without preemption, any master keeps the address.
-        if (!options_.preempt || other.priority >= options_.priority) {
+        if (other.priority == kLastResortPriority && priority() > kLastResortPriority) {
+            other_master_ = other;
+            due_ms_ = std::min(due_ms_, now_ms + skew_ms());
+        } else if (!options_.preempt || other.priority >= priority()) {
+            // Without preemption, any other master keeps the address.
             become_backup(&other, now_ms);
         } else {
             other_master_ = other;
@@ -62,8 +68,26 @@ void VirtualRouter::receive(const HeardRouter& other, std::uint64_t now_ms) {
     }
     // Two masters, for example after the network was divided. The other one yields when it hears
     // this router (RFC 9568, section 6.4.3). Hosts may have its MAC address.
-    advertise(now_ms);
-    orders_.announce = true;
+    announce_again(now_ms);
+}
+
+void VirtualRouter::announce_again(std::uint64_t now_ms) {
+    if (state_ == State::master) {
+        advertise(now_ms);
+        orders_.announce = true;
+    }
+}
+
+void VirtualRouter::set_fitness(Fitness fitness, std::uint64_t now_ms) {
+    if (fitness == fitness_) {
+        return;
+    }
+    const std::uint8_t before = priority();
+    has_kept_ = state_ == State::master && !is_last_resort();
+    fitness_ = fitness;
+    if (state_ == State::master && priority() != before) {
+        advertise(now_ms);
+    }
 }
 
 void VirtualRouter::advance(std::uint64_t now_ms) {
@@ -106,6 +130,7 @@ void VirtualRouter::become_master(std::uint64_t now_ms) {
 // `master`: null if none was heard yet.
 void VirtualRouter::become_backup(const HeardRouter* master, std::uint64_t now_ms) {
     state_ = State::backup;
+    has_kept_ = false;
     master_interval_ms_ = master != nullptr ? master->interval_ms : options_.interval_ms;
     due_ms_ = now_ms + master_down_ms();
     if (master != nullptr) {
@@ -115,13 +140,12 @@ void VirtualRouter::become_backup(const HeardRouter* master, std::uint64_t now_m
 }
 
 void VirtualRouter::advertise(std::uint64_t now_ms) {
-    orders_.advertise = options_.priority;
+    orders_.advertise = priority();
     due_ms_ = now_ms + options_.interval_ms;
 }
 
 bool VirtualRouter::yields_to(const HeardRouter& other) const noexcept {
-    return other.priority > options_.priority ||
-           (other.priority == options_.priority && other.ip > options_.own);
+    return other.priority > priority() || (other.priority == priority() && other.ip > options_.own);
 }
 
 }  // namespace posthaste::controlplane

@@ -7,6 +7,9 @@
 //   initialize --start(), the address is the router's own--> master
 //   master --advertisement of a higher priority--> backup
 //
+// A router that is not able has the lowest priority. Backups take over from a master with that
+// priority as from one that leaves, also without preemption.
+//
 // After each call, take_orders() tells what to send.
 #pragma once
 
@@ -19,6 +22,15 @@ namespace posthaste::controlplane {
 
 inline constexpr std::uint8_t kOwnerPriority = 255;  // the shared address is the router's own
 inline constexpr std::uint8_t kLeavingPriority = 0;  // the master gives the address up
+// Of a router that serves the address only if no other one does.
+inline constexpr std::uint8_t kLastResortPriority = 1;
+
+// How well this router can serve agents. The owner of an address serves it in any case.
+enum class Fitness : std::uint8_t {
+    able,
+    keeps,   // a master stays as it is; a backup is the last resort
+    yields,  // it is the last resort
+};
 
 enum class VirtualRouterState : std::uint8_t { initialize, backup, master };
 
@@ -36,6 +48,7 @@ struct HeardRouter {
     routing::IpAddress ip;
     std::uint8_t priority = 0;
     std::uint32_t interval_ms = 0;
+    routing::Mac mac{};
 
     friend bool operator==(const HeardRouter&, const HeardRouter&) = default;
 };
@@ -59,8 +72,16 @@ class VirtualRouter {
     void advance(std::uint64_t now_ms);
     // The state stays. An owner becomes master at the next advance().
     void set_options(const VirtualRouterOptions& options);
+    void set_fitness(Fitness fitness, std::uint64_t now_ms);
+    // A master tells switches and hosts again where the address is.
+    void announce_again(std::uint64_t now_ms);
 
     [[nodiscard]] VirtualRouterOrders take_orders();
+
+    // The one that it advertises now.
+    [[nodiscard]] std::uint8_t priority() const noexcept {
+        return is_last_resort() ? kLastResortPriority : options_.priority;
+    }
 
     [[nodiscard]] VirtualRouterState state() const noexcept { return state_; }
 
@@ -71,11 +92,17 @@ class VirtualRouter {
         return other_master_;
     }
 
-    // Skew_Time and Master_Down_Interval of the RFC, for the interval of the present master.
+    // Skew_Time and Master_Down_Interval of the RFC, for the interval of the present master. A last
+    // resort waits one interval more, so that it comes after all able routers.
     [[nodiscard]] std::uint64_t skew_ms() const noexcept;
     [[nodiscard]] std::uint64_t master_down_ms() const noexcept;
 
   private:
+    [[nodiscard]] bool is_last_resort() const noexcept {
+        return options_.priority != kOwnerPriority &&
+               (fitness_ == Fitness::yields || (fitness_ == Fitness::keeps && !has_kept_));
+    }
+
     void become_master(std::uint64_t now_ms);
     void become_backup(const HeardRouter* master, std::uint64_t now_ms);
     void advertise(std::uint64_t now_ms);
@@ -83,6 +110,8 @@ class VirtualRouter {
 
     VirtualRouterOptions options_;
     VirtualRouterState state_ = VirtualRouterState::initialize;
+    Fitness fitness_ = Fitness::able;
+    bool has_kept_ = false;  // it has been master with its full priority since it was able
     std::uint32_t master_interval_ms_ = 0;  // Master_Adver_Interval
     std::uint64_t due_ms_ = 0;              // Adver_Timer of a master, else Master_Down_Timer
     std::uint64_t advanced_ms_ = 0;

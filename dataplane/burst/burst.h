@@ -52,21 +52,20 @@ struct BurstLanes {
     LaneMask sent;
     LaneMask punted;
     LaneMask dropped;
-    LaneMask answered;          // subset of dropped
-    LaneMask messages;          // rewritten frames of type message
-    LaneMask answer_refused;    // subset of dropped: no error sent, rate limit or full backlog
-    LaneMask unchecked;         // subset of dropped: a scan failed, or no router could be asked
-    LaneMask to_capability;     // messages addressed to a capability; set by prefetch_lookups
-    LaneMask anycast;           // subset: to one provider; set by prefetch_lookups
-    LaneMask followed;          // subset of anycast: next hop taken from the flow cache
-    LaneMask routed;            // not live, continues at `resolve`; set by the fast path
-    LaneMask multicast;         // subset of to_capability: to all providers; set by capability
-    LaneMask misrouted;         // another router sent it here, but the destination is not here
-    LaneMask unrouted;          // no usable route here: other routers are asked
-    LaneMask of_other_session;  // heartbeats whose agent has another session key now
-    LaneMask traced;            // the fast path leaves them to the stages
-    LaneMask fast;              // the fast path has handled them; the others have a `slow_reason`
-    LaneMask surplus_of;        // lanes that have an entry in `surplus`
+    LaneMask answered;        // subset of dropped
+    LaneMask messages;        // rewritten frames of type message
+    LaneMask answer_refused;  // subset of dropped: no error sent, rate limit or full backlog
+    LaneMask unchecked;       // subset of dropped: a scan failed, or no router could be asked
+    LaneMask to_capability;   // messages addressed to a capability; set by prefetch_lookups
+    LaneMask anycast;         // subset: to one provider; set by prefetch_lookups
+    LaneMask followed;        // subset of anycast: next hop taken from the flow cache
+    LaneMask routed;          // not live, continues at `resolve`; set by the fast path
+    LaneMask multicast;       // subset of to_capability: to all providers; set by capability
+    LaneMask misrouted;       // another router sent it here, but the destination is not here
+    LaneMask unrouted;        // no usable route here: other routers are asked
+    LaneMask traced;          // the fast path leaves them to the stages
+    LaneMask fast;            // the fast path has handled them; the others have a `slow_reason`
+    LaneMask surplus_of;      // lanes that have an entry in `surplus`
 };
 
 struct Burst : BurstLanes {

@@ -31,6 +31,7 @@ struct alignas(64) PortCounters {
     Counter dropped;             // sum of `drops`
     Counter answered;            // error frames sent for dropped frames
     Counter answers_suppressed;  // errors not sent: rate limit or full backlog
+    Counter path_tests;          // of other routers
     std::array<Counter, routing::kDropCount> drops;
 
     Counter queued;       // put into this worker's backlog

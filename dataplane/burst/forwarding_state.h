@@ -42,10 +42,7 @@ struct PortView {
     std::uint16_t ethdev = 0;      // DPDK port id
     std::uint16_t mtu = 1500;      // of the IP packet, in bytes
     bool up = false;               // false: workers neither poll the port nor send to it
-    // This router serves the port's shared address since a short time. Agents that are registered
-    // at another router have come with the address, and are told to register here.
-    bool adopts_agents = false;
-    bool wants_keys = false;  // heartbeats of agents without a key do not count
+    bool wants_keys = false;       // heartbeats of agents without a key do not count
 
     [[nodiscard]] bool wants_tags() const noexcept {
         return role == Role::edge && source_check == SourceCheck::tag;
@@ -82,7 +79,9 @@ struct ForwardingState {
 
     std::uint64_t version = 0;
     std::uint32_t rules_version = routing::SessionKey::kFirstRules;  // of identity
-    bool draining = false;      // shutting down: acks of heartbeats say so
+    bool draining = false;           // shutting down: acks of heartbeats say so
+    bool gives_agents_away = false;  // cut off, and another router is not: acks say "draining" too
+    routing::RouterCondition condition = routing::RouterCondition::well;
     bool patterns = false;      // punt frames to unknown capabilities, to match their names
     bool asks_routers = false;  // hold messages to unknown agents while other routers are asked
     bool local_first = false;   // prefer local providers of a capability
@@ -106,6 +105,10 @@ struct ForwardingState {
     // The longest UDP payload that the port and the path take to this host.
     [[nodiscard]] std::uint32_t bytes_max_to(std::uint16_t port,
                                              const routing::IpAddress& host) const noexcept;
+
+    [[nodiscard]] bool has_news_for_heartbeats() const noexcept {
+        return draining || condition != routing::RouterCondition::well;
+    }
 
     // The MAC address that an agent's frames come from. Null if its adjacency is not resolved.
     [[nodiscard]] const routing::Mac* mac_of(const routing::Endpoint& agent) const noexcept {

@@ -64,7 +64,8 @@ LaneMask answer_heartbeats(FastBurst& fast,
                            LaneMask lanes,
                            bool has_room,
                            routing::Fib& fib) noexcept {
-    if (!has_room || fast.forwarding.draining) [[unlikely]] {  // then acks say so in a TLV
+    if (!has_room || fast.forwarding.has_news_for_heartbeats())
+        [[unlikely]] {  // acks have TLVs then
         fast.leave(lanes, has_room ? SlowReason::unavailable : SlowReason::egress);
         return {};
     }

@@ -172,6 +172,10 @@ POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,
         const TagDemand demand =
             tag_demand(fast.header(lane), key, fast.port.wants_keys, fast.forwarding.rules_version);
         if (demand == TagDemand::verify) [[likely]] {
+            if (fast.heartbeats.has(lane) && has_new_udp_port(burst.message[lane], key))
+                [[unlikely]] {
+                continue;
+            }
             batch.set(lane, {key.bytes, burst.message[lane], fast.bytes[lane]});
             tagged.set(lane);
         } else if (demand == TagDemand::none) {

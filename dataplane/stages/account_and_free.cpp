@@ -67,6 +67,9 @@ void count(const Burst& burst, WorkerCounters& worker) noexcept {
     count_values(burst.messages, burst.performative, [&worker](std::uint8_t code, unsigned lanes) {
         worker.performatives[code].add(lanes);
     });
+    if (burst.path_tests.any()) [[unlikely]] {
+        counters.path_tests.add(burst.path_tests.count());
+    }
     if (burst.punted.any()) {
         counters.punted.add(burst.punted.count());
     }

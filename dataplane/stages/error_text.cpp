@@ -16,12 +16,9 @@ using routing::Drop;
 
 namespace {
 
-std::string_view about_sender(const Burst& burst,
-                              unsigned lane,
-                              const ForwardingState& forwarding) noexcept {
+std::string_view about_sender(const Burst& burst, unsigned lane) noexcept {
     const routing::FibEntry* const sender = burst.src_route[lane];
-    if (sender == nullptr || (sender->kind != routing::RouteKind::local &&
-                              forwarding.ports[burst.ingress].adopts_agents)) {
+    if (sender == nullptr) {
         return "not registered here, or the lease has ended: register";
     }
     if (sender->kind != routing::RouteKind::local) {
@@ -32,7 +29,7 @@ std::string_view about_sender(const Burst& burst,
                                  sender->endpoint.mac)) {
         return "registered from another address of this host: register again";
     }
-    return "another host has registered this id";
+    return "another host has registered this id, or this one has a new address: send a heartbeat";
 }
 
 constexpr std::size_t kLimitTextMax = 40;
@@ -60,16 +57,12 @@ ErrorText::ErrorText(const Burst& burst,
     const Drop why = burst.reason[lane];
     std::array<char, kLimitTextMax> buffer;
     std::string_view text;
-    if (why == Drop::source_unknown || why == Drop::source_spoofed || why == Drop::source_moved) {
-        text = about_sender(burst, lane, forwarding);
+    if (why == Drop::source_spoofed && burst.heartbeats.has(lane)) {
+        text = "registered from another UDP port: register again";
+    } else if (why == Drop::source_unknown || why == Drop::source_spoofed) {
+        text = about_sender(burst, lane);
     } else if (why == Drop::bad_tag) {
-        // Otherwise two processes with one key would take the id from each other in turn.
-        const bool is_replaced =
-            burst.of_other_session.has(lane) &&
-            routing::outer_source(bytes_of(burst.frame[lane]), view).udp_port !=
-                burst.src_route[lane]->endpoint.udp_port;
-        text = is_replaced ? "another host has registered this id, or another process"
-                           : "no valid tag of this session: register again";
+        text = "no valid tag of this session: register again";
     } else if (why == Drop::too_large) {
         const std::uint16_t limit = burst.bytes_max[lane];
         text = limit_text(limit - std::min(limit, view.header_bytes), buffer);

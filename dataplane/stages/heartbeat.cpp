@@ -5,16 +5,43 @@
 
 #include "dataplane/stages/answer.h"
 #include "dataplane/stages/segments.h"
+#include "routing/frame/answer_flags.h"
 
 namespace posthaste::dataplane {
 
 namespace {
 
-// The state of this router, in the ack of a heartbeat that has room for it.
-constexpr std::array<std::uint8_t, 3> kDraining = {
-    static_cast<std::uint8_t>(routing::Tlv::agent_state),
-    1,
-    static_cast<std::uint8_t>(routing::AgentState::draining)};
+// The TLVs of an ack, with the state of this router. They are left out if they have no room.
+class RouterNews {
+  public:
+    explicit RouterNews(const ForwardingState& forwarding) noexcept {
+        if (forwarding.draining || forwarding.gives_agents_away) {
+            put(routing::Tlv::agent_state, routing::AgentState::draining);
+        }
+        basic_bytes_ = bytes_;
+        if (!forwarding.draining && forwarding.condition != routing::RouterCondition::well) {
+            put(routing::Tlv::router_condition, forwarding.condition);
+        }
+    }
+
+    [[nodiscard]] std::span<const std::uint8_t> in_answer_to(
+        const routing::WireHeader& heartbeat) const noexcept {
+        const bool extended = (heartbeat.flags & routing::flag::extended) != 0;
+        return std::span(tlvs_).first(extended ? bytes_ : basic_bytes_);
+    }
+
+  private:
+    template <typename Value>
+    void put(routing::Tlv type, Value value) noexcept {
+        tlvs_[bytes_++] = static_cast<std::uint8_t>(type);
+        tlvs_[bytes_++] = 1;
+        tlvs_[bytes_++] = static_cast<std::uint8_t>(value);
+    }
+
+    std::array<std::uint8_t, 6> tlvs_{};
+    std::size_t bytes_ = 0;
+    std::size_t basic_bytes_ = 0;
+};
 
 // Stores the load in the heartbeat. If it has none or a malformed one, the last value stays.
 void read_load(std::span<const std::uint8_t> payload,
@@ -50,8 +77,7 @@ void heartbeat(Burst& burst,
                const ForwardingState& forwarding,
                routing::Fib& fib,
                std::span<TxBacklog> tx) noexcept {
-    const std::span<const std::uint8_t> state =
-        forwarding.draining ? std::span(kDraining) : std::span<const std::uint8_t>();
+    const RouterNews news(forwarding);
     for (const unsigned lane : burst.live& burst.heartbeats) {
         const routing::FrameView& view = burst.view[lane];
         DCHECK(burst.src_route[lane] != nullptr);
@@ -64,7 +90,11 @@ void heartbeat(Burst& burst,
                     header_in(burst, lane),
                     frame.subspan(std::size_t{view.message} + view.header_bytes, payload),
                     burst.now_ms);
-        answer_request(burst, lane, routing::Type::ack, tx[burst.ingress], state);
+        answer_request(burst,
+                       lane,
+                       routing::Type::ack,
+                       tx[burst.ingress],
+                       news.in_answer_to(header_in(burst, lane)));
     }
 }
 

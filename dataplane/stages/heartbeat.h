@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // heartbeat: renews the sender's lease, stores the load that it reports, and turns the frame into
-// the acknowledgement in place, which says if the router shuts down. Runs on the lcore.
+// the acknowledgement in place, which says if the router shuts down or is not well. Runs on
+// the lcore.
 #pragma once
 
 #include <span>

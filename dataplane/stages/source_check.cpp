@@ -40,9 +40,7 @@ Drop verdict(const Burst& burst,
     }
     const routing::FibEntry* const sender = burst.src_route[lane];
     if (sender == nullptr || sender->kind != routing::RouteKind::local) {
-        const bool moved = sender != nullptr && view.kind == FrameKind::heartbeat &&
-                           !forwarding.ports[burst.ingress].adopts_agents;
-        return moved ? Drop::source_moved : Drop::source_unknown;
+        return Drop::source_unknown;
     }
     const bool right =
         sender->endpoint.port == burst.ingress &&
@@ -64,8 +62,13 @@ void source_check(Burst& burst, const ForwardingState& forwarding) noexcept {
         if (check == SourceCheck::off) {
             continue;
         }
-        if (const Drop why = verdict(burst, lane, check, forwarding); why != Drop::none)
-            [[unlikely]] {
+        const Drop why = verdict(burst, lane, check, forwarding);
+        if (why == Drop::none) [[likely]] {
+            continue;
+        }
+        if (view.kind == FrameKind::heartbeat && burst.src_route[lane] != nullptr) {
+            burst.punt(lane, PuntClass::registration);
+        } else {
             burst.drop(lane, why);
         }
     }

@@ -9,7 +9,8 @@
 namespace posthaste::dataplane {
 
 // Messages are checked as strictly as the port's `source_check` says. Heartbeats are always checked
-// fully. Runs after lookup().
+// fully. One whose agent is registered elsewhere is punted: only the control thread can find out
+// whether another process has the id. Runs after lookup().
 void source_check(Burst& burst, const ForwardingState& forwarding) noexcept;
 
 }  // namespace posthaste::dataplane

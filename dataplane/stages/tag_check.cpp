@@ -54,11 +54,14 @@ void check_tags(Burst& burst,
         if (demand == TagDemand::none) {
             continue;
         }
-        if (demand == TagDemand::refused || !has_valid_tag(burst, lane, key, hash)) [[unlikely]] {
-            burst.drop(lane, routing::Drop::bad_tag);
-            if (burst.heartbeats.has(lane) && key.rules_version >= forwarding.rules_version) {
-                burst.of_other_session.set(lane);
-            }
+        const bool valid = demand == TagDemand::verify && has_valid_tag(burst, lane, key, hash);
+        const bool new_port =
+            burst.heartbeats.has(lane) &&
+            has_new_udp_port(bytes_of(burst.frame[lane]) + burst.view[lane].message, key);
+        if (new_port && !valid) [[unlikely]] {
+            burst.punt(lane, PuntClass::registration);
+        } else if (new_port || !valid) [[unlikely]] {
+            burst.drop(lane, valid ? routing::Drop::source_spoofed : routing::Drop::bad_tag);
         }
     }
 }

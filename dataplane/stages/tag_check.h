@@ -4,6 +4,7 @@
 
 #include "dataplane/burst/burst.h"
 #include "dataplane/burst/forwarding_state.h"
+#include "routing/frame/outer_layout.h"
 #include "routing/identity/session_keys.h"
 #include "routing/identity/tag_hash.h"
 
@@ -31,8 +32,19 @@ enum class TagDemand : std::uint8_t { none, verify, refused };
     return usable && has_tag ? TagDemand::verify : TagDemand::refused;
 }
 
+// For a heartbeat, whose header is at `message`. Its agent gets no messages at the new port yet.
+[[nodiscard]] inline bool has_new_udp_port(const std::uint8_t* message,
+                                           const routing::SessionKey& key) noexcept {
+    namespace outer = routing::outer;
+    return key.udp_port != 0 &&
+           key.udp_port !=
+               __builtin_bswap16(outer::load<std::uint16_t>(message - outer::kUdpBytes));
+}
+
 // Heartbeats need a tag if the agent has a key or the port demands one. Messages need it on ports
 // with SourceCheck::tag. Call it after source_check(), which leaves only senders that are here.
+// A heartbeat from a new UDP port is refused if its tag is valid, so that the agent registers from
+// there. Otherwise it may be of another process, and is punted.
 void check_tags(Burst& burst,
                 const ForwardingState& forwarding,
                 const routing::SessionKeys& keys,

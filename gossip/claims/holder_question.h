@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include <variant>
@@ -24,6 +25,9 @@ struct HolderQuestion {
     std::uint16_t udp_port = 0;
     bool multi = false;
     bool on_link = false;  // its address belongs to the port where it registers
+    // Set: it has only sent a heartbeat, with this conversation id. Routers without the member tag
+    // hb refuse such a question.
+    std::optional<std::uint64_t> process{};
 };
 
 enum class HolderVerdict : std::uint8_t {

@@ -153,6 +153,9 @@ class Writer {
         out_.u16(question.udp_port);
         out_.u8(question.multi ? 1 : 0);
         out_.u8(question.on_link ? 1 : 0);
+        if (question.process) {
+            out_.u64(*question.process);
+        }
     }
 
     void operator()(const HolderAnswer& answer) {

@@ -208,6 +208,9 @@ Decoded read_holder_question(OctetReader& in) {
     question.udp_port = in.u16();
     question.multi = read_flag(in);
     question.on_link = read_flag(in);
+    if (in.left() >= sizeof(std::uint64_t)) {
+        question.process = in.u64();
+    }
     return question;
 }
 

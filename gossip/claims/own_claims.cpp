@@ -66,7 +66,8 @@ bool OwnClaims::moves_here(const Winner& other, const Attachment& attachment) co
 }
 
 bool OwnClaims::counts_as_move(const Winner& other, const Attachment& attachment) const {
-    return moves_here(other, attachment) && store_.is_eligible(other.router);
+    return attachment.owner.is_none() && moves_here(other, attachment) &&
+           store_.is_eligible(other.router);
 }
 
 std::optional<Refusal> OwnClaims::refusal_of(const routing::AgentId& agent,
@@ -135,7 +136,15 @@ tl::expected<ClaimBody, Refusal> OwnClaims::make_body(const routing::AgentId& ag
                    .multi = attachment.multi,
                    .epoch = attachment.epoch,
                    .owner = attachment.owner};
+    // Each process counts its epochs from 0, and its key has shown that it may have the id. So the
+    // session of an agent with a key is not outranked by the epoch of an earlier one.
+    const auto keep_up_with = [&body](const ClaimBody& earlier) {
+        if (!body.owner.is_none() && !routing::go_together(body.multi, earlier.multi)) {
+            body.epoch = std::max(body.epoch, earlier.epoch);
+        }
+    };
     if (goes_on(agent, attachment, before, now_ms)) {
+        keep_up_with(before->body);
         body.mobility = before->body.mobility;
         body.since = before->body.since;
         return body;
@@ -155,6 +164,7 @@ tl::expected<ClaimBody, Refusal> OwnClaims::make_body(const routing::AgentId& ag
         moved = moved || moves_here(claim, attachment);
         counts = counts || counts_as_move(claim, attachment);
         seen = std::max(seen, claim.body.mobility);
+        keep_up_with(claim.body);
         clock_.witness(claim.body.since, now_ms);
     }
     if (moved) {
@@ -304,12 +314,16 @@ bool OwnClaims::is_superseded(const routing::AgentId& agent) const {
 }
 
 // Whether another router's claim outranks our session, and would also if the agent were in the same
-// state at both. A session that is draining or stopped does not end for one that is older.
+// state at both. A session that is draining or stopped does not end for one that is older. A
+// stopped one ends for a later one with its key, whatever its epoch: its process is dead.
 bool OwnClaims::ends(const Winner& claim, const ClaimBody& own) const {
+    const bool has_successor = own.state == routing::AgentState::stopped && !own.sticky &&
+                               !own.owner.is_none() && claim.body.owner == own.owner &&
+                               claim.body.since > own.since;
     routing::ClaimRank here = rank_of({store_.self(), own});
     const routing::ClaimRank there = rank_of({claim.router, claim.body});
     here.availability = there.availability;
-    return here < there && !routing::go_together(claim.body.multi, own.multi);
+    return (here < there || has_successor) && !routing::go_together(claim.body.multi, own.multi);
 }
 
 void OwnClaims::note_changes(std::span<const routing::AgentId> agents, std::uint64_t now_ms) {

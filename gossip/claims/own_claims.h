@@ -137,6 +137,7 @@ class OwnClaims {
                                std::uint64_t now_ms) const;
     [[nodiscard]] bool moves_here(const Winner& other, const Attachment& attachment) const;
     // Whether two routers claim the agent in turn. To leave a dead router is no such move.
+    // Nor is a move of an agent with a key: of two processes with one key, the earlier one ends.
     [[nodiscard]] bool counts_as_move(const Winner& other, const Attachment& attachment) const;
     [[nodiscard]] std::optional<Refusal> lack_of_room(const routing::AgentId& agent,
                                                       const Attachment& attachment,

@@ -161,8 +161,9 @@ enum class Tlv : std::uint8_t {
     key_share = 45,
     token = 46,
     signature = 47,
-    since = 48,     // u32: ms; a query leaves out providers whose router has been out for longer
-    removed = 255,  // skipped; replaces a TLV that is no longer valid
+    since = 48,  // u32: ms; a query leaves out providers whose router has been out for longer
+    router_condition = 49,  // u8: RouterCondition
+    removed = 255,          // skipped; replaces a TLV that is no longer valid
 };
 
 // State that an agent reports in its registration. A draining agent still receives frames addressed
@@ -170,6 +171,13 @@ enum class Tlv : std::uint8_t {
 enum class AgentState : std::uint8_t { running = 1, draining = 2, stopped = 3 };
 inline constexpr std::array<std::string_view, 4> kAgentStateNames = {
     "", "running", "draining", "stopped"};
+
+// What a router can do for agents, as it tells them.
+enum class RouterCondition : std::uint8_t {
+    well = 0,
+    no_moves = 1,  // it delivers, but other routers would not learn that an agent comes or goes
+    cut_off = 2,   // it does not deliver to or from the other routers
+};
 
 struct WireHeader {
     Be16 magic;

@@ -41,6 +41,23 @@ std::vector<std::uint8_t> write_own_frame(const Hop& hop,
     return frame;
 }
 
+std::vector<std::uint8_t> write_empty_datagram(const Hop& hop) {
+    const Family family = hop.destination_ip.family;
+    std::vector<std::uint8_t> frame = write_own_frame(hop, {}, {});
+    frame.resize(outer_bytes(family, hop.vlan != 0));
+    std::uint8_t* const udp = frame.data() + frame.size() - outer::kUdpBytes;
+    std::uint8_t* const ip = udp - (family == Family::ipv6 ? outer::kIpv6Bytes : outer::kIpv4Bytes);
+    (family == Family::ipv6 ? outer::write_ipv6 : outer::write_ipv4)(
+        ip, hop.source_ip.bytes.data(), hop.destination_ip.bytes.data(), outer::kUdpBytes);
+    outer::store_be16(udp + outer::kUdpLength, outer::kUdpBytes);
+    outer::store_be16(udp + outer::kUdpChecksum, 0);
+    outer::store(udp + outer::kUdpChecksum,
+                 outer::udp_checksum_of(outer::address_pair_sum(ip, family) +
+                                        outer::pseudo_tail_sum(outer::kUdpBytes) +
+                                        outer::memory_sum(udp, outer::kUdpBytes)));
+    return frame;
+}
+
 std::vector<std::uint8_t> write_notice(const Hop& hop,
                                        const AgentId& agent,
                                        ErrorCode code,

@@ -16,6 +16,9 @@ namespace posthaste::routing {
                                                         WireHeader header,
                                                         std::span<const std::uint8_t> payload);
 
+// A UDP datagram without data. A host answers it with "port unreachable" if no socket takes it.
+[[nodiscard]] std::vector<std::uint8_t> write_empty_datagram(const Hop& hop);
+
 inline constexpr std::size_t kTlvBytesMax = kTlvHeadBytes + 255;
 
 // TLV 5: the code, then as much of the text as fits.

@@ -42,7 +42,8 @@ struct SessionKey {
     // The version of the identity rules that admitted the agent. Its heartbeats count only while
     // these are in force.
     std::uint32_t rules_version = kNone;
-    bool is_secret = false;  // it is from a key exchange, so it may tag messages
+    bool is_secret = false;      // it is from a key exchange, so it may tag messages
+    std::uint16_t udp_port = 0;  // that the register came from; 0: heartbeats may come from any
 
     friend bool operator==(const SessionKey&, const SessionKey&) = default;
 };
@@ -54,6 +55,8 @@ struct Credentials {
     std::uint64_t tenant = 0;  // hash of its name; 0: none
     SessionKey session{};
     std::uint64_t secret = 0;  // its id, as tokens name it; 0: none
+    // The conversation id of the register. Clients draw one for each process. 0: not known.
+    std::uint64_t process = 0;
 
     // Another session key or secret is no change of the registration.
     [[nodiscard]] bool has_owner_of(const Credentials& other) const noexcept {

@@ -42,6 +42,7 @@ void SessionKeys::set(std::uint32_t slot, const SessionKey& key) noexcept {
         held.last_message.store(key.last_message, std::memory_order_release);
     }
     held.is_secret.store(key.is_secret, std::memory_order_release);
+    held.udp_port.store(key.udp_port, std::memory_order_release);
     held.rules_version.store(key.rules_version, std::memory_order_release);
     advance(slot, key.last_message);
 }

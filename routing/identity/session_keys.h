@@ -30,7 +30,9 @@ class SessionKeys {
 
     [[nodiscard]] SessionKey get(std::uint32_t slot) const noexcept {
         const Slot& held = slots_[slot];
-        SessionKey key{.rules_version = held.rules_version, .is_secret = held.is_secret};
+        SessionKey key{.rules_version = held.rules_version,
+                       .is_secret = held.is_secret,
+                       .udp_port = held.udp_port};
         key.bytes = std::bit_cast<decltype(key.bytes)>(Halves{held.key[0], held.key[1]});
         key.last_message = held.last_message;
         return key;
@@ -50,6 +52,7 @@ class SessionKeys {
         std::atomic<std::uint64_t> last_message;
         std::atomic<std::uint32_t> rules_version;
         std::atomic<bool> is_secret;
+        std::atomic<std::uint16_t> udp_port;
     };
 
     Slot* slots_ = nullptr;

@@ -146,6 +146,7 @@ struct RibError {
     std::string detail;                        // one sentence for the agent or operator
     std::optional<ShareUsed> share_used = {};  // the reason, if it is this one
     RefusalCause cause = RefusalCause::other;  // other: the code tells it
+    bool holder_is_down = false;  // the id is in use, but nobody can tell whether its holder lives
 };
 
 class Rib {

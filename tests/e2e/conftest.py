@@ -12,6 +12,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tools"))
 sys.path.insert(0, str(ROOT / "tests" / "scapy"))
 from lab.laboratory import Laboratory, TwoRouters  # noqa: E402
+from lab.site import Site  # noqa: E402
+from site_echoes import Echoes  # noqa: E402
 from testing import earlier_release  # noqa: E402
 
 OF_A_FILE = {"shared", "tiny"}  # fixtures that the tests of a file have together
@@ -53,6 +55,22 @@ def build_folder_of_the_earlier_release() -> pathlib.Path:
         return earlier_release.build_of(optimized=False)
     except earlier_release.MissingCommit as missing:
         pytest.skip(str(missing))
+
+
+@pytest.fixture(name="earlier_clients", scope="session")
+def clients_of_the_earlier_release(tmp_path_factory):
+    """A folder that looks like a checkout with a release build."""
+    try:
+        checkout = earlier_release.clients_of(tmp_path_factory.mktemp("earlier"))
+    except earlier_release.MissingCommit as missing:
+        pytest.skip(str(missing))
+    (checkout / "build-release/tools/client/c/libposthaste.so").symlink_to("libposthaste.so.1")
+    return checkout
+
+
+@pytest.fixture(name="echoes")
+def echoes_in_a_site(lab, build, earlier_clients):
+    return Echoes(Site(lab).start(), build, earlier_clients)
 
 
 def interrupted(request):

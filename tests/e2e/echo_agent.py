@@ -3,7 +3,8 @@
 
 OPTIONS is JSON with id, key_file, secret_file and capabilities. The agent answers each request with
 its data. A line "TO BYTES" on standard input makes it send a request; the end of the input closes
-it. It prints a line for each event: registered, failed, conflict, answer, taken."""
+it, unless the word "forever" follows OPTIONS. It prints a line for each event: registered, failed,
+conflict, answer, taken."""
 import contextlib
 import ctypes
 import errno
@@ -122,7 +123,7 @@ class CAgent:
 
 
 def main() -> None:
-    language, routers, options = sys.argv[1:]
+    language, routers, options, *forever = sys.argv[1:]
     agent = {"python": PythonAgent, "c": CAgent}[language](
         routers, **{"capabilities": [], **json.loads(options)})
     say(f"registered {agent.id}")
@@ -137,6 +138,8 @@ def main() -> None:
     for to, size in map(str.split, sys.stdin):
         data = os.urandom(int(size))
         say(f"answer {'same' if agent.request(to, data) == data else 'differs'}")
+    if forever:
+        threading.Event().wait()
     closing.set()
     agent.close()
 

@@ -8,19 +8,15 @@ import pytest
 from client_peers import Peers, earlier_programs_of, padded, programs_of
 from lab.hosts import TwoHosts
 from lab.laboratory import Laboratory
-from testing import earlier_release
 
 NEW, EARLIER = ["blocking", "c"], ["earlier-blocking", "earlier-c"]
 MIXED = [*itertools.product(NEW, EARLIER), *itertools.product(EARLIER, NEW)]
 
 
 @pytest.fixture(name="programs", scope="module")
-def programs_of_both_releases(build, tmp_path_factory):
-    try:
-        checkout = earlier_release.clients_of(tmp_path_factory.mktemp("earlier"))
-    except earlier_release.MissingCommit as missing:
-        pytest.skip(str(missing))
-    return programs_of(build, tmp_path_factory.mktemp("programs")) | earlier_programs_of(checkout)
+def programs_of_both_releases(build, earlier_clients, tmp_path_factory):
+    return programs_of(build, tmp_path_factory.mktemp("programs")) | \
+        earlier_programs_of(earlier_clients)
 
 
 @pytest.fixture(name="shared", scope="module", params=["build", "earlier_build"])

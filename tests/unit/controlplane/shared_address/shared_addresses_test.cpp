@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <optional>
+#include <string>
 
 namespace posthaste::controlplane {
 namespace {
@@ -14,8 +16,6 @@ namespace {
 using routing::Drop;
 using routing::IpAddress;
 using State = VirtualRouterState;
-
-constexpr std::uint32_t kAdoptMs = 5'000;
 
 std::vector<PortConfig> port(const char* prefix, std::uint8_t priority) {
     PortConfig made;
@@ -39,11 +39,11 @@ class SharedAddressesTest : public testing::Test {
         std::array<std::vector<SharedAddressOrder>, 2> all;
         for (const std::uint64_t end_ms = now_ms_ + ms; now_ms_ < end_ms; ++now_ms_) {
             for (std::size_t i = 0; i < routers_.size(); ++i) {
+                routers_[i].observe(0, {mac_of(i), frames_[i]});
                 routers_[i].advance(now_ms_);
                 for (SharedAddressOrder& order : routers_[i].take_orders()) {
-                    if (!order.advertisement.empty() && connected_) {
-                        EXPECT_EQ(routers_[1 - i].receive(0, order.advertisement, now_ms_),
-                                  Drop::none);
+                    if (connected_ && deaf_ != 1 - i) {
+                        deliver(order, 1 - i);
                     }
                     all[i].push_back(std::move(order));
                 }
@@ -52,12 +52,34 @@ class SharedAddressesTest : public testing::Test {
         return all;
     }
 
+    void deliver(const SharedAddressOrder& order, std::size_t to) {
+        if (!order.advertisement.empty()) {
+            ++frames_[to];
+            EXPECT_EQ(routers_[to].receive(0, order.advertisement, now_ms_), Drop::none);
+        }
+        if (!order.poll.empty()) {
+            ++frames_[to];
+            EXPECT_TRUE(routers_[to].receive_poll(0, order.poll, now_ms_));
+        }
+    }
+
+    static routing::Mac mac_of(std::size_t router) {
+        return {{2, 0, 0, 0, 0, static_cast<std::uint8_t>(router)}};
+    }
+
+    std::string masters() {
+        return std::string(state(0) == State::master ? "0" : "") +
+               (state(1) == State::master ? "1" : "");
+    }
+
     State state(std::size_t router) { return routers_[router].virtual_router(0)->state(); }
 
     std::uint64_t now_ms_ = 1'000;
     bool connected_ = true;
-    std::array<SharedAddresses, 2> routers_ = {SharedAddresses(port("10.0.0.1/24", 200), kAdoptMs),
-                                               SharedAddresses(port("10.0.0.2/24", 100), kAdoptMs)};
+    std::optional<std::size_t> deaf_;
+    std::array<std::uint64_t, 2> frames_{};
+    std::array<SharedAddresses, 2> routers_ = {SharedAddresses(port("10.0.0.1/24", 200)),
+                                               SharedAddresses(port("10.0.0.2/24", 100))};
 };
 
 TEST_F(SharedAddressesTest, the_router_with_the_higher_priority_serves_the_address) {
@@ -112,13 +134,69 @@ TEST_F(SharedAddressesTest, a_change_is_told_once) {
     EXPECT_EQ(routers_[0].counters(0).times_served, 1U);
 }
 
-TEST_F(SharedAddressesTest, a_new_master_adopts_agents_for_a_while) {
+TEST_F(SharedAddressesTest, a_master_that_yields_is_followed_at_once_and_returns_when_it_is_able) {
     run(2'000);
-    EXPECT_TRUE(routers_[0].adopts_agents(0));
-    EXPECT_FALSE(routers_[1].adopts_agents(0));
-    const auto orders = run(kAdoptMs);
-    EXPECT_FALSE(routers_[0].adopts_agents(0));
-    EXPECT_EQ(std::ranges::count_if(orders[0], &SharedAddressOrder::state_changed), 1);
+    routers_[0].set_fitness(Fitness::yields, false, now_ms_);
+    run(200);
+    EXPECT_EQ(masters(), "1");
+    EXPECT_TRUE(routers_[0].hears_able_master());
+    routers_[0].set_fitness(Fitness::keeps, true, now_ms_);
+    run(3'000);
+    EXPECT_EQ(masters(), "1") << "it keeps what it has, but takes nothing";
+    routers_[0].set_fitness(Fitness::able, true, now_ms_);
+    run(1'200);
+    EXPECT_EQ(masters(), "0");
+}
+
+TEST_F(SharedAddressesTest, the_address_stays_where_it_is_if_no_router_is_able) {
+    run(2'000);
+    routers_[0].set_fitness(Fitness::keeps, false, now_ms_);
+    run(2'000);
+    EXPECT_EQ(masters(), "0");
+    for (SharedAddresses& router : routers_) {
+        router.set_fitness(Fitness::yields, false, now_ms_);
+    }
+    run(3'000);
+    EXPECT_EQ(masters(), "0");
+    EXPECT_EQ(routers_[1].counters(0).times_served, 0U);
+}
+
+TEST_F(SharedAddressesTest, a_master_that_receives_nothing_gives_up_until_a_frame_comes) {
+    for (SharedAddresses& router : routers_) {
+        router.set_fitness(Fitness::able, true, now_ms_);
+    }
+    run(5'000);
+    EXPECT_EQ(masters(), "0") << "the polls are enough";
+    deaf_ = 0;
+    run(1'400);
+    EXPECT_EQ(masters(), "1");
+    run(5'000);
+    EXPECT_TRUE(routers_[0].is_deaf(0));
+    deaf_.reset();
+    run(1'500);
+    EXPECT_EQ(masters(), "0");
+}
+
+TEST_F(SharedAddressesTest, a_master_without_polls_is_never_deaf) {
+    routers_[0].set_fitness(Fitness::able, true, now_ms_);
+    run(10'000);
+    EXPECT_EQ(masters(), "0");
+}
+
+TEST_F(SharedAddressesTest, beside_a_foreign_group_the_address_has_the_mac_of_the_port) {
+    run(2'000);
+    const Advertisement foreign{.source = *IpAddress::from_text("10.0.1.3"),
+                                .id = 100,
+                                .priority = 250,
+                                .interval_ms = 250,
+                                .addresses = {*IpAddress::from_text("10.0.1.100")}};
+    ASSERT_EQ(
+        routers_[0].receive(0, make_advertisement({virtual_router_mac(100), 0}, foreign), now_ms_),
+        Drop::none);
+    EXPECT_TRUE(run(1)[0].at(0).announce);
+    EXPECT_EQ(routers_[0].served(0)->mac, mac_of(0));
+    routers_[0].advance(now_ms_ + SharedAddresses::kForeignMs);
+    EXPECT_EQ(routers_[0].served(0)->mac, virtual_router_mac(100));
 }
 
 TEST_F(SharedAddressesTest, a_reload_can_move_the_address) {
@@ -154,7 +232,8 @@ TEST_F(SharedAddressesTest, what_is_wrong_with_an_advertisement_is_said) {
     EXPECT_EQ(routers_[0].take_warnings(),
               std::vector<std::string>{
                   "port edge0: 10.0.0.3 uses the virtual router id 100 for other addresses than "
-                  "10.0.0.100; change shared_address or shared_address_id of one of the routers"});
+                  "10.0.0.100, which is now served with the MAC address of a port; change "
+                  "shared_address_id of one of the groups"});
     frame[40] ^= 1;
     EXPECT_EQ(routers_[0].receive(0, frame, now_ms_), Drop::bad_neighbour);
     EXPECT_EQ(routers_[0].take_warnings(),
@@ -165,7 +244,7 @@ TEST_F(SharedAddressesTest, what_is_wrong_with_an_advertisement_is_said) {
 
 TEST(shared_addresses, the_owner_of_the_address_serves_it_at_once) {
     std::vector<PortConfig> owner = port("10.0.0.100/24", 100);
-    SharedAddresses router(owner, kAdoptMs);
+    SharedAddresses router(owner);
     router.set_port_up(0, true, 1'000);
     EXPECT_EQ(router.virtual_router(0)->state(), State::master);
     EXPECT_EQ(router.virtual_router(0)->options().priority, kOwnerPriority);

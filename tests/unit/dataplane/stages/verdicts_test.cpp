@@ -213,16 +213,13 @@ TEST(verdicts, an_error_goes_back_where_the_frame_came_from) {
     }
 }
 
-TEST(verdicts, a_heartbeat_learns_that_the_session_is_at_another_router) {
+TEST(verdicts, a_heartbeat_whose_session_is_at_another_router_is_punted) {
     FrameSpec beat = control_spec(Type::heartbeat);
     beat.source = agent(kRemote);
     StageRun run;
     EXPECT_TRUE(run.run(FakeFrame(build(beat)), kEdge));
-    EXPECT_EQ(run.outcome(), "source_moved, answered");
-    // With a shared address, this router may serve agents of another one that has failed.
-    run.forwarding.ports[kEdge].adopts_agents = true;
-    EXPECT_TRUE(run.run(FakeFrame(build(beat)), kEdge));
-    EXPECT_EQ(run.outcome(), "source_unknown, answered");
+    ASSERT_TRUE(run.burst.punted.has(0));
+    EXPECT_EQ(run.burst.punt_class[0], PuntClass::registration);
 }
 
 TEST(verdicts, errors_stay_within_the_ports_rate) {

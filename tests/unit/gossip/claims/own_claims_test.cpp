@@ -105,4 +105,36 @@ TEST(claim_table, a_mark_stays_until_the_last_record_of_its_key_is_gone) {
     EXPECT_EQ(table.marked(0).size(), 0U);
 }
 
+constexpr posthaste::routing::Fingerprint kAgentKey{{1}};
+
+// Router 2 claims the agent with this key.
+void claim_elsewhere(ClaimStore& store, std::uint32_t epoch, std::uint64_t since_ms) {
+    Entry there = posthaste::support::claim_entry(1, 1);
+    there.body.epoch = epoch;
+    there.body.since = since_ms << 16;
+    there.body.owner = kAgentKey;
+    ASSERT_TRUE(posthaste::support::put_snapshot(store, RouterId{2}, {{1, 1}, 1}, {there}));
+    store.set_eligible(RouterId{2}, true);
+}
+
+TEST(own_claims, a_new_session_with_a_key_is_not_outranked_by_the_epoch_of_an_earlier_one) {
+    ClaimStore store(room_for(100), RouterId{1}, {1, 1}, hash_key(1));
+    OwnClaims own(store, {});
+    claim_elsewhere(store, 3, 1'000);
+    ASSERT_TRUE(own.attach(numbered_id(1), {.new_session = true, .owner = kAgentKey}, 2'000));
+    EXPECT_FALSE(own.is_over(numbered_id(1)));
+    ASSERT_TRUE(own.attach(numbered_id(1), {.owner = kAgentKey}, 3'000));
+    EXPECT_FALSE(own.is_over(numbered_id(1))) << "a refresh keeps the epoch";
+}
+
+TEST(own_claims, a_stopped_session_ends_for_a_later_one_with_its_key) {
+    ClaimStore store(room_for(100), RouterId{1}, {1, 1}, hash_key(1));
+    OwnClaims own(store, {});
+    const Attachment dead{
+        .state = posthaste::routing::AgentState::stopped, .epoch = 3, .owner = kAgentKey};
+    ASSERT_TRUE(own.attach(numbered_id(1), dead, 1'000));
+    claim_elsewhere(store, 0, 2'000);
+    EXPECT_TRUE(own.is_over(numbered_id(1)));
+}
+
 }  // namespace

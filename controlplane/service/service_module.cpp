@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/service/service_module.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "controlplane/core/module_interface.h"
+#include "controlplane/process/log.h"
+
+namespace posthaste::controlplane {
+
+using routing::RouterCondition;
+
+namespace {
+
+constexpr std::uint64_t kJudgementMs = 20;
+constexpr std::uint64_t kMembersMs = 100;
+constexpr std::size_t kAskedAtOnce = 4;
+
+constexpr char kServiceTopic = 'S';
+constexpr std::string_view kAreYouAble = "S?";
+constexpr std::string_view kAble = "Sy";
+constexpr std::string_view kUnable = "Sn";
+
+constexpr FindingKind kCutOff{"cut_off", Severity::critical, Fails::readiness};
+constexpr FindingKind kServiceFindings[] = {kCutOff};
+
+std::string cut_off_text(bool in_cluster) {
+    return std::string(in_cluster ? "this router reaches no other one on the fabric"
+                                  : "this router is not in its cluster") +
+           ", and sends its agents to a router that can deliver; check " +
+           (in_cluster ? "its fabric ports" : "its management network and its keyring");
+}
+
+void judge_service(const Json& snapshot, HealthFindings& found) {
+    if (const auto service = snapshot.find("service");
+        service != snapshot.end() && service->at("gives_agents_away") == true) {
+        found.add(kCutOff, cut_off_text(service->at("in_cluster") == true));
+    }
+}
+
+}  // namespace
+
+const ModuleInterface ServiceModule::kInterface{.health = judge_service,
+                                                .findings = kServiceFindings};
+
+bool ServiceModule::poll(Phase phase, std::uint64_t now_ms) {
+    if (phase != Phase::admit) {
+        return false;
+    }
+    if (parts_.cluster != nullptr) {
+        take_messages(now_ms);
+        if (now_ms >= next_members_ms_) {
+            next_members_ms_ = now_ms + kMembersMs;
+            look_at_members();
+            ask_members();
+        }
+    }
+    if (now_ms >= next_judgement_ms_ && !draining_) {
+        next_judgement_ms_ = now_ms + kJudgementMs;
+        judge(now_ms);
+    }
+    return false;
+}
+
+void ServiceModule::contribute(dataplane::ForwardingState& state) const {
+    state.condition = state_.condition;
+    state.gives_agents_away = state_.gives_agents_away;
+}
+
+void ServiceModule::report(Json& snapshot) {
+    snapshot["service"] = {{"gives_agents_away", state_.gives_agents_away},
+                           {"in_cluster", is_in_cluster()}};
+}
+
+void ServiceModule::take_messages(std::uint64_t now_ms) {
+    for (const auto& [router, text] : parts_.cluster->take_direct(kServiceTopic)) {
+        if (text == kAreYouAble) {
+            parts_.cluster->membership().send_direct(router,
+                                                     is_able_without(router) ? kAble : kUnable);
+        } else if (text == kAble || text == kUnable) {
+            judge_.take_answer(text == kAble, now_ms);
+        }
+    }
+}
+
+void ServiceModule::look_at_members() {
+    members_ = {};
+    for (RouterMember& member : parts_.cluster->routers()) {
+        const bool alive = member.membership == gossip::claims::Membership::alive;
+        if (member.id == parts_.cluster->self() || member.leaving || !(alive || member.failed)) {
+            continue;
+        }
+        members_.any_expected = true;
+        if (!member.failed) {
+            members_.any_session |= member.connected;
+            members_.to_ask.push_back(std::move(member.name));
+        }
+    }
+}
+
+void ServiceModule::ask_members() {
+    const std::vector<std::string>& names = members_.to_ask;
+    if (state_.condition != RouterCondition::cut_off) {
+        return;
+    }
+    for (std::size_t left = std::min(names.size(), kAskedAtOnce); left > 0; --left) {
+        parts_.cluster->membership().send_direct(names[asked_++ % names.size()], kAreYouAble);
+    }
+}
+
+void ServiceModule::judge(std::uint64_t now_ms) {
+    const ServiceFacts seen = facts();
+    const ServiceState before = std::exchange(state_, judge_.judge(seen, now_ms));
+    parts_.shared_addresses.set_fitness(state_.fitness, seen.reaches_other, now_ms);
+    parts_.publisher.invalidate_if(state_ != before);
+    if (state_.condition == RouterCondition::cut_off && before.condition != state_.condition) {
+        next_members_ms_ = now_ms;  // asks at once
+    }
+    if (state_.gives_agents_away && !before.gives_agents_away) {
+        log_warning(cut_off_text(seen.in_cluster));
+    } else if (before.gives_agents_away && !state_.gives_agents_away) {
+        log_notice("this router keeps its agents again");
+    }
+}
+
+ServiceFacts ServiceModule::facts() const {
+    ServiceFacts seen{.in_cluster = is_in_cluster(),
+                      .others_expected = members_.any_expected,
+                      .lacks_sessions = members_.any_expected && !members_.any_session,
+                      .hears_able_master = parts_.shared_addresses.hears_able_master()};
+    const bool has_left = !seen.in_cluster && !parts_.settling.awaits_claims();
+    for (const RouterSlot& router : parts_.router_table.routers()) {
+        seen.others_expected |= router.used && router.configured && !router.member;
+        if (!has_left && is_reached(router)) {
+            seen.reaches_other = true;
+            break;
+        }
+    }
+    for (const auto& worker : parts_.workers) {
+        for (std::size_t port = 0; !seen.in_cluster && port < parts_.config.ports.size(); ++port) {
+            seen.path_tests += worker->counters().port[port].path_tests.read();
+        }
+    }
+    return seen;
+}
+
+bool ServiceModule::is_in_cluster() const {
+    return parts_.cluster == nullptr ||
+           (!parts_.settling.awaits_claims() && !parts_.cluster->membership().leaving() &&
+            !parts_.cluster->membership().left());
+}
+
+// A path that is used before its first answer does not count, if an answer is due.
+bool ServiceModule::is_reached(const RouterSlot& router) const {
+    if (!router.is_reached()) {
+        return false;
+    }
+    const bool is_tested = router.member && router.member->answers_path_tests &&
+                           parts_.config.ports[router.port].path_timeout_ms != 0;
+    return !is_tested || router.is_reached_by_detour() ||
+           parts_.path_tests.is_up(router.direct_adjacency());
+}
+
+bool ServiceModule::is_able_without(const std::string& asker) const {
+    return !draining_ && is_in_cluster() &&
+           std::ranges::any_of(parts_.router_table.routers(), [&](const RouterSlot& router) {
+               return is_reached(router) && router.config.name != asker;
+           });
+}
+
+}  // namespace posthaste::controlplane

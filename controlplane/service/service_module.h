@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// ServiceModule: runs the ServiceJudge, and tells workers, VRRP and operators its result. Control
+// thread only.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/core/module.h"
+#include "controlplane/core/publisher.h"
+#include "controlplane/core/workers.h"
+#include "controlplane/routes/router_table.h"
+#include "controlplane/routes/settling.h"
+#include "controlplane/service/service_judge.h"
+#include "controlplane/shared_address/shared_addresses.h"
+
+namespace posthaste::controlplane {
+
+class ServiceModule final : public Module {
+  public:
+    struct Parts {
+        const Config& config;
+        Publisher& publisher;
+        const Workers& workers;
+        SharedAddresses& shared_addresses;
+        const RouterTable& router_table;
+        const PathTests& path_tests;
+        const Settling& settling;
+        Cluster* cluster;  // null: this router is in none
+    };
+
+    static const ModuleInterface kInterface;
+
+    explicit ServiceModule(const Parts& parts) : parts_(parts) {}
+
+    [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+    void contribute(dataplane::ForwardingState& state) const override;
+    void report(Json& snapshot) override;
+
+    void begin_drain(std::uint64_t /*now_ms*/) override { draining_ = true; }
+
+  private:
+    // What the cluster says of its routers.
+    struct Members {
+        bool any_expected = false;
+        bool any_session = false;
+        std::vector<std::string> to_ask;  // those that answer on the management network
+    };
+
+    void take_messages(std::uint64_t now_ms);
+    void look_at_members();
+    void ask_members();
+    void judge(std::uint64_t now_ms);
+    [[nodiscard]] ServiceFacts facts() const;
+    [[nodiscard]] bool is_in_cluster() const;
+    [[nodiscard]] bool is_reached(const RouterSlot& router) const;
+    [[nodiscard]] bool is_able_without(const std::string& asker) const;
+
+    Parts parts_;
+    ServiceJudge judge_;
+    ServiceState state_;
+    Members members_;
+    std::size_t asked_ = 0;
+    std::uint64_t next_judgement_ms_ = 0;
+    std::uint64_t next_members_ms_ = 0;
+    bool draining_ = false;
+};
+
+}  // namespace posthaste::controlplane

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/shared_address/hearing_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace posthaste::controlplane {
+
+namespace {
+
+constexpr routing::IpAddress kNoSender{{}, routing::Family::ipv4};
+
+}  // namespace
+
+FrameBytes make_poll(const LinkSide& link,
+                     const routing::Mac& master,
+                     const routing::IpAddress& shared) {
+    return make_request(link, kNoSender, shared, &master);
+}
+
+bool is_poll(std::span<const std::uint8_t> frame,
+             std::uint16_t vlan,
+             const routing::IpAddress& shared) noexcept {
+    const auto message = parse_neighbour_frame(frame, vlan);
+    return message && message->kind == NeighbourMessageKind::arp_request &&
+           !message->frame_destination.is_group() && message->source == kNoSender &&
+           message->target == shared;
+}
+
+void HearingWatch::advance(const Seen& seen, std::uint64_t now_ms) noexcept {
+    constexpr std::uint64_t kStepMaxMs = 50;  // a pause of this router is no silence
+    silent_ms_ += std::min(now_ms - std::exchange(advanced_ms_, now_ms), kStepMaxMs);
+    if (std::exchange(frames_received_, seen.frames_received) != seen.frames_received) {
+        heard_ms_ = now_ms;
+        silent_ms_ = 0;
+    }
+    const std::uint64_t polls_ms = kIntervals * seen.interval_ms;
+    if (!seen.may_give_up || (!seen.is_master && !is_deaf_)) {
+        polled_ms_.reset();
+    }
+    is_deaf_ = polled_ms_ && *polled_ms_ + polls_ms >= heard_ms_ &&
+               silent_ms_ >= std::max(kSilenceMs, polls_ms);
+}
+
+}  // namespace posthaste::controlplane
