@@ -301,7 +301,6 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
                         get<SharedAddressModule>().addresses(),
                         routes.router_table(),
                         get<PathsModule>().path_tests(),
-                        get<SettlingModule>().settling(),
                         cluster == nullptr ? nullptr : &cluster->cluster()});
     add<TraceModule>({config_,
                       plan_,

@@ -19,8 +19,6 @@ class Settling {
     // The router has seeds, so other routers will tell it of their agents.
     void expect_claims() noexcept { awaits_claims_ = true; }
 
-    [[nodiscard]] bool awaits_claims() const noexcept { return awaits_claims_; }
-
     // The workers run. Only the first call counts.
     void note_serving(std::uint64_t now_ms) noexcept { began_ms_ = began_ms_.value_or(now_ms); }
 

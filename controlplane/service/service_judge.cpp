@@ -30,16 +30,19 @@ ServiceState ServiceJudge::judge(const ServiceFacts& facts, std::uint64_t now_ms
     if (std::exchange(path_tests_, facts.path_tests) != facts.path_tests) {
         tested_ms_ = now_ms;
     }
-    if (facts.reaches_other || (facts.in_cluster && !facts.others_expected)) {
+    const bool is_tested = is_valid(tested_ms_, now_ms);
+    const bool in_cluster =
+        facts.in_cluster || (facts.may_be_first && (facts.reaches_other || !is_tested));
+    if (facts.reaches_other || (in_cluster && !facts.others_expected)) {
         cut_off_since_ms_.reset();
         answers_ = {};
-        return facts.in_cluster && !facts.lacks_sessions
+        return in_cluster && !facts.lacks_sessions
                    ? ServiceState{}
                    : ServiceState{RouterCondition::no_moves, Fitness::keeps};
     }
     cut_off_since_ms_ = cut_off_since_ms_.value_or(now_ms);
     const std::uint64_t cut_off_ms = now_ms - *cut_off_since_ms_;
-    if (!facts.in_cluster && cut_off_ms < kPatienceMs) {
+    if (!in_cluster && cut_off_ms < kPatienceMs) {
         return {RouterCondition::no_moves, Fitness::keeps};
     }
     const bool says_able = is_valid(answers_.last_able_ms, now_ms) &&
@@ -47,7 +50,7 @@ ServiceState ServiceJudge::judge(const ServiceFacts& facts, std::uint64_t now_ms
     const bool says_unable = is_valid(answers_.last_unable_ms, now_ms);
     const bool better = says_able ||
                         (facts.hears_able_master && !says_unable && cut_off_ms >= kPatienceMs) ||
-                        (!facts.in_cluster && is_valid(tested_ms_, now_ms));
+                        (!in_cluster && is_tested);
     // Without word from the others, VRRP finds out whether one of them is able.
     const bool yields = better || (!says_unable && cut_off_ms >= kAnswerMs);
     return {RouterCondition::cut_off, yields ? Fitness::yields : Fitness::keeps, better};

@@ -19,7 +19,8 @@
 namespace posthaste::controlplane {
 
 struct ServiceFacts {
-    bool in_cluster = true;  // false: it has seeds and has not read another's claims, or has left
+    bool in_cluster = true;     // false: it has not read another router's claims yet, or has left
+    bool may_be_first = false;  // it has no seeds, so it is its own cluster unless others know it
     bool others_expected = false;    // routers that have not left
     bool reaches_other = false;      // on the fabric
     bool lacks_sessions = false;     // there are members, but it exchanges claims with none

@@ -126,14 +126,15 @@ void ServiceModule::judge(std::uint64_t now_ms) {
 }
 
 ServiceFacts ServiceModule::facts() const {
-    ServiceFacts seen{.in_cluster = is_in_cluster(),
-                      .others_expected = members_.any_expected,
-                      .lacks_sessions = members_.any_expected && !members_.any_session,
-                      .hears_able_master = parts_.shared_addresses.hears_able_master()};
-    const bool has_left = !seen.in_cluster && !parts_.settling.awaits_claims();
+    ServiceFacts seen{
+        .in_cluster = is_in_cluster(),
+        .may_be_first = parts_.cluster != nullptr && !parts_.cluster->has_seeds() && !has_left(),
+        .others_expected = members_.any_expected,
+        .lacks_sessions = members_.any_expected && !members_.any_session,
+        .hears_able_master = parts_.shared_addresses.hears_able_master()};
     for (const RouterSlot& router : parts_.router_table.routers()) {
         seen.others_expected |= router.used && router.configured && !router.member;
-        if (!has_left && is_reached(router)) {
+        if (is_reached(router) && !has_left()) {
             seen.reaches_other = true;
             break;
         }
@@ -146,10 +147,14 @@ ServiceFacts ServiceModule::facts() const {
     return seen;
 }
 
+bool ServiceModule::has_left() const {
+    return parts_.cluster != nullptr &&
+           (parts_.cluster->membership().leaving() || parts_.cluster->membership().left());
+}
+
 bool ServiceModule::is_in_cluster() const {
     return parts_.cluster == nullptr ||
-           (!parts_.settling.awaits_claims() && !parts_.cluster->membership().leaving() &&
-            !parts_.cluster->membership().left());
+           (parts_.cluster->routes().counters().snapshots_published > 0 && !has_left());
 }
 
 // A path that is used before its first answer does not count, if an answer is due.

@@ -13,7 +13,6 @@
 #include "controlplane/core/publisher.h"
 #include "controlplane/core/workers.h"
 #include "controlplane/routes/router_table.h"
-#include "controlplane/routes/settling.h"
 #include "controlplane/service/service_judge.h"
 #include "controlplane/shared_address/shared_addresses.h"
 
@@ -28,7 +27,6 @@ class ServiceModule final : public Module {
         SharedAddresses& shared_addresses;
         const RouterTable& router_table;
         const PathTests& path_tests;
-        const Settling& settling;
         Cluster* cluster;  // null: this router is in none
     };
 
@@ -55,6 +53,7 @@ class ServiceModule final : public Module {
     void ask_members();
     void judge(std::uint64_t now_ms);
     [[nodiscard]] ServiceFacts facts() const;
+    [[nodiscard]] bool has_left() const;
     [[nodiscard]] bool is_in_cluster() const;
     [[nodiscard]] bool is_reached(const RouterSlot& router) const;
     [[nodiscard]] bool is_able_without(const std::string& asker) const;

@@ -76,5 +76,12 @@ TEST_F(ServiceJudgeTest, a_router_that_has_not_joined_gives_way_to_one_that_know
     EXPECT_EQ(after(1'000), kLeavesItToVrrp);
 }
 
+TEST_F(ServiceJudgeTest, a_router_without_seeds_is_its_own_cluster_unless_another_one_knows_it) {
+    facts_ = {.in_cluster = false, .may_be_first = true};
+    EXPECT_EQ(after(2'000), ServiceState{});
+    tested_ = true;
+    EXPECT_EQ(after(1'100), kGivesAway);
+}
+
 }  // namespace
 }  // namespace posthaste::controlplane
