@@ -24,7 +24,7 @@ constexpr std::array kSharedAddressCommands{
             call<&SharedAddressModule::show_shared_addresses>()},
 };
 
-constexpr FindingKind kPortDeaf{"port_deaf"};
+constexpr FindingKind kPortDeaf{"port_deaf", Severity::critical, Fails::cluster_check};
 constexpr FindingKind kForeignVrrpGroup{"foreign_vrrp_group"};
 constexpr FindingKind kSharedAddressFindings[] = {kPortDeaf, kForeignVrrpGroup};
 
