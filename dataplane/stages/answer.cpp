@@ -35,7 +35,7 @@ void answer(Burst& burst,
             burst.answer_refused.set(lane);
             continue;
         }
-        const ErrorText text(burst, lane, forwarding);
+        const ErrorText text(burst, lane);
         const std::uint16_t reasons = error_flags(burst, lane, forwarding, tables) |
                                       (text.says_taken() ? routing::answer_flag::taken : 0);
         const std::size_t bytes = routing::answer_in_place(first_segment(burst.frame[lane]),

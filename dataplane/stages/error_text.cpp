@@ -45,9 +45,7 @@ std::string_view limit_text(std::uint32_t bytes, std::array<char, kLimitTextMax>
 
 }  // namespace
 
-ErrorText::ErrorText(const Burst& burst,
-                     unsigned lane,
-                     const ForwardingState& forwarding) noexcept {
+ErrorText::ErrorText(const Burst& burst, unsigned lane) noexcept {
     const routing::FrameView& view = burst.view[lane];
     // TLV 5 holds the error code and a text. The answer may not be larger than the frame was.
     constexpr std::size_t kBefore = routing::kTlvHeadBytes + 1;

@@ -8,7 +8,6 @@
 #include <span>
 
 #include "dataplane/burst/burst.h"
-#include "dataplane/burst/forwarding_state.h"
 
 namespace posthaste::dataplane {
 
@@ -16,7 +15,7 @@ class ErrorText {
   public:
     // For a dropped lane that will be answered. The text is cut so that the error is no longer than
     // the frame was.
-    ErrorText(const Burst& burst, unsigned lane, const ForwardingState& forwarding) noexcept;
+    ErrorText(const Burst& burst, unsigned lane) noexcept;
 
     // The text, and for too-large the limit as a number. Nothing if the error code is enough.
     [[nodiscard]] std::span<const std::uint8_t> tlvs() const noexcept {

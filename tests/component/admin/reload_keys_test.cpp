@@ -200,19 +200,17 @@ Json network_settings(LiveRouter& router) {
     const NeighboursConfig& limits = neighbours.limits_;
     const SharedAddresses& shared = router.module<SharedAddressModule>().shared_addresses_;
     const VirtualRouterOptions& vrrp = shared.virtual_router(0)->options();
-    Json all = {
-        {"neighbours",
-         {limits.neighbours_max,
-          limits.retry_ms,
-          limits.retries,
-          limits.reachable_ms,
-          limits.stale_ms}},
-        {"held",
-         {of(neighbours.holds_.limits_),
-          of(router.module<LookupModule>().route_waits_.limits_),
-          of(router.module<FrameIo>().held_)}},
-        {"vrrp",
-         {vrrp.priority, vrrp.interval_ms, vrrp.preempt, vrrp.own.to_text(), shared.adopt_ms_}}};
+    Json all = {{"neighbours",
+                 {limits.neighbours_max,
+                  limits.retry_ms,
+                  limits.retries,
+                  limits.reachable_ms,
+                  limits.stale_ms}},
+                {"held",
+                 {of(neighbours.holds_.limits_),
+                  of(router.module<LookupModule>().route_waits_.limits_),
+                  of(router.module<FrameIo>().held_)}},
+                {"vrrp", {vrrp.priority, vrrp.interval_ms, vrrp.preempt, vrrp.own.to_text()}}};
     for (const auto& port : neighbours.ports_) {
         all["links"].push_back({port.settings.addresses.front().to_text(),
                                 port.settings.gateway.has_value(),
