@@ -149,6 +149,18 @@ def test_the_loss_of_one_of_two_paths_is_a_warning(lab):
     assert ctl(lab, cluster.routers[1], "check").returncode == 1
 
 
+def test_a_detour_is_a_warning_that_fails_the_gate_of_a_third_router(lab):
+    cluster = Cluster(lab, 3).start()
+    assert_healthy(lab, cluster)
+    for end in ("f1", "f3"):
+        cluster.between.ip("link", "set", end, "type", "bridge_slave", "isolated", "on")
+    for number in (1, 3):
+        texts = await_findings(cluster.routers[number], "path_down")
+        assert "take a detour through router r2" in texts["path_down"]
+    await_findings(cluster.routers[2])
+    assert failing(lab, cluster.routers[2]) == {("r1", "path_down"), ("r3", "path_down")}
+
+
 def test_a_configured_router_that_never_answered_or_is_withdrawn_is_found(lab):
     network = TwoRouters(lab)
     network.west.start()
