@@ -204,6 +204,7 @@ TEST(admin_golden, every_command_answers_with_the_keys_and_types_of_its_file) {
     Shapes shapes;
     {
         LiveRouter router(LiveRouter::Kind::in_cluster);
+        add_answer(shapes, router, "show routers");  // before r2 fails to answer ARP
         make_trouble(router);
         add_answer(shapes, router, "cluster check");
         router.keep_changing();

@@ -37,16 +37,17 @@ TEST(command_tree, every_command_has_a_sentence_of_help_that_fits_a_line) {
 }
 
 TEST(command_tree, a_wrong_word_is_named_with_what_was_meant_and_what_is_allowed) {
-    EXPECT_EQ(refusal({"shwo", "ports"}),
-              "usage: no command 'shwo'; did you mean 'show'?; allowed: agent, capture, check, "
-              "clear, cluster, events, "
-              "handover, help, lookup, policy, rekey, reload, route, router, show, tenant, top, "
-              "trace, tree");
+    EXPECT_EQ(
+        refusal({"shwo", "ports"}),
+        "usage: no command 'shwo'; did you mean 'show'?; allowed: agent, backup, capture, check, "
+        "clear, cluster, events, "
+        "handover, help, lookup, policy, rekey, reload, route, router, show, tenant, top, "
+        "trace, tree");
     EXPECT_EQ(refusal({"agent", "reomve", kUuid}),
               "usage: no command 'reomve' after 'agent'; did you mean 'remove'?; allowed: add, "
               "drain, owner, release, remove, undrain");
     EXPECT_EQ(refusal({"route"}), "usage: 'route' needs one of: add, remove");
-    EXPECT_TRUE(refusal({}).starts_with("usage: an empty command needs one of: agent, capture"));
+    EXPECT_TRUE(refusal({}).starts_with("usage: an empty command needs one of: agent, backup"));
 }
 
 TEST(command_tree, a_wrong_value_is_named_with_what_is_allowed) {
@@ -69,7 +70,8 @@ TEST(command_tree, a_wrong_value_is_named_with_what_is_allowed) {
 TEST(command_tree, a_wrong_option_is_named_with_what_was_meant) {
     EXPECT_EQ(refusal({"show", "agents", "--limt", "3"}),
               "usage: 'show agents' has no option 'limt'; did you mean 'limit'?; allowed: limit, "
-              "after, port; usage: show agents [--limit NUMBER] [--after CURSOR] [--port PORT]");
+              "after, port, secret, name; usage: show agents [--limit NUMBER] [--after CURSOR] "
+              "[--port PORT] [--secret TEXT] [--name TEXT]");
     EXPECT_EQ(refusal({"show", "ports", "--"}),
               "usage: 'show ports' has no option ''; allowed: none; usage: show ports");
 }
