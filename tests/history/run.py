@@ -22,7 +22,7 @@ from history.faults import KINDS  # noqa: E402
 from history.record import Record  # noqa: E402
 from history.report import Report, judge  # noqa: E402
 from history.rounds import record_run  # noqa: E402
-from history.schedule import Plan, plan_of, plans_of  # noqa: E402
+from history.schedule import SHORT_ROUNDS, Plan, plan_of, plans_of  # noqa: E402
 from testing.earlier_release import MissingCommit  # noqa: E402
 
 KEPT, VIOLATED, NOT_RUN, UNDECIDED = range(4)
@@ -41,8 +41,9 @@ def parse_arguments() -> tuple[argparse.Namespace, Iterable[Plan]]:
     parser.add_argument("--round", type=int, metavar="N",
                         help="run only this round of the seed; with --fault, use its timing")
     parser.add_argument("--list", action="store_true", help="print the names of the faults")
-    parser.add_argument("--no-goals", action="store_true",
-                        help="print the gaps without judging them, as for a busy machine")
+    parser.add_argument("--short", action="store_true",
+                        help="for a busy machine: only the first rounds, about three minutes; gaps "
+                        "are not judged, and the status is 0 in place of 3")
     parser.add_argument("--build", type=pathlib.Path,
                         default=os.environ.get("POSTHASTE_BUILD", ROOT / "build"),
                         help="the build folder (default: $POSTHASTE_BUILD, or build)")
@@ -65,7 +66,8 @@ def parse_arguments() -> tuple[argparse.Namespace, Iterable[Plan]]:
         except ValueError as error:
             parser.error(f"{error}; see --list")
     first = options.round - 1 if options.round else 0
-    return options, itertools.islice(plans_of(options.seed), first, options.round)
+    last = options.round or (SHORT_ROUNDS if options.short else None)
+    return options, itertools.islice(plans_of(options.seed), first, last)
 
 
 def check(folder: pathlib.Path, goals: bool) -> int:
@@ -76,9 +78,9 @@ def check(folder: pathlib.Path, goals: bool) -> int:
     if goals:
         print(report.goals_table(), end="\n\n")
     print(report.summary())
-    if not report.violations:
-        return KEPT
-    return UNDECIDED if all(found.stalled for found in report.violations) else VIOLATED
+    if not all(found.stalled for found in report.violations):
+        return VIOLATED
+    return UNDECIDED if report.violations and goals else KEPT
 
 
 def new_folder(options: argparse.Namespace) -> pathlib.Path:
@@ -97,7 +99,7 @@ def main() -> int:
         print(*KINDS, sep="\n")
         return KEPT
     if options.check:
-        return check(options.check, not options.no_goals)
+        return check(options.check, not options.short)
     if os.geteuid() != 0:
         print("history: network namespaces need root", file=sys.stderr)
         return NOT_RUN
@@ -111,7 +113,7 @@ def main() -> int:
     except KeyboardInterrupt:
         print(f"history: interrupted; to judge the rounds so far, use --check {folder}")
         return 130
-    status = check(folder, not options.no_goals)
+    status = check(folder, not options.short)
     if status == KEPT and not options.keep:
         shutil.rmtree(folder)
     else:

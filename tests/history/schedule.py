@@ -16,7 +16,9 @@ DELAY_SECONDS_MAX = 3.0
 FIRST = ("pause r1", "kill r2", "replace r1", "fabric r1 cut", "fabric link r1-r3", "edge r1 cut",
          "r1 starts without mgmt", "NAT rebinding + new gateway MAC", "foreign VRRP group",
          "fabric MTU 1200 on the way + 5% loss", "r3 lacks a secret + stop r2",
-         "agent rescheduled after a move", "power cut of routers", "mgmt r1 cut + reload")
+         "agent rescheduled after a move", "power cut of routers", "mgmt r1 cut + reload",
+         "shared agents restart after a move")
+SHORT_ROUNDS = 1 + len(FIRST)
 
 
 @dataclasses.dataclass(frozen=True)
