@@ -100,19 +100,22 @@ def run_appliance(report: Report, build: Build, part: str) -> None:
             report.say(line)
 
 
-def run_history(report: Report, build: Build, seconds: int, seed: int) -> None:
-    """Runs the history check with its goals, and prints its tables."""
-    prefix = as_root()
-    if prefix is None:
-        report.count("history", Cases(skipped=(Skip("history", "network namespaces need root"),)))
-        return
+def run_history(report: Report, build: Build, *arguments: str) -> None:
+    """Runs the history check, and prints its tables."""
+    def skip(why: str) -> None:
+        report.count("history", Cases(skipped=(Skip("history", why),)))
+
+    if (prefix := as_root()) is None:
+        return skip("network namespaces need root")
+    try:
+        earlier_release.full_name(earlier_release.RELEASE)
+    except earlier_release.MissingCommit as missing:
+        return skip(str(missing))
     log = build.folder / "log/history.txt"
-    if build.compile(report, files=build.programs):
-        report.run("history", [*prefix, sys.executable, "-B", ROOT / "tests/history/run.py",
-                               f"--build={build.folder}", f"--seconds={seconds}", f"--seed={seed}"],
-                   log)
-        if tables := re.search(r"^\| fault .*", log.read_text(errors="replace"), re.M | re.S):
-            print(tables.group(0), flush=True)
+    report.run("history", [*prefix, sys.executable, "-B", ROOT / "tests/history/run.py",
+                           f"--build={build.folder}", *arguments], log)
+    if tables := re.search(r"^\| fault .*", log.read_text(errors="replace"), re.M | re.S):
+        print(tables.group(0), flush=True)
 
 
 def fuzz_targets(build: Build) -> list[pathlib.Path]:

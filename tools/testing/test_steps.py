@@ -146,7 +146,9 @@ def main() -> int:
         if options.subject:
             run_one(report, options.subject)
         elif options.only == "history":
-            run_history(report, OPTIMIZED, options.history_seconds, options.history_seed)
+            if OPTIMIZED.compile(report, files=OPTIMIZED.programs):
+                run_history(report, OPTIMIZED, f"--seconds={options.history_seconds}",
+                            f"--seed={options.history_seed}")
         else:
             parts = {options.only} if options.only else FAST if options.fast else set(PARTS)
             Plan(report, options.fuzz_seconds).run(parts)
