@@ -316,7 +316,7 @@ TEST(parse, each_port_role_takes_its_own_types) {
         const bool edge = type == 1 || (type >= 16 && type <= 19) || type == 23;
         EXPECT_EQ(verdict(spec), edge ? Drop::none : Drop::bad_type) << type;
         spec.flags = flag::relayed;
-        const bool fabric = type == 1 || type == 22 || type == 25 || type == 26;
+        const bool fabric = type == 1 || type == 22 || (type >= 25 && type <= 28);
         EXPECT_EQ(verdict(spec, fabric_rules()), fabric ? Drop::none : Drop::bad_type) << type;
     }
 }
