@@ -260,8 +260,7 @@ class Neighbours {
     void receive_advertisement(std::uint16_t port,
                                const NeighbourMessage& message,
                                std::uint64_t now_ms);
-    void receive_too_big(std::uint16_t port, const NeighbourMessage& message);
-    void receive_unreachable(std::uint16_t port, const NeighbourMessage& message);
+    void receive_error(std::uint16_t port, const NeighbourMessage& message);
     void receive_echo(std::uint16_t port, const NeighbourMessage& message, std::uint64_t now_ms);
     [[nodiscard]] bool refuse_conflict(std::uint16_t port,
                                        const routing::IpAddress& ip,

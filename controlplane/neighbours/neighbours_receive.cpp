@@ -11,6 +11,27 @@ using routing::Family;
 using routing::IpAddress;
 using routing::Mac;
 
+namespace {
+
+void add_report(NeighbourOutput& output, std::uint16_t port, const NeighbourMessage& error) {
+    const routing::Endpoint to{.ip = error.target,
+                               .udp_port = error.refused_port,
+                               .mac = error.frame_source,
+                               .port = port};
+    if (error.kind == NeighbourMessageKind::port_unreachable) {
+        output.unreachable.push_back(to);
+        return;
+    }
+    TooBig report{to, error.refused_bytes, error.mtu, std::nullopt};
+    if (error.refused_payload.size() >= sizeof(routing::WireHeader)) {
+        report.header = routing::WireHeader{};
+        std::memcpy(&*report.header, error.refused_payload.data(), sizeof(routing::WireHeader));
+    }
+    output.too_big.push_back(report);
+}
+
+}  // namespace
+
 Drop Neighbours::receive(std::uint16_t port,
                          std::span<const std::uint8_t> frame,
                          std::uint64_t now_ms) {
@@ -48,10 +69,8 @@ Drop Neighbours::receive(std::uint16_t port,
             receive_echo(port, *parsed, now_ms);
             break;
         case NeighbourMessageKind::port_unreachable:
-            receive_unreachable(port, *parsed);
-            break;
         case NeighbourMessageKind::too_big:
-            receive_too_big(port, *parsed);
+            receive_error(port, *parsed);
             break;
         case NeighbourMessageKind::ignored:
             ++counters_.ignored;
@@ -153,37 +172,17 @@ void Neighbours::receive_echo(std::uint16_t port,
     ++counters_.echo_replies;
 }
 
-// Accept the report only from the host itself, and only about datagrams sent from this port.
-void Neighbours::receive_unreachable(std::uint16_t port, const NeighbourMessage& message) {
-    if (message.source != message.target || !is_own(port, message.refused_source) ||
+// Accepts a report only about datagrams sent from this port. That of a closed port must come from
+// the host itself; any router on the way may report a smaller MTU.
+void Neighbours::receive_error(std::uint16_t port, const NeighbourMessage& message) {
+    const bool is_closed = message.kind == NeighbourMessageKind::port_unreachable;
+    if ((is_closed && message.source != message.target) || !is_own(port, message.refused_source) ||
         !is_own(port, message.destination)) {
         ++counters_.ignored;
         return;
     }
-    ++counters_.unreachable;
-    output_.unreachable.push_back({.ip = message.target,
-                                   .udp_port = message.refused_port,
-                                   .mac = message.frame_source,
-                                   .port = port});
-}
-
-// Any router on the way may report. The receiver of the output checks the quoted destination.
-void Neighbours::receive_too_big(std::uint16_t port, const NeighbourMessage& message) {
-    if (!is_own(port, message.refused_source) || message.destination != message.refused_source) {
-        ++counters_.ignored;
-        return;
-    }
-    TooBig& report = output_.too_big.emplace_back();
-    report.to = {.ip = message.target,
-                 .udp_port = message.refused_port,
-                 .mac = message.frame_source,
-                 .port = port};
-    report.packet_bytes = message.refused_bytes;
-    report.mtu = message.mtu;
-    if (message.refused_payload.size() >= sizeof(routing::WireHeader)) {
-        report.header = routing::WireHeader{};
-        std::memcpy(&*report.header, message.refused_payload.data(), sizeof(routing::WireHeader));
-    }
+    counters_.unreachable += is_closed ? 1 : 0;
+    add_report(output_, port, message);
 }
 
 // Another host claims `ip`. If it is our address, announce it again, at a limited rate (RFC
