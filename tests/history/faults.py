@@ -57,6 +57,13 @@ def flap_edge(site: Site, _: Processes) -> Fault:
     return Fault()
 
 
+def rebind_silently(site: Site, _: Processes) -> Fault:
+    """As with a firewall, datagrams to the old ports cause no "port unreachable"."""
+    silent = site.faults.drop('iifname "gw" icmp type destination-unreachable icmp code 3')
+    site.faults.nat_rebinding()
+    return silent
+
+
 def cut_all_power(site: Site, agents: Processes) -> Fault:
     routers = site.faults.kill(*ROUTERS)
     for name in NAMES:
@@ -151,7 +158,8 @@ def network_faults() -> Iterator[Kind]:
     yield lasting("fabric MTU 1200 on the way", of_site(Faults.path_mtu, 1200))
     yield lasting("edge MTU 1300 on the way", of_site(Faults.path_mtu, 1300, "edge"))
     yield lasting("gateway MTU 1400 with ICMP", of_site(Faults.gateway_mtu, 1400))
-    yield Kind("NAT rebinding", of_site(Faults.nat_rebinding), seconds=BRIEF_SECONDS)
+    yield Kind("NAT rebinding", rebind_silently, seconds=BRIEF_SECONDS)
+    yield Kind("NAT rebinding with ICMP", of_site(Faults.nat_rebinding), seconds=BRIEF_SECONDS)
     yield Kind("new gateway MAC", of_site(Faults.new_gateway_mac), seconds=BRIEF_SECONDS)
     yield Kind("foreign VRRP group", of_site(Faults.foreign_vrrp_group))
 

@@ -31,7 +31,8 @@ from typing import Any, NamedTuple
 from .agents import AGENTS, Agent
 
 LINE = re.compile(r"^(\d+\.\d+) (\w+) ?(.*)$", re.M)
-OF_THE_LAST_MINUTE = frozenset(("overloaded", "frames_missed"))  # findings that outlast their cause
+# Findings that outlast their cause, and for how many seconds the pages say that they do.
+LINGERING = {"overloaded": 60.0, "frames_missed": 60.0, "foreign_vrrp_group": 600.0}
 
 
 class Span(NamedTuple):
@@ -107,7 +108,7 @@ class Health(NamedTuple):
     @property
     def red(self) -> bool:
         """Whether a check says that something is wrong at present."""
-        return not self.problems.keys() <= OF_THE_LAST_MINUTE
+        return not self.problems.keys() <= LINGERING.keys()
 
 
 class Record:

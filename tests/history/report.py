@@ -89,8 +89,8 @@ class Report:
         for played in self.record.rounds:
             by_name[played.name].append(played.number)
         failures = collections.Counter(
-            (played.name, among_current(call)) for call in self.record.calls.values()
-            if has_failed(call) and (played := self.record.round_at(call.begin)))
+            (during.name, among_current(call)) for call in self.record.calls.values()
+            if has_failed(call) and (during := self.record.round_at(call.begin)))
         rows = []
         for name, numbers in sorted(by_name.items()):
             counts = collections.Counter(found.rule + " (undecided)" * found.stalled

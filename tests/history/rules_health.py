@@ -6,14 +6,14 @@ import math
 from collections.abc import Iterator
 
 from .faults import NO_FAULT
-from .record import Record, Span
+from .record import LINGERING, Record, Span
 from .rules_service import silences
 from .violation import Violation
 
 OUTAGE_SECONDS = 5.0
 POLL_SECONDS = 1.5  # until each router has been asked again
 GREEN_SECONDS = 30.0  # after a repair
-MINUTE_SECONDS = 75.0  # the same for findings about the last minute
+LINGERING_SLACK_SECONDS = 15.0
 STALL_SECONDS = 0.25  # after a longer stall, routers may be right to warn
 
 
@@ -36,7 +36,8 @@ def false_alarms(record: Record) -> Iterator[Violation]:
         played = record.round_at(health.span.begin)
         if not health.problems or played is None:
             continue
-        memory = GREEN_SECONDS if health.red else MINUTE_SECONDS
+        memory = (GREEN_SECONDS if health.red else
+                  min(LINGERING[code] for code in health.problems) + LINGERING_SLACK_SECONDS)
         # A round begins only when all checks are green, or when the time for that has passed.
         since = played.begin if health.red and played.name == NO_FAULT else -math.inf
         recent = Span(health.span.begin - memory, health.span.end)

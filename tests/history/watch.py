@@ -15,7 +15,7 @@ from lab.namespaces import run
 from lab.router import CPUS, CPUS_MAX, Router
 from lab.site import Site
 
-from .record import OF_THE_LAST_MINUTE, write_event
+from .record import LINGERING, write_event
 
 STALL_METER = pathlib.Path(__file__).with_name("stall_meter.py")
 INTERVAL_SECONDS = 1.0
@@ -52,7 +52,7 @@ class Watch:
             begin = time.monotonic()
             problems = self._check(router)
             # The other checks may wait long for a faulty router, and one problem is enough.
-            if problems.keys() <= OF_THE_LAST_MINUTE:
+            if problems.keys() <= LINGERING.keys():
                 problems |= self._readiness(router) or self._cluster_check(router)
             write_event(self._folder / f"{router.name}.events", "health", begin, router.name,
                         problems)
