@@ -13,8 +13,12 @@ constexpr FindingKind kPathDown{"path_down", Severity::warning, Fails::cluster_c
 constexpr FindingKind kPathUntested{"path_untested", Severity::warning, Fails::cluster_check};
 // The operator may have withdrawn it for the upgrade.
 constexpr FindingKind kRouterWithdrawn{"router_withdrawn", Severity::warning};
+constexpr FindingKind kPathNarrow{"path_narrow", Severity::warning};
 constexpr FindingKind kPathKinds[] = {
-    kRouterUnreachable, kPathDown, kPathUntested, kRouterWithdrawn};
+    kRouterUnreachable, kPathDown, kPathUntested, kPathNarrow, kRouterWithdrawn};
+
+// Clients of 0.1.0 send datagrams of at least 1 232 bytes.
+constexpr unsigned kNarrowBelow = 1'260;
 
 std::string cause_of_silence(const Json& router) {
     const auto port = router.at("port").get<std::string>();
@@ -46,6 +50,10 @@ void judge_router(const Json& router, HealthFindings& found) {
                   "router " + name + " has not answered at " +
                       router.at("address").get<std::string>() +
                       " yet; if this lasts, check that address and the fabric");
+    } else if (const Json& mtu = router.at("path_mtu"); mtu.is_number() && mtu < kNarrowBelow) {
+        found.add(kPathNarrow,
+                  "the path to router " + name + " takes packets of only " + mtu.dump() +
+                      " bytes, so long messages of clients of 0.1.0 fail; raise the fabric's MTU");
     }
 }
 

@@ -10,6 +10,8 @@ from lab.cluster import Cluster
 from lab.hosts import TwoHosts
 from lab.laboratory import TwoRouters, client
 from lab.namespaces import link, wait_until
+from lab.site import R1
+from site_echoes import NEW
 
 SIZES = (1_250, 1_392, 5_000, 300_000)
 
@@ -121,3 +123,13 @@ def test_clients_pass_a_link_that_drops_long_packets_in_silence(lab, build, kind
         for size in SIZES:
             answer = caller.request(peers.name, "echo", size)
             assert (answer.name, answer.data) == ("ok", padded("echo", size))
+
+
+def test_a_long_registration_passes_a_narrow_link(echoes):
+    offers = {name: [f"a/{name}/{number}/{'x' * 80}" for number in range(20)] for name in NEW}
+    with echoes.site.faults.path_mtu(576, "edge"):
+        agents = [echoes.launch(name, R1, capabilities=offers[name]) for name in NEW]
+        echoes.all_answer([each.awaits("registered") for each in agents])
+        for name in NEW:
+            assert len(echoes.asker.providers(offers[name][0])) == 1
+            assert len(echoes.asker.providers(offers[name][-1])) == 1

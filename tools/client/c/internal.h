@@ -55,6 +55,11 @@ void offers_close(struct offers* offers);
 void tally_release(struct tally* tally);
 size_t offer_tlv_bytes(const struct offer* offer);
 uint8_t* write_offer(const struct offer* offer, uint8_t* at);
+
+enum { TLV_STATE = 34, STATE_DRAINING = 2 };
+
+/* The TLVs of a register before its offers: name, lease, state and session. */
+uint8_t* write_settings(const ph_core* core, uint8_t* at);
 /* Writes the load as a TLV, if the agent has offers. */
 uint8_t* write_load(const struct offers* offers, uint8_t* at);
 /* Tells the program how its changes went. After an error they are undone. */
@@ -194,6 +199,7 @@ struct registration {
     unsigned delays;   /* refusals for a while, in a row */
     unsigned refusals; /* routers that have turned the agent away, in a row */
     ph_error refusal;  /* the last one since the agent was registered */
+    bool narrow;       /* a long register has not arrived, so all are short now */
     struct trials trials;
     bool may_try;          /* the program sends each datagram to its own router */
     bool on_trial;         /* `router` is asked although `joined` still has the agent */

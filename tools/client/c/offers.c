@@ -174,6 +174,34 @@ uint8_t* write_offer(const struct offer* offer, uint8_t* at) {
         write16(write16(at, offer->priority), offer->weight), offer->name, strlen(offer->name));
 }
 
+uint8_t* write_settings(const ph_core* core, uint8_t* at) {
+    const struct registration* const r = &core->registration;
+    if (r->name != NULL && r->name[0] != 0) {
+        const size_t length = strnlen(r->name, 255);
+        *at++ = 32;
+        *at++ = (uint8_t)length;
+        memcpy(at, r->name, length);
+        at += length;
+    }
+    if (r->lease_ms != 0) {
+        *at++ = 33;
+        *at++ = 4;
+        at = write32(at, r->lease_ms);
+    }
+    if (core->offers.draining) {
+        *at++ = TLV_STATE;
+        *at++ = 1;
+        *at++ = STATE_DRAINING;
+    }
+    if (r->epoch != 0) {
+        *at++ = 41;
+        *at++ = 5;
+        at = write32(at, r->epoch);
+        *at++ = 0;
+    }
+    return at;
+}
+
 uint8_t* write_load(const struct offers* offers, uint8_t* at) {
     if (offers->wanted.count == 0) {
         return at;

@@ -230,3 +230,4 @@
 #define write_load ph_private_write_load
 #define write_name ph_private_write_name
 #define write_offer ph_private_write_offer
+#define write_settings ph_private_write_settings

@@ -9,8 +9,7 @@ enum {
     HELD_TRIES = 10,  /* of a register that may wait 1.5 s, while the id's holder is asked */
     COOKIES_MAX = 12, /* for one request; each repetition may get one */
     DELAYS_MAX = 4,   /* refusals for a while in a row; then the next router is asked */
-    TLV_STATE = 34,
-    STATE_DRAINING = 2,
+    NARROW_BYTES = DATAGRAM_MIN - HEADER, /* of a payload that fits any path */
 };
 
 static const uint64_t kHeartbeat = 1000 * MS; /* so that a restarted router is noticed soon */
@@ -122,6 +121,9 @@ static void encode_request(ph_core* core, uint64_t now) {
     }
     memset(r->request + bytes, 0, REASON_ROOM);
     r->request_bytes = bytes + REASON_ROOM;
+    if (r->narrow) {
+        r->request_bytes = latest(bytes, earlier(r->request_bytes, NARROW_BYTES));
+    }
 }
 
 static void ask(ph_core* core, uint8_t type, uint64_t now) {
@@ -137,8 +139,9 @@ static void ask(ph_core* core, uint8_t type, uint64_t now) {
 static void ask_offers(ph_core* core, uint8_t* at, uint64_t now) {
     struct registration* const r = &core->registration;
     const struct offer_list* const list = &core->offers.wanted;
+    const size_t room = r->narrow ? NARROW_BYTES - PROOF_ROOM : sizeof r->tlvs;
     while (r->offered < list->count &&
-           (size_t)(at - r->tlvs) + offer_tlv_bytes(&list->each[r->offered]) <= sizeof r->tlvs) {
+           (size_t)(at - r->tlvs) + offer_tlv_bytes(&list->each[r->offered]) <= room) {
         at = write_offer(&list->each[r->offered++], at);
     }
     r->tlv_bytes = (size_t)(at - r->tlvs);
@@ -156,32 +159,8 @@ static void end_trial(struct registration* r) {
 void registration_start(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     end_trial(r);
-    uint8_t* at = r->tlvs;
-    if (r->name != NULL && r->name[0] != 0) {
-        const size_t length = strnlen(r->name, 255);
-        *at++ = 32;
-        *at++ = (uint8_t)length;
-        memcpy(at, r->name, length);
-        at += length;
-    }
-    if (r->lease_ms != 0) {
-        *at++ = 33;
-        *at++ = 4;
-        at = write32(at, r->lease_ms);
-    }
-    if (core->offers.draining) {
-        *at++ = TLV_STATE;
-        *at++ = 1;
-        *at++ = STATE_DRAINING;
-    }
-    if (r->epoch != 0) {
-        *at++ = 41;
-        *at++ = 5;
-        at = write32(at, r->epoch);
-        *at++ = 0;
-    }
     r->offered = 0;
-    ask_offers(core, at, now);
+    ask_offers(core, write_settings(core, r->tlvs), now);
 }
 
 static void heartbeat(ph_core* core, uint64_t now) {
@@ -235,6 +214,7 @@ static void ask_next(ph_core* core, uint64_t pause, uint64_t now) {
 static void next_router(ph_core* core, uint64_t now) {
     ++core->registration.silent;
     core->registration.refusals = 0;
+    core->registration.narrow |= core->registration.request_bytes > NARROW_BYTES;
     if (core->registration.state == PH_REGISTERED) {
         changed(core, PH_LOST, PH_NO_ANSWER);
     }
@@ -393,6 +373,9 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
         changed(core, PH_TAKEN, PH_CLOSED);
     } else if (asked == TYPE_HEARTBEAT) {
         r->returning = true; /* the router has forgotten the agent, or its way has changed */
+        registration_start(core, now);
+    } else if (error == PH_TOO_LARGE && !r->narrow) {
+        r->narrow = true;
         registration_start(core, now);
     } else if (core->offers.changing) { /* the previous offers may still be welcome */
         tell_reason(core, error, frame);

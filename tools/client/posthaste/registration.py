@@ -6,12 +6,12 @@ import struct
 from collections.abc import Callable, Sequence
 
 from posthaste_client import (
-    ACK, COOKIE, DEREGISTER, ERROR, ERROR_NAMES, HEARTBEAT, HELLO, LOAD, REASON_ROOM, REGISTER,
-    REGISTER_BYTES_MAX, ROUTER_ID, STATES, TLV_ADDS, TLV_LEASE, TLV_LOAD, TLV_NAME, TLV_SESSION,
-    TLV_STATE, decode_tlvs, encode_offer, encode_pattern, encode_tlvs, split_tlvs)
+    ACK, COOKIE, DEREGISTER, ERROR, ERROR_NAMES, HEADER_BYTES, HEARTBEAT, HELLO, LOAD, REASON_ROOM,
+    REGISTER, REGISTER_BYTES_MAX, ROUTER_ID, STATES, TLV_ADDS, TLV_LEASE, TLV_LOAD, TLV_NAME,
+    TLV_SESSION, TLV_STATE, decode_tlvs, encode_offer, encode_pattern, encode_tlvs, split_tlvs)
 
 from .errors import Closed, IdInUse, NoAnswer, PosthasteError, Refused
-from .frame import DRAINING, EXTENDED, SUPERSEDED, TAG_ROOM, Frame
+from .frame import DATAGRAM_MIN, DRAINING, EXTENDED, SUPERSEDED, TAG_ROOM, TOO_LARGE, Frame
 from .identity import PROOF_ROOM, Identity, Session
 from .refusals import FOR_A_WHILE, error_in, is_holder_down, reason_of
 from .timers import NEVER, Random, jitter
@@ -33,6 +33,7 @@ RESTART_TRY_SECONDS = 0.1
 REFUSED_SECONDS = 0.5  # until a request is repeated that was refused for a while
 DELAYS_MAX = 4  # such refusals in a row; then the next router is asked
 ALL_REFUSED_SECONDS = 2.0  # until the next round, after all routers have refused a running agent
+NARROW_BYTES = DATAGRAM_MIN - HEADER_BYTES  # of a payload that fits any path
 CONFLICT = ERROR_NAMES.index("conflict")
 ENDED = ("refused", "taken", "closed")  # states that last
 
@@ -84,6 +85,7 @@ class Registration:
         self.kind = 0          # its type
         self.tlvs = b""        # its payload without key, cookie and proofs
         self.parts: list[bytes] = []  # of the registration, still to be sent
+        self.narrow = False    # a long register has not arrived, so all are short now
         self.tries = 0
         self.delays = 0        # refusals for a while, in a row
         self.refusals = 0      # routers that have turned the agent away, in a row
@@ -143,7 +145,8 @@ class Registration:
             tlvs.append((TLV_SESSION, struct.pack("!I?", self.epoch, False)))
         tlvs += [encode_offer(text) for text in self.capabilities]
         tlvs += [encode_pattern("glob", text) for text in self.patterns]
-        first, *others = split_tlvs(tlvs, REGISTER_BYTES_MAX - PROOF_ROOM)
+        room = NARROW_BYTES - 2 if self.narrow else REGISTER_BYTES_MAX  # 2 for TLV_ADDS
+        first, *others = split_tlvs(tlvs, room - PROOF_ROOM)
         self.parts = [encode_tlvs([(TLV_ADDS, b"")]) + part for part in others]
         self._ask(REGISTER, first, now)
 
@@ -162,7 +165,8 @@ class Registration:
         if self.identity is not None and self.kind not in (HEARTBEAT, HELLO):
             payload = self.identity.key_tlv + payload if self.offered is None else \
                 self.identity.prove(self._frame(payload), self.offered)
-        self.request = self._frame(payload + bytes(REASON_ROOM)).encode()
+        padding = min(REASON_ROOM, NARROW_BYTES - len(payload)) if self.narrow else REASON_ROOM
+        self.request = self._frame(payload + bytes(max(0, padding))).encode()
         if self.session is not None and self.kind == HEARTBEAT:
             self.request = self.session.tag(self.request)
 
@@ -239,6 +243,7 @@ class Registration:
         else:
             self.silent += 1
             self.refusals = 0
+            self.narrow |= len(self.request) > DATAGRAM_MIN
             self._lose(NoAnswer("the router does not answer"))
             self._ask_next(now)
         return self.next_at
@@ -445,6 +450,9 @@ class Registration:
             self._close("taken", Closed(error.detail))
         elif self.kind == HEARTBEAT:
             self.returning = True  # the router has forgotten the agent, or its way has changed
+            self.start(now)
+        elif error.code == TOO_LARGE and not self.narrow:
+            self.narrow = True
             self.start(now)
         elif taken and (self.state == "new" or not is_holder_down(frame)):
             self._close("refused", error)
