@@ -100,10 +100,9 @@ AgentsModule::AgentsModule(const Parts& parts)
     registrar_.ask_store(
         [this](const routing::AgentId& agent) { return parts_.store.is_unsaved(agent); });
     registrar_.limit_waiting([this](std::uint16_t port) { return parts_.store.may_hold(port); });
-    parts.neighbours.on_unreachable(
-        [this](const routing::Endpoint& endpoint, std::uint64_t now_ms) {
-            set_unreachable(endpoint, now_ms);
-        });
+    parts.neighbours.on_unreachable([this](const ClosedPort& closed, std::uint64_t now_ms) {
+        set_unreachable(closed, now_ms);
+    });
     parts.identity.on_decided([this](OwnershipOutput::Request& request, std::uint64_t now_ms) {
         const dataplane::PortView& port = parts_.publisher.state().ports[request.port];
         answer_copy(request.port,
@@ -317,11 +316,13 @@ void AgentsModule::apply_changes(std::uint64_t now_ms) {
     capabilities_.publish(now_ms);
 }
 
-void AgentsModule::set_unreachable(const routing::Endpoint& endpoint, std::uint64_t now_ms) {
+void AgentsModule::set_unreachable(const ClosedPort& closed, std::uint64_t now_ms) {
     if (draining_) {
         return;  // agents leave for other routers, and some close their sockets here
     }
-    const std::size_t agents = rib_.set_unreachable(endpoint, now_ms, parts_.tables.last_heard());
+    const routing::Endpoint& endpoint = closed.at;
+    const std::size_t agents =
+        rib_.set_unreachable(endpoint, now_ms, parts_.tables.last_heard(), closed.ip_hop_limit);
     if (agents > 0) {
         log_at(LogLevel::info,
                "unreachable",

@@ -84,7 +84,7 @@ class AgentsModule final : public Module {
     void note_load(const ControlOutcome& outcome);
     void serve_capability(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms);
     void apply_changes(std::uint64_t now_ms);
-    void set_unreachable(const routing::Endpoint& endpoint, std::uint64_t now_ms);
+    void set_unreachable(const ClosedPort& closed, std::uint64_t now_ms);
     void expire_leases(std::uint64_t now_ms);
     void watch_names();
     void watch_shares(std::uint64_t now_ms);

@@ -251,16 +251,18 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
                                       .detail = "register here first, then add",
                                       .cause = routing::RefusalCause::not_registered});
     }
-    routing::Registration wanted{.agent = agent,
-                                 .endpoint = request.from,
-                                 .origin = routing::Origin::registered,
-                                 .state = asked->state,
-                                 .multi = asked->multi,
-                                 .epoch = asked->epoch,
-                                 .lease_ms = asked->lease_ms,
-                                 .name = std::move(asked->name),
-                                 .offers = std::move(asked->offers),
-                                 .credentials = {.process = request.header.conversation}};
+    routing::Registration wanted{
+        .agent = agent,
+        .endpoint = request.from,
+        .origin = routing::Origin::registered,
+        .state = asked->state,
+        .multi = asked->multi,
+        .ip_hop_limit = routing::outer_source(request.frame.data(), request.view).hop_limit,
+        .epoch = asked->epoch,
+        .lease_ms = asked->lease_ms,
+        .name = std::move(asked->name),
+        .offers = std::move(asked->offers),
+        .credentials = {.process = request.header.conversation}};
     if (const auto decided = judge(request, wanted, now_ms); !decided.value_or(false)) {
         return decided.map([](bool) { return ControlOutcome{}; });
     }

@@ -199,6 +199,7 @@ Parsed parse_ipv4(Bytes packet, NeighbourMessage message) noexcept {
         return tl::unexpected(Drop::bad_checksum);
     }
     message.family = Family::ipv4;
+    message.hop_limit = packet[8];
     message.source = read_ip(packet, 12, Family::ipv4);
     message.destination = read_ip(packet, 16, Family::ipv4);
     if (icmp[0] == kUnreachable4 && icmp[1] == kPortUnreachable4) {
@@ -225,6 +226,7 @@ Parsed parse_ipv6(Bytes packet, NeighbourMessage message) noexcept {
         return tl::unexpected(Drop::too_short);
     }
     message.family = Family::ipv6;
+    message.hop_limit = packet[7];
     message.source = read_ip(packet, 8, Family::ipv6);
     message.destination = read_ip(packet, 24, Family::ipv6);
     if (is_multicast6(message.source)) {

@@ -40,6 +40,7 @@ struct NeighbourMessage {
     routing::Mac frame_destination;
     routing::IpAddress source;       // ARP: sender; all zero in a probe or duplicate detection
     routing::IpAddress destination;  // of the IP packet; none for ARP
+    std::uint8_t hop_limit = 0;      // of the IP packet
     routing::IpAddress target;  // ARP and ND: the requested or answering address; echo: destination
     std::optional<routing::Mac> link_address;  // ARP: sender's; ND: link-layer address option
     bool solicited = false;                    // NA only

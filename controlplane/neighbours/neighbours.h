@@ -97,6 +97,12 @@ struct TooBig {
     std::optional<routing::WireHeader> header;  // if the report quotes so much
 };
 
+// A socket without an agent, as its host reports.
+struct ClosedPort {
+    routing::Endpoint at;
+    std::uint8_t ip_hop_limit = 0;  // of the report
+};
+
 struct NeighbourOutput {
     struct Frame {
         std::uint16_t port = 0;
@@ -116,7 +122,7 @@ struct NeighbourOutput {
     std::vector<HeldFrame> resubmit;  // reduce their lifetime by now - held_at_ms
     std::vector<DroppedFrame> dropped;
     std::vector<TooBig> too_big;
-    std::vector<routing::Endpoint> unreachable;  // sockets without an agent, as their hosts report
+    std::vector<ClosedPort> unreachable;
     std::vector<std::pair<std::uint16_t, routing::IpAddress>>
         answered;                      // by ARP or ND, with their port
     bool adjacencies_changed = false;  // publish adjacencies() again

@@ -170,8 +170,8 @@ void NeighboursModule::serve_neighbour_output(std::uint64_t now_ms) {
                    conflict.other.to_text() + ") also has the address " + conflict.ip.to_text() +
                    "; change one of them");
     }
-    for (const routing::Endpoint& endpoint : output.unreachable) {
-        unreachable_(endpoint, now_ms);
+    for (const ClosedPort& closed : output.unreachable) {
+        unreachable_(closed, now_ms);
     }
     for (const TooBig& report : output.too_big) {
         too_big_(report, now_ms);

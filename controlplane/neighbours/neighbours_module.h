@@ -35,8 +35,7 @@ class NeighboursModule final : public Module {
     };
 
     // A host has reported that no process has the endpoint's UDP port.
-    using Unreachable =
-        std::function<void(const routing::Endpoint& endpoint, std::uint64_t now_ms)>;
+    using Unreachable = std::function<void(const ClosedPort& closed, std::uint64_t now_ms)>;
     using TooBigReported = std::function<void(const TooBig& report, std::uint64_t now_ms)>;
     // A host has answered ARP or ND.
     using Answered = std::function<void(std::uint16_t port, const routing::IpAddress& ip)>;
@@ -78,7 +77,7 @@ class NeighboursModule final : public Module {
 
     Parts parts_;
     Neighbours neighbours_;
-    Unreachable unreachable_ = [](const routing::Endpoint&, std::uint64_t) {};
+    Unreachable unreachable_ = [](const ClosedPort&, std::uint64_t) {};
     TooBigReported too_big_ = [](const TooBig&, std::uint64_t) {};
     std::vector<Answered> answered_;
     std::vector<HeldFrame> waiting_frames_;  // wait until the ForwardingState has their next hop

@@ -150,6 +150,7 @@ struct OuterSource {
     Mac mac;
     IpAddress ip;
     std::uint16_t udp_port = 0;
+    std::uint8_t hop_limit = 0;  // of the IP header
 };
 
 [[nodiscard]] OuterSource outer_source(const std::uint8_t* frame, const FrameView& view) noexcept;

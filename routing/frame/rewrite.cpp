@@ -56,6 +56,7 @@ OuterSource outer_source(const std::uint8_t* frame, const FrameView& view) noexc
         std::memcpy(source.ip.bytes.data(), frame + view.l3 + kIpv6Source, 16);
     }
     source.udp_port = load_be16(frame + view.l4 + kUdpSource);
+    source.hop_limit = frame[view.l3 + (view.family == Family::ipv4 ? 8 : 7)];
     return source;
 }
 

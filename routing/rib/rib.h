@@ -73,8 +73,9 @@ struct Registration {
     Endpoint endpoint;
     Origin origin = Origin::registered;
     AgentState state = AgentState::running;
-    bool multi = false;       // the agent may be attached to several routers at once
-    std::uint32_t epoch = 0;  // session number chosen by the agent; 0: none
+    bool multi = false;             // the agent may be attached to several routers at once
+    std::uint8_t ip_hop_limit = 0;  // that its register had on arrival; 0: not known
+    std::uint32_t epoch = 0;        // session number chosen by the agent; 0: none
     // How often it has moved between routers, and when this session began, as its claim says. 0: it
     // has had no claim.
     std::uint32_t moves = 0;
@@ -195,10 +196,12 @@ class Rib {
 
     // The host answered a message to this endpoint with "port unreachable". Agents that registered
     // from it are disabled until revive() finds a heartbeat or they register again. Returns their
-    // number.
+    // number. An error with a higher IP hop limit than the agent's frames comes from a NAT, which
+    // may only have forgotten the port. It counts once an agent with a key has missed a heartbeat.
     std::size_t set_unreachable(const Endpoint& at,
                                 std::uint64_t now_ms,
-                                const LastHeard& last_heard);
+                                const LastHeard& last_heard,
+                                std::uint8_t ip_hop_limit = 0);
 
     [[nodiscard]] bool has_agent_at(const Endpoint& at) { return endpoints_.contains(at); }
 

@@ -8,7 +8,9 @@ namespace posthaste::routing {
 
 std::size_t Rib::set_unreachable(const Endpoint& at,
                                  std::uint64_t now_ms,
-                                 const LastHeard& last_heard) {
+                                 const LastHeard& last_heard,
+                                 std::uint8_t ip_hop_limit) {
+    constexpr std::uint64_t kHeartbeatMissedMs = 1'300;  // clients send one a second
     std::size_t count = 0;
     for (AgentRecord* const record : endpoints_.find(at)) {
         // Agents without a lease send no heartbeats, so they would stay unreachable.
@@ -17,6 +19,11 @@ std::size_t Rib::set_unreachable(const Endpoint& at,
         }
         // Heartbeats from before the refused message must not revive the agent.
         read_heartbeat(*record, now_ms, last_heard(record->registration.agent));
+        const Registration& held = record->registration;
+        if (held.ip_hop_limit != 0 && ip_hop_limit > held.ip_hop_limit &&
+            !held.credentials.owner.is_none() && now_ms < record->heard_ms + kHeartbeatMissedMs) {
+            continue;
+        }
         unreachable_.insert(record->registration.agent);
         set_reachable(*record, false);
         ++count;

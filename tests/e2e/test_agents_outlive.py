@@ -25,6 +25,7 @@ def test_agents_behind_a_gateway_follow_its_new_ports_and_its_new_mac(echoes):
     for fault in (site.faults.nat_rebinding, site.faults.new_gateway_mac):
         moves = [site.routers[1].command("show", "agent", each.id)["moves"] for each in agents]
         fault()
+        echoes.asker.request(agents[0].id, b"a NAT's ICMP error is no death", timeout=PATIENCE)
         echoes.all_answer(agents)
         assert all(site.routers[1].command("show", "agent", each.id)["moves"] > before
                    for each, before in zip(agents, moves))

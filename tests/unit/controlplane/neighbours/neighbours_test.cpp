@@ -76,10 +76,11 @@ TEST_F(neighbours, tell_where_no_agent_listens_by_the_word_of_its_host_only) {
         EXPECT_EQ(receive(bytes_of(hex)), Drop::none);
         const auto refused = box_.take_output().unreachable;
         ASSERT_EQ(refused.size(), 1U);
-        EXPECT_EQ(refused[0].ip, hex == golden::kRefused4 ? host_ : host6_);
-        EXPECT_EQ(refused[0].udp_port, 40'000);
-        EXPECT_EQ(refused[0].mac, mac(2));
-        EXPECT_EQ(refused[0].port, 0);
+        EXPECT_EQ(refused[0].at.ip, hex == golden::kRefused4 ? host_ : host6_);
+        EXPECT_EQ(refused[0].at.udp_port, 40'000);
+        EXPECT_EQ(refused[0].at.mac, mac(2));
+        EXPECT_EQ(refused[0].at.port, 0);
+        EXPECT_EQ(refused[0].ip_hop_limit, 64);
     }
     // About a datagram that went to 10.0.0.3, which ended the quoted IP header.
     auto other = bytes_of(golden::kRefused4);

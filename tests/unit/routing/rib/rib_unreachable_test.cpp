@@ -55,6 +55,19 @@ TEST_F(rib_unreachable, an_agent_gets_nothing_until_its_next_heartbeat) {
     EXPECT_EQ(rib_.revive(2'002, heard(), 10), 0U);
 }
 
+TEST_F(rib_unreachable, the_word_of_a_nat_counts_once_a_heartbeat_is_missed) {
+    for (const std::uint8_t number : {1, 2}) {
+        Registration wanted = registered_agent(number);
+        wanted.endpoint = endpoint(0, 7, 5000 + number);
+        wanted.ip_hop_limit = 63;
+        wanted.credentials.owner.bytes[0] = 1;
+        ASSERT_TRUE(rib_.register_agent(std::move(wanted), 0));
+    }
+    EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5001), 900, heard(), 63), 1U) << "its host";
+    EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5002), 900, heard(), 64), 0U);
+    EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5002), 1'400, heard(), 64), 1U);
+}
+
 TEST_F(rib_unreachable, an_agent_that_registers_again_is_back_at_once) {
     enrol(1, 5001);
     EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5001), 1'000, heard()), 1U);
