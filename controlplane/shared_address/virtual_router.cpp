@@ -99,6 +99,11 @@ void VirtualRouter::advance(std::uint64_t now_ms) {
     if (state_ == State::backup && passed_ms > options_.interval_ms) {
         due_ms_ += passed_ms;
     }
+    // Another router has served the address during such a pause, so hosts may have its MAC address.
+    // Its advertisements may have been lost in the full receive queue.
+    if (state_ == State::master && passed_ms > 3 * std::uint64_t{options_.interval_ms}) {
+        orders_.announce = true;
+    }
     if (now_ms < due_ms_) {
         return;
     }

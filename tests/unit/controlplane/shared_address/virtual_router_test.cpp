@@ -180,6 +180,14 @@ TEST_F(VirtualRouterTest, a_master_announces_the_address_again_when_another_one_
     EXPECT_TRUE(orders.announce);
 }
 
+TEST_F(VirtualRouterTest, a_master_announces_the_address_again_after_it_stood_still) {
+    become_master(with_priority(100));
+    router.advance(now_ms + 750);
+    EXPECT_FALSE(router.take_orders().announce);
+    router.advance(now_ms + 750 + 751);
+    EXPECT_TRUE(router.take_orders().announce);
+}
+
 TEST_F(VirtualRouterTest, a_new_priority_counts_from_the_next_advertisement_on) {
     become_master(with_priority(100));
     router.set_options(with_priority(50));
