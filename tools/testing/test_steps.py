@@ -59,7 +59,7 @@ class Plan:
                 self.report, files=OPTIMIZED.programs,
                 suites=OPTIMIZED.suites if "build" in parts else ()):
             if "e2e" in parts:
-                self.start(run_pytest, OPTIMIZED, END_TO_END)
+                self.start(run_end_to_end)
             if "build" in parts:
                 self.start(run_suites, OPTIMIZED, OPTIMIZED.suites)
             if "vm" in parts:
@@ -79,6 +79,12 @@ class Plan:
                             ROOT / "build-release/log/compile.txt")
         for step in self.pending:
             step.result()
+
+
+def run_end_to_end(report: Report) -> None:
+    """One after the other, since both need processors in time."""
+    run_pytest(report, OPTIMIZED, END_TO_END)
+    run_history(report, OPTIMIZED, "--short")
 
 
 def skip_named_parts(report: Report) -> None:
