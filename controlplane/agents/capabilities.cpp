@@ -112,6 +112,13 @@ std::optional<std::uint64_t> Capabilities::out_since_ms(std::uint16_t router) co
     return router < routers.size() ? routers[router].out_since_ms : std::nullopt;
 }
 
+bool Capabilities::has_lost_router_since(std::uint64_t at_ms) const {
+    return std::ranges::any_of(router_table_.routers(), [at_ms](const RouterSlot& router) {
+        return router.used &&
+               (router.out_since_ms ? *router.out_since_ms >= at_ms : router.leaving);
+    });
+}
+
 std::string_view Capabilities::router_name(std::uint16_t router) const {
     const auto& routers = router_table_.routers();
     return router < routers.size() ? std::string_view(routers[router].config.name) : "";

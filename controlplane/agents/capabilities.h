@@ -57,6 +57,7 @@ class Capabilities final : public Directory, public ProvidersHere {
     [[nodiscard]] routing::Load load(const routing::Provider& provider) const override;
     [[nodiscard]] const routing::RouterMask& routers() const override;
     [[nodiscard]] std::optional<std::uint64_t> out_since_ms(std::uint16_t router) const override;
+    [[nodiscard]] bool has_lost_router_since(std::uint64_t at_ms) const override;
     [[nodiscard]] std::string_view router_name(std::uint16_t router) const override;
 
     [[nodiscard]] std::vector<routing::AgentId> providers_here(const routing::AgentId& key,

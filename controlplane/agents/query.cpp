@@ -56,6 +56,15 @@ bool is_long_out(const Provider& provider,
     return out_ms && *out_ms + *query.since_ms < now_ms;
 }
 
+// The providers of a router that leaves or fails are passed over, and then register elsewhere. So
+// any provider may have been unavailable in the time that the query asks about.
+std::uint8_t flags_in_effect(const Query& query, const Directory& directory, std::uint64_t now_ms) {
+    const bool widens =
+        (query.flags & query_flag::unavailable_only) != 0 && query.since_ms &&
+        directory.has_lost_router_since(now_ms - std::min<std::uint64_t>(now_ms, *query.since_ms));
+    return widens ? (query.flags & query_flag::local_only) | query_flag::all_states : query.flags;
+}
+
 }  // namespace
 
 tl::expected<Query, std::string> parse_query(std::span<const std::uint8_t> payload) {
@@ -122,9 +131,10 @@ std::optional<std::size_t> write_reply(const Query& query,
     const std::span<const Provider> all = set.providers();
     std::array<std::uint8_t, kProviderFixedBytes + kRouterNameMax> value{};
     routing::TlvWriter tlvs(room);
+    const std::uint8_t flags = flags_in_effect(query, directory, now_ms);
     std::size_t at = std::min<std::size_t>(query.cursor, all.size());
     for (; at < all.size(); ++at) {
-        if (!is_wanted(all[at], directory.routers(), query.flags) ||
+        if (!is_wanted(all[at], directory.routers(), flags) ||
             is_long_out(all[at], query, directory, now_ms)) {
             continue;
         }

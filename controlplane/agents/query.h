@@ -53,6 +53,11 @@ class Directory {
         return std::nullopt;
     }
 
+    // Whether a router is about to leave, or has gone out of use at this time or later.
+    [[nodiscard]] virtual bool has_lost_router_since(std::uint64_t /*at_ms*/) const {
+        return false;
+    }
+
     // Up to 32 bytes.
     [[nodiscard]] virtual std::string_view router_name(std::uint16_t router) const = 0;
 };
