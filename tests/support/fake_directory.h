@@ -19,6 +19,7 @@ class FakeDirectory final : public controlplane::Directory {
     std::map<std::uint32_t, routing::Load> loads;  // by agent slot
     routing::RouterMask mask;
     std::vector<std::string> discovered;
+    bool has_lost_router = false;
 
     [[nodiscard]] const routing::ProviderSet* providers(std::string_view name,
                                                         std::uint64_t /*now_ms*/) override {
@@ -36,6 +37,10 @@ class FakeDirectory final : public controlplane::Directory {
     }
 
     [[nodiscard]] const routing::RouterMask& routers() const override { return mask; }
+
+    [[nodiscard]] bool has_lost_router_since(std::uint64_t /*at_ms*/) const override {
+        return has_lost_router;
+    }
 
     [[nodiscard]] std::string_view router_name(std::uint16_t /*router*/) const override {
         return "west";

@@ -61,6 +61,21 @@ TEST_F(registrar, lists_only_unavailable_providers_if_asked_to) {
     EXPECT_EQ(listed("unknown"), Bytes{});
 }
 
+TEST_F(registrar, lists_all_providers_as_unavailable_for_a_time_in_which_a_router_was_lost) {
+    directory_.sets["fine"] = set_of(3, [](routing::Provider& /*provider*/) {});
+    ASSERT_EQ(enrol(kPadding).drop, Drop::none);
+    const auto listed = [this](const Bytes& since) {
+        receive(test::control_spec(Type::query,
+                                   tlv(1, "fine") + tlv(40, "\5") + since + Bytes(200, '\0')));
+        return answer().payload.size() / 26;
+    };
+    const Bytes since = tlv(48, {"\0\0\1\0", 4});
+    EXPECT_EQ(listed(since), 0U);
+    directory_.has_lost_router = true;
+    EXPECT_EQ(listed(since), 3U);
+    EXPECT_EQ(listed({}), 0U);
+}
+
 TEST_F(registrar, answers_a_query_page_by_page) {
     directory_.sets["math"] = set_of(5, [](routing::Provider& provider) {
         provider.priority = static_cast<std::uint16_t>(100 - provider.agent_slot);
