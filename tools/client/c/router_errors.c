@@ -3,6 +3,8 @@
 #include "internal.h"
 
 static const uint64_t kGrace = 150 * MS; /* for the news of a registration to reach all routers */
+/* The request of a new process may be faster than that news. */
+static const uint64_t kAnswerGrace = 1000 * MS;
 static const uint64_t kStale = 200 * MS; /* errors may come so late after their frames */
 
 enum { SILENT_TIMEOUTS = 2 }; /* an agent that deregisters reports until then */
@@ -30,8 +32,12 @@ static void verdict(ph_core* core, struct path* path, ph_error code, bool sure, 
     list_clear(&failed);
     list_clear(&moved);
     path->gone = sure;
+    const bool keeps_answers = !core->closing && now < path->denied_at + kAnswerGrace;
     for (struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
         struct delivery* const delivery = OWNER(at, struct delivery, in_path);
+        if (keeps_answers && (delivery->role == AN_ANSWER || delivery->role == A_PART)) {
+            continue;
+        }
         const bool uncertain = may_have_arrived(delivery) && !is_probe(delivery);
         const bool chosen = delivery->held && is_for_any(delivery);
         const bool answers =

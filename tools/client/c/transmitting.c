@@ -354,6 +354,9 @@ static void divide_misfits(ph_core* core, struct path* path, uint64_t now) {
 }
 
 void transmit(ph_core* core, struct path* path, uint64_t now) {
+    if (path->scout != NULL && path->scout->state == SENDING) { /* it would wait for itself */
+        rest(core, path->scout, CALLING, now);
+    }
     if (path->sizing.has_misfits) {
         divide_misfits(core, path, now);
     }

@@ -5,8 +5,8 @@ from __future__ import annotations
 import struct
 
 from fields import (
-    CANCEL, FAILURE, HEADERS, OVERLOADED, PART, READY, SUPERSEDED, TAKEN, TLV_PART, attempt_of,
-    fragment_of, order_of, with_attempt, with_headers)
+    CANCEL, FAILURE, HEADERS, NO_PROVIDER, OVERLOADED, PART, READY, SUPERSEDED, TAKEN, TLV_PART,
+    attempt_of, fragment_of, order_of, with_attempt, with_headers)
 from frames import Frame
 from harness import ACKNOWLEDGE, INFORM
 from registry import extended
@@ -22,6 +22,14 @@ def begin(stage: Stage, data: bytes, flags: int = 0, lifetime_ms: int = LONG_MS)
 
 def is_part(frame: Frame) -> bool:
     return frame.performative == INFORM and bool(frame.flags & PART)
+
+
+@extended
+def answer_is_repeated_although_a_router_has_the_caller_as_stopped(stage: Stage) -> None:
+    request = begin(stage, b"a")
+    stage.error(stage.answer_to(request), NO_PROVIDER)
+    stage.forget()
+    stage.accept(stage.answer_to(request))
 
 
 @extended

@@ -125,6 +125,16 @@ def too_large_divides_for_1232_bytes(stage: Stage) -> None:
 
 
 @extended
+def too_large_does_not_stop_the_message_that_is_repeated_for_all(stage: Stage) -> None:
+    stage.error(whole := stage.call(ANN, size=1_300), UNKNOWN_AGENT, UNREACHABLE)
+    stage.forget()
+    stage.error(stage.copy_of(whole), TOO_LARGE)
+    first = stage.expect("the first fragment", lambda frame: fragment_of(frame) == (0, 2))
+    stage.report(first, PARTIAL, partial_details(2, {0}))
+    stage.expect("the second one", lambda frame: fragment_of(frame) == (1, 2))
+
+
+@extended
 def message_that_is_sent_once_has_the_name(stage: Stage) -> None:
     stage.order(f"once {OTHER_NAME}")
     frame = stage.expect("the message", lambda frame: frame.type == MESSAGE)

@@ -16,6 +16,7 @@ from .sending import ABSENT, Deliveries
 from .timers import NEVER
 
 GRACE_SECONDS = 0.15  # for the news of a registration to reach all routers
+ANSWER_GRACE_SECONDS = 1.0  # the request of a new process may be faster than that news
 SILENT_TIMEOUTS = 2  # an agent that deregisters reports until then
 STALE_SECONDS = 0.2  # errors may come so late after the frames that they are about
 
@@ -110,7 +111,10 @@ class RouterErrors:
         failed, moved = [], []
         path.gone = sure
         young = now - self.transmitter.timeout(path)
+        keeps_answers = not self.deliveries.closing and now < path.denied_at + ANSWER_GRACE_SECONDS
         for delivery in [*path.deliveries]:
+            if keeps_answers and delivery.performative in ANSWERS and not delivery.flags & PROBE:
+                continue
             uncertain = delivery.may_have_arrived() and not delivery.flags & PROBE
             chosen = delivery.holder and delivery.addressing != AGENT
             if not chosen and delivery.state == SENDING and delivery.open and \

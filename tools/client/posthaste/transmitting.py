@@ -373,6 +373,8 @@ class Transmitter:
 
     def serve(self, path: Path, now: float) -> None:
         """Finds losses, and sends what may be sent."""
+        if path.scout is not None and path.scout.state == SENDING:  # it would wait for itself
+            self.rest(path.scout, now, CALLING)
         if path.has_misfits:
             self._divide_misfits(path, now)
         self._find_losses(path, now)
