@@ -203,7 +203,7 @@ TEST(worker, answers_heartbeats_and_renews_the_lease) {
     EXPECT_EQ(router.broken_law(), "");
 }
 
-TEST(worker, refuses_heartbeats_of_strangers_and_from_elsewhere) {
+TEST(worker, refuses_heartbeats_of_strangers_and_punts_those_from_elsewhere) {
     RingRouter router;
     router.set_ms(4'711);
     FrameSpec stranger = control_spec(Type::heartbeat);
@@ -215,10 +215,9 @@ TEST(worker, refuses_heartbeats_of_strangers_and_from_elsewhere) {
     router.turn();
     const auto unauthorised = static_cast<std::uint8_t>(routing::ErrorCode::unauthorised);
     EXPECT_EQ(router.leave(kEdge),
-              (Frames{as_sent(answer_to(stranger, Type::error, unauthorised)),
-                      as_sent(answer_to(elsewhere, Type::error, unauthorised))}));
+              (Frames{as_sent(answer_to(stranger, Type::error, unauthorised))}));
     EXPECT_EQ(router.drops(kEdge, Drop::source_unknown), 1U);
-    EXPECT_EQ(router.drops(kEdge, Drop::source_spoofed), 1U);
+    EXPECT_EQ(router.worker().punts(PuntClass::registration).size(), 1U);
     EXPECT_EQ(router.fib().last_heard_ms(*router.fib().find(agent(kSender))), 0U);
     EXPECT_EQ(router.broken_law(), "");
 }

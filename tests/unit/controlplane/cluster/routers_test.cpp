@@ -48,6 +48,7 @@ TEST(routers, tags_say_what_a_router_is) {
                                         {"rp", "7947"},
                                         {"dp", "192.0.2.1:4747"},
                                         {"dp2", "198.51.100.1:4747"},
+                                        {"hb", "1"},
                                         {"hq", "1"},
                                         {"pt", "1"}}));
     const auto router = router_of(view("a"), "c").value();

@@ -75,7 +75,7 @@ class StrayHeartbeatsTest : public testing::Test {
     std::optional<std::uint32_t> heard_ms_;
     routing::Rib::LastHeard last_heard_ = [this](const routing::AgentId&) { return heard_ms_; };
     Config config_;
-    routing::Rib rib_{routing::RibLimits{}, routing::KeyHash::random_key()};
+    routing::Rib rib_{routing::RibLimits{.routes_max = 4}};
     OtherRouter other_;
     Ownership ownership_{rib_, config_, {last_heard_, [](std::uint16_t) { return 0; }}};
     StrayHeartbeats strays_{

@@ -49,7 +49,7 @@ TEST_F(ServiceJudgeTest, a_router_without_sessions_keeps_its_agents_but_wants_no
 TEST_F(ServiceJudgeTest, agents_go_while_another_router_says_that_it_is_able) {
     EXPECT_EQ(after(250, true), kGivesAway);
     EXPECT_EQ(after(1'000, false), kStays);
-    EXPECT_EQ(after(250, true), kGivesAway);
+    EXPECT_EQ(after(300, true), kGivesAway);
     facts_.reaches_other = true;
     EXPECT_EQ(after(0), ServiceState{});
 }
