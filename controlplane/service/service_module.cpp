@@ -65,7 +65,7 @@ bool ServiceModule::poll(Phase phase, std::uint64_t now_ms) {
 }
 
 void ServiceModule::contribute(dataplane::ForwardingState& state) const {
-    state.condition = state_.condition;
+    state.condition = told_;
     state.gives_agents_away = state_.gives_agents_away;
 }
 
@@ -114,7 +114,8 @@ void ServiceModule::judge(std::uint64_t now_ms) {
     const ServiceFacts seen = facts();
     const ServiceState before = std::exchange(state_, judge_.judge(seen, now_ms));
     parts_.shared_addresses.set_fitness(state_.fitness, seen.reaches_other, now_ms);
-    parts_.publisher.invalidate_if(state_ != before);
+    parts_.publisher.invalidate_if(state_.gives_agents_away != before.gives_agents_away);
+    tell_agents(seen.reaches_other, now_ms);
     if (state_.condition == RouterCondition::cut_off && before.condition != state_.condition) {
         next_members_ms_ = now_ms;  // asks at once
     }
@@ -122,6 +123,18 @@ void ServiceModule::judge(std::uint64_t now_ms) {
         log_warning(cut_off_text(seen.in_cluster));
     } else if (before.gives_agents_away && !state_.gives_agents_away) {
         log_notice("this router keeps its agents again");
+    }
+}
+
+// Each join has a moment without a path or a session. Agents are not told of that.
+void ServiceModule::tell_agents(bool reaches_other, std::uint64_t now_ms) {
+    const bool has_lost_fabric = std::exchange(reached_other_, reaches_other) && !reaches_other;
+    if (state_.condition == RouterCondition::well || well_ms_ == 0) {
+        well_ms_ = now_ms;
+    }
+    if (told_ != RouterCondition::well || has_lost_fabric || state_.gives_agents_away ||
+        now_ms >= well_ms_ + ServiceJudge::kPatienceMs) {
+        parts_.publisher.invalidate_if(std::exchange(told_, state_.condition) != state_.condition);
     }
 }
 

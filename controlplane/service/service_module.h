@@ -52,6 +52,7 @@ class ServiceModule final : public Module {
     void look_at_members();
     void ask_members();
     void judge(std::uint64_t now_ms);
+    void tell_agents(bool reaches_other, std::uint64_t now_ms);
     [[nodiscard]] ServiceFacts facts() const;
     [[nodiscard]] bool has_left() const;
     [[nodiscard]] bool is_in_cluster() const;
@@ -61,6 +62,9 @@ class ServiceModule final : public Module {
     Parts parts_;
     ServiceJudge judge_;
     ServiceState state_;
+    routing::RouterCondition told_ = routing::RouterCondition::well;  // to agents
+    std::uint64_t well_ms_ = 0;                                       // when it was well last
+    bool reached_other_ = false;
     Members members_;
     std::size_t asked_ = 0;
     std::uint64_t next_judgement_ms_ = 0;

@@ -123,6 +123,4 @@ def test_an_agent_with_a_key_may_move_any_number_of_times(echoes):
     for turn in range(14):
         moved = site.agent((R1, R2)[turn % 2], id=agent, key_file=site.lab.folder / "key.pem",
                            timeout=5).echo()
-        wait_until(lambda: site.routers[2 - turn % 2].command("show", "claims", agent)["claims"][0][
-            "router"] == f"r{1 + turn % 2}", PATIENCE)
-    echoes.asker.reaches(moved.id)
+        wait_until(lambda moved=moved: echoes.asker.reaches(agent) and moved.received, PATIENCE)
