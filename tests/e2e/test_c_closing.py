@@ -27,6 +27,9 @@ def test_closing_waits_while_a_message_makes_progress(program):
     arrived, times, counts = set(), [], set()
 
     def grant_slowly(router, frame):
+        if not frame.flags & suite.FRAGMENT:  # a probe of the path's size
+            router.report(frame)
+            return
         index, count = struct.unpack("!HH", dict(frame.tlvs)[2])
         arrived.add(index)
         counts.add(count)

@@ -169,6 +169,9 @@ class History:
                 pass  # it did not exist yet
             elif gone and self.had_silence and (call.outcome, call.delivered) == ("NoAnswer", None):
                 pass  # a provider has vanished while the message was not reported
+            elif gone and self.had_silence and call.conversation and call.delivered is False and \
+                    call.timeout and call.ended_at > call.started_at + call.timeout - 0.01:
+                pass  # it has waited behind such a message of its conversation
             elif call.timeout is None:  # a message of the C client
                 assert call.begun or lapsed or call.to in gone or gone and call.to == JOB, \
                     f"{call} has not arrived"

@@ -131,10 +131,17 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
     send_probe(core, path, 0);
 }
 
+/* A receiver that has reported since then is slow, not out of reach. */
+static const uint64_t kHeard = 1000 * MS;
+
 void size_repeated(ph_core* core, const struct delivery* delivery, size_t size, uint64_t now) {
     struct sizing* const sizing = &delivery->path->sizing;
     if (size > size_of(core, delivery->path)) {
         refit(core, delivery->path);
+    }
+    if (delivery->state == CALLING && delivery->count > 1 && delivery->path->heard_at != 0 &&
+        now < delivery->path->heard_at + kHeard) {
+        return; /* it waits for a grant */
     }
     if (++sizing->long_repeats >= REPEATS && now >= sizing->probe_at) {
         probe(core, delivery->path, delivery, now);

@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from posthaste_client import AGENT, HEADER_BYTES, WANT_ERROR
 
-from .delivery import Delivery
+from .delivery import CALLING, Delivery
 from .frame import (
     ACKNOWLEDGE, DATAGRAM_MIN, DATAGRAM_SMALL, EXTENDED, INFORM, PROBE, Frame, name_tlv, padded)
 from .path import Path
@@ -18,6 +18,7 @@ from .timers import NEVER, Random
 
 STEPS = (4_000, 1_472, 1_420, 1_352, DATAGRAM_SMALL, 1_152, 1_024, 768, DATAGRAM_MIN)
 REPEATS = 2  # of long frames, until a round begins
+HEARD_SECONDS = 1.0  # a receiver that has reported since then is slow, not out of reach
 ROUNDS_LOST = 4  # in a row, until the size goes down
 CHECK_SECONDS = 1.0  # for so long a size counts as confirmed
 RAISE_SECONDS = 10.0  # between two tries of larger sizes
@@ -60,6 +61,8 @@ class Sizes:
         """A long frame was sent again."""
         if size > self.of(path):
             self.refit(path)
+        if delivery.state == CALLING and delivery.count > 1 and now < path.heard_at + HEARD_SECONDS:
+            return  # it waits for a grant
         path.long_repeats += 1
         if path.long_repeats >= REPEATS and now >= path.probe_at:
             self._probe(path, delivery, now)

@@ -219,7 +219,7 @@ TEST(verdicts, a_heartbeat_whose_session_is_at_another_router_is_punted) {
     StageRun run;
     EXPECT_TRUE(run.run(FakeFrame(build(beat)), kEdge));
     ASSERT_TRUE(run.burst.punted.has(0));
-    EXPECT_EQ(run.burst.punt_class[0], PuntClass::registration);
+    EXPECT_EQ(run.burst.punt_class[0], dataplane::PuntClass::registration);
 }
 
 TEST(verdicts, errors_stay_within_the_ports_rate) {
