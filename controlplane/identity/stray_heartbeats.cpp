@@ -45,13 +45,20 @@ std::optional<StrayVerdict> StrayHeartbeats::advance(Case& stray, std::uint64_t 
         return rival ? std::optional(*rival ? taken : StrayVerdict::register_again) : std::nullopt;
     };
     if (holders.here != nullptr) {
+        if (std::exchange(stray.asked, false)) {  // that question was about an earlier holder
+            stray.answer.reset();
+            stray.number = kQuestionBit | ++questions_;
+        }
         return unless_rival(is_rival(*holders.here, stray, now_ms), StrayVerdict::taken_here);
     }
     const auto reached = std::ranges::find_if(holders.elsewhere, [](const RemoteHolder& holder) {
         return holder.reachable && holder.connected && !holder.down_since_ms;
     });
-    if (reached == holders.elsewhere.end() || stray.asker.first == kAtOtherRouter) {
+    if (reached == holders.elsewhere.end()) {
         return StrayVerdict::register_again;
+    }
+    if (stray.asker.first == kAtOtherRouter) {
+        return StrayVerdict::not_known_yet;  // the id has moved on
     }
     return unless_rival(is_rival(*reached, stray, now_ms), StrayVerdict::taken_elsewhere);
 }
@@ -124,7 +131,10 @@ std::optional<bool> StrayHeartbeats::is_rival(const RemoteHolder& holder,
         // An agent comes to another router without a register only with a shared address.
         return !config_.ports[from.port].shared_address || from.at_own_address;
     }
-    if (stray.answer) {
+    if (stray.answer == HolderVerdict::unsure) {
+        stray.answer.reset();
+        stray.asked = false;
+    } else if (stray.answer) {
         return stray.answer == HolderVerdict::lives;
     }
     if (!std::exchange(stray.asked, true)) {
@@ -176,11 +186,13 @@ bool StrayHeartbeats::take(const gossip::claims::HolderMessage& message, std::ui
 }
 
 void StrayHeartbeats::answer_router(const Case& stray, StrayVerdict verdict) {
+    const HolderVerdict unless_taken =
+        verdict == StrayVerdict::not_known_yet ? HolderVerdict::unsure : HolderVerdict::yields;
     const bool taken = verdict == StrayVerdict::taken_here;
-    cluster_->send({stray.asker.second,
-                    HolderAnswer{stray.number,
-                                 stray.heartbeat.agent,
-                                 taken ? HolderVerdict::lives : HolderVerdict::yields}});
+    cluster_->send(
+        {stray.asker.second,
+         HolderAnswer{
+             stray.number, stray.heartbeat.agent, taken ? HolderVerdict::lives : unless_taken}});
 }
 
 StrayOutput StrayHeartbeats::turn(std::uint64_t now_ms) {

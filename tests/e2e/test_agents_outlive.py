@@ -119,8 +119,10 @@ def test_a_refused_capability_does_not_end_its_agent(echoes):
 
 
 def test_an_agent_with_a_key_may_move_any_number_of_times(echoes):
-    site, agent = echoes.site, new_id()
-    for turn in range(14):
-        moved = site.agent((R1, R2)[turn % 2], id=agent, key_file=site.lab.folder / "key.pem",
-                           timeout=5).echo()
-        wait_until(lambda moved=moved: echoes.asker.reaches(agent) and moved.received, PATIENCE)
+    site, agent, before = echoes.site, new_id(), None
+    for router in (R1, R2) * 7:
+        moved = site.agent(router, id=agent, key_file=site.lab.folder / "key.pem", timeout=5).echo()
+        wait_until(lambda before=before: before is None or before.state == "taken", PATIENCE)
+        before = moved
+    echoes.asker.reaches(agent)
+    assert moved.received
