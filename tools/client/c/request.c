@@ -253,4 +253,5 @@ void requests_cancel(ph_core* core, uint64_t now) {
             cancel(core, delivery, now);
         }
     }
+    deliveries_due(core, now); /* on a long path the probes are only queued so far */
 }
