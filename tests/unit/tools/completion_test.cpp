@@ -29,25 +29,9 @@ Texts texts(std::string_view line) {
 
 TEST(completion, the_first_word_is_one_of_the_commands) {
     EXPECT_EQ(texts(""),
-              (Texts{"agent",
-                     "capture",
-                     "check",
-                     "clear",
-                     "cluster",
-                     "events",
-                     "handover",
-                     "help",
-                     "lookup",
-                     "policy",
-                     "rekey",
-                     "reload",
-                     "route",
-                     "router",
-                     "show",
-                     "tenant",
-                     "top",
-                     "trace",
-                     "tree"}));
+              (Texts{"agent",    "backup", "capture", "check",  "clear", "cluster", "events",
+                     "handover", "help",   "lookup",  "policy", "rekey", "reload",  "route",
+                     "router",   "show",   "tenant",  "top",    "trace", "tree"}));
     EXPECT_EQ(texts("sh"), (Texts{"show"}));
     EXPECT_EQ(texts("  r"), (Texts{"rekey", "reload", "route", "router"}));
     EXPECT_EQ(texts("x"), Texts{});
@@ -73,8 +57,9 @@ TEST(completion, names_of_ports_and_routers_are_the_boxs) {
 }
 
 TEST(completion, options_come_once_unless_repeatable) {
-    EXPECT_EQ(texts("show agents "), (Texts{"--limit", "--after", "--port"}));
-    EXPECT_EQ(texts("show agents --limit 3 --"), (Texts{"--after", "--port"}));
+    EXPECT_EQ(texts("show agents "), (Texts{"--limit", "--after", "--port", "--secret", "--name"}));
+    EXPECT_EQ(texts("show agents --limit 3 --"),
+              (Texts{"--after", "--port", "--secret", "--name"}));
     EXPECT_EQ(texts("show agents --limit=3 --p"), (Texts{"--port"}));
     EXPECT_EQ(texts("show drops --all "), Texts{});
     EXPECT_EQ(texts("agent add X --capability a --c"), (Texts{"--capability"}));
