@@ -108,6 +108,12 @@ def test_an_agent_that_a_router_refuses_goes_on_to_the_next(echoes):
     echoes.asker.reaches(alone.id)
 
 
+def test_an_agent_without_on_state_logs_why_it_is_refused(echoes, caplog):
+    echoes.site.agent(R1).on_state = None
+    with echoes.site.faults.lack_secret(1):
+        wait_until(lambda: "secret" in caplog.text, PATIENCE)
+
+
 def test_a_refused_capability_does_not_end_its_agent(echoes):
     agent = echoes.site.agent(R1).echo()
     agent.serve("b/of-another-tenant", agent.take)

@@ -18,7 +18,7 @@ from .closing import CLOSE_SECONDS, Owed, Start, when_room, when_sent
 from .core import Answered, Destination
 from .credentials import FilePath
 from .delivery import REPEATS, Delivery, Done
-from .errors import Closed, Failed, NoAnswer, PosthasteError, with_delivery
+from .errors import Closed, Failed, NoAnswer, PosthasteError, Refused, with_delivery
 from .frame import DRAINING, FAILURE, OVERLOADED, UNKNOWN_CAPABILITY
 from .headers import Headers, encode_headers
 from .identity import identify
@@ -227,6 +227,8 @@ class Base:
                 done(None if state in wanted else error or Closed("the agent was closed"))
         if self.on_state is not None:
             self._call(self._tell, state, error)
+        elif state == "lost" and isinstance(error, Refused):
+            log.warning("a router refuses the agent %s, which goes on trying: %s", self.id, error)
 
     def _ended(self) -> Closed:
         """The error of calls in a state of ENDED, with the router's reason."""
