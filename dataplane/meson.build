@@ -67,8 +67,10 @@ pipeline = declare_dependency(
 ports_lib = static_library(
   'ports',
   [
+    'ports/device_counters.cpp',
     'ports/device_state.cpp',
     'ports/driver_check.cpp',
+    'ports/drivers.cpp',
     'ports/interface_watch.cpp',
     'ports/interrupt_thread.cpp',
     'ports/packet_sockets.cpp',
@@ -77,6 +79,7 @@ ports_lib = static_library(
     'ports/port_configure.cpp',
     'ports/port_mac.cpp',
     'ports/port_reset.cpp',
+    'ports/receive_filters.cpp',
     'ports/reconnect.cpp',
     'ports/transmit_rings.cpp',
     'ports/vdev.cpp',

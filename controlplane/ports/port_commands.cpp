@@ -218,7 +218,7 @@ Json PortCommands::port_row(std::size_t index, const CounterBase& base) const {
     Json link_mbps = nullptr;
     rte_eth_link link{};
     if (slot.device->link_up() && rte_eth_link_get_nowait(slot.device->ethdev(), &link) == 0 &&
-        link.link_speed != RTE_ETH_SPEED_NUM_UNKNOWN) {
+        link.link_speed != RTE_ETH_SPEED_NUM_UNKNOWN && link.link_speed != RTE_ETH_SPEED_NUM_NONE) {
         link_mbps = link.link_speed;
     }
     const dataplane::PortStats device = slot.device->stats();

@@ -29,7 +29,7 @@ dataplane::PortOptions port_options(const Config& config,
     });
     options.groups = multicast_groups(port);
     if (port.shared_address) {
-        options.virtual_mac = virtual_router_mac(virtual_router_id(port));
+        options.virtual_macs.push_back(virtual_router_mac(virtual_router_id(port)));
     }
     options.rx_checksum = port.verify_checksum;
     options.link_wait_ms = port.link_wait_ms;

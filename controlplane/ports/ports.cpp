@@ -15,6 +15,8 @@ const char* reason_to_pause(DeviceState state) {
     switch (state) {
         case DeviceState::works:
             return "link down";
+        case DeviceState::recovering:
+            return "the driver recovers the device from an error; no frames pass until it is done";
         case DeviceState::needs_reset:
             return "the driver asks for a reset of the device; no frames pass until it is done";
         case DeviceState::replaced:
@@ -158,7 +160,7 @@ void Ports::drive_port(std::uint16_t index, std::uint64_t now_ms) {
         follow_mtu(index, now_ms);
     }
     const DeviceState state = slot.device->state();
-    const bool broken = state != DeviceState::works;
+    const bool broken = dataplane::is_broken(state);
     // The driver may need a system call to tell the link.
     const bool link_up = slot.reconnect.due(now_ms) && slot.device->link_up();
     switch (slot.reconnect.poll(now_ms, link_up, broken)) {

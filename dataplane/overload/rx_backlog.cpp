@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/overload/rx_backlog.h"
 
-#include <rte_ethdev.h>
+#include <rte_mbuf.h>
 
 #include <algorithm>
 #include <limits>
+
+#include "dataplane/stages/receive.h"
 
 namespace posthaste::dataplane {
 
@@ -31,7 +33,7 @@ void RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_
             tail_ -= head_;
             head_ = 0;
         }
-        const unsigned count = rte_eth_rx_burst(ethdev, queue, &frames_[tail_], kBurstMax);
+        const unsigned count = receive_frames(ethdev, queue, &frames_[tail_], kBurstMax);
         if (count == 0) {
             return;
         }

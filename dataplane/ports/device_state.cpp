@@ -13,17 +13,29 @@ namespace {
 // Indexed by ethdev number. Static, since a driver may report while its port is being closed.
 std::array<std::atomic<DeviceState>, RTE_MAX_ETHPORTS> states;
 
-// Drivers that reset their devices themselves (bnxt, hns3) report RECOVERY_FAILED: "the port should
-// not be usable anymore" (rte_ethdev.h).
-constexpr std::array kEvents = {
-    RTE_ETH_EVENT_INTR_RESET, RTE_ETH_EVENT_INTR_RMV, RTE_ETH_EVENT_RECOVERY_FAILED};
+// Drivers that reset their devices themselves (bnxt, hns3) report ERR_RECOVERING, and then the
+// outcome. After RECOVERY_FAILED "the port should not be usable anymore" (rte_ethdev.h).
+constexpr std::array kEvents = {RTE_ETH_EVENT_INTR_RESET,
+                                RTE_ETH_EVENT_INTR_RMV,
+                                RTE_ETH_EVENT_ERR_RECOVERING,
+                                RTE_ETH_EVENT_RECOVERY_SUCCESS,
+                                RTE_ETH_EVENT_RECOVERY_FAILED};
 
 int on_event(std::uint16_t ethdev, rte_eth_event_type event, void* /*argument*/, void* /*result*/) {
-    if (event != RTE_ETH_EVENT_INTR_RESET) {
-        set_device_state(ethdev, DeviceState::gone);
-        return 0;
+    switch (event) {
+        case RTE_ETH_EVENT_INTR_RESET:
+            change_device_state(ethdev, DeviceState::works, DeviceState::needs_reset);
+            change_device_state(ethdev, DeviceState::recovering, DeviceState::needs_reset);
+            break;
+        case RTE_ETH_EVENT_ERR_RECOVERING:
+            change_device_state(ethdev, DeviceState::works, DeviceState::recovering);
+            break;
+        case RTE_ETH_EVENT_RECOVERY_SUCCESS:
+            change_device_state(ethdev, DeviceState::recovering, DeviceState::works);
+            break;
+        default:
+            set_device_state(ethdev, DeviceState::gone);
     }
-    change_device_state(ethdev, DeviceState::works, DeviceState::needs_reset);
     return 0;
 }
 

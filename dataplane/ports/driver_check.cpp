@@ -7,20 +7,20 @@
 #include <rte_log.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
+#include <fstream>
+#include <iterator>
+#include <sstream>
 #include <string_view>
 #include <system_error>
 #include <vector>
+
+#include "dataplane/ports/receive_filters.h"
 
 namespace posthaste::dataplane {
 namespace {
 
 namespace fs = std::filesystem;
-
-// Drivers of the kernel that leave a card to DPDK. Those of Mellanox also keep it themselves.
-constexpr std::array<std::string_view, 5> kForDpdk = {
-    "vfio-pci", "uio_pci_generic", "igb_uio", "mlx4_core", "mlx5_core"};
 
 // The drivers register with their bus when they are loaded. EAL finds them loaded.
 void load_drivers() {
@@ -47,19 +47,42 @@ bool has_driver(const std::string& name) {
     return found;
 }
 
+// 0 if the file is absent.
+unsigned pci_id(const fs::path& file) {
+    unsigned id = 0;
+    std::ifstream(file) >> std::hex >> id;
+    return id;
+}
+
+// The kernel modules through which this release of DPDK can use the card, the best first.
+std::vector<std::string> usable_modules(const fs::path& card) {
+    const DriverTraits* const row =
+        driver_of_card(pci_id(card / "vendor"), pci_id(card / "device"));
+    const DpdkRelease since = row == nullptr ? 0 : row->cards.any_module_since;
+    const bool limited = row != nullptr && (since == 0 || dpdk_release() < since);
+    std::istringstream words{std::string(modules_of(limited ? row->cards : Cards{}))};
+    return {std::istream_iterator<std::string>(words), {}};
+}
+
 tl::expected<void, std::string> check_card(const std::string& address, const fs::path& devices) {
     std::error_code error;
     if (!fs::exists(devices / address, error)) {
         return tl::unexpected("there is no PCI device " + address);
     }
-    const fs::path driver = fs::read_symlink(devices / address / "driver", error).filename();
-    if (std::ranges::find(kForDpdk, driver.string()) == kForDpdk.end()) {
-        return tl::unexpected(
-            "PCI device " + address + " is bound to " +
-            (driver.empty() ? "no driver" : "the kernel's driver " + driver.string()) +
-            "; bind it with: dpdk-devbind.py --bind=vfio-pci " + address);
+    const std::string driver = fs::read_symlink(devices / address / "driver", error).filename();
+    const std::vector<std::string> modules = usable_modules(devices / address);
+    if (std::ranges::count(modules, driver) > 0) {
+        return {};
     }
-    return {};
+    const std::string bound = "PCI device " + address + " is bound to ";
+    const std::string cure =
+        "; bind it with: dpdk-devbind.py --bind=" + modules.front() + " " + address;
+    if (driver.empty() || modules_of({}).find(driver) == std::string_view::npos) {
+        return tl::unexpected(
+            bound + (driver.empty() ? "no driver" : "the kernel's driver " + driver) + cure);
+    }
+    return tl::unexpected(bound + driver + ", with which DPDK cannot use this card" + cure +
+                          (modules.size() > 1 ? ", or without an IOMMU to " + modules[1] : ""));
 }
 
 }  // namespace

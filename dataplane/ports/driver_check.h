@@ -10,8 +10,9 @@
 
 namespace posthaste::dataplane {
 
-// An error if no driver has this name, or if the card does not exist or is bound to a driver of the
-// kernel. Loads DPDK's drivers, as EAL does. `pci_devices` is a parameter for tests.
+// An error if no driver has this name, or if the card does not exist or is bound to a module that
+// DPDK cannot use for it. Loads DPDK's drivers, as EAL does. `pci_devices` is a parameter for
+// tests.
 [[nodiscard]] tl::expected<void, std::string> check_driver(
     const DeviceString& device, const std::filesystem::path& pci_devices = "/sys/bus/pci/devices");
 

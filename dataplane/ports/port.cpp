@@ -62,6 +62,7 @@ Port::Port(const PortOptions& options)
     : options_(options),
       device_(options.device),
       traits_(&traits_of(device_.name())),
+      habits_(&traits_->habits),
       workers_(std::max<std::uint16_t>(options.tx_queues, 1)),
       rx_queues_(std::max<std::uint16_t>(options.rx_queues, 1)) {
     complete_arguments(
@@ -197,6 +198,7 @@ tl::expected<void, std::string> Port::probe() {
         return tl::unexpected(named("cannot read the device information: " + why(rc)));
     }
     driver_ = info.driver_name;
+    habits_ = &traits_of(driver_).habits;
     if (device_.pci()) {
         traits_ = &traits_of(driver_);  // a PCI address does not name the driver
     }
@@ -208,8 +210,9 @@ tl::expected<void, std::string> Port::set_up_queues() {
     // Drivers allow different ring sizes, so use the nearest allowed one. It is a power of two,
     // since some drivers need that without saying so (ena, ixgbe).
     constexpr std::uint16_t kMost = 32'768;
-    rx_descriptors_ = std::bit_ceil(std::min(options_.rx_descriptors, kMost));
-    tx_descriptors_ = std::bit_ceil(std::min(options_.tx_descriptors, kMost));
+    const std::uint16_t least = habits_->descriptors_min;
+    rx_descriptors_ = std::bit_ceil(std::clamp(options_.rx_descriptors, least, kMost));
+    tx_descriptors_ = std::bit_ceil(std::clamp(options_.tx_descriptors, least, kMost));
     if (const int rc =
             rte_eth_dev_adjust_nb_rx_tx_desc(ethdev_, &rx_descriptors_, &tx_descriptors_);
         rc != 0) {
@@ -286,7 +289,11 @@ std::uint16_t Port::mtu() const noexcept {
 
 void Port::note_refused() noexcept {
     if (const std::uint32_t bytes = sockets_.take_refused(); bytes != 0) {
-        const std::uint32_t link_bytes = options_.vlan == 0 ? 14 : 18;
+        // With ports of both kinds, the refused frame may have had a tag.
+        const bool tagged =
+            options_.vlan != 0 ||
+            std::ranges::any_of(options_.other_vlans, [](unsigned vlan) { return vlan != 0; });
+        const std::uint32_t link_bytes = tagged ? 18 : 14;
         learned_mtu_.note_refused(bytes - link_bytes, steady_ms());
     }
 }
@@ -323,12 +330,11 @@ tl::expected<void, std::string> Port::start() {
         return tl::unexpected(named("cannot start the device: " + why(rc)));
     }
     started_ = true;
-    join_groups();  // ixgbe clears them when it starts
-    if (auto done = receive_virtual_mac(); !done) {
+    if (auto done = filters().set(); !done) {
         stop();
-        return done;
+        return tl::unexpected(named(done.error()));
     }
-    if (device_.name().starts_with("net_af_packet")) {
+    if (traits_->has_packet_sockets) {
         constexpr std::uint32_t kSlotBytes = 2'048;  // of the driver, unless `framesz` is given
         sockets_.attach(device_.value("iface").value_or(""),
                         argument("framesz").value_or(kSlotBytes));
@@ -346,8 +352,8 @@ void Port::stop() {
     if (!started_) {
         return;
     }
-    if (device_.name().starts_with("net_ring")) {
-        drain(UINT32_MAX);  // the driver frees its rings, but not the frames in them
+    if (traits_->needs_draining) {
+        drain(UINT32_MAX);
     }
     sockets_.detach();
     (void)call_device(rte_eth_dev_stop);
@@ -369,6 +375,7 @@ void Port::drain(std::uint32_t frames_per_queue) {
 }
 
 int Port::call_device(int (*call)(std::uint16_t)) {
+    counters_.finish_reading();
     return traits_->needs_interrupt_thread ? call_on_interrupt_thread(call, ethdev_)
                                            : call(ethdev_);
 }
@@ -387,18 +394,10 @@ void Port::close() {
 }
 
 PortStats Port::stats() noexcept {
-    rte_eth_stats raw{};
-    if (ethdev_ == kNoEthdev || rte_eth_stats_get(ethdev_, &raw) != 0) {
-        return {};
+    if (ethdev_ != kNoEthdev && device_state(ethdev_) == DeviceState::works) {
+        counters_.update(ethdev_, *habits_, sockets_.dropped());
     }
-    return {.rx_frames = raw.ipackets,
-            .rx_bytes = raw.ibytes,
-            .rx_missed = raw.imissed + sockets_.dropped(),
-            .rx_errors = raw.ierrors,
-            .rx_no_mbuf = raw.rx_nombuf,
-            .tx_frames = raw.opackets,
-            .tx_bytes = raw.obytes,
-            .tx_errors = raw.oerrors};
+    return counters_.totals();
 }
 
 }  // namespace posthaste::dataplane

@@ -15,10 +15,12 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "dataplane/ports/device_counters.h"
 #include "dataplane/ports/device_state.h"
 #include "dataplane/ports/interface_watch.h"
 #include "dataplane/ports/learned_mtu.h"
 #include "dataplane/ports/packet_sockets.h"
+#include "dataplane/ports/receive_filters.h"
 #include "dataplane/ports/vdev.h"
 #include "routing/base/address.h"
 
@@ -40,28 +42,19 @@ struct PortOptions {
     std::uint16_t tx_queues = 1;  // one per worker, or as many as the device has
     std::uint16_t mtu = 1500;
     std::uint16_t vlan = 0;
-    std::uint16_t rx_descriptors = 512;  // rounded to what the device allows
+    std::vector<std::uint16_t> other_vlans;  // of further ports on the device; 0: untagged
+    std::uint16_t rx_descriptors = 512;      // rounded to what the device allows
     std::uint16_t tx_descriptors = 512;
     rte_mempool* pool = nullptr;  // outlives the port
     std::optional<routing::Mac> mac;
     bool promiscuous = false;
-    std::vector<routing::Mac> groups;         // multicast MAC addresses to receive
-    std::optional<routing::Mac> virtual_mac;  // of a virtual router; received beside the port's own
-    bool chains = false;                      // frames of several segments may be sent on it
-    bool rx_checksum = true;                  // let the device verify checksums if it can
+    std::vector<routing::Mac> groups;        // multicast MAC addresses to receive
+    std::vector<routing::Mac> virtual_macs;  // of virtual routers; received beside the port's own
+    bool chains = false;                     // frames of several segments may be sent on it
+    bool rx_checksum = true;                 // let the device verify checksums if it can
     std::uint32_t link_wait_ms = 2'000;
     bool reconnect = true;  // an absent peer of memif, vhost or virtio_user is no error
-};
-
-struct PortStats {
-    std::uint64_t rx_frames = 0;
-    std::uint64_t rx_bytes = 0;
-    std::uint64_t rx_missed = 0;  // dropped: no free receive descriptor
-    std::uint64_t rx_errors = 0;
-    std::uint64_t rx_no_mbuf = 0;
-    std::uint64_t tx_frames = 0;
-    std::uint64_t tx_bytes = 0;
-    std::uint64_t tx_errors = 0;
+    bool bond_member = false;
 };
 
 // How a worker sends on a port: directly (`handoff` is null), or through a ring that the owner of
@@ -145,6 +138,7 @@ class Port {
     // main lcore.
     void run_timers() const noexcept;
 
+    // Totals since open(). They stand still while the device does not work.
     [[nodiscard]] PortStats stats() noexcept;
 
     // Sockets that become readable when frames arrive. Empty if the device must be polled.
@@ -171,8 +165,11 @@ class Port {
     [[nodiscard]] tl::expected<void, std::string> set_mtu();
     [[nodiscard]] tl::expected<void, std::string> set_up_queues();
     [[nodiscard]] tl::expected<void, std::string> set_addresses();
-    void join_groups() const;
-    [[nodiscard]] tl::expected<void, std::string> receive_virtual_mac() const;
+
+    [[nodiscard]] ReceiveFilters filters() const noexcept {
+        return {ethdev_, options_, *habits_, traits_->takes_all};
+    }
+
     [[nodiscard]] tl::expected<void, std::string> create_handoff();
     [[nodiscard]] tl::expected<void, std::string> reset_device();
     // Closes the device and makes it again, with the transmit queues that workers were set up with.
@@ -189,6 +186,7 @@ class Port {
     PortOptions options_;
     DeviceString device_;
     const DriverTraits* traits_;
+    const Habits* habits_;  // by the name that the driver reports
     std::string driver_;
     std::uint16_t ethdev_ = kNoEthdev;
     routing::Mac mac_;
@@ -203,6 +201,7 @@ class Port {
     bool rx_checksum_ = false;
     bool started_ = false;
     bool stopped_once_ = false;
+    DeviceCounters counters_;
     PacketSockets sockets_;                    // only for af_packet ports
     LearnedMtu learned_mtu_;                   // from the same
     std::optional<InterfaceWatch> interface_;  // only for ports on an existing kernel interface

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <string_view>
 
 #include "dataplane/ports/pool.h"
 #include "dataplane/ports/port.h"
@@ -25,9 +24,8 @@ std::uint32_t mtu_limit(const rte_eth_dev_info& info) {
     return limit;
 }
 
-// The RSS hash fields that keep a conversation on one queue: addresses and UDP ports, since the
-// sender puts a hash of the conversation into the source port. Some devices hash addresses only
-// (vmxnet3 before version 4).
+// The RSS hash fields: addresses and UDP ports. The client libraries send from one UDP port, so all
+// frames of one agent go to one queue. Some devices hash addresses only (vmxnet3 before version 4).
 std::uint64_t flows_of(const rte_eth_dev_info& info) {
     const std::uint64_t offered = info.flow_type_rss_offloads;
     const auto best_of = [offered](std::uint64_t ports, std::uint64_t addresses) {
@@ -37,14 +35,11 @@ std::uint64_t flows_of(const rte_eth_dev_info& info) {
            best_of(RTE_ETH_RSS_NONFRAG_IPV6_UDP, RTE_ETH_RSS_IPV6);
 }
 
-// The number of queues that RSS can use. 82599 and X540 have four bits for the queue in their
-// redirection table of 128 entries, although their driver reports more (IXGBE_MAX_RSS_INDICES in
-// Linux). X550 has a table of 512 entries with six bits.
-std::uint16_t spread_limit(const rte_eth_dev_info& info) {
-    constexpr std::uint16_t kIxgbeQueues = 16;
-    const bool narrow = std::string_view{info.driver_name} == "net_ixgbe" &&
-                        info.reta_size <= RTE_ETH_RSS_RETA_SIZE_128;
-    return narrow ? kIxgbeQueues : info.max_rx_queues;
+// The number of queues that RSS can use.
+std::uint16_t spread_limit(const rte_eth_dev_info& info, const Habits& habits) {
+    const bool narrow =
+        habits.small_table_queues != 0 && info.reta_size <= RTE_ETH_RSS_RETA_SIZE_128;
+    return narrow ? habits.small_table_queues : info.max_rx_queues;
 }
 
 }  // namespace
@@ -75,10 +70,7 @@ tl::expected<void, std::string> Port::configure() {
         RTE_ETH_RX_OFFLOAD_IPV4_CKSUM | RTE_ETH_RX_OFFLOAD_UDP_CKSUM;
     rx_checksum_ = options_.rx_checksum && (info.rx_offload_capa & kChecksums) == kChecksums;
     conf.rxmode.offloads = rx_checksum_ ? kChecksums : 0;
-    // A card that filters VLAN tags may drop tags that it was not given (virtio under QEMU).
-    const bool filters =
-        options_.vlan != 0 && (info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_VLAN_FILTER) != 0;
-    conf.rxmode.offloads |= filters ? RTE_ETH_RX_OFFLOAD_VLAN_FILTER : 0;
+    conf.rxmode.offloads |= filters().wants_vlan_filter(info) ? RTE_ETH_RX_OFFLOAD_VLAN_FILTER : 0;
     // Without this interrupt, mlx5 and bnxt do not report that their device was removed.
     conf.intr_conf.rmv = (*info.dev_flags & RTE_ETH_DEV_INTR_RMV) != 0 ? 1 : 0;
     // Without this offload, some drivers send only the first segment of a chain (ixgbe, i40e).
@@ -101,10 +93,6 @@ tl::expected<void, std::string> Port::configure() {
                                     " and " + count_of(tx_queues_, "transmit queue") + ": " +
                                     why(rc)));
     }
-    if (const int rc = filters ? rte_eth_dev_vlan_filter(ethdev_, options_.vlan, 1) : 0; rc != 0) {
-        return tl::unexpected(named("vlan = " + std::to_string(options_.vlan) +
-                                    " is refused by the device: " + why(rc)));
-    }
     return set_mtu();
 }
 
@@ -122,7 +110,7 @@ tl::expected<void, std::string> Port::set_spreading(const rte_eth_dev_info& info
         return tl::unexpected(named("the device cannot distribute UDP frames (RSS) over " +
                                     count_of(rx_queues_, "queue") + "; allowed: queues = 1"));
     }
-    filled_queues_ = std::min(rx_queues_, spread_limit(info));
+    filled_queues_ = std::min(rx_queues_, spread_limit(info, *habits_));
     rss_ = true;
     conf.rxmode.mq_mode = RTE_ETH_MQ_RX_RSS;
     conf.rx_adv_conf.rss_conf.rss_hf = flows;

@@ -69,8 +69,8 @@ tl::expected<void, std::string> Port::set_addresses() {
         }
     }
     // Neighbour solicitations use multicast addresses. Devices without a filter lack this
-    // operation. If a device with a filter refuses, join_groups() may still work; otherwise the
-    // port serves IPv4 only.
+    // operation. If a device with a filter refuses, a list of groups may still work; otherwise
+    // the port serves IPv4 only.
     (void)rte_eth_allmulticast_enable(ethdev_);
     return {};
 }
@@ -80,39 +80,10 @@ void Port::set_groups(std::vector<routing::Mac> groups) {
         return;
     }
     options_.groups = std::move(groups);
-    if (started_) {
-        join_groups();
+    // A device that recovers keeps "all multicast". A reset sets the groups again.
+    if (started_ && state() == DeviceState::works) {
+        filters().join_groups();
     }
-}
-
-// For an untrusted virtual function, the host accepts "all multicast" but ignores it
-// (i40e_vc_config_promiscuous_mode_msg in Linux). It does accept single multicast addresses.
-// Software devices have no filter and lack the operation.
-void Port::join_groups() const {
-    std::vector<rte_ether_addr> addresses;
-    for (const routing::Mac& group : options_.groups) {
-        rte_ether_addr& address = addresses.emplace_back();
-        std::copy(group.bytes.begin(), group.bytes.end(), std::begin(address.addr_bytes));
-    }
-    (void)rte_eth_dev_set_mc_addr_list(
-        ethdev_, addresses.data(), static_cast<std::uint32_t>(addresses.size()));
-}
-
-// Software devices have no filter for single addresses. Those on an interface of the kernel set
-// that to promiscuous mode.
-tl::expected<void, std::string> Port::receive_virtual_mac() const {
-    if (!options_.virtual_mac) {
-        return {};
-    }
-    rte_ether_addr address{};
-    std::ranges::copy(options_.virtual_mac->bytes, std::begin(address.addr_bytes));
-    const int rc = rte_eth_dev_mac_addr_add(ethdev_, &address, 0);
-    if (rc == 0 || rte_eth_promiscuous_enable(ethdev_) == 0 || traits_->takes_all) {
-        return {};
-    }
-    return tl::unexpected(named("shared_address needs the MAC address " +
-                                options_.virtual_mac->to_text() +
-                                ", which the device refuses: " + why(rc)));
 }
 
 }  // namespace posthaste::dataplane

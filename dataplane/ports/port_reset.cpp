@@ -29,7 +29,9 @@ void Port::run_timers() const noexcept {
 std::unique_ptr<Port> Port::hand_over() {
     std::unique_ptr<Port> next{new Port(options_)};
     next->traits_ = traits_;
+    next->habits_ = habits_;
     next->driver_ = driver_;
+    next->counters_.take_over(counters_);
     next->mac_ = mac_;
     next->tx_queues_ = tx_queues_;
     next->rx_descriptors_ = rx_descriptors_;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Device strings, driver properties and Unix sockets; see the header.
+// Device strings and Unix sockets; see the header.
 #include "dataplane/ports/vdev.h"
 
 #include <net/if.h>
@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <bit>
 #include <cctype>
 #include <cerrno>
@@ -20,86 +19,6 @@
 
 namespace posthaste::dataplane {
 namespace {
-
-constexpr std::array<DriverTraits, 12> kDrivers = {{
-    // Each queue pair has one packet socket, and all join one fanout group when probed. The frames
-    // of a socket that is not polled are lost. The sockets see every frame of the interface.
-    {.prefix = "net_af_packet",
-     .paired_queues = true,
-     .polls_all = true,
-     .spreads = true,
-     .understates_mtu = true,
-     .takes_all = true,
-     .partial_checksums = true},
-    {.prefix = "net_af_xdp",
-     .paired_queues = true,
-     .polls_all = true,
-     .spreads = true,
-     .partial_checksums = true,
-     .keeps_buffers = true},
-    {.prefix = "net_pcap", .takes_all = true, .partial_checksums = true},
-    // Transmit ring n is receive ring n of the attached peer, or of the device itself.
-    {.prefix = "net_ring",
-     .paired_queues = true,
-     .spreads = true,
-     .needs_address = true,
-     .takes_all = true},
-    {.prefix = "net_null", .spreads = true, .needs_address = true, .takes_all = true},
-    // The transmit rings of one side are the receive rings of the other. A client connects only in
-    // start. A server accepts the next client by itself; Port handles this difference.
-    //
-    // When the peer disconnects, EAL's interrupt thread sets the link down and unmaps the rings
-    // some microseconds later, without a notification. A worker that is preempted in the middle of
-    // a burst then reads unmapped memory. So workers of memif ports need cores of their own
-    // (share_cores = no), where a burst ends before that.
-    {.prefix = "net_memif",
-     .peer_loss = PeerLoss::restart,
-     .paired_queues = true,
-     .spreads = true,
-     .understates_mtu = true,
-     .needs_address = true,
-     .needs_interrupt_thread = true,
-     .takes_all = true,
-     .partial_checksums = true},
-    // The listener accepts the next connection by itself.
-    {.prefix = "net_vhost",
-     .peer_loss = PeerLoss::by_itself,
-     .paired_queues = true,
-     .polls_all = true,
-     .spreads = true,
-     .needs_address = true,
-     .takes_all = true},
-    // A client connects only once, so the device must be created again. The device tells the
-    // backend the number of queue pairs, and the backend fills all of them.
-    {.prefix = "net_virtio_user",
-     .peer_loss = PeerLoss::reopen,
-     .paired_queues = true,
-     .polls_all = true,
-     .spreads = true,
-     .needs_address = true,
-     .takes_all = true},
-    {.prefix = "virtio_user",
-     .peer_loss = PeerLoss::reopen,
-     .paired_queues = true,
-     .polls_all = true,
-     .spreads = true,
-     .needs_address = true,
-     .takes_all = true},
-    // virtio-pci. The driver reports the larger number of queues as its number of pairs
-    // (virtio_dev_start). The device fills all of them, by flow (Virtio 1.1, 5.1.6.5).
-    {.prefix = "net_virtio", .paired_queues = true, .polls_all = true, .spreads = true},
-    // The driver detects a stuck device only in ena_timer_wd_callback().
-    {.prefix = "net_ena", .needs_timers = true},
-    // The kernel's flow table chooses the queue.
-    {.prefix = "net_tap",
-     .paired_queues = true,
-     .spreads = true,
-     .understates_mtu = true,
-     .needs_address = true,
-     .takes_all = true},
-}};
-
-constexpr DriverTraits kUnknownDriver = {};
 
 constexpr unsigned kPage = 4096;
 
@@ -142,14 +61,6 @@ bool is_virtio_user(const DeviceString& device) noexcept {
 }
 
 }  // namespace
-
-const DriverTraits& traits_of(std::string_view name) noexcept {
-    const auto* const found =
-        std::find_if(kDrivers.begin(), kDrivers.end(), [&](const DriverTraits& driver) {
-            return name.starts_with(driver.prefix);
-        });
-    return found == kDrivers.end() ? kUnknownDriver : *found;
-}
 
 DeviceString::DeviceString(std::string_view text) {
     const auto comma = text.find(',');

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Parses device strings, and lists what each DPDK driver needs.
+// Parses device strings, and knows the arguments of software devices.
 //
 // Port (dataplane/ports/port.h) probes the devices. Control thread only.
 #pragma once
@@ -11,52 +11,9 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "dataplane/ports/drivers.h"
+
 namespace posthaste::dataplane {
-
-// How a driver finds its peer again after the peer has gone.
-enum class PeerLoss : std::uint8_t {
-    no_peer,    // the device has no peer; link depends on the cable
-    by_itself,  // the driver reconnects itself (vhost)
-    restart,    // stop and start until link is back (memif)
-    reopen,     // remove and probe again (virtio_user)
-};
-
-struct DriverTraits {
-    std::string_view prefix;  // of the device or driver name
-    PeerLoss peer_loss = PeerLoss::no_peer;
-    // The device has as many transmit queues as receive queues, whatever the number of workers.
-    // Either the driver requires it (tap), or the peer does (memif: a client may not have more
-    // rings than the server), or queues are created in pairs.
-    bool paired_queues = false;
-    // The driver distributes frames over all its queues, so all must be polled.
-    bool polls_all = false;
-    // Frames of one flow stay on one queue without RSS. The kernel or the peer chooses the queue.
-    bool spreads = false;
-    // The driver reports a maximum frame of 1518 bytes, but carries any frame that fits its
-    // buffers. The MTU of the kernel interface counts, if there is one.
-    bool understates_mtu = false;
-    // The MAC address that the device reports cannot be used. It is new in each process (memif,
-    // virtio_user), the same in every process (vhost), zero (ring, null), or that of the kernel's
-    // end of the link (tap).
-    bool needs_address = false;
-    // The driver talks to its peer on EAL's interrupt thread, without a lock against start, stop
-    // and close.
-    bool needs_interrupt_thread = false;
-    // The device receives all frames, whatever their destination address. So a configured MAC
-    // address needs no filter.
-    bool takes_all = false;
-    // Received frames may have a partial UDP checksum, which the sending kernel or program left to
-    // an offload that does not exist here.
-    bool partial_checksums = false;
-    // The driver checks its device in a DPDK timer, so Port::run_timers() must be called.
-    bool needs_timers = false;
-    // The driver does not free the buffers in its rings when it closes a device (af_xdp in 22.11).
-    bool keeps_buffers = false;
-};
-
-// `name` is the name of a software device, or of a card's driver after probing. Unknown drivers get
-// the defaults.
-[[nodiscard]] const DriverTraits& traits_of(std::string_view name) noexcept;
 
 class DeviceString {
   public:

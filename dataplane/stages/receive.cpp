@@ -40,11 +40,26 @@ void begin(Burst& burst, std::uint16_t ingress, std::uint32_t now_ms) noexcept {
     burst.received_bytes = 0;
 }
 
+unsigned receive_frames(std::uint16_t ethdev,
+                        std::uint16_t queue,
+                        rte_mbuf** frames,
+                        unsigned frames_max) noexcept {
+    constexpr unsigned kFramesPerCall = 32;
+    unsigned total = 0;
+    unsigned count = 0;
+    do {
+        const auto asked = static_cast<std::uint16_t>(std::min(frames_max - total, kFramesPerCall));
+        count = rte_eth_rx_burst(ethdev, queue, frames + total, asked);
+        total += count;
+    } while (count == kFramesPerCall && total < frames_max);
+    return total;
+}
+
 void receive(Burst& burst,
              std::uint16_t ethdev,
              std::uint16_t queue,
              std::uint16_t frames_max) noexcept {
-    all_live(burst, rte_eth_rx_burst(ethdev, queue, burst.frame.data(), frames_max));
+    all_live(burst, receive_frames(ethdev, queue, burst.frame.data(), frames_max));
 }
 
 void take(Burst& burst, std::span<rte_mbuf* const> frames) noexcept {

@@ -12,7 +12,16 @@ namespace posthaste::dataplane {
 // Clears `burst` and sets its ingress port.
 void begin(Burst& burst, std::uint16_t ingress, std::uint32_t now_ms) noexcept;
 
-// Polls the receive queue once, for at most `frames_max` frames. Run begin() first.
+// Takes up to `frames_max` frames from a receive queue, and returns their number.
+//
+// It asks the driver for 32 frames a call. ixgbe returns no more. i40e and iavf do, but refill only
+// 32 descriptors a call, so that larger calls would use up the ring under load.
+[[nodiscard]] unsigned receive_frames(std::uint16_t ethdev,
+                                      std::uint16_t queue,
+                                      rte_mbuf** frames,
+                                      unsigned frames_max) noexcept;
+
+// Polls the receive queue for at most `frames_max` frames. Run begin() first.
 void receive(Burst& burst,
              std::uint16_t ethdev,
              std::uint16_t queue,

@@ -20,6 +20,7 @@ doctor_lib = static_library(
     '../../controlplane/config/saved_text.cpp',
     '../../controlplane/memory/hugepages.cpp',
     '../../controlplane/process/file_locks.cpp',
+    '../../dataplane/ports/drivers.cpp',
     '../../dataplane/ports/vdev.cpp',
     '../../routing/base/text.cpp',
   ],

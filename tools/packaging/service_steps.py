@@ -28,6 +28,32 @@ SHARED_DRIVERS = ("mlx4_core", "mlx5_core")  # DPDK uses these cards through the
 
 Settings = dict[tuple[str, str], str]  # by section and key
 
+# The vendor of a card, its PCI ids ("": all others), and the kernel modules that DPDK can use.
+# Generated from dataplane/ports/drivers.cpp by: POSTHASTE_WRITE_GOLDEN=1 tools/test drivers_test
+CARDS: tuple[tuple[int, str, str], ...] = (
+    (0x15b3, "1003 1004 1007", "mlx4_core"),  # net_mlx4
+    (0x15b3, "", "mlx5_core"),  # net_mlx5
+    (0x1ae0, "", "vfio-pci igb_uio"),  # net_gve
+    (0x1d0f, "ec20 ec21", "vfio-pci igb_uio"),  # net_ena
+    (0x8086, "10ca 1520 152d 152f", "vfio-pci igb_uio"),  # net_e1000_igb_vf
+    (0x8086, "0cf8 0d58 0dd2 0dda 101f 104e 104f 1572 1574 1580 1581 1583 1584 1585 "
+     "1586 1587 1588 1589 158a 158b 15ff 374c 37ce 37cf 37d0 37d1 37d2 37d3",
+     "vfio-pci igb_uio"),  # net_i40e
+    (0x8086, "154c 1571 1889 374d 37cd", "vfio-pci igb_uio"),  # net_iavf
+    (0x8086, "10ed 1515 152e 1530 1564 1565 15a8 15a9 15b4 15c5",
+     "vfio-pci igb_uio"),  # net_ixgbe_vf
+)
+
+
+def modules_for(card: pathlib.Path) -> list[str]:
+    """The kernel modules through which DPDK can use the card, the best first."""
+    vendor, device = (int((card / name).read_text(), 16) if (card / name).exists() else 0
+                      for name in ("vendor", "device"))
+    for maker, devices, modules in CARDS:
+        if maker == vendor and (not devices or f"{device:04x}" in devices.split()):
+            return modules.split()
+    return ["vfio-pci", "uio_pci_generic", "igb_uio"]
+
 
 class Refused(Exception):
     """The machine cannot be prepared; the text has the cause and the cure."""

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// DeviceCounters: the counters of one device, as totals that never go back.
+//
+// A driver's counters begin at 0 after a reset, and some drivers cannot tell them for a while. A
+// total that followed them would count all earlier losses again. For the thread that owns the Port.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "dataplane/ports/drivers.h"
+
+namespace posthaste::dataplane {
+
+struct PortStats {
+    std::uint64_t rx_frames = 0;
+    std::uint64_t rx_bytes = 0;
+    std::uint64_t rx_missed = 0;  // dropped: no free receive descriptor
+    std::uint64_t rx_errors = 0;
+    std::uint64_t rx_no_mbuf = 0;
+    std::uint64_t tx_frames = 0;
+    std::uint64_t tx_bytes = 0;
+    std::uint64_t tx_errors = 0;
+};
+
+class DeviceCounters {
+  public:
+    DeviceCounters();
+    ~DeviceCounters();
+    DeviceCounters(const DeviceCounters&) = delete;
+    DeviceCounters& operator=(const DeviceCounters&) = delete;
+
+    // Reads the device, and never waits for its host. If the driver would wait, another thread
+    // reads, and the next call adds the result. `kernel_missed` is added to the driver's count.
+    void update(std::uint16_t ethdev, const Habits& habits, std::uint64_t kernel_missed);
+    // Waits until no other thread reads. Call it before the device is stopped, reset or closed.
+    void finish_reading();
+    // Goes on from the totals of `earlier`, which keeps them but no longer reads.
+    void take_over(DeviceCounters& earlier);
+
+    [[nodiscard]] const PortStats& totals() const noexcept { return totals_; }
+
+  private:
+    struct Reading;
+
+    void add(const PortStats& now);
+
+    PortStats totals_;
+    PortStats last_;                    // as the driver told them
+    std::unique_ptr<Reading> reading_;  // null: no other thread reads
+};
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/ports/receive_filters.h"
+
+#include <rte_ethdev.h>
+#include <rte_ether.h>
+#include <rte_version.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <iterator>
+#include <set>
+#include <vector>
+
+#include "dataplane/ports/port.h"
+#include "dataplane/ports/port_text.h"
+
+namespace posthaste::dataplane {
+namespace {
+
+rte_ether_addr filter_address(const routing::Mac& mac) {
+    rte_ether_addr address{};
+    std::ranges::copy(mac.bytes, std::begin(address.addr_bytes));
+    return address;
+}
+
+// Of all ports on the device. 0 stands for untagged frames.
+std::set<std::uint16_t> vlans_of(const PortOptions& options) {
+    std::set<std::uint16_t> vlans(options.other_vlans.begin(), options.other_vlans.end());
+    vlans.insert(options.vlan);
+    return vlans;
+}
+
+}  // namespace
+
+DpdkRelease dpdk_release() noexcept {
+    return RTE_VER_YEAR * 100 + RTE_VER_MONTH;
+}
+
+// A device that can filter VLANs may drop tags that it was not given: virtio under QEMU, and
+// virtual functions. Other cards pass all tags while their filter is off or empty.
+bool ReceiveFilters::can_filter_vlans(const rte_eth_dev_info& info) const {
+    const std::set<std::uint16_t> vlans = vlans_of(options_);
+    return (info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_VLAN_FILTER) != 0 && *vlans.rbegin() != 0 &&
+           !(habits_.vlan_filter_drops_untagged && vlans.contains(0));
+}
+
+// A bond changes the MAC addresses of its members when another member becomes the active one.
+bool ReceiveFilters::wants_vlan_filter(const rte_eth_dev_info& info) const {
+    return can_filter_vlans(info) && !(habits_.vlan_filter_keeps_mac && options_.bond_member);
+}
+
+tl::expected<void, std::string> ReceiveFilters::set() const {
+    join_groups();
+    auto done = add_vlans();
+    return done ? add_virtual_macs() : done;
+}
+
+// Port::set_addresses() asks for all multicast frames. For an untrusted virtual function, the host
+// accepts that but ignores it. It does accept single multicast addresses. Software devices have no
+// filter and lack the operation.
+void ReceiveFilters::join_groups() const {
+    if (habits_.list_ends_all_multicast) {
+        return;
+    }
+    std::vector<rte_ether_addr> addresses;
+    const std::vector<routing::Mac>& groups = options_.groups;
+    for (auto group = groups.begin(); group != groups.end(); ++group) {
+        if (std::find(groups.begin(), group, *group) == group) {
+            addresses.push_back(filter_address(*group));
+        }
+    }
+    (void)rte_eth_dev_set_mc_addr_list(
+        ethdev_, addresses.data(), static_cast<std::uint32_t>(addresses.size()));
+}
+
+// A bond configures its members again, so this does not rely on wants_vlan_filter(). ethdev returns
+// ENOSYS if the filter is off.
+tl::expected<void, std::string> ReceiveFilters::add_vlans() const {
+    rte_eth_dev_info info{};
+    if (const int rc = rte_eth_dev_info_get(ethdev_, &info); rc != 0) {
+        return tl::unexpected("cannot read the device information: " + why(rc));
+    }
+    if (!can_filter_vlans(info)) {
+        return {};
+    }
+    for (const std::uint16_t vlan : vlans_of(options_)) {
+        const int rc = vlan == 0 ? 0 : rte_eth_dev_vlan_filter(ethdev_, vlan, 1);
+        if (rc != 0 && rc != -EEXIST && rc != -ENOSYS) {
+            return tl::unexpected("vlan = " + std::to_string(vlan) +
+                                  " is refused by the device: " + why(rc));
+        }
+    }
+    return {};
+}
+
+// Promiscuous mode replaces a filter that the device refuses or lacks. It also replaces one that
+// would drop the advertisements of the other routers, whose source is the virtual MAC address.
+tl::expected<void, std::string> ReceiveFilters::add_virtual_macs() const {
+    const bool prunes = dpdk_release() < habits_.prunes_sources_until;
+    for (const routing::Mac& mac : options_.virtual_macs) {
+        rte_ether_addr address = filter_address(mac);
+        int rc = prunes ? -ENOTSUP : rte_eth_dev_mac_addr_add(ethdev_, &address, 0);
+        if (rc != 0 && !habits_.virtual_function) {
+            const int mode = rte_eth_promiscuous_enable(ethdev_);
+            rc = mode == 0 || prunes ? mode : rc;
+        }
+        if (rc != 0 && !takes_all_) {
+            return tl::unexpected(
+                "shared_address needs the MAC address " + mac.to_text() +
+                ", which the device refuses: " + why(rc) +
+                (habits_.virtual_function
+                     ? "; on the host: ip link set INTERFACE vf NUMBER trust on spoofchk off"
+                     : ""));
+        }
+    }
+    return {};
+}
+
+}  // namespace posthaste::dataplane

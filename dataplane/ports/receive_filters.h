@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// ReceiveFilters: tells a device which VLANs, multicast groups and further MAC addresses to
+// receive, in the way that its driver needs.
+//
+// Filters are set after each start: bnxt refuses VLANs before it, and ixgbe clears its multicast
+// list in it. Setting them again is harmless. For the thread that owns the Port.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <tl/expected.hpp>
+
+#include "dataplane/ports/drivers.h"
+
+struct rte_eth_dev_info;
+
+namespace posthaste::dataplane {
+
+struct PortOptions;
+
+// The release of DPDK that the program was compiled with.
+[[nodiscard]] DpdkRelease dpdk_release() noexcept;
+
+class ReceiveFilters {
+  public:
+    // `takes_all`: the device has no filter for destination addresses.
+    ReceiveFilters(std::uint16_t ethdev,
+                   const PortOptions& options,
+                   const Habits& habits,
+                   bool takes_all) noexcept
+        : ethdev_(ethdev), options_(options), habits_(habits), takes_all_(takes_all) {}
+
+    // Whether to configure the device with RTE_ETH_RX_OFFLOAD_VLAN_FILTER.
+    [[nodiscard]] bool wants_vlan_filter(const rte_eth_dev_info& info) const;
+
+    // Sets all filters of a started device.
+    [[nodiscard]] tl::expected<void, std::string> set() const;
+    void join_groups() const;
+
+  private:
+    [[nodiscard]] bool can_filter_vlans(const rte_eth_dev_info& info) const;
+    [[nodiscard]] tl::expected<void, std::string> add_vlans() const;
+    [[nodiscard]] tl::expected<void, std::string> add_virtual_macs() const;
+
+    std::uint16_t ethdev_;
+    const PortOptions& options_;
+    const Habits& habits_;
+    bool takes_all_;
+};
+
+}  // namespace posthaste::dataplane
