@@ -31,7 +31,8 @@ class PythonAgent:
     def __init__(self, routers: str, capabilities: list[str], **options: Any) -> None:
         try:
             self.agent = posthaste.blocking.Agent(
-                *routers.split(","), on_conflict=lambda text: say(f"conflict {text}"), **options)
+                *routers.split(","), on_conflict=lambda text: say(f"conflict {text}"),
+                on_state=lambda *_: None, **options)  # without it, the library logs refusals
             for name in capabilities:
                 self.agent.serve(name, print)
             self.agent.open()

@@ -63,4 +63,5 @@ class Echoes:
         """They are reached, and none has ended or was told of a conflict."""
         for each in agents:
             self.asker.reaches(each.id, PATIENCE)
-        assert [each.said() for each in agents] == [["registered"]] * len(agents)
+        assert all(each.said() == ["registered"] for each in agents), [
+            each.output.read_text() for each in agents]
