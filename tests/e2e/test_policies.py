@@ -341,15 +341,16 @@ def test_bombs_leave_leases_and_operators_alone(network, policies, build, tmp_pa
         assert answer.message == waiting.message
         if tries % 3 == 1:
             assert client.error_name(answer.error[0]) == "malformed"
-        bombs = shown["policies"][0]
-        assert bombs["acted"] == bombs["matched"]
-        return str(mortal.id) not in network.west.agents() and bombs["matched"] >= 2000
+        matched = shown["policies"][0]["matched"]
+        return str(mortal.id) not in network.west.agents() and matched >= 2000
     try:
         wait_until(enough, 60.0, "bombs are thrown, and the lease of who says nothing ends")
     finally:
         over.set()
         throwing.join()
     assert {str(agent.id) for agent in steady} <= set(network.west.agents())
+    # A worker counts the match first, so the two differ while it has a frame in hand.
+    wait_until(lambda: (bombs := row(network.west, "bombs"))["acted"] == bombs["matched"])
 
 
 def test_what_cannot_be_compiled_leaves_what_runs(network, policies):
