@@ -57,3 +57,13 @@ def test_skipped_cases_are_counted_and_their_reasons_shown(
     assert " ".join(capsys.readouterr().out.split()).endswith(
         "3 cases skipped: no card needs_a_card disabled in its source DISABLED_forgotten "
         "no disk test_needs_a_disk 1 passed, 0 failed")
+
+
+def test_failed_cases_are_named_at_the_end(
+        tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]) -> None:
+    (tmp_path / "test_b.py").write_text("def test_sum():\n    raise ValueError('no\\nsum')\n")
+    report, results = Report(), tmp_path / "results.xml"
+    report.run("cases", [*PYTEST, f"--junitxml={results}", f"{tmp_path}/test_b.py"],
+               tmp_path / "log", cases=junit(results))
+    assert report.end() == 1
+    assert capsys.readouterr().out.endswith(" test_sum: ValueError: no sum\n0 passed, 1 failed\n")

@@ -16,6 +16,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRESS_SECONDS = 30
 TAIL_LINES = 40
 NAMES_SHOWN = 3  # of the cases that were skipped for one reason
+FAILURES_SHOWN = 20
+MESSAGE_CHARACTERS = 400  # of each
 FAILURE_LINE = re.compile(r"\berror:|FAILED|^E  |ERROR: |^==\d+==|WARNING: ThreadSanitizer")
 
 
@@ -32,6 +34,7 @@ class Cases:
     passed: int = 0
     failed: int = 0
     skipped: tuple[Skip, ...] = ()
+    failures: tuple[str, ...] = ()  # name and message of the failed ones, where they are known
 
 
 @dataclasses.dataclass(frozen=True)
@@ -126,6 +129,8 @@ class Report:
             show_reasons(skipped)
         if self._failed:
             self.say(f"failed: {', '.join(self._failed)}")
+        for failure in [each for cases in self._cases for each in cases.failures][:FAILURES_SHOWN]:
+            print(f"    {failure}")
         print(f"{passed} passed, {failed} failed", flush=True)
         return 1 if failed else 0
 
@@ -171,7 +176,7 @@ def show_tail(log: pathlib.Path) -> None:
         print("\n".join(f"    {line}" for line in lines[marked:marked + 15]))
         print("    ...")
     print("\n".join(f"    {line}" for line in lines[first:]))
-    print(f"    (all of it: {log.relative_to(ROOT)})", flush=True)
+    print(f"    (all of it: {os.path.relpath(log, ROOT)})", flush=True)
 
 
 def show_reasons(skipped: Sequence[Skip]) -> None:
@@ -198,6 +203,7 @@ def junit(path: pathlib.Path) -> Callable[[], Cases]:
     def read() -> Cases:
         passed = failed = 0
         skipped = []
+        failures = []
         if not path.exists():
             return Cases()
         for suite in ElementTree.parse(path).getroot().iter("testsuite"):
@@ -205,12 +211,14 @@ def junit(path: pathlib.Path) -> Callable[[], Cases]:
             if not cases and suite.find("error") is not None:
                 failed += 1
             for case in cases:
-                if case.find("failure") is not None or case.find("error") is not None:
+                if faults := [*case.findall("failure"), *case.findall("error")]:
                     failed += 1
+                    message = " ".join(faults[0].get("message", "").split())[:MESSAGE_CHARACTERS]
+                    failures.append(f"{case.get('classname')} {case.get('name')}: {message}")
                 elif skip := skip_of(case):
                     skipped.append(skip)
                 else:
                     passed += 1
-        return Cases(passed, failed, tuple(skipped))
+        return Cases(passed, failed, tuple(skipped), tuple(failures))
     path.unlink(missing_ok=True)
     return read
