@@ -31,6 +31,7 @@ fuzz_targets = {
   'membership_stream': [gossip_membership],
   'neighbour': [controlplane],
   'pattern': [routing],
+  'peer_message': [router],
   'pipeline': ring_router,
   'policy': [controlplane, hyperscan],
   'register': [controlplane, test_frames],
