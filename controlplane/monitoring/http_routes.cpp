@@ -44,6 +44,21 @@ HttpResponse command_response(const std::optional<Outcome>& outcome) {
         status, to_line({{"error", {{"code", error.code}, {"message", error.message}}}}), kJson};
 }
 
+HttpResponse metrics_response(std::span<const Metric> table,
+                              const Json& snapshot,
+                              const std::string& accept) {
+    const auto names = [&accept](const char* type) {
+        return accept.find(type) != std::string::npos;
+    };
+    if (names("text/plain") && !names("application/openmetrics-text")) {
+        return {
+            200, to_prometheus_text(table, snapshot), "text/plain; version=0.0.4; charset=utf-8"};
+    }
+    return {200,
+            to_open_metrics(table, snapshot),
+            "application/openmetrics-text; version=1.0.0; charset=utf-8"};
+}
+
 // "capability/vision/ocr" is `show capability vision/ocr`.
 std::vector<std::string> show_words(const std::string& rest) {
     const std::size_t slash = rest.find('/');
@@ -75,12 +90,8 @@ HttpResponse route_request(const HttpBackend& backend, const HttpRequest& reques
     }
     if (path == "/metrics") {
         const std::optional<Outcome> snapshot = backend.snapshot();
-        if (!snapshot) {
-            return no_answer();
-        }
-        return {200,
-                to_open_metrics(backend.metrics, snapshot->value()),
-                "application/openmetrics-text; version=1.0.0; charset=utf-8"};
+        return snapshot ? metrics_response(backend.metrics, snapshot->value(), request.accept)
+                        : no_answer();
     }
     if (path == "/check") {
         return command_response(backend.command({"check"}, request.query));

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <microhttpd.h>
 
+#include <cctype>
 #include <exception>
 #include <string_view>
 
@@ -14,6 +15,16 @@ namespace {
 MHD_Result add_to_query(void* request, MHD_ValueKind /*kind*/, const char* key, const char* value) {
     static_cast<HttpRequest*>(request)->query.emplace_back(key, value == nullptr ? "" : value);
     return MHD_YES;
+}
+
+// Host names and media types are case-insensitive (RFC 9110, sections 4.2.3 and 8.3.1).
+std::string header_in_lower_case(MHD_Connection* connection, const char* name) {
+    const char* const found = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
+    std::string value = found == nullptr ? "" : found;
+    for (char& c : value) {
+        c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    }
+    return value;
 }
 
 MHD_Result queue_response(MHD_Connection* connection, HttpResponse answer) {
@@ -55,10 +66,8 @@ MHD_Result serve_http(void* respond,
         }
         HttpRequest request{path};
         MHD_get_connection_values(connection, MHD_GET_ARGUMENT_KIND, add_to_query, &request);
-        if (const char* const host =
-                MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Host")) {
-            request.host = host;
-        }
+        request.host = header_in_lower_case(connection, "Host");
+        request.accept = header_in_lower_case(connection, "Accept");
         return queue_response(connection, (*static_cast<HttpServer::Respond*>(respond))(request));
     } catch (const std::exception& error) {
         return queue_response(connection, {500, error.what()});

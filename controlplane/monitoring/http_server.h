@@ -19,7 +19,9 @@ namespace posthaste::controlplane {
 struct HttpRequest {
     std::string path;  // decoded
     std::vector<std::pair<std::string, std::string>> query{};
-    std::string host{};  // the Host header; empty: none
+    // Headers, in lower case; empty: none.
+    std::string host{};
+    std::string accept{};
 };
 
 struct HttpResponse {

@@ -64,9 +64,10 @@ void add_series(const Metric& metric,
     }
 }
 
-}  // namespace
-
-std::string to_open_metrics(std::span<const Metric> table, const Json& snapshot) {
+// The two formats differ in the name under which they describe a counter.
+std::string families_text(std::span<const Metric> table,
+                          const Json& snapshot,
+                          std::string (*described_name)(const Metric&)) {
     std::string out;
     for (const Metric& metric : table) {
         const MetricSource& source = metric.source;
@@ -74,8 +75,8 @@ std::string to_open_metrics(std::span<const Metric> table, const Json& snapshot)
         if (!snapshot.contains(pointer)) {
             continue;
         }
-        out += "# TYPE " + family_name(metric) + ' ' + type_name(metric) + '\n';
-        out += "# HELP " + family_name(metric) + ' ' + std::string(metric.help) + '\n';
+        out += "# TYPE " + described_name(metric) + ' ' + type_name(metric) + '\n';
+        out += "# HELP " + described_name(metric) + ' ' + std::string(metric.help) + '\n';
         if (source.label.empty()) {
             add_series(metric, {}, snapshot.at(pointer), out);
             continue;
@@ -85,7 +86,17 @@ std::string to_open_metrics(std::span<const Metric> table, const Json& snapshot)
                 metric, with_label({}, source.label, row.at(std::string(source.key))), row, out);
         }
     }
-    return out + "# EOF\n";
+    return out;
+}
+
+}  // namespace
+
+std::string to_open_metrics(std::span<const Metric> table, const Json& snapshot) {
+    return families_text(table, snapshot, family_name) + "# EOF\n";
+}
+
+std::string to_prometheus_text(std::span<const Metric> table, const Json& snapshot) {
+    return families_text(table, snapshot, sample_name);
 }
 
 Json describe_metrics(std::span<const Metric> table) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Writes metrics in the text format of OpenMetrics 1.0. Pure.
+// Writes metrics in the text formats of OpenMetrics 1.0 and of Prometheus 0.0.4. Pure.
 #pragma once
 
 #include <span>
@@ -11,6 +11,7 @@
 namespace posthaste::controlplane {
 
 [[nodiscard]] std::string to_open_metrics(std::span<const Metric> table, const Json& snapshot);
+[[nodiscard]] std::string to_prometheus_text(std::span<const Metric> table, const Json& snapshot);
 
 // [{name: as in queries, type, labels: [names], help}]
 [[nodiscard]] Json describe_metrics(std::span<const Metric> table);

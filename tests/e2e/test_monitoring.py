@@ -41,6 +41,13 @@ def test_names_and_labels_of_metrics_stay(table):
         ROOT / "tests/golden/metrics.txt").read_text().splitlines()
 
 
+def test_promtool_accepts_the_text_format_of_prometheus(lab):
+    router = lab.router("r", [QUIET_PORT]).start()
+    run("promtool", "check", "metrics", input=router.http("/metrics", Accept="text/plain")[1])
+    both = "application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5"
+    assert router.http("/metrics", Accept=both)[1].endswith("# EOF\n")
+
+
 def test_a_router_with_everything_has_every_metric_and_agents_add_none(lab, table):
     secrets = write_secrets(lab.folder / "secrets", "s" * 32)
     cluster = Cluster(lab, 2, extra=[("policy words", {"expression": "secret"}),
@@ -157,6 +164,7 @@ def test_http_changes_nothing_and_is_closed_to_web_sites(network):
     assert network.west.http("/show/ports", "POST")[0] == 405
     assert network.west.http("/show/ports", Host="rebound.example:9747")[0] == 403
     assert network.west.http("/show/ports", Host="localhost:8000")[0] == 200
+    assert network.west.http("/show/ports", Host="LocalHost")[0] == 200
 
 
 def test_a_client_that_stops_in_its_request_delays_nobody(network):
