@@ -347,3 +347,11 @@ def test_repetitions_back_off_and_drift_apart(scenes):
     sent = [process.up.datagrams - count for process, count in zip(scene.processes, before)]
     assert all(10 <= count <= 14 for count in sent[1:]) and sent[0] <= 28, sent
     assert len({round(process.wake_at, 2) for process in scene.providers}) > 5
+
+
+def test_heartbeats_of_c_agents_that_have_registered_together_spread_out(cores):
+    """Python agents take their phase from their process, which the simulation lacks."""
+    scene = Scene(cores, ("c", "c")).begin(20)
+    phases = {int(process.wake_at * 20) for process in scene.providers}
+    scene.close()
+    assert len(phases) > 5

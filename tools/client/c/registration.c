@@ -395,6 +395,13 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
     }
 }
 
+/* The id gives the phase, so that agents which have registered together do not stay together. */
+static uint64_t next_heartbeat_at(const ph_core* core, uint64_t now) {
+    const uint64_t granted = core->registration.interval;
+    const uint64_t interval = granted != 0 ? granted : kHeartbeat;
+    return now + interval - (now + read32(core->id.bytes + 12)) % (interval / 2);
+}
+
 static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
     r->renewed_at = now - earlier(now, r->last_round_trip);
@@ -435,7 +442,7 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         r->refusal = PH_OK;
         offers_settled(core, PH_OK);
     }
-    r->next_at = now + (r->interval != 0 ? r->interval : kHeartbeat);
+    r->next_at = next_heartbeat_at(core, now);
     changed(core, PH_REGISTERED, PH_OK);
     if (may_try) {
         look_around(core, condition, leaves, now);
