@@ -4,6 +4,8 @@
 
 enum { FIELDS = 3 }; /* trace id, parent id, flags; each follows its number */
 
+enum { SAMPLED = 1 }; /* a flag */
+
 static const size_t kFieldBytes[FIELDS] = {16, 8, 1};
 static const char kDigits[] = "0123456789abcdef";
 
@@ -18,9 +20,12 @@ bool trace_from_text(struct trace* trace, const char* text) {
     if (text == NULL || *text == '\0') {
         return true;
     }
-    if (strncmp(text, "00", 2) != 0) {
+    if (strspn(text, kDigits) != 2 || strncmp(text, "ff", 2) == 0) {
         return false;
     }
+    /* Later versions begin alike. They travel as version 00, with the flag that this version has.
+     */
+    const bool later = strncmp(text, "00", 2) != 0;
     text += 2;
     uint8_t* at = trace->value;
     *at++ = 0;
@@ -34,7 +39,10 @@ bool trace_from_text(struct trace* trace, const char* text) {
                               (strchr(kDigits, text[1]) - kDigits));
         }
     }
-    trace->present = *text == '\0' && is_valid(trace->value);
+    if (later) {
+        at[-1] &= SAMPLED;
+    }
+    trace->present = (*text == '\0' || (later && *text == '-')) && is_valid(trace->value);
     return trace->present;
 }
 

@@ -13,7 +13,9 @@ from typing import Any
 
 from .errors import IdentityError
 
-LIBRARIES = ("libcrypto.so.3", "libcrypto.so.4", "libcrypto.3.dylib")
+# On Apple silicon, dlopen() does not search the folder of Homebrew.
+LIBRARIES = ("libcrypto.so.3", "libcrypto.so.4", "libcrypto.3.dylib",
+             "/opt/homebrew/lib/libcrypto.3.dylib")
 X25519, ED25519 = 1034, 1087  # OpenSSL's numbers of the key types
 UNSIGNED_INTEGER = 2  # OpenSSL's number of a parameter type
 KEY_BYTES, SIGNATURE_BYTES, TAG_BYTES = 32, 64, 8

@@ -11,7 +11,10 @@ from posthaste_client import TRACE, encode_tlvs
 TLV_TRACE_CONTEXT = 3
 SAMPLED = 1
 BINARY = struct.Struct("!BB16sB8sBB")  # the version, then three fields, each after its number
-TEXT = re.compile(r"00-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-([0-9a-f]{2})")
+FIELDS = r"-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-([0-9a-f]{2})"
+TEXT = re.compile("00" + FIELDS)
+# Later versions begin alike. They travel as version 00, with the flag that this version has.
+LATER_TEXT = re.compile(f"(?!00|ff)[0-9a-f]{{2}}{FIELDS}(?:-.*)?", re.DOTALL)
 
 
 def new_traceparent() -> str:
@@ -23,11 +26,12 @@ def trace_tlv(traceparent: str | None) -> bytes:
     """Empty without a traceparent. Raises ValueError."""
     if not traceparent:
         return b""
-    if (match := TEXT.fullmatch(traceparent)) is None:
+    if (match := TEXT.fullmatch(traceparent) or LATER_TEXT.fullmatch(traceparent)) is None:
         raise ValueError("a traceparent is 00-TRACE-PARENT-FLAGS, with 32, 16 and 2 hexadecimal "
                          "digits in lower case; no id is all zero")
     trace, parent, flags = map(bytes.fromhex, match.groups())
-    return encode_tlvs([(TLV_TRACE_CONTEXT, BINARY.pack(0, 0, trace, 1, parent, 2, flags[0]))])
+    known = flags[0] if match.re is TEXT else flags[0] & SAMPLED
+    return encode_tlvs([(TLV_TRACE_CONTEXT, BINARY.pack(0, 0, trace, 1, parent, 2, known))])
 
 
 def trace_flag(tlv: bytes) -> int:
