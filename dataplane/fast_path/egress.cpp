@@ -28,6 +28,11 @@ std::uint64_t ipv6_addresses(const std::uint8_t* message) noexcept {
                                           outer::load<std::uint64_t>(message - 16))));
 }
 
+std::uint8_t traffic_class_of(const std::uint8_t* message, bool ipv6) noexcept {
+    const routing::Family family = ipv6 ? routing::Family::ipv6 : routing::Family::ipv4;
+    return routing::outer::traffic_class_of(message - routing::ip_udp_bytes(family), family);
+}
+
 // The common case. A local variable, since the compiler must assume that writing a frame changes
 // members.
 struct DirectWay {
@@ -164,8 +169,9 @@ bool Egress::over_ipv4(unsigned lane,
     std::uint8_t* const message = burst_.message[lane];
     const std::uint64_t old = old_addresses(lane);
     if (fast_.ipv6.has(lane)) {
-        outer::store_be16(message - Ipv4Template::kOuterBytes + outer::kEthernetBytes + 2,
-                          fast_.bytes[lane] + outer::kIpv4Bytes + outer::kUdpBytes);
+        std::uint8_t* const ip = message - Ipv4Template::kOuterBytes + outer::kEthernetBytes;
+        outer::store_be16(ip, 0x4500U | traffic_class_of(message, true));
+        outer::store_be16(ip + 2, fast_.bytes[lane] + outer::kIpv4Bytes + outer::kUdpBytes);
     }
     source->write(message, addresses, old);
     finish(lane, port, Ipv4Template::kOuterBytes);
@@ -186,8 +192,12 @@ bool Egress::over_ipv6(unsigned lane, const Way& way) noexcept {
     const std::size_t source =
         rules.ipv6_count == 1 ? 0
                               : nearest_address(rules.own_addresses(routing::Family::ipv6), way.ip);
-    ports_[way.port].own_ipv6[source].write(
-        message, way.mac, way.ip, way.udp_port, old_addresses(lane));
+    ports_[way.port].own_ipv6[source].write(message,
+                                            way.mac,
+                                            way.ip,
+                                            way.udp_port,
+                                            old_addresses(lane),
+                                            traffic_class_of(message, fast_.ipv6.has(lane)));
     finish(lane, way.port, Ipv6Template::kOuterBytes);
     return true;
 }
@@ -266,8 +276,12 @@ POSTHASTE_AVX2_AES LaneMask Egress::within_ipv6(LaneMask lanes) noexcept {
         }
         std::uint8_t* const message = burst.message[lane];
         burst.egress[lane] = host->port;
-        ports[host->port].own_ipv6[0].write(
-            message, host->mac, host->ip, hop.udp_port(), ipv6_addresses(message));
+        ports[host->port].own_ipv6[0].write(message,
+                                            host->mac,
+                                            host->ip,
+                                            hop.udp_port(),
+                                            ipv6_addresses(message),
+                                            traffic_class_of(message, true));
     }
     return others;
 }

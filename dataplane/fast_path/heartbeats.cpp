@@ -19,11 +19,16 @@ std::uint64_t turn_ip_header(std::uint8_t* message, bool ipv6) noexcept {
     std::uint8_t* const udp = message - outer::kUdpBytes;
     if (!ipv6) {
         const auto addresses = outer::load<std::array<std::uint8_t, 8>>(udp - 8);
-        outer::write_ipv4(udp - outer::kIpv4Bytes, &addresses[4], &addresses[0], kAckUdpBytes);
+        std::uint8_t* const ip = udp - outer::kIpv4Bytes;
+        const std::uint8_t dscp =
+            outer::traffic_class_of(ip, routing::Family::ipv4) & outer::kDscpBits;
+        outer::write_ipv4(ip, &addresses[4], &addresses[0], kAckUdpBytes, dscp);
         return 0;
     }
     const auto addresses = outer::load<std::array<std::uint8_t, 32>>(udp - 32);
-    outer::write_ipv6(udp - outer::kIpv6Bytes, &addresses[16], &addresses[0], kAckUdpBytes);
+    std::uint8_t* const ip = udp - outer::kIpv6Bytes;
+    const std::uint8_t dscp = outer::traffic_class_of(ip, routing::Family::ipv6) & outer::kDscpBits;
+    outer::write_ipv6(ip, &addresses[16], &addresses[0], kAckUdpBytes, dscp);
     return outer::memory_sum(udp - 32, 24);
 }
 

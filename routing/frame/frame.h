@@ -189,6 +189,7 @@ struct OldOuter {
     std::uint64_t sum = 0;  // ones-complement sum of the old IP addresses and both ports
     std::uint16_t udp_source = 0;
     std::uint16_t checksum = 0;
+    std::uint8_t traffic_class = 0;  // DSCP and ECN
 };
 
 [[nodiscard]] OldOuter read_outer(const std::uint8_t* frame, const FrameView& view) noexcept;

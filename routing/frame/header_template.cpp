@@ -33,12 +33,13 @@ Ipv4Template::Ipv4Template(const MessageSource& source) noexcept
     outer::write_ipv4(ip, source.ip.bytes.data(), nobody.bytes.data(), 0);
     outer::store_be16(ip + 2, 0);   // total length
     outer::store_be16(ip + 10, 0);  // checksum
+    outer::store_be16(ip, 0);       // version, header length, traffic class
     ip_sum_ = outer::fold(outer::memory_sum(ip, outer::kIpv4Bytes));
     outer::store_be16(ip + outer::kIpv4Bytes, source.udp_port);
     added_[kOuterBytes + offsetof(WireHeader, hop_limit)] = 0xff;
     outer::store_be16(&added_[kOuterBytes + offsetof(WireHeader, flags)], source.added_flags);
 
-    outer::store_be16(&kept_[16], 0xffff);  // total length
+    outer::store(&kept_[14], ~std::uint32_t{0});  // from the version to the total length
     outer::store(&kept_[34], ~replaced_ports_);
     std::fill(&kept_[38], kept_.end(), std::uint8_t{0xff});  // from the UDP length on
 }

@@ -38,7 +38,7 @@ class Ipv4Template {
     explicit Ipv4Template(const MessageSource& source) noexcept;
 
     // `hop`: IP address, MAC address and UDP port as in a NextHop; its last four bytes are ignored.
-    // The total length of the IPv4 header must be in its place.
+    // The first four bytes of the IPv4 header must be in their place.
     [[gnu::always_inline]] POSTHASTE_AVX2 inline void write(
         std::uint8_t* message, __m128i hop, std::uint64_t old_addresses) const noexcept {
         using outer::load;
@@ -50,8 +50,9 @@ class Ipv4Template {
         const std::uint64_t change = udp_change_ + old_addresses + checksum +
                                      (load<std::uint32_t>(frame + 34) & replaced_ports_) - ip -
                                      port;
-        const std::uint32_t ip_sum =
-            add_32(static_cast<std::uint32_t>(ip), ip_sum_ + load<std::uint16_t>(frame + 16));
+        const std::uint32_t kept_sum =
+            std::uint32_t{load<std::uint16_t>(frame + 14)} + load<std::uint16_t>(frame + 16);
+        const std::uint32_t ip_sum = add_32(static_cast<std::uint32_t>(ip), ip_sum_ + kept_sum);
         const __m256i addresses = _mm256_broadcastsi128_si256(hop);
         write_half(frame, 0, addresses);
         write_half(frame, 32, addresses);
@@ -115,7 +116,8 @@ class Ipv6Template {
                                              const Mac& mac,
                                              const IpAddress& ip,
                                              std::uint16_t port,
-                                             std::uint64_t old_addresses) const noexcept {
+                                             std::uint64_t old_addresses,
+                                             std::uint8_t traffic_class) const noexcept {
         using outer::load;
         using outer::store;
         std::uint8_t* const frame = message - kOuterBytes;
@@ -130,6 +132,7 @@ class Ipv6Template {
         store(frame + 22, load_128(&head_[16]));
         store(frame + 38, load_128(to));
         store(frame, mac);
+        store(frame + 14, outer::ipv6_start(traffic_class));
         store(frame + 18, length);
         store(frame + 54, (ports & ~replaced_ports_) | source_port_ | std::uint32_t{port} << 16);
         store(frame + 60, outer::fold(change));

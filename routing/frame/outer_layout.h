@@ -143,15 +143,30 @@ inline void store_be16(std::uint8_t* at, std::uint32_t value) noexcept {
 // Sum over bytes in memory order, not folded; at most 2^32 bytes.
 [[nodiscard]] std::uint64_t memory_sum(const std::uint8_t* bytes, std::size_t count) noexcept;
 
+// A traffic class is the DSCP in six bits, then ECN in two. IPv4 calls it type of service.
+inline constexpr std::uint8_t kDscpBits = 0xfc;
+inline constexpr std::uint8_t kNetworkControl = 0xc0;  // CS6: RFC 4594, section 3.2
+
+[[nodiscard]] inline std::uint8_t traffic_class_of(const std::uint8_t* l3, Family family) noexcept {
+    return family == Family::ipv4 ? l3[1] : static_cast<std::uint8_t>(load_be16(l3) >> 4);
+}
+
+// The first two bytes of an IPv6 header without a flow label, in memory order.
+[[nodiscard]] inline std::uint16_t ipv6_start(std::uint8_t traffic_class) noexcept {
+    return __builtin_bswap16(static_cast<std::uint16_t>(0x6000 | traffic_class << 4));
+}
+
 // Writes an IPv4 header without options, or an IPv6 header without extensions, around
 // `udp_bytes` bytes of UDP.
 void write_ipv4(std::uint8_t* l3,
                 const std::uint8_t* source,
                 const std::uint8_t* destination,
-                std::uint32_t udp_bytes) noexcept;
+                std::uint32_t udp_bytes,
+                std::uint8_t traffic_class = 0) noexcept;
 void write_ipv6(std::uint8_t* l3,
                 const std::uint8_t* source,
                 const std::uint8_t* destination,
-                std::uint32_t udp_bytes) noexcept;
+                std::uint32_t udp_bytes,
+                std::uint8_t traffic_class = 0) noexcept;
 
 }  // namespace posthaste::routing::outer

@@ -30,7 +30,9 @@ std::vector<std::uint8_t> write_own_frame(const Hop& hop,
         fold_checksum(ones_sum(message, outer::kProtocolUdp + 2ULL * udp_bytes));
     // An absent checksum is 0, a sum of 0 is sent as 0xffff (RFC 768).
     const std::uint16_t present = checksum == 0 ? 0xffff : __builtin_bswap16(checksum);
-    const OldOuter old{.sum = 0, .udp_source = 0, .checksum = present};
+    const bool tests_path = header.type == static_cast<std::uint8_t>(Type::path_test);
+    const OldOuter old{.checksum = present,
+                       .traffic_class = tests_path ? outer::kNetworkControl : std::uint8_t{0}};
     const bool written = rewrite_frame(frame.data(),
                                        message,
                                        static_cast<std::uint16_t>(message_bytes),
@@ -48,7 +50,7 @@ std::vector<std::uint8_t> write_empty_datagram(const Hop& hop) {
     std::uint8_t* const udp = frame.data() + frame.size() - outer::kUdpBytes;
     std::uint8_t* const ip = udp - (family == Family::ipv6 ? outer::kIpv6Bytes : outer::kIpv4Bytes);
     (family == Family::ipv6 ? outer::write_ipv6 : outer::write_ipv4)(
-        ip, hop.source_ip.bytes.data(), hop.destination_ip.bytes.data(), outer::kUdpBytes);
+        ip, hop.source_ip.bytes.data(), hop.destination_ip.bytes.data(), outer::kUdpBytes, 0);
     outer::store_be16(udp + outer::kUdpLength, outer::kUdpBytes);
     outer::store_be16(udp + outer::kUdpChecksum, 0);
     outer::store(udp + outer::kUdpChecksum,

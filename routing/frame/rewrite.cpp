@@ -14,18 +14,18 @@ namespace outer {
 void write_ipv4(std::uint8_t* l3,
                 const std::uint8_t* source,
                 const std::uint8_t* destination,
-                std::uint32_t udp_bytes) noexcept {
-    // Version, header length, type of service 0. Identification 0 with "don't fragment" makes an
-    // atomic datagram (RFC 6864).
-    constexpr std::uint32_t kFirst = 0x00000045;
+                std::uint32_t udp_bytes,
+                std::uint8_t traffic_class) noexcept {
+    const std::uint32_t first = 0x45 | std::uint32_t{traffic_class} << 8;  // version, header length
+    // Identification 0 with "don't fragment" makes an atomic datagram (RFC 6864).
     constexpr std::uint32_t kFragment = 0x00400000;
     constexpr std::uint32_t kHopsProtocol = kOuterHopLimit | std::uint32_t{kProtocolUdp} << 8;
     const std::uint32_t total =
         __builtin_bswap16(static_cast<std::uint16_t>(kIpv4Bytes + udp_bytes));
     const auto from = load<std::uint32_t>(source);
     const auto to = load<std::uint32_t>(destination);
-    const std::uint64_t sum = std::uint64_t{kFirst} + total + kFragment + kHopsProtocol + from + to;
-    store(l3, kFirst | total << 16);
+    const std::uint64_t sum = std::uint64_t{first} + total + kFragment + kHopsProtocol + from + to;
+    store(l3, first | total << 16);
     store(l3 + 4, kFragment);
     store(l3 + 8, kHopsProtocol | std::uint32_t{static_cast<std::uint16_t>(~fold(sum))} << 16);
     store(l3 + kIpv4Source, from);
@@ -35,11 +35,12 @@ void write_ipv4(std::uint8_t* l3,
 void write_ipv6(std::uint8_t* l3,
                 const std::uint8_t* source,
                 const std::uint8_t* destination,
-                std::uint32_t udp_bytes) noexcept {
+                std::uint32_t udp_bytes,
+                std::uint8_t traffic_class) noexcept {
     const std::uint64_t length = __builtin_bswap16(static_cast<std::uint16_t>(udp_bytes));
     store(l3,
-          std::uint64_t{0x60} | length << 32 | std::uint64_t{kProtocolUdp} << 48 |
-              std::uint64_t{kOuterHopLimit} << 56);
+          std::uint64_t{ipv6_start(traffic_class)} | length << 32 |
+              std::uint64_t{kProtocolUdp} << 48 | std::uint64_t{kOuterHopLimit} << 56);
     std::memmove(l3 + kIpv6Source, source, 16);
     std::memmove(l3 + kIpv6Destination, destination, 16);
 }
@@ -66,6 +67,7 @@ OldOuter read_outer(const std::uint8_t* frame, const FrameView& view) noexcept {
     old.sum = address_pair_sum(frame + view.l3, view.family) + load<std::uint32_t>(l4 + kUdpSource);
     old.udp_source = load<std::uint16_t>(l4 + kUdpSource);
     old.checksum = load<std::uint16_t>(l4 + kUdpChecksum);
+    old.traffic_class = traffic_class_of(frame + view.l3, view.family);
     return old;
 }
 
@@ -104,12 +106,12 @@ bool rewrite_frame(std::uint8_t* out,
     std::uint8_t* l4 = nullptr;
     std::uint64_t new_sum = 0;
     if (to_ipv6) {
-        write_ipv6(l3, from, to, udp_bytes);
+        write_ipv6(l3, from, to, udp_bytes, old.traffic_class);
         l4 = l3 + kIpv6Bytes;
         new_sum = halves(load<std::uint64_t>(from)) + halves(load<std::uint64_t>(from + 8)) +
                   halves(load<std::uint64_t>(to)) + halves(load<std::uint64_t>(to + 8));
     } else {
-        write_ipv4(l3, from, to, udp_bytes);
+        write_ipv4(l3, from, to, udp_bytes, old.traffic_class);
         l4 = l3 + kIpv4Bytes;
         new_sum = std::uint64_t{load<std::uint32_t>(from)} + load<std::uint32_t>(to);
     }
@@ -202,13 +204,16 @@ std::size_t answer_in_place(std::span<std::uint8_t> frame,
     const std::uint32_t ports = load<std::uint32_t>(frame.data() + view.l4);
 
     exchange<6>(frame.data(), frame.data() + kMacSource);
+    // The router does not slow its answers down, so they are not ECN-capable (RFC 3168, section 5).
+    const std::uint8_t traffic_class =
+        type == Type::path_reply ? kNetworkControl : traffic_class_of(l3, view.family) & kDscpBits;
     std::uint8_t addresses[32];
     if (ipv6) {
         std::memcpy(addresses, l3 + kIpv6Source, 32);
-        write_ipv6(l3, addresses + 16, addresses, udp_bytes);
+        write_ipv6(l3, addresses + 16, addresses, udp_bytes, traffic_class);
     } else {
         std::memcpy(addresses, l3 + kIpv4Source, 8);
-        write_ipv4(l3, addresses + 4, addresses, udp_bytes);
+        write_ipv4(l3, addresses + 4, addresses, udp_bytes, traffic_class);
     }
 
     WireHeader answer = answer_header(request, type, code);

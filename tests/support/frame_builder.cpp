@@ -127,7 +127,7 @@ FrameBytes build(const FrameSpec& spec) {
         const std::size_t header_bytes = 20 + spec.ipv4_options.size();
         put16(out, 0x0800);
         put8(out, 0x40 | header_bytes / 4);
-        put8(out, 0);
+        put8(out, spec.traffic_class);
         put16(out, header_bytes + udp_bytes);
         put32(out, 0x12344000);  // identification, don't fragment
         put16(out, 0x4011);      // 64 hops, UDP
@@ -137,7 +137,7 @@ FrameBytes build(const FrameSpec& spec) {
         put(out, spec.ipv4_options);
     } else {
         put16(out, 0x86dd);
-        put32(out, 0x60000000);
+        put32(out, 0x60000000U | std::uint32_t{spec.traffic_class} << 20);
         put16(out, udp_bytes);
         put16(out, 0x1140);  // UDP, 64 hops
         put_ip(out, spec.source_ip);

@@ -34,6 +34,7 @@ struct FrameSpec {
     std::optional<std::uint16_t> tag;  // the 16 bits after 0x8100
     routing::IpAddress source_ip = ipv4(kSenderNumber);
     routing::IpAddress destination_ip = ipv4(kBoxNumber);
+    std::uint8_t traffic_class = 0;          // DSCP and ECN
     std::vector<std::uint8_t> ipv4_options;  // a multiple of four bytes
     std::uint16_t source_port = 40'000;
     std::uint16_t destination_port = routing::kUdpPortDefault;

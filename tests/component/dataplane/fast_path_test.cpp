@@ -132,6 +132,7 @@ FrameSpec any_spec(Draw& draw,
                    const routing::FibEntry* sender,
                    std::size_t conversation) {
     FrameSpec spec = any_outer_headers(draw, ingress, sender);
+    spec.traffic_class = static_cast<std::uint8_t>(draw.below(256));
     spec.conversation = conversation;
     spec.destination = agent(any_agent(draw));
     spec.performative = static_cast<std::uint8_t>(draw.below(3));

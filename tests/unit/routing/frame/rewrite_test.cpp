@@ -17,6 +17,7 @@ FrameSpec spec_of(Family family, bool tagged) {
     if (tagged) {
         spec.tag = 0;
     }
+    spec.traffic_class = 0xbb;  // expedited forwarding, congestion experienced
     spec.payload = {'h', 'e', 'l', 'l', 'o'};
     return spec;
 }
