@@ -11,6 +11,9 @@ bool SettlingModule::poll(Phase phase, std::uint64_t now_ms) {
         settling_.note_serving(now_ms);
     } else if (phase == Phase::next_hops) {
         watch_routers(now_ms);
+        if (parts_.publisher.state().gives_agents_away) {
+            settling_.note_router(now_ms);  // agents move there, and this router may not learn it
+        }
         update(now_ms);
     }
     return false;

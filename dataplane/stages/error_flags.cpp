@@ -82,8 +82,13 @@ std::uint16_t error_flags(const Burst& burst,
     if (why == Drop::policy) {
         return burst.unchecked.has(lane) ? 0 : answer_flag::final;
     }
-    if (!routing::is_about_destination(error_of(why)) || why == Drop::agent_stopped) {
+    if (!routing::is_about_destination(error_of(why))) {
         return 0;
+    }
+    if (why == Drop::agent_stopped) {
+        // To a router that is cut off, an agent that has moved away looks like one that has ended.
+        const bool is_cut_off = forwarding.condition == routing::RouterCondition::cut_off;
+        return is_cut_off && forwarding.unsettled ? answer_flag::unsettled : 0;
     }
     return (is_unreachable(burst, lane, tables) ? answer_flag::unreachable : 0) |
            (forwarding.unsettled ? answer_flag::unsettled : 0);

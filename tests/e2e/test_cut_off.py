@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A router that cannot deliver gives its agents away, and gets them back when it is well."""
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
 from lab.namespaces import wait_until
@@ -60,6 +62,21 @@ def test_a_router_outside_its_cluster_takes_neither_the_address_nor_agents(echoe
         assert readiness(site) == [503, 200, 200]
     site.await_cluster()
     echoes.all_answer(shared + listed)
+
+
+def test_a_router_outside_its_cluster_does_not_deny_the_agents_of_others(echoes):
+    site = echoes.site
+    listed = echoes.start(ALL, R1, R2)
+    with site.faults.start_without(1, "mgmt"):
+        echoes.await_at(2, listed)
+        stranded = site.agent(R1, host=2)
+        calls = [ThreadPoolExecutor().submit(stranded.request, each.id, b"x", timeout=60)
+                 for each in (*listed[:len(NEW)], echoes.asker.echo())]
+        # For longer than a router waits for its first claims.
+        wait_until(lambda: any(call.done() for call in calls) or
+                   site.routers[1].command("show", "version")["uptime_ms"] > 11_500,
+                   PATIENCE, pause=0.1)
+    assert [call.result().data for call in calls] == [b"x"] * len(calls)
 
 
 def test_a_master_that_cannot_hear_gives_the_address_up(echoes):
