@@ -93,6 +93,7 @@ int run(const Options& options, const Config& config, const SignalSource& signal
                                       .policies = std::move(*policies),
                                       .cpus = (*eal)->cpus(),
                                       .log_level = options.log_level,
+                                      .nodes = (*eal)->nodes(),
                                       .take_over = take_over});
     if (!router.has_value()) {
         return refuse_start(router.error());
@@ -127,6 +128,9 @@ int main(int argc, char** argv) {
     }
     if (options->action == Action::check) {
         return say(check_file(*options));
+    }
+    if (options->action == Action::print_plan) {
+        return say(print_plan(*options));
     }
     // First: signals that come from now on wait for the event loop, and all threads inherit the
     // mask.

@@ -45,17 +45,18 @@ constexpr PrintOption kPrintOptions[] = {
 };
 
 std::string unknown_word(const std::string& word) {
-    constexpr std::array<std::string_view, 11> known = {"--config",
-                                                        "--check",
-                                                        "--elsewhere",
-                                                        "--print-defaults",
-                                                        "--print-commands",
-                                                        "--print-metrics",
-                                                        "--exit-when-idle",
-                                                        "--replace",
-                                                        "--log-level",
-                                                        "--help",
-                                                        "--version"};
+    constexpr std::string_view known[] = {"--config",
+                                          "--check",
+                                          "--elsewhere",
+                                          "--print-defaults",
+                                          "--print-commands",
+                                          "--print-metrics",
+                                          "--print-plan",
+                                          "--exit-when-idle",
+                                          "--replace",
+                                          "--log-level",
+                                          "--help",
+                                          "--version"};
     if (!word.starts_with('-')) {
         return word + ": unexpected argument";
     }
@@ -72,6 +73,7 @@ struct Words {  // filled by CLI11
     std::string config_option;
     std::string config_positional;
     std::string check;
+    std::string plan;
     std::string log_level;
     std::string exit_when_idle_ms;
     bool elsewhere = false;
@@ -94,6 +96,14 @@ tl::expected<Options, Answer> to_options(const Words& words, const CLI::App& app
     const std::size_t files = app.count("--config") + app.count("FILE");
     options.action = check ? Action::check : Action::run;
     std::string action = check ? "--check" : "";
+    const bool plans = app.count("--print-plan") > 0;
+    if (plans && check) {
+        return tl::unexpected(refused("--check and --print-plan cannot be combined"));
+    }
+    if (plans) {
+        action = "--print-plan";
+        options.action = Action::print_plan;
+    }
     for (const PrintOption& print : kPrintOptions) {
         if (app.count(print.name) == 0) {
             continue;
@@ -128,10 +138,10 @@ tl::expected<Options, Answer> to_options(const Words& words, const CLI::App& app
         return tl::unexpected(refused("--replace runs a router: it needs only a file"));
     }
     if (options.action != Action::run) {
-        options.config_path = words.check;
+        options.config_path = plans ? words.plan : words.check;
         if (files > 0) {
             return tl::unexpected(
-                refused(check ? "--check takes exactly one file" : action + " takes no file"));
+                refused(action + (check || plans ? " takes exactly one file" : " takes no file")));
         }
         return options;
     }
@@ -171,6 +181,12 @@ tl::expected<Options, Answer> parse_options(int argc, const char* const* argv) {
     for (const PrintOption& print : kPrintOptions) {
         app.add_flag(print.name)->description(print.help);
     }
+    app.add_option(
+           "--print-plan",
+           words.plan,
+           "Print as JSON the cores and the hugepages of each NUMA node that the file takes "
+           "on this machine")
+        ->type_name("FILE");
     app.add_flag("--replace",
                  words.replace,
                  "Prepare everything, then take over the ports and agents of the running router");

@@ -14,11 +14,18 @@
 
 namespace posthaste::controlplane {
 
-enum class Action : std::uint8_t { run, check, print_defaults, print_commands, print_metrics };
+enum class Action : std::uint8_t {
+    run,
+    check,
+    print_plan,
+    print_defaults,
+    print_commands,
+    print_metrics
+};
 
 struct Options {
     Action action = Action::run;
-    std::string config_path{};            // run, check
+    std::string config_path{};            // run, check, print_plan
     std::optional<LogLevel> log_level{};  // overrides [system] log_level, also after a reload
     bool replace = false;                 // run: take over from the running process of this name
     bool elsewhere = false;               // --check: the file is for another machine

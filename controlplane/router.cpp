@@ -113,7 +113,9 @@ Kind& Router::get() const {
 }
 
 Router::Router(const RouterStart& start)
-    : config_(start.config), cpus_(start.cpus), plan_(plan_memory(config_)) {}
+    : config_(start.config), cpus_(start.cpus), plan_(plan_memory(config_)) {
+    plan_.nodes = start.nodes;
+}
 
 Router::~Router() {
     if (auto* const workers = modules_.find<Workers>()) {

@@ -31,6 +31,7 @@ struct RouterStart {
     BuiltPolicies policies;
     std::vector<unsigned> cpus;           // first the control thread's, then the workers'
     std::optional<LogLevel> log_level{};  // of the command line
+    NodePlan nodes{};
     // Called before anything is opened that another process may have: the store, the ports and the
     // sockets of the cluster.
     std::function<tl::expected<void, std::string>()> take_over = [] {

@@ -25,6 +25,7 @@
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/memory/machine_memory.h"
 #include "controlplane/monitoring/http_service.h"
+#include "controlplane/numa/node_planner.h"
 #include "controlplane/policy/policy_rules.h"
 #include "controlplane/process/eal.h"
 #include "controlplane/process/file_locks.h"
@@ -107,6 +108,12 @@ class StartCheck {
             (is_complete ? "" : header + (names_key ? "" : std::string(key) + ": ")) + text);
     }
 
+    void add_remarks(const std::vector<NodeRemark>& remarks) {
+        for (const NodeRemark& remark : remarks) {
+            add(remark.section, remark.key, tl::unexpected(remark.to_text()));
+        }
+    }
+
     void check_socket(std::string_view key, const std::string& socket) {
         const fs::path folder = fs::path(socket).parent_path();
         if (folder / "" != fs::path(config_.system.run_dir) / "") {  // the start creates run_dir
@@ -130,17 +137,23 @@ class StartCheck {
         } else if (!config_.admin.monitor_socket.empty()) {
             check_socket("monitor_socket", config_.admin.monitor_socket);
         }
-        if (const auto cpus = place_threads(config_, available_cpus(config_.eal.cores));
-            !cpus.has_value()) {
-            add("eal", "cores", tl::unexpected(cpus.error()));
-        }
     }
 
     void check_memory() {
-        if (machine_ == Machine::free) {
+        MemoryPlan plan = plan_memory(config_);
+        const Topology topology = read_topology();
+        const auto placement = place_router(config_, plan, topology, machine_ == Machine::free);
+        if (placement.has_value()) {
+            plan.nodes = placement->nodes;
+            add_remarks(placement->problems);
+            add_remarks(placement->shortages);
+        } else {
+            add("eal", "cores", tl::unexpected(placement.error()));
+        }
+        if (machine_ == Machine::free && (!placement || placement->shortages.empty())) {
             add("eal",
                 "memory_mb",
-                check_machine(config_, plan_memory(config_), read_machine_memory()));
+                check_machine(config_, plan, read_machine_memory(topology.nodes.size())));
         }
     }
 
@@ -247,6 +260,20 @@ std::string http_warning(const Config& config) {
                : "";
 }
 
+// Divides the plan among the nodes of this machine. Returns the warnings about them.
+std::string place_here(const Config& config, Machine machine, MemoryPlan& plan) {
+    const Placement placement =
+        place_router(config, plan, read_topology(), machine == Machine::free).value_or(Placement{});
+    plan.nodes = placement.nodes;
+    std::string warnings;
+    for (const NodeRemark& warning : placement.warnings) {
+        const int line = KeyLines(config.path).line_of(warning.section, warning.key);
+        warnings += config.path + (line > 0 ? ":" + std::to_string(line) : "") +
+                    ": warning: " + warning.to_text() + '\n';
+    }
+    return warnings;
+}
+
 std::string joined(const std::vector<std::string>& lines) {
     std::string text;
     for (const std::string& line : lines) {
@@ -290,8 +317,10 @@ Answer check_file(const Options& options) {
     if (!errors.empty()) {
         return {kExitMeaning, {}, errors};
     }
-    const MemoryPlan plan = plan_memory(*config);
-    if (const std::string idle = workers_without_queue(*config); !idle.empty()) {
+    MemoryPlan plan = plan_memory(*config);
+    warnings += machine == Machine::other ? "" : place_here(*config, machine, plan);
+    if (const std::string idle = workers_without_queue(with_planned_workers(*config, plan.nodes));
+        !idle.empty()) {
         warnings += config->path + ": warning: " + idle + "\n";
     }
     const std::string& store = config->store.path;
@@ -311,6 +340,20 @@ Answer check_file(const Options& options) {
                                        "checked)"
                                  : "";
     return {0, config->path + ": ok" + note + "\n" + summarize(*config, plan), warnings};
+}
+
+Answer print_plan(const Options& options) {
+    const auto config = load_config(options.config_path);
+    if (!config) {
+        return {config.error().exit_code, {}, config.error().text};
+    }
+    const bool runs = Instance::is_claimed(config->system.run_dir, config->system.name);
+    const MemoryPlan plan = plan_memory(*config);
+    const auto placement = place_router(*config, plan, read_topology(), !runs);
+    if (!placement) {
+        return {kExitMeaning, {}, config->path + ": " + placement.error() + '\n'};
+    }
+    return {0, placement_json(*config, plan, *placement), {}};
 }
 
 }  // namespace posthaste::controlplane

@@ -29,5 +29,7 @@ enum class Machine : std::uint8_t {
 
 // Runs --check.
 [[nodiscard]] Answer check_file(const Options& options);
+// Runs --print-plan.
+[[nodiscard]] Answer print_plan(const Options& options);
 
 }  // namespace posthaste::controlplane

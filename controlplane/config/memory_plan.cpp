@@ -143,7 +143,7 @@ void add_tables(const Config& config, MemoryPlan& plan) {
     plan.names_said = config.dataplane.workers * dataplane::NameCheck::memory_bytes();
     plan.heap = estimate.heap_bytes() + plan.claims + plan.conversations + plan.names_said;
     plan.reserve = 0;
-    plan.reserve = kReserveBase + plan.total_bytes() * kReservePercent / 100;
+    plan.reserve = reserve_beside(plan.total_bytes());
 }
 
 // cache_kb = auto: takes the largest caches that fit into memory_mb, or none. Sizes are powers
@@ -158,7 +158,51 @@ void size_caches(const Config& config, MemoryPlan& plan) {
     }
 }
 
+void set_control_pool(const Config& config, std::uint64_t mbufs, MemoryPlan& plan) {
+    plan.control_mbufs = static_cast<std::uint32_t>(mbufs);
+    plan.control_pool = mbufs * dataplane::mbuf_bytes(plan.mtu, config.eal.hugepages) +
+                        dataplane::pool_overhead_bytes(plan.control_mbufs, false);
+    plan.reserve = 0;
+    plan.reserve = reserve_beside(plan.total_bytes());
+}
+
+// Frames of the control thread wait in inject rings, and in the backlogs and transmit rings of
+// every worker. Drivers free a sent frame only when they need its place again. A memory_mb that is
+// too small for that still starts: the pool then has at least `least` mbufs.
+void grow_control_pool(const Config& config, std::uint64_t least, MemoryPlan& plan) {
+    const std::uint64_t all =
+        config.dataplane.workers * ring_capacity(config.dataplane.inject_ring) + plan.tx_rings +
+        plan.backlogs + plan.handoff + kControlInHand;
+    std::uint64_t more = all - std::min(all, least);
+    set_control_pool(config, least + more, plan);
+    while (more > 0 && config.eal.memory_mb != 0 && plan.total_mb() > config.eal.memory_mb) {
+        more /= 2;
+        set_control_pool(config, least + more, plan);
+    }
+}
+
 }  // namespace
+
+std::uint64_t reserve_beside(std::uint64_t bytes) noexcept {
+    return kReserveBase + bytes * kReservePercent / 100;
+}
+
+std::uint32_t hugepage_megabytes(std::uint64_t bytes) noexcept {
+    const std::uint64_t pages = (bytes + 2 * kMegabyte - 1) / (2 * kMegabyte);
+    return static_cast<std::uint32_t>(2 * pages);
+}
+
+std::uint64_t frame_pool_bytes(const Config& config, std::uint16_t mtu, std::uint32_t mbufs) {
+    return mbufs * dataplane::mbuf_bytes(mtu, config.eal.hugepages) +
+           dataplane::pool_overhead_bytes(mbufs, true);
+}
+
+std::uint32_t eal_megabytes(const Config& config, const MemoryPlan& plan) {
+    if (!plan.nodes.shares.empty()) {
+        return plan.nodes.megabytes();
+    }
+    return config.eal.memory_mb != 0 ? config.eal.memory_mb : plan.total_mb();
+}
 
 std::uint32_t fib_capacity(const Config& config) noexcept {
     const CapabilitiesConfig& capabilities = config.capabilities;
@@ -186,23 +230,21 @@ MemoryPlan plan_memory(const Config& config) {
     plan.frame_mbufs = dataplane.mbufs != 0
                            ? dataplane.mbufs
                            : static_cast<std::uint32_t>(std::max(plan.mbufs_needed, kMbufsMin));
-    // Frames of the control thread wait in inject rings, backlogs and device rings.
-    plan.control_mbufs = static_cast<std::uint32_t>(
+    plan.frame_pool = frame_pool_bytes(config, plan.mtu, plan.frame_mbufs);
+    // The least: one backlog and one transmit ring for each port.
+    set_control_pool(
+        config,
         workers * ring_capacity(dataplane.inject_ring) +
-        config.ports.size() * (dataplane.tx_descriptors + std::uint64_t{dataplane.tx_backlog}) +
-        kControlInHand);
-
-    const std::size_t mbuf = dataplane::mbuf_bytes(plan.mtu, config.eal.hugepages);
-    plan.frame_pool =
-        plan.frame_mbufs * mbuf + dataplane::pool_overhead_bytes(plan.frame_mbufs, true);
-    plan.control_pool =
-        plan.control_mbufs * mbuf + dataplane::pool_overhead_bytes(plan.control_mbufs, false);
+            config.ports.size() * (dataplane.tx_descriptors + std::uint64_t{dataplane.tx_backlog}) +
+            kControlInHand,
+        plan);
     plan.rings += plan.handoff * sizeof(void*) * 2;
     plan.cache_lines = config.lookup.cache_kb ? cache_lines_of(*config.lookup.cache_kb) : 0;
     add_tables(config, plan);
     if (!config.lookup.cache_kb) {
         size_caches(config, plan);
     }
+    grow_control_pool(config, plan.control_mbufs, plan);
     return plan;
 }
 
@@ -215,9 +257,7 @@ bool locks_memory(const Config& config) {
 }
 
 std::uint32_t MemoryPlan::total_mb() const noexcept {
-    // A hugepage has 2 MB.
-    const std::uint64_t pages = (total_bytes() + 2 * kMegabyte - 1) / (2 * kMegabyte);
-    return static_cast<std::uint32_t>(2 * pages);
+    return hugepage_megabytes(total_bytes());
 }
 
 std::string MemoryPlan::to_text() const {
@@ -231,20 +271,26 @@ std::string MemoryPlan::to_text() const {
 }
 
 std::string summarize(const Config& config, const MemoryPlan& plan) {
-    const std::uint64_t dpdk = config.eal.memory_mb != 0 ? config.eal.memory_mb : plan.total_mb();
-    const std::uint64_t frames = megabytes(plan.frame_pool + plan.control_pool);
+    const std::uint64_t dpdk = eal_megabytes(config, plan);
+    const bool has_shares = !plan.nodes.shares.empty();
+    std::uint64_t mbufs = plan.control_mbufs + (has_shares ? 0 : plan.frame_mbufs);
+    std::uint64_t pools = plan.control_pool + (has_shares ? 0 : plan.frame_pool);
+    for (const auto& [node, share] : plan.nodes.shares) {
+        mbufs += share.frame_mbufs;
+        pools += share.frame_pool;
+    }
+    const std::uint64_t frames = megabytes(pools);
     const std::uint64_t tables = megabytes(plan.fib + plan.rekey + plan.route_caches);
     const std::uint64_t heap = megabytes(plan.heap);
     std::ostringstream text;
-    const auto row = [&text](const char* name, std::uint64_t size, const std::string& note) {
+    const auto row = [&text](const std::string& name, std::uint64_t size, const std::string& note) {
         text << "  " << std::left << std::setw(8) << name << std::right << std::setw(8) << size
              << " MB  " << note << '\n';
     };
     text << "memory:\n";
     row("frames",
         frames,
-        std::to_string(plan.frame_mbufs + plan.control_mbufs) + " mbufs for an MTU of " +
-            std::to_string(plan.mtu));
+        std::to_string(mbufs) + " mbufs for an MTU of " + std::to_string(plan.mtu));
     row("tables", tables, "routes and route caches");
     row("other", dpdk - std::min(dpdk, frames + tables), "rings and reserve of DPDK");
     row("heap", heap, "with " + std::to_string(config.agents.agents_max) + " agents (agents_max)");
@@ -252,6 +298,10 @@ std::string summarize(const Config& config, const MemoryPlan& plan) {
         dpdk + heap,
         config.eal.hugepages ? "of it " + std::to_string(dpdk) + " MB in hugepages"
                              : "without hugepages");
+    text << (has_shares ? "hugepages by NUMA node:\n" : "");
+    for (const auto& [node, share] : plan.nodes.shares) {
+        row("node " + std::to_string(node), share.megabytes, share.to_text());
+    }
     return text.str();
 }
 

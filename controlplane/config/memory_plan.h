@@ -10,6 +10,7 @@
 #include <tl/expected.hpp>
 
 #include "controlplane/config/config.h"
+#include "controlplane/config/node_plan.h"
 #include "gossip/claims/claim_table.h"
 
 namespace posthaste::controlplane {
@@ -53,6 +54,8 @@ struct MemoryPlan {
     std::uint32_t cache_lines = 0;  // of each worker's route cache
     std::uint32_t stripes = 0;      // FibOptions::stripes
 
+    NodePlan nodes{};  // depends on the machine, so plan_memory() leaves it empty
+
     [[nodiscard]] std::uint64_t total_bytes() const noexcept {
         return frame_pool + control_pool + fib + rekey + route_caches + rings + reserve;
     }
@@ -65,6 +68,15 @@ struct MemoryPlan {
 // Entries of the Fib: agents and routes, names of capabilities, and names that patterns match.
 [[nodiscard]] std::uint32_t fib_capacity(const Config& config) noexcept;
 [[nodiscard]] MemoryPlan plan_memory(const Config& config);
+// The memory that EAL takes: the shares of the nodes, or memory_mb, or the total of the plan.
+[[nodiscard]] std::uint32_t eal_megabytes(const Config& config, const MemoryPlan& plan);
+[[nodiscard]] std::uint64_t frame_pool_bytes(const Config& config,
+                                             std::uint16_t mtu,
+                                             std::uint32_t mbufs);
+// The reserve of a heap of DPDK that holds this many planned bytes.
+[[nodiscard]] std::uint64_t reserve_beside(std::uint64_t bytes) noexcept;
+// Rounded up to whole hugepages of 2 MiB.
+[[nodiscard]] std::uint32_t hugepage_megabytes(std::uint64_t bytes) noexcept;
 // Whether DPDK's memory is locked, so that a device can write to it.
 [[nodiscard]] bool locks_memory(const Config& config);
 // A table of a few lines: frames, tables, heap and total.

@@ -47,6 +47,9 @@ Conservation check_conservation(const Config& config,
             return dataplane::traits_of(port.device).keeps_buffers;
         })) {
         law.mbufs_out += dataplane::pool_in_use(pools.frames.get());
+        for (const dataplane::Mempool& pool : pools.further_frames) {
+            law.mbufs_out += dataplane::pool_in_use(pool.get());
+        }
     }
     return law;
 }

@@ -2,7 +2,6 @@
 #include "controlplane/core/workers.h"
 
 #include <rte_launch.h>
-#include <rte_lcore.h>
 
 #include <algorithm>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "controlplane/config/queue_owners.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/memory/process_memory.h"
+#include "controlplane/numa/node_planner.h"
 #include "controlplane/process/eal.h"
 #include "controlplane/process/log.h"
 
@@ -31,14 +31,9 @@ int run_worker(void* argument) {
 
 std::unique_ptr<routing::Resolver> create_resolver(const Workers::Parts& parts, unsigned worker) {
     routing::ResolverOptions options = resolver_options(parts.config, parts.plan);
-    // Prefer memory of the lcore's NUMA node.
-    options.socket = static_cast<int>(rte_lcore_to_socket_id(lcore_of_worker(worker)));
-    auto resolver = routing::Resolver::create(parts.tables.fib(), options);
-    if (resolver == nullptr) {
-        options.socket = -1;
-        resolver = routing::Resolver::create(parts.tables.fib(), options);
-    }
-    return resolver;
+    const std::vector<int>& nodes = parts.plan.nodes.caches;
+    options.socket = nodes.empty() ? kNoNode : nodes[worker];
+    return routing::Resolver::create(parts.tables.fib(), options);
 }
 
 constexpr std::uint32_t kLinesPerKilobyte = 1024 / sizeof(routing::RouteCache::Line);
@@ -130,7 +125,7 @@ const ModuleInterface Workers::kInterface{
 
 tl::expected<void, std::string> Workers::create(std::span<const DeviceQueues> devices,
                                                 const routing::ProviderSets& providers) {
-    const Config& config = parts_.config;
+    const Config config = with_planned_workers(parts_.config, parts_.plan.nodes);
     if (const std::string idle = workers_without_queue(config); !idle.empty()) {
         log_warning(idle);
     }
@@ -138,7 +133,9 @@ tl::expected<void, std::string> Workers::create(std::span<const DeviceQueues> de
         dataplane::WorkerOptions options = worker_options(config);
         assign_queues(options, id, config, devices);
         options.clock = parts_.clock.coarse();
-        options.pool = parts_.pools.frames.get();
+        // It copies frames into the pool that fills its first queue, and watches that pool.
+        options.pool =
+            parts_.pools.frames_of(config.ports[options.rx.empty() ? 0 : options.rx.front().port]);
         options.control = options.sockets.empty() ? nullptr : &wake_control_;
         const std::uint64_t before = eal_memory().taken;
         auto resolver = create_resolver(parts_, id);

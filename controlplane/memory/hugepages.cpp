@@ -30,6 +30,10 @@ std::vector<HugepageSize> read_hugepages(const fs::path& directory) {
             continue;
         }
         std::ifstream(entry.path() / "free_hugepages") >> size.free;
+        // The kernel counts pages as free that it has promised to a process.
+        std::uint64_t promised = 0;
+        std::ifstream(entry.path() / "resv_hugepages") >> promised;
+        size.free -= std::min(size.free, promised);
         sizes.push_back(size);
     }
     std::sort(sizes.begin(), sizes.end(), [](const HugepageSize& a, const HugepageSize& b) {

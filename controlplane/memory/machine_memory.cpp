@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/memory/machine_memory.h"
 
+#include <algorithm>
 #include <fstream>
 
 #include "controlplane/config/config.h"
@@ -15,8 +16,10 @@ constexpr const char* kMeminfo = "/proc/meminfo";
 // Address space besides the planned memory: programs, stacks, and what MemoryGuard keeps.
 constexpr std::uint64_t kSpaceBase = 256 * kMegabyte;
 constexpr std::uint64_t kSpacePerWorker = 16 * kMegabyte;
-// With hugepages, DPDK reserves this much for each page size (RTE_MAX_MEM_MB_PER_TYPE).
+// With hugepages, DPDK reserves this much for each page size on each NUMA node
+// (RTE_MAX_MEM_MB_PER_TYPE), and at most RTE_MAX_MEM_MB.
 constexpr std::uint64_t kSpaceOfHugepages = 65'536 * kMegabyte;
+constexpr std::uint64_t kSpacesOfHugepagesMax = 8;
 
 // Private memory besides the planned heap.
 constexpr std::uint64_t kHeapBase = 128 * kMegabyte;
@@ -28,6 +31,7 @@ std::string megabytes_text(std::uint64_t bytes) {
 // What the router needs of memory that is limited this way.
 std::uint64_t needed_of(MemoryCap::Counts counts,
                         const Config& config,
+                        const MachineMemory& machine,
                         std::uint64_t ordinary,
                         std::uint64_t heap) {
     switch (counts) {
@@ -38,8 +42,10 @@ std::uint64_t needed_of(MemoryCap::Counts counts,
         case MemoryCap::Counts::address_space:
             break;
     }
+    const std::uint64_t spaces = std::clamp<std::uint64_t>(
+        machine.hugepages.size() * machine.nodes, 1, kSpacesOfHugepagesMax);
     return ordinary + kSpaceBase + config.dataplane.workers * kSpacePerWorker +
-           (config.eal.hugepages ? kSpaceOfHugepages : 0);
+           (config.eal.hugepages ? spaces * kSpaceOfHugepages : 0);
 }
 
 }  // namespace
@@ -56,17 +62,18 @@ std::optional<std::uint64_t> read_available(const std::filesystem::path& meminfo
     return std::nullopt;
 }
 
-MachineMemory read_machine_memory() {
+MachineMemory read_machine_memory(std::size_t nodes) {
     return {.hugepages = read_hugepages(kHugepages),
             .available = read_available(kMeminfo),
             .caps = read_memory_caps(),
-            .lockable = read_lock_limit()};
+            .lockable = read_lock_limit(),
+            .nodes = std::max<std::size_t>(nodes, 1)};
 }
 
 tl::expected<void, std::string> check_machine(const Config& config,
                                               const MemoryPlan& plan,
                                               const MachineMemory& machine) {
-    const std::uint32_t eal_mb = config.eal.memory_mb != 0 ? config.eal.memory_mb : plan.total_mb();
+    const std::uint32_t eal_mb = eal_megabytes(config, plan);
     if (config.eal.hugepages) {
         if (auto enough = check_hugepages(eal_mb, machine.hugepages); !enough) {
             return tl::unexpected(enough.error() + "; planned: " + plan.to_text());
@@ -83,7 +90,7 @@ tl::expected<void, std::string> check_machine(const Config& config,
             megabytes_text(*machine.available) + " available; set a lower agents_max in [agents]");
     }
     for (const MemoryCap& cap : machine.caps) {
-        const std::uint64_t needed = needed_of(cap.counts, config, ordinary, plan.heap);
+        const std::uint64_t needed = needed_of(cap.counts, config, machine, ordinary, plan.heap);
         if (cap.available < needed) {
             return tl::unexpected("not enough memory: " + megabytes_text(needed) + " needed with " +
                                   std::to_string(config.agents.agents_max) + " agents, but only " +

@@ -3,6 +3,7 @@
 // lower.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <filesystem>
 #include <optional>
@@ -22,10 +23,11 @@ struct MachineMemory {
     std::optional<std::uint64_t> available;   // bytes of ordinary memory; nullopt: unknown
     std::vector<MemoryCap> caps{};            // limits on this process
     std::optional<std::uint64_t> lockable{};  // bytes; nullopt: any number
+    std::size_t nodes = 1;                    // NUMA nodes
 };
 
 // Reads /sys/kernel/mm/hugepages, MemAvailable from /proc/meminfo, and the limits on this process.
-[[nodiscard]] MachineMemory read_machine_memory();
+[[nodiscard]] MachineMemory read_machine_memory(std::size_t nodes = 1);
 [[nodiscard]] std::optional<std::uint64_t> read_available(const std::filesystem::path& meminfo);
 
 // The error says how much is needed, how much there is, and what to do. With hugepages on,

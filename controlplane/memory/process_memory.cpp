@@ -20,15 +20,24 @@ std::uint64_t statistic(const char* name) {
 
 }  // namespace
 
-EalMemory eal_memory() {
-    EalMemory memory;
+std::map<int, EalMemory> eal_memory_by_node() {
+    std::map<int, EalMemory> nodes;
     for (unsigned i = 0; i < rte_socket_count(); ++i) {
         rte_malloc_socket_stats heap{};
         const int socket = rte_socket_id_by_idx(i);
-        if (socket >= 0 && rte_malloc_get_socket_stats(socket, &heap) == 0) {
-            memory.taken += heap.heap_allocsz_bytes;
-            memory.total += heap.heap_totalsz_bytes;
+        if (socket >= 0 && rte_malloc_get_socket_stats(socket, &heap) == 0 &&
+            heap.heap_totalsz_bytes > 0) {
+            nodes[socket] = {.taken = heap.heap_allocsz_bytes, .total = heap.heap_totalsz_bytes};
         }
+    }
+    return nodes;
+}
+
+EalMemory eal_memory() {
+    EalMemory memory;
+    for (const auto& [node, heap] : eal_memory_by_node()) {
+        memory.taken += heap.taken;
+        memory.total += heap.total;
     }
     return memory;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 
 namespace posthaste::controlplane {
 
@@ -12,6 +13,8 @@ struct EalMemory {
 };
 
 [[nodiscard]] EalMemory eal_memory();
+// Only nodes on which DPDK has memory.
+[[nodiscard]] std::map<int, EalMemory> eal_memory_by_node();
 
 struct HeapMemory {
     std::uint64_t allocated = 0;  // bytes allocated by the program

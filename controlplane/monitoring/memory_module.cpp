@@ -95,6 +95,22 @@ Json ring_rows(const MemoryModule::Parts& parts) {
     return rows;
 }
 
+// DPDK's memory on each NUMA node.
+Json node_rows(const NodePlan& plan) {
+    Json rows = Json::array();
+    for (const auto& [node, heap] : eal_memory_by_node()) {
+        const auto share = plan.shares.find(node);
+        rows.push_back({{"node", node},
+                        {"bytes", heap.taken},
+                        {"total_bytes", heap.total},
+                        {"holds",
+                         plan.shares.empty()          ? "everything"
+                         : share == plan.shares.end() ? "data of drivers"
+                                                      : share->second.to_text()}});
+    }
+    return rows;
+}
+
 // The average size of capabilities and names of the agents, from a sample.
 routing::AgentShape shape_of(const routing::Rib& rib) {
     constexpr std::size_t kLookedAt = 1'000;
@@ -330,12 +346,9 @@ Outcome MemoryModule::show_memory() {
     const EalMemory eal = eal_memory();
     const HeapMemory heap = heap_memory();
     Json pools = Json::array();
-    pools.push_back(pool_row(
-        "frames", parts_.pools.frames.get(), parts_.plan.frame_pool, parts_.pools.frames_bytes));
-    pools.push_back(pool_row("control",
-                             parts_.pools.control.get(),
-                             parts_.plan.control_pool,
-                             parts_.pools.control_bytes));
+    for (const PoolUse& use : parts_.pools.uses) {
+        pools.push_back(pool_row(use.name.c_str(), use.pool, use.planned_bytes, use.bytes));
+    }
     return Json{{"routes",
                  {{"used", parts_.fib_writer.agents()},
                   {"capacity", parts_.config.agents.agents_max},
@@ -349,6 +362,7 @@ Outcome MemoryModule::show_memory() {
                 {"shares", share_rows(parts_)},
                 {"pools", pools},
                 {"rings", ring_rows(parts_)},
+                {"nodes", node_rows(parts_.plan.nodes)},
                 {"process",
                  {{"resident_bytes", resident_bytes()},
                   {"eal_planned_bytes", parts_.plan.total_bytes()},

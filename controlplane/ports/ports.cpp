@@ -40,7 +40,7 @@ tl::expected<std::unique_ptr<Ports>, std::string> Ports::open(const Parts& parts
 tl::expected<void, std::string> Ports::open_ports() {
     for (const PortConfig& port : parts_.config.ports) {
         auto device =
-            dataplane::Port::open(port_options(parts_.config, port, parts_.pools.frames.get()));
+            dataplane::Port::open(port_options(parts_.config, port, parts_.pools.frames_of(port)));
         if (!device.has_value()) {
             return tl::unexpected(device.error());
         }

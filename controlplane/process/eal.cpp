@@ -17,6 +17,7 @@
 
 #include "controlplane/config/memory_plan.h"
 #include "controlplane/memory/machine_memory.h"
+#include "controlplane/numa/cores.h"
 #include "controlplane/process/log.h"
 #include "dataplane/ports/vdev.h"
 
@@ -113,7 +114,30 @@ tl::expected<std::vector<unsigned>, std::string> place_threads(
     return cpus;
 }
 
+tl::expected<Placement, std::string> place_router(const Config& config,
+                                                  const MemoryPlan& plan,
+                                                  const Topology& topology,
+                                                  bool counts_pages) {
+    const std::vector<unsigned> available = available_cpus(config.eal.cores);
+    const auto cpus = place_threads(
+        config,
+        config.eal.cores.empty() ? near_cpus_first(config, topology, available) : available);
+    if (!cpus) {
+        return tl::unexpected(cpus.error());
+    }
+    return place_on_nodes(config, plan, topology, *cpus, counts_pages);
+}
+
 namespace {
+
+// The megabytes of node 0, 1, ...
+std::string socket_memory_of(const NodePlan& nodes) {
+    std::vector<unsigned> megabytes;
+    for (int node = 0; node <= nodes.shares.rbegin()->first; ++node) {
+        megabytes.push_back(nodes.megabytes_on(node));
+    }
+    return list_of(megabytes);
+}
 
 // LCORE@CPU for each thread. With share_cores each thread may run on any of the cores. A thread
 // bound to one core would wait there for other programs while another core is idle.
@@ -133,9 +157,14 @@ std::string lcores_of(const EalConfig& eal, const std::vector<unsigned>& cpus) {
 
 std::vector<std::string> eal_arguments(const Config& config,
                                        const std::vector<unsigned>& cpus,
-                                       std::uint32_t memory_mb) {
-    std::vector<std::string> arguments = {
-        "posthaste", "--file-prefix", config.system.name, "-m", std::to_string(memory_mb)};
+                                       std::uint32_t memory_mb,
+                                       const NodePlan& nodes) {
+    std::vector<std::string> arguments = {"posthaste", "--file-prefix", config.system.name};
+    if (nodes.shares.empty()) {
+        arguments.insert(arguments.end(), {"-m", std::to_string(memory_mb)});
+    } else {
+        arguments.insert(arguments.end(), {"--socket-mem", socket_memory_of(nodes)});
+    }
     arguments.insert(arguments.end(),
                      {"--lcores", lcores_of(config.eal, cpus), "--main-lcore", "0"});
     // No files are created, so a crash leaves none behind. In return, other DPDK processes
@@ -177,22 +206,32 @@ std::vector<std::string> eal_arguments(const Config& config,
 }
 
 tl::expected<std::unique_ptr<Eal>, std::string> Eal::start(const Config& config) {
-    auto cpus = place_threads(config, available_cpus(config.eal.cores));
-    if (!cpus) {
-        return tl::unexpected(std::move(cpus).error());
+    MemoryPlan plan = plan_memory(config);
+    const Topology topology = read_topology();
+    const auto placement = place_router(config, plan, topology);
+    if (!placement) {
+        return tl::unexpected(placement.error());
     }
-    const MemoryPlan plan = plan_memory(config);
     if (auto fits = check_plan(config, plan); !fits) {
         return tl::unexpected(std::move(fits).error());
     }
-    const std::uint32_t memory_mb =
-        config.eal.memory_mb != 0 ? config.eal.memory_mb : plan.total_mb();
-    if (auto enough = check_machine(config, plan, read_machine_memory()); !enough) {
+    for (const auto* const refusals : {&placement->problems, &placement->shortages}) {
+        if (!refusals->empty()) {
+            return tl::unexpected(refusals->front().text);
+        }
+    }
+    plan.nodes = placement->nodes;
+    if (auto enough = check_machine(config, plan, read_machine_memory(topology.nodes.size()));
+        !enough) {
         return tl::unexpected(std::move(enough).error());
     }
+    for (const NodeRemark& warning : placement->warnings) {
+        log_warning(warning.to_text());
+    }
     std::unique_ptr<Eal> eal{new Eal};
-    eal->cpus_ = *cpus;
-    eal->arguments_ = eal_arguments(config, *cpus, memory_mb);
+    eal->placement_ = *placement;
+    eal->arguments_ =
+        eal_arguments(config, placement->cpus, eal_megabytes(config, plan), plan.nodes);
 
     // Otherwise a peer that closes its socket while this process writes would end the process.
     std::signal(SIGPIPE, SIG_IGN);

@@ -12,11 +12,12 @@
 #include <vector>
 
 #include "controlplane/config/config.h"
+#include "controlplane/numa/placement.h"
 
 namespace posthaste::controlplane {
 
 // The CPU of each thread: first the control thread, then worker 0, 1, ... `available` is the
-// affinity mask of the process, in ascending order.
+// affinity mask of the process, in the order in which threads should take its CPUs.
 [[nodiscard]] tl::expected<std::vector<unsigned>, std::string> place_threads(
     const Config& config, const std::vector<unsigned>& available);
 
@@ -24,10 +25,19 @@ namespace posthaste::controlplane {
 // No process inherits the cpus that isolcpus keeps free for the workers.
 [[nodiscard]] std::vector<unsigned> available_cpus(const std::vector<unsigned>& named = {});
 
-// Lcore 0 is the control thread, lcore w + 1 is worker w. memory_plan.h computes `memory_mb`.
+// Places the threads on the CPUs of this process, and the memory on the nodes of `topology`. The
+// error is that of place_threads().
+[[nodiscard]] tl::expected<Placement, std::string> place_router(const Config& config,
+                                                                const MemoryPlan& plan,
+                                                                const Topology& topology,
+                                                                bool counts_pages = true);
+
+// Lcore 0 is the control thread, lcore w + 1 is worker w. memory_plan.h computes `memory_mb`. If
+// `nodes` has shares, they replace it.
 [[nodiscard]] std::vector<std::string> eal_arguments(const Config& config,
                                                      const std::vector<unsigned>& cpus,
-                                                     std::uint32_t memory_mb);
+                                                     std::uint32_t memory_mb,
+                                                     const NodePlan& nodes = {});
 
 [[nodiscard]] inline unsigned lcore_of_worker(unsigned worker) {
     return worker + 1;
@@ -42,13 +52,15 @@ class Eal {
     Eal(const Eal&) = delete;
     Eal& operator=(const Eal&) = delete;
 
-    [[nodiscard]] const std::vector<unsigned>& cpus() const noexcept { return cpus_; }
+    [[nodiscard]] const std::vector<unsigned>& cpus() const noexcept { return placement_.cpus; }
+
+    [[nodiscard]] const NodePlan& nodes() const noexcept { return placement_.nodes; }
 
     [[nodiscard]] const std::vector<std::string>& arguments() const noexcept { return arguments_; }
 
   private:
     Eal() = default;
-    std::vector<unsigned> cpus_;
+    Placement placement_;
     std::vector<std::string> arguments_;
     std::vector<std::string> storage_;  // the strings that pointers_ refers to
     std::vector<char*> pointers_;

@@ -104,6 +104,7 @@ routing::FibOptions fib_options(const Config& config, const MemoryPlan& plan) {
     options.key = routing::KeyHash::random_key();
     options.stripes = plan.stripes;
     options.table = config.lookup.table;
+    options.socket = plan.nodes.tables;
     return options;
 }
 

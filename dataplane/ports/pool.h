@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Mbuf pools: one for the frames of all ports, and a small one for the control thread.
+// Mbuf pools: one for the frames of each NUMA node's ports, and a small one for the control thread.
 //
 // Every frame fits one segment: the data room holds the largest MTU of all ports, with link
 // headers. Pools are created before the ports and freed after them. Control thread only. The size

@@ -136,6 +136,30 @@ def test_only_missing_hugepages_are_reserved(tmp_path: pathlib.Path, megabytes: 
     assert int(count.read_text()) == pages
 
 
+def test_a_node_that_lacks_memory_leaves_no_pages_behind(
+        tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    counts = [tmp_path / f"node{node}/hugepages/hugepages-2048kB/nr_hugepages" for node in range(3)]
+    for count in counts:
+        count.parent.mkdir(parents=True)
+        count.write_text("5")
+        count.with_name("free_hugepages").write_text("1")
+    write = pathlib.Path.write_text
+    monkeypatch.setattr(pathlib.Path, "write_text", lambda path, text: write(
+        path, str(min(int(text), 20)) if path == counts[1] else text))  # as the kernel does
+    service_steps.reserve_on_nodes(
+        [[{"node": 0, "megabytes": 22}, {"node": 1, "megabytes": 102}],
+         [{"node": 1, "megabytes": 22}, {"node": 2, "megabytes": 102}]], tmp_path)
+    assert [count.read_text() for count in counts] == ["5", "15", "55"]
+
+
+def test_systemd_waits_for_the_longest_drain() -> None:
+    longest = re.search(r"system.drain_ms .* to (\d+) ms",
+                        (ROOT / "tests/golden/config_keys.txt").read_text())
+    waits = re.search(r"^TimeoutStopSec=(\d+)min$",
+                      (PACKAGING / "debian/posthaste.service").read_text(), flags=re.M)
+    assert longest and waits and int(waits[1]) * 60_000 > int(longest[1])
+
+
 @pytest.mark.parametrize("interface, match, encoding", [
     ("eno1", "Name=eno1", "utf-8"), ("0A:00.0", "Path=pci-0000:0a:00.0", "utf-8-sig"),
     ("02:00:00:00:00:01", "MACAddress=02:00:00:00:00:01", "utf-16")])

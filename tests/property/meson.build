@@ -25,6 +25,17 @@ test(
   protocol: 'gtest',
 )
 test(
+  'property-numa',
+  executable(
+    'property-numa',
+    ['numa_property_test.cpp'],
+    dependencies: [controlplane, gtest_main, rapidcheck],
+  ),
+  env: property_runs,
+  suite: 'property',
+  protocol: 'gtest',
+)
+test(
   'property-identity',
   executable(
     'property-identity',

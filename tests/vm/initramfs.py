@@ -5,7 +5,7 @@ from __future__ import annotations
 import pathlib
 import re
 import shutil
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from lab.namespaces import run
 
@@ -15,14 +15,21 @@ LIBRARY = re.compile(r"(\S+) => (/\S+)|^\s+(/\S+) \(", flags=re.M)
 
 
 def make_initramfs(archive: pathlib.Path, folder: pathlib.Path, *, kernel: pathlib.Path,
-                   programs: Iterable[pathlib.Path], ini: pathlib.Path) -> None:
-    """Writes the archive that the kernel unpacks into memory; `folder` must not exist yet."""
+                   programs: Iterable[pathlib.Path], ini: pathlib.Path,
+                   further: Mapping[str, pathlib.Path] | None = None) -> None:
+    """Writes the archive that the kernel unpacks into memory; `folder` must not exist yet.
+    `further` has other files by their paths in the machine."""
+    binaries = []
+    for name, source in (further or {}).items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy2(source, folder / name)
+        binaries += [source] if source.read_bytes().startswith(b"\x7fELF") else []
     plugins = driver_folder()
     drivers = [plugins / f"librte_{name}.so" for name in DRIVERS]
     for name in ("bin", "lib/modules", "dev", "proc", "sys", str(plugins.relative_to("/"))):
         (folder / name).mkdir(parents=True)
     (folder / "lib64").symlink_to("lib")  # the programs name their loader there
-    for name, library in libraries([*programs, *drivers]).items():
+    for name, library in libraries([*programs, *drivers, *binaries]).items():
         shutil.copy(library, folder / "lib" / name)
     # EAL loads all drivers of this folder. It fails where one of them is loaded from two files.
     for driver in drivers:

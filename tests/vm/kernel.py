@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pathlib
 import re
+import shutil
 import subprocess
 import tarfile
 import tempfile
@@ -13,8 +14,10 @@ from lab.namespaces import run
 
 PACKAGE = "linux-image-amd64"  # depends on the package that has the kernel
 IMAGE = "vmlinuz"
-# The driver with which a program uses a PCI device where there is no IOMMU; in order of loading.
-MODULES = ("uio.ko", "uio_pci_generic.ko")
+# In order of loading: the drivers with which a program uses a PCI device without an IOMMU and with
+# one, and the driver of a card that stays with the kernel.
+MODULES = ("uio.ko", "uio_pci_generic.ko", "irqbypass.ko", "vfio.ko", "vfio_iommu_type1.ko",
+           "vfio_virqfd.ko", "vfio-pci-core.ko", "vfio-pci.ko", "e1000.ko")
 # As root, apt becomes a user who may not be allowed to write to the build folder.
 AS_CALLER = ("-o", "APT::Sandbox::User=root")
 
@@ -26,11 +29,12 @@ class NoKernel(RuntimeError):
 def kernel_folder() -> pathlib.Path:
     """The folder with the image and the modules. The first call downloads them."""
     folder = ROOT / "build/kernel"
-    if not folder.exists():
+    if not all((folder / name).exists() for name in (IMAGE, *MODULES)):
         folder.parent.mkdir(exist_ok=True)
         with tempfile.TemporaryDirectory(prefix="kernel-", dir=folder.parent) as name:
             files = pathlib.Path(name) / "files"
             unpack(download(pathlib.Path(name)), files)
+            shutil.rmtree(folder, ignore_errors=True)
             files.rename(folder)
     return folder
 

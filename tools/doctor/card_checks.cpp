@@ -222,6 +222,8 @@ class CardCheck {
     Findings& findings_;
 };
 
+}  // namespace
+
 Words cards_to_check(const Machine& machine, const Needs& needs) {
     Words addresses;
     if (needs.path.empty()) {
@@ -230,13 +232,11 @@ Words cards_to_check(const Machine& machine, const Needs& needs) {
         }
     }
     for (const PortNeeds& port : needs.ports) {
-        const Words parts = port.device.pci() ? Words{port.device.name()} : port.device.pci_parts();
+        const Words parts = port.cards();
         addresses.insert(addresses.end(), parts.begin(), parts.end());
     }
     return addresses;
 }
-
-}  // namespace
 
 void check_cards(const Machine& machine, const Needs& needs, Findings& findings) {
     const Words addresses = cards_to_check(machine, needs);

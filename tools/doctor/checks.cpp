@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The checks of the CPU, the clock, the cores and the hugepages.
+// The checks of the CPU, the clock and the cores.
 #include "tools/doctor/checks.h"
 
 #include <algorithm>
 
-#include "controlplane/memory/hugepages.h"
-
 namespace posthaste::tools::doctor {
 namespace {
-
-// Enough for a few cards with the default sizes of tables and rings.
-constexpr unsigned kAssumedMemoryMb = 1024;
 
 std::string missing_flags(const Machine& machine, Words flags) {
     std::erase_if(flags, [&](const std::string& flag) { return has(machine.cpu_flags, flag); });
@@ -117,7 +112,7 @@ bool check_online(const Machine& machine, const Needs& needs, Findings& findings
     return findings.size() == before;
 }
 
-// Without [eal] cores the router takes the first cores that are not isolated.
+// Without [eal] cores the router takes the first cores near its cards that are not isolated.
 Finding check_default_cores(const Machine& machine, const Needs& needs) {
     const std::size_t threads = needs.workers + std::size_t{1};
     if (machine.online.size() < threads) {
@@ -128,20 +123,23 @@ Finding check_default_cores(const Machine& machine, const Needs& needs) {
                     std::to_string(machine.online.size()) +
                     "; set fewer workers, or share_cores = yes in [eal]"};
     }
-    const std::vector<unsigned> chosen = machine.choose_cores(needs.workers);
+    const std::vector<unsigned> chosen =
+        machine.choose_cores(needs.workers, cards_to_check(machine, needs));
     return {
         machine.online.size() < threads + machine.isolated.size() ? Level::problem : Level::warning,
         "cores",
         "",
         "workers use isolated cores only if the file lists them; set [eal] cores" +
-            (chosen.size() == threads ? " = " + core_list({chosen.begin(), chosen.end()}) : "")};
+            (chosen.size() == threads ? " = " + ordered_core_list(chosen) : "")};
 }
 
 void check_cores(const Machine& machine, const Needs& needs, Findings& findings) {
     if (!check_online(machine, needs, findings)) {
         return;
     }
-    const auto cores = needs.path.empty() ? machine.choose_cores(needs.workers) : needs.cores;
+    const auto cores = needs.path.empty()
+                           ? machine.choose_cores(needs.workers, cards_to_check(machine, needs))
+                           : needs.cores;
     if (needs.share_cores || cores.size() == 1) {
         findings.push_back(
             {Level::note, "cores", "", "the threads share cores, so none needs to be isolated"});
@@ -165,76 +163,6 @@ void check_cores(const Machine& machine, const Needs& needs, Findings& findings)
             }
         }
     }
-}
-
-std::optional<unsigned> available_mb(const Machine& machine) {
-    for (const std::string& line : split(file_text(machine.root / "proc/meminfo"), "\n")) {
-        if (const Words row = split(line); row.size() > 1 && row[0] == "MemAvailable:") {
-            const auto kilobytes = number_of(row[1]);
-            return kilobytes ? std::optional(*kilobytes / 1024) : std::nullopt;
-        }
-    }
-    return std::nullopt;
-}
-
-Finding check_free_hugepages(const Machine& machine, const Needs& needs) {
-    if (!needs.hugepages) {
-        const bool has_card = std::ranges::any_of(needs.ports, [](const PortNeeds& port) {
-            return port.device.pci() || !port.device.pci_parts().empty();
-        });
-        return has_card ? Finding{Level::problem,
-                                  "hugepages",
-                                  "",
-                                  "network cards need them; set hugepages = yes in [eal]"}
-                        : Finding{Level::ok, "hugepages", "", "the file needs none"};
-    }
-    const std::string folder = "sys/kernel/mm/hugepages";
-    const auto sizes = controlplane::read_hugepages(machine.root / folder);
-    std::uint64_t free_mb = 0;
-    for (const controlplane::HugepageSize& size : sizes) {
-        free_mb += size.kilobytes * size.free / 1024;
-    }
-    const bool is_known = needs.memory_mb != 0;
-    const unsigned needed_mb = is_known ? needs.memory_mb : kAssumedMemoryMb;
-    const std::string text = std::to_string(free_mb) + " MB are free, " +
-                             std::to_string(needed_mb) +
-                             (is_known ? " MB are needed" : " MB are enough for a small router");
-    if (free_mb >= needed_mb) {
-        return {Level::ok, "hugepages", "", text};
-    }
-    if (needs.is_running) {
-        return {Level::note,
-                "hugepages",
-                "",
-                text + "; the router is running, and its pages are not counted"};
-    }
-    const Level level =
-        is_known || (!needs.path.empty() && free_mb == 0) ? Level::problem : Level::warning;
-    if (sizes.empty()) {
-        return {level,
-                "hugepages",
-                "",
-                "this kernel has none; software ports work with hugepages = no in [eal]"};
-    }
-    // Pages that other programs use stay reserved.
-    const std::string file = folder + "/hugepages-2048kB/nr_hugepages";
-    const std::string pages = std::to_string(number_of(file_text(machine.root / file)).value_or(0) +
-                                             (needed_mb - free_mb + 1) / 2);
-    const Words commands = {"echo " + pages + " > /" + file};
-    if (needed_mb - free_mb > available_mb(machine).value_or(needed_mb)) {
-        return {level,
-                "hugepages",
-                "",
-                text + ", more than the available memory; set a lower agents_max or memory_mb"};
-    }
-    if (is_for_service(machine, needs)) {
-        return {Level::note,
-                "hugepages",
-                "",
-                text + "; the service reserves them at its start, or:",
-                commands};
-    }
-    return {level, "hugepages", "", text, commands};
 }
 
 }  // namespace
@@ -267,7 +195,7 @@ Findings examine(const Machine& machine, const Needs& needs) {
     findings.push_back(check_cpu(machine));
     findings.push_back(check_clock(machine));
     check_cores(machine, needs, findings);
-    findings.push_back(check_free_hugepages(machine, needs));
+    check_memory(machine, needs, findings);
     check_cards(machine, needs, findings);
     check_interfaces(machine, needs, findings);
     return findings;

@@ -31,8 +31,12 @@ using Findings = std::vector<Finding>;
 [[nodiscard]] Findings examine(const Machine& machine, const Needs& needs);
 
 // Parts of examine().
+void check_memory(const Machine& machine, const Needs& needs, Findings& findings);
 void check_cards(const Machine& machine, const Needs& needs, Findings& findings);
 void check_interfaces(const Machine& machine, const Needs& needs, Findings& findings);
+
+// The PCI addresses of the file's cards, or of all cards if there is no file.
+[[nodiscard]] Words cards_to_check(const Machine& machine, const Needs& needs);
 
 // Whether posthaste.service will start this router. It binds cards and reserves hugepages itself.
 [[nodiscard]] bool is_for_service(const Machine& machine, const Needs& needs);

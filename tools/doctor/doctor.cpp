@@ -17,8 +17,8 @@ namespace {
 constexpr const char* kDoctorHelp =
     R"(Usage: posthastectl doctor [--config FILE | --all | --ini] [--json]
 
-Examines whether this machine is ready for a router: CPU, clock, cores, hugepages, IOMMU,
-network cards with their drivers and firmware, and interfaces of the kernel. Prints the
+Examines whether this machine is ready for a router: CPU, clock, cores, hugepages, NUMA nodes,
+IOMMU, network cards with their drivers and firmware, and interfaces of the kernel. Prints the
 commands that mend what it finds. It changes nothing, and needs no running router.
 
 Options:

@@ -151,17 +151,36 @@ std::vector<unsigned> Machine::siblings(unsigned core) const {
     return threads.empty() ? std::vector{core} : threads;
 }
 
-std::vector<unsigned> Machine::choose_cores(std::size_t workers) const {
-    std::vector<unsigned> chosen = {online.empty() ? 0 : *online.begin()};
+std::vector<unsigned> Machine::choose_cores(std::size_t workers, const Words& near) const {
+    const auto is_near = [&](unsigned core, std::size_t turn) {
+        return !near.empty() &&
+               topology.node_of_cpu(core) == topology.node_of_card(near[turn % near.size()]);
+    };
+    const auto control = std::ranges::find_if(
+        online, [&](unsigned core) { return is_near(core, 0) && !isolated.contains(core); });
+    std::vector<unsigned> chosen = {control != online.end() ? *control
+                                    : online.empty()        ? 0
+                                                            : *online.begin()};
     const std::set<unsigned>& candidates = isolated.empty() ? online : isolated;
+    const auto is_free = [&](unsigned core) {
+        return chosen.size() <= workers && online.contains(core) &&
+               std::ranges::find_first_of(chosen, siblings(core)) == chosen.end();
+    };
+    for (std::size_t turn = 0; turn < workers; ++turn) {
+        const auto found = std::ranges::find_if(
+            candidates, [&](unsigned core) { return is_near(core, turn) && is_free(core); });
+        if (found != candidates.end()) {
+            chosen.push_back(*found);
+        }
+    }
     for (const unsigned core : candidates) {
-        if (chosen.size() <= workers && online.contains(core) &&
-            std::ranges::find_first_of(chosen, siblings(core)) == chosen.end()) {
+        if (is_free(core)) {
             chosen.push_back(core);
         }
     }
     if (chosen.size() == 1 && online.size() > 1) {
-        chosen.push_back(*online.rbegin());  // the other thread of the only physical core
+        // The other thread of the only physical core.
+        chosen.push_back(chosen[0] == *online.rbegin() ? *online.begin() : *online.rbegin());
     }
     return chosen;
 }
@@ -169,6 +188,7 @@ std::vector<unsigned> Machine::choose_cores(std::size_t workers) const {
 Machine read_machine(const fs::path& root, std::vector<Interface> interfaces) {
     Machine machine{.root = root, .interfaces = std::move(interfaces)};
     read_cpus(machine);
+    machine.topology = controlplane::read_topology(root);
     const std::vector<PollModeDriver> drivers = read_poll_mode_drivers(root);
     for (const std::string& address : names_in(root / kPciDevices)) {
         const fs::path device = root / kPciDevices / address;

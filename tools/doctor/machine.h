@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "controlplane/numa/topology.h"
 #include "tools/doctor/interfaces.h"
 #include "tools/doctor/poll_mode_drivers.h"
 #include "tools/doctor/system_text.h"
@@ -44,6 +45,7 @@ struct Machine {
     bool is_intel = false;
     std::set<unsigned> online;
     std::set<unsigned> isolated;
+    controlplane::Topology topology;
 
     // These two return nullptr if there is none.
     [[nodiscard]] const Card* card(const std::string& address) const;
@@ -52,8 +54,9 @@ struct Machine {
     [[nodiscard]] std::string obstacle(const Card& wanted) const;
     // The hardware threads of the same physical core, with `core` itself.
     [[nodiscard]] std::vector<unsigned> siblings(unsigned core) const;
-    // A core for the control thread, then one for each of at most `workers` workers.
-    [[nodiscard]] std::vector<unsigned> choose_cores(std::size_t workers) const;
+    // A core for the control thread, then one for each of at most `workers` workers. The
+    // workers go in turn to the NUMA nodes of the cards in `near`, as far as these have cores.
+    [[nodiscard]] std::vector<unsigned> choose_cores(std::size_t workers, const Words& near) const;
 };
 
 [[nodiscard]] Machine read_machine(const fs::path& root, std::vector<Interface> interfaces);

@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <cstring>
 #include <fstream>
+#include <nlohmann/json.hpp>
 #include <span>
 #include <sstream>
 
@@ -115,13 +116,13 @@ struct RouterCheck {
     std::string output;
 };
 
-RouterCheck run_router_check(const std::string& path) {
+RouterCheck ask_router(Words words, const std::string& path) {
     const controlplane::Descriptor output(memfd_create("check", MFD_CLOEXEC));
     if (!output.is_open()) {
         return {};
     }
-    Words words = {
-        router_program(), "--check", path.starts_with('-') ? "./" + path : path, "--elsewhere"};
+    words.insert(words.begin(), router_program());
+    words.push_back(path.starts_with('-') ? "./" + path : path);
     std::vector<char*> arguments;
     for (std::string& word : words) {
         arguments.push_back(word.data());
@@ -179,6 +180,19 @@ tl::expected<Needs, std::string> parse_needs(std::string_view text, const std::s
     return needs;
 }
 
+void read_plan(std::string_view json, Needs& needs) {
+    const auto plan = nlohmann::json::parse(json, nullptr, false);
+    if (!plan.is_object()) {
+        return;  // cores are missing, which the checks find, or posthaste is of an earlier release
+    }
+    for (const auto& share : plan.value("nodes", nlohmann::json::array())) {
+        needs.nodes.push_back(
+            {share.value("node", 0), share.value("megabytes", 0U), share.value("holds", Words{})});
+    }
+    needs.node_problems = plan.value("problems", Words{});
+    needs.node_warnings = plan.value("warnings", Words{});
+}
+
 tl::expected<Needs, std::string> load_needs(const std::string& path) {
     if (access(path.c_str(), R_OK) != 0) {
         return tl::unexpected(path + ": cannot read the file: " + std::strerror(errno));
@@ -191,7 +205,7 @@ tl::expected<Needs, std::string> load_needs(const std::string& path) {
     if (fs::file_size(path, error) > controlplane::kConfigFileBytesMax) {
         return tl::unexpected(path + ": too long for a configuration");
     }
-    const RouterCheck check = run_router_check(path);
+    const RouterCheck check = ask_router({"--elsewhere", "--check"}, path);
     if (check.status == controlplane::kExitSyntax || check.status == controlplane::kExitMeaning) {
         return tl::unexpected(check.output);
     }
@@ -203,6 +217,7 @@ tl::expected<Needs, std::string> load_needs(const std::string& path) {
         if (const auto end = check.output.rfind(" MB in hugepages"); end != std::string::npos) {
             const std::string before = check.output.substr(0, end);
             needs->memory_mb = number_of(before.substr(before.rfind(' ') + 1)).value_or(0);
+            read_plan(ask_router({"--print-plan"}, path).output, *needs);
         }
     }
     return needs;

@@ -2,7 +2,7 @@
 // What a configuration file needs of the machine.
 //
 // The router's own scanner reads the file. Its checks of values and its memory plan need DPDK, so
-// these come from running `posthaste --check --elsewhere`.
+// these come from running `posthaste --check --elsewhere` and `posthaste --print-plan`.
 #pragma once
 
 #include <string>
@@ -21,6 +21,18 @@ struct PortNeeds {
     dataplane::DeviceString device{""};
     bool has_vlan = false;
     bool promiscuous = false;
+
+    // The PCI addresses of its card, or of the members of its bond.
+    [[nodiscard]] std::vector<std::string> cards() const {
+        return device.pci() ? std::vector{device.name()} : device.pci_parts();
+    }
+};
+
+// The hugepages that the router takes on one NUMA node.
+struct NodeNeeds {
+    int node = 0;
+    unsigned megabytes = 0;
+    std::vector<std::string> holds{};
 };
 
 struct Needs {
@@ -32,6 +44,10 @@ struct Needs {
     unsigned workers = 1;
     std::string cluster_address;
     std::vector<PortNeeds> ports;
+    // From posthaste; all three are empty on a machine with one NUMA node.
+    std::vector<NodeNeeds> nodes;
+    std::vector<std::string> node_problems;
+    std::vector<std::string> node_warnings;
     bool is_running = false;  // a router with the name in this file
     bool is_checked = false;  // posthaste has accepted the file
 };
@@ -39,6 +55,8 @@ struct Needs {
 // Errors have the form FILE:LINE: TEXT.
 [[nodiscard]] tl::expected<Needs, std::string> parse_needs(std::string_view text,
                                                            const std::string& path);
+// Takes the NUMA nodes from the output of `posthaste --print-plan`.
+void read_plan(std::string_view json, Needs& needs);
 // Also asks posthaste, if it is beside this program or in PATH.
 [[nodiscard]] tl::expected<Needs, std::string> load_needs(const std::string& path);
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <sstream>
+#include <utility>
 
 #include "controlplane/config/config.h"
 #include "dataplane/ports/vdev.h"
@@ -62,6 +63,39 @@ std::vector<OfferedPort> spare_ports(const Machine& machine) {
     return ports;
 }
 
+// The cores of the router. Workers are left out if their NUMA node has none of the cards.
+std::vector<unsigned> cores_for(const Machine& machine, const Words& devices) {
+    std::vector<unsigned> cores = machine.choose_cores(devices.size(), devices);
+    const auto is_far = [&](unsigned core) {
+        return std::ranges::all_of(devices, [&](const std::string& device) {
+            const int node = machine.topology.node_of_card(device);
+            return node != controlplane::kNoNode && node != machine.topology.node_of_cpu(core);
+        });
+    };
+    if (!std::all_of(cores.begin() + 1, cores.end(), is_far)) {
+        cores.erase(std::remove_if(cores.begin() + 1, cores.end(), is_far), cores.end());
+    }
+    return cores;
+}
+
+// Takes the worker with the fewest ports, among those on the node of the card if it has any.
+std::size_t take_worker(const Machine& machine,
+                        const std::string& device,
+                        const std::vector<unsigned>& cores,
+                        std::vector<std::size_t>& ports_of_worker) {
+    const int node = machine.topology.node_of_card(device);
+    const auto rank = [&](std::size_t worker) {
+        const bool is_far = node != machine.topology.node_of_cpu(cores[worker + 1]);
+        return std::pair(is_far, ports_of_worker[worker]);
+    };
+    std::size_t best = 0;
+    for (std::size_t worker = 1; worker < ports_of_worker.size(); ++worker) {
+        best = rank(worker) < rank(best) ? worker : best;
+    }
+    ++ports_of_worker[best];
+    return best;
+}
+
 }  // namespace
 
 std::optional<std::string> offer_ini(const Machine& machine) {
@@ -71,9 +105,14 @@ std::optional<std::string> offer_ini(const Machine& machine) {
     }
     const std::size_t count = std::min(ports.size(), controlplane::kPortsMax);
     const bool has_card = ports.front().is_card;
-    const std::vector<unsigned> cores = machine.choose_cores(count);
+    Words devices;
+    for (std::size_t i = 0; i < count; ++i) {
+        devices.push_back(ports[i].device);
+    }
+    const std::vector<unsigned> cores = cores_for(machine, devices);
     const bool shares_cores = !has_card || cores.size() == 1;
     const std::size_t workers = shares_cores ? 1 : cores.size() - 1;
+    std::vector<std::size_t> ports_of_worker(workers);
     std::ostringstream ini;
     ini << "# Offered by posthastectl doctor. The addresses are examples: set those of your "
            "networks.\n"
@@ -84,9 +123,8 @@ std::optional<std::string> offer_ini(const Machine& machine) {
     if (shares_cores) {
         ini << "share_cores = yes\n\n[dataplane]\nworkers = 1\nidle_sleep_us = 50\n";
     } else {
-        ini << "# The control thread, then the workers.\ncores = "
-            << core_list({cores.begin(), cores.end()}) << "\n\n[dataplane]\nworkers = " << workers
-            << '\n';
+        ini << "# The control thread, then the workers.\ncores = " << ordered_core_list(cores)
+            << "\n\n[dataplane]\nworkers = " << workers << '\n';
     }
     for (std::size_t i = 0; i < count; ++i) {
         // The addresses are reserved for tests (RFC 2544), so no gateway of a site has them.
@@ -94,7 +132,7 @@ std::optional<std::string> offer_ini(const Machine& machine) {
             << ports[i].comment << "device = " << ports[i].device
             << "\nrole = edge\naddresses = 198.18." << i << ".1/24\n";
         if (workers > 1) {
-            ini << "workers = " << i % workers << '\n';
+            ini << "workers = " << take_worker(machine, devices[i], cores, ports_of_worker) << '\n';
         }
     }
     for (std::size_t i = count; i < ports.size(); ++i) {

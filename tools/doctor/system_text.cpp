@@ -88,6 +88,10 @@ std::vector<unsigned> cores_of(std::string_view text) {
 }
 
 std::string core_list(const std::set<unsigned>& cores) {
+    return ordered_core_list({cores.begin(), cores.end()});
+}
+
+std::string ordered_core_list(const std::vector<unsigned>& cores) {
     Words numbers;
     for (const unsigned core : cores) {
         numbers.push_back(std::to_string(core));

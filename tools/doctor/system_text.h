@@ -31,6 +31,8 @@ using Words = std::vector<std::string>;
 // "0, 2-4" in the order of the text. Empty if it is not such a list.
 [[nodiscard]] std::vector<unsigned> cores_of(std::string_view text);
 [[nodiscard]] std::string core_list(const std::set<unsigned>& cores);
+// For [eal] cores, whose order matters.
+[[nodiscard]] std::string ordered_core_list(const std::vector<unsigned>& cores);
 
 // One word of a bash command, in quotes if it needs them. The result is printable ASCII.
 [[nodiscard]] std::string shell_word(std::string_view text);

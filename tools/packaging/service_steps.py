@@ -4,7 +4,8 @@
 
 The steps of posthaste.service that depend on the router's configuration file.
 
-  prepare  binds the cards of the file to a driver for DPDK, and reserves hugepages; needs root
+  prepare  binds the cards of the file to a driver for DPDK, and reserves hugepages on
+           each NUMA node; needs root
   reload   reloads the router through its admin socket; unlike SIGHUP, this tells the outcome"""
 from __future__ import annotations
 
@@ -21,6 +22,8 @@ USER = "posthaste"
 UNREACHABLE = 3  # exit status of posthastectl
 PCI = pathlib.Path("/sys/bus/pci")
 HUGEPAGES = pathlib.Path("/sys/kernel/mm/hugepages")
+NODES = pathlib.Path("/sys/devices/system/node")
+SMALL_PAGES = "hugepages-2048kB/nr_hugepages"
 PCI_ADDRESS = re.compile(r"([0-9a-f]{4}:)?([0-9a-f]{2}:[0-9a-f]{2}\.[0-9a-f])")
 NETWORK_CLASS = "0x02"
 UIO_DRIVERS = ("uio_pci_generic", "igb_uio")
@@ -149,34 +152,63 @@ def prepare_card(card: pathlib.Path) -> None:
         os.chown(path, pwd.getpwnam(USER).pw_uid, -1)
 
 
-def reserve_hugepages(megabytes: int, pools: pathlib.Path = HUGEPAGES) -> None:
-    """Adds pages of 2 MiB until this much is free. --check reports if the kernel gave fewer."""
-    free_kb = sum(int(re.sub(r"\D", "", pool.name)) * int((pool / "free_hugepages").read_text())
-                  for pool in pools.glob("hugepages-*"))
+def reserve_hugepages(megabytes: int, pools: pathlib.Path = HUGEPAGES) -> bool:
+    """Adds pages of 2 MiB until this much is free. Adds none if the kernel has too few."""
+    free_kb = 0
+    for pool in pools.glob("hugepages-*"):
+        # The kernel counts pages as free that it has promised to a process.
+        promised = sum(int(file.read_text()) for file in pool.glob("resv_hugepages"))
+        free = int((pool / "free_hugepages").read_text()) - promised
+        free_kb += int(re.sub(r"\D", "", pool.name)) * free
     missing = (megabytes * 1024 - free_kb + 2047) // 2048
-    if missing > 0:
-        count = pools / "hugepages-2048kB/nr_hugepages"
-        before = int(count.read_text())
-        count.write_text(str(before + missing))
-        given = int(count.read_text()) - before
-        if given < missing:
-            count.write_text(str(before))  # or the rest of the machine has no memory left
-        else:
-            print(f"reserved {given} hugepages of 2 MiB")
+    if missing <= 0:
+        return True
+    count = pools / SMALL_PAGES
+    before = int(count.read_text())
+    count.write_text(str(before + missing))
+    given = int(count.read_text()) - before
+    if given < missing:
+        count.write_text(str(before))  # or the rest of the machine has no memory left
+        print(f"the kernel has only {given} of {missing} further hugepages of 2 MiB in {pools}")
+        return False
+    print(f"reserved {given} hugepages of 2 MiB in {pools}")
+    return True
+
+
+def reserve_on_nodes(choices: list[list[dict[str, int]]], nodes: pathlib.Path = NODES) -> None:
+    """Reserves the pages of the first choice for which each NUMA node has the memory."""
+    for shares in choices:
+        wanted = {nodes / f"node{share['node']}/hugepages": share["megabytes"] for share in shares}
+        before = {pools: (pools / SMALL_PAGES).read_text() for pools in wanted}
+        if all(reserve_hugepages(megabytes, pools) for pools, megabytes in wanted.items()):
+            return
+        for pools, count in before.items():
+            (pools / SMALL_PAGES).write_text(count)
+    print("no NUMA node has the memory for its part; set a lower agents_max in [agents]")
+
+
+def ask_router(*arguments: str | pathlib.Path) -> bytes | None:
+    """The output of posthaste; None if it refuses. The next step of the service reports why."""
+    done = subprocess.run(["posthaste", *arguments], capture_output=True, user=USER, group=USER,
+                          check=False)
+    return done.stdout if done.returncode == 0 else None
 
 
 def prepare(path: pathlib.Path) -> None:
     settings = read_settings(path)
     if settings.get(("eal", "hugepages")) == "no" and not cards_of(settings):
         return
-    checked = subprocess.run(["posthaste", "--elsewhere", "--check", path], capture_output=True,
-                             user=USER, group=USER, check=False)
-    if checked.returncode != 0:  # the next step of the service reports the errors
+    if ask_router("--elsewhere", "--check", path) is None:
         return
     for address in cards_of(settings):
         prepare_card(PCI / "devices" / address)
-    if needed := re.search(rb"(\d+) MB in hugepages", checked.stdout):
-        reserve_hugepages(int(needed[1]))
+    plan = json.loads(ask_router("--print-plan", path) or "null")
+    if plan is None or plan["problems"]:
+        return
+    if plan["choices"]:
+        reserve_on_nodes(plan["choices"])
+    else:
+        reserve_hugepages(plan["hugepages_mb"])
 
 
 def reload(path: pathlib.Path) -> int:

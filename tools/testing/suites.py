@@ -18,6 +18,7 @@ from testing.report import ROOT, Cases, Report, Skip, junit
 PATIENCE = 5
 # Parts that pytest runs: their names in the report, and their files in tests/.
 PYTEST_PARTS = {"e2e": ("end to end", "e2e/test_*.py"), "vm": ("emulated cards", "vm/test_*.py"),
+                "numa": ("NUMA nodes", "vm/numa_matrix.py"),
                 "package": ("Debian packages", "appliance/test_package.py"),
                 "image": ("disk image", "appliance/test_image.py")}
 PYTEST = ("/usr/bin/python3", "-m", "pytest", "-q", "-rs", "-p", "no:cacheprovider")
@@ -90,14 +91,25 @@ def run_pytest(report: Report, build: Build, arguments: Sequence[str], part: str
                build.folder / f"log/{part}.txt", cases=junit(results))
 
 
+def say_measured(report: Report, log: pathlib.Path) -> None:
+    text = log.read_text(errors="replace") if log.exists() else ""
+    for line in re.findall(r"^measured: .*", text, flags=re.M):
+        report.say(line)
+
+
 def run_appliance(report: Report, build: Build, part: str) -> None:
     """Tests the packages or the image, and prints the times that the tests have measured."""
     log = build.folder / f"log/{part}.txt"
     if report.run(f"{part}: install tools", [ROOT / "tools/bootstrap", "--appliance"], log,
                   quiet=True):
         run_pytest(report, build, [f"tests/{PYTEST_PARTS[part][1]}"], part)
-        for line in re.findall(r"^measured: .*", log.read_text(errors="replace"), flags=re.M):
-            report.say(line)
+        say_measured(report, log)
+
+
+def run_numa_matrix(report: Report, build: Build) -> None:
+    """Starts routers in emulated servers with NUMA nodes, and prints how many."""
+    run_pytest(report, build, ["-s", f"tests/{PYTEST_PARTS['numa'][1]}"], "numa")
+    say_measured(report, build.folder / "log/numa.txt")
 
 
 def run_history(report: Report, build: Build, *arguments: str) -> None:

@@ -24,8 +24,8 @@ from testing.builds import ADDRESS, OPTIMIZED, THREAD  # noqa: E402
 from testing.one import run_one  # noqa: E402
 from testing.report import ROOT, Cases, Report, Skip, junit  # noqa: E402
 from testing.suites import (PYTEST, build_earlier_release, fuzz_targets,  # noqa: E402
-                            run_appliance, run_fuzzer, run_history, run_pytest, run_suites,
-                            skip_pytest)
+                            run_appliance, run_fuzzer, run_history, run_numa_matrix, run_pytest,
+                            run_suites, skip_pytest)
 
 FUZZ_SECONDS = 20
 HISTORY_SECONDS = 3600
@@ -55,7 +55,7 @@ class Plan:
             skip_named_parts(self.report)
         if "e2e" in parts:
             build_earlier_release(self.report, OPTIMIZED)
-        if parts & {"build", "e2e", "vm", *APPLIANCE} and OPTIMIZED.compile(
+        if parts & {"build", "e2e", "vm", "numa", *APPLIANCE} and OPTIMIZED.compile(
                 self.report, files=OPTIMIZED.programs,
                 suites=OPTIMIZED.suites if "build" in parts else ()):
             if "e2e" in parts:
@@ -64,6 +64,8 @@ class Plan:
                 self.start(run_suites, OPTIMIZED, OPTIMIZED.suites)
             if "vm" in parts:
                 self.start(run_pytest, OPTIMIZED, ("tests/vm",), "vm")
+            if "numa" in parts:
+                self.start(run_numa_matrix, OPTIMIZED)
             for part in parts.intersection(APPLIANCE):
                 self.start(run_appliance, OPTIMIZED, part)
         if "asan" in parts and ADDRESS.compile(self.report):
@@ -91,6 +93,7 @@ def skip_named_parts(report: Report) -> None:
     """Counts what even a full run leaves out."""
     for part in APPLIANCE:
         skip_pytest(report, part, "they download a Debian system")
+    skip_pytest(report, "numa", "they boot seven emulated servers")
     reason = "it compiles the router again (run: tools/test --only release)"
     report.count("release", Cases(skipped=(Skip("release: compile", reason),)))
     reason = "it takes an hour (run: sudo tools/test --only history)"
@@ -128,12 +131,13 @@ def parse_arguments() -> argparse.Namespace:
                         help="run only the tests of this file, or those with this in their name")
     parser.add_argument("--fast", action="store_true",
                         help="only the checks of the sources, unit and component tests")
-    parser.add_argument("--only", choices=(*PARTS, "release", *APPLIANCE, "history"),
+    parser.add_argument("--only", choices=(*PARTS, "release", *APPLIANCE, "numa", "history"),
                         help="one part: checks of the sources; property tests, simulations and "
                         "benchmarks; end to end; a virtual machine with emulated network cards; "
                         "unit and component tests with AddressSanitizer; fuzzing; thread tests "
                         "with ThreadSanitizer. Only by name: whether a release compiles; the "
                         "Debian packages in a container; the disk image in virtual machines; "
+                        "starts in emulated servers with up to eight NUMA nodes; "
                         "an hour of faults on a whole site, with goals for the gaps")
     parser.add_argument("--fuzz-seconds", type=int, default=FUZZ_SECONDS,
                         help="per fuzz target (%(default)s)")

@@ -97,6 +97,16 @@ test(
 )
 
 test(
+  'unit-numa',
+  executable(
+    'unit-numa',
+    ['numa/placement_test.cpp', 'numa/topology_test.cpp'],
+    dependencies: [controlplane, gtest_main],
+  ),
+  suite: 'unit',
+  protocol: 'gtest',
+)
+test(
   'unit-policies',
   executable(
     'unit-policies',

@@ -91,6 +91,18 @@ class doctor : public testing::Test {
         }
     }
 
+    // Cores 0 to 3 are on node 0, the others on node 1. Each node has 20 MB of free hugepages.
+    void two_nodes() {
+        for (int core = 0; core < 8; ++core) {
+            const std::string node = controlplane::node_folder(core / 4);
+            write(node + "/cpu" + std::to_string(core));
+            write(node + "/meminfo", "Node 0 MemTotal: 1048576 kB");
+            write(node + "/hugepages/hugepages-2048kB/free_hugepages", "10");
+            write(node + "/hugepages/hugepages-2048kB/nr_hugepages", "15");
+        }
+        write("proc/meminfo", "MemAvailable: 1900000 kB");
+    }
+
     // Warnings and problems as "LEVEL TOPIC: TEXT", each command as "$ COMMAND".
     std::string complaints(const Needs& needs = {}) {
         std::string text;
@@ -245,6 +257,37 @@ TEST_F(doctor, missing_hugepages_are_added_to_those_in_use) {
     EXPECT_LACKS(complaints(needs), "hugepages");
     EXPECT_HAS(complaints(kCardPort + "[eal]\nhugepages = no"), "problem hugepages");
     EXPECT_LACKS(complaints(kKernelPort + "[eal]\nhugepages = no"), "hugepages");
+}
+
+TEST_F(doctor, hugepages_are_counted_on_each_node_of_the_plan) {
+    two_nodes();
+    Needs needs = needs_of(kCardPort);
+    read_plan(R"({"nodes": [{"node": 0, "megabytes": 20}, {"node": 1, "megabytes": 50}],
+                  "problems": ["no memory"], "warnings": ["far"]})",
+              needs);
+    EXPECT_HAS(complaints(needs),
+               "problem hugepages: 20 MB are free, 50 MB are needed\n$ echo 30 > "
+               "/sys/devices/system/node/node1/hugepages/hugepages-2048kB/nr_hugepages\n"
+               "problem numa: no memory\nwarning numa: far\n");
+    EXPECT_LACKS(complaints(needs), "node0");
+    needs.nodes[1].megabytes = 1'100;
+    EXPECT_HAS(complaints(needs), "more than the available memory");
+}
+
+TEST_F(doctor, the_offer_gives_each_card_a_worker_on_its_node) {
+    two_nodes();
+    write(kCores + "isolated", "2-3,6");
+    card(kFirst, kX520, "vfio-pci");
+    card(kSecond, kX520, "vfio-pci");
+    write(kDevices + kFirst + "/numa_node", "1");
+    write(kDevices + kSecond + "/numa_node", "0");
+    EXPECT_EQ(needs_of(offer()).cores, (std::vector<unsigned>{4, 6, 2}));
+    EXPECT_HAS(offer(), "198.18.1.1/24\nworkers = 1\n");
+    write(kDevices + kSecond + "/numa_node", "1");
+    EXPECT_EQ(needs_of(offer()).cores, (std::vector<unsigned>{4, 6}));
+    EXPECT_HAS(complaints(kCardPort), "set [eal] cores = 4,6\n");
+    write(controlplane::node_folder(1) + "/meminfo", "Node 1 MemTotal: 0 kB");
+    EXPECT_HAS(complaints(), "warning numa: on node 1, which has no memory");
 }
 
 TEST_F(doctor, firmware_that_debian_lacks_is_downloaded) {

@@ -53,6 +53,22 @@ TEST(memory_plan, a_port_with_one_queue_and_three_workers_needs_a_hand_over_ring
     EXPECT_EQ(plan.handoff, 2U * 1024);
 }
 
+TEST(memory_plan, the_control_pool_can_fill_the_transmit_rings_of_all_workers) {
+    const MemoryPlan plan = plan_memory(two_ports("0000:03:00.0"));
+    EXPECT_EQ(plan.control_mbufs, 3U * (511 + 2 * (256 + 100)) + 1'024);
+}
+
+TEST(memory_plan, a_tight_memory_mb_shrinks_the_control_pool_and_is_not_refused) {
+    Config config = two_ports("0000:03:00.0");
+    config.dataplane.tx_descriptors = 4'096;
+    const MemoryPlan whole = plan_memory(config);
+    config.eal.memory_mb = whole.total_mb() - 20;
+    const MemoryPlan tight = plan_memory(config);
+    EXPECT_TRUE(check_plan(config, tight));
+    EXPECT_LT(tight.control_mbufs, whole.control_mbufs);
+    EXPECT_GT(tight.control_mbufs, 3U * 511 + 2 * (4'096 + 100) + 1'024);
+}
+
 TEST(memory_plan, zero_copy_memif_lends_its_whole_ring) {
     const MemoryPlan plan = plan_memory(two_ports("net_memif0,zero-copy=yes,rsize=12"));
     EXPECT_EQ(plan.rx_rings, 2U * 4096);

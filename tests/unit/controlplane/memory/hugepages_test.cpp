@@ -31,6 +31,13 @@ TEST(hugepages, sizes_and_free_pages_are_read_largest_first) {
     EXPECT_EQ(sizes[1].free, 12U);
 }
 
+TEST(hugepages, pages_that_are_promised_to_a_process_are_not_free) {
+    const ScratchDirectory root;
+    reserve(root, "hugepages-2048kB", 12);
+    std::ofstream(root / "hugepages-2048kB/resv_hugepages") << "5\n";
+    EXPECT_EQ(read_hugepages(root.path()).at(0).free, 7U);
+}
+
 TEST(hugepages, a_kernel_without_any_has_none) {
     EXPECT_TRUE(read_hugepages("/no/such/directory").empty());
 }

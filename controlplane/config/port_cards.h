@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The PCI cards of a port.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "controlplane/config/config.h"
+#include "dataplane/ports/vdev.h"
+
+namespace posthaste::controlplane {
+
+// Their addresses as the kernel writes them: the port's own card, or the members of its bond.
+[[nodiscard]] inline std::vector<std::string> cards_of(const PortConfig& port) {
+    const dataplane::DeviceString device(port.device);
+    return device.pci() ? std::vector{device.name()} : device.pci_parts();
+}
+
+// False for a port that uses the device of another port.
+[[nodiscard]] inline bool has_devices(const PortConfig& port) {
+    return !port.device.empty();
+}
+
+// The key of [port] that names its devices.
+[[nodiscard]] inline const char* device_key(const PortConfig& port) {
+    return port.device.empty() ? "members" : "device";
+}
+
+}  // namespace posthaste::controlplane
