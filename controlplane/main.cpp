@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdio>
 #include <memory>
+#include <string_view>
 #include <utility>
 
 #include "controlplane/event_loop.h"
@@ -19,6 +20,7 @@
 #include "controlplane/process/log.h"
 #include "controlplane/router.h"
 #include "controlplane/router_catalog.h"
+#include "controlplane/selftest/selftest.h"
 #include "controlplane/start_check.h"
 
 // jemalloc reads this at its start. Lcores read provider sets and flow caches on the heap at
@@ -112,6 +114,12 @@ int run(const Options& options, const Config& config, const SignalSource& signal
 }  // namespace
 
 int main(int argc, char** argv) {
+    if (argc > 1 && std::string_view(argv[1]) == "--selftest") {
+        const auto problems = [](const Config& config) {
+            return find_start_problems(config, Machine::free);
+        };
+        return selftest::run_selftest({argv + 2, argv + argc}, {admin_path, problems});
+    }
     const auto options = parse_options(argc, argv);
     if (!options.has_value()) {
         return say(options.error());

@@ -269,10 +269,11 @@ router = declare_dependency(
   link_with: router_lib,
   dependencies: [cluster, controlplane, dependency('jemalloc'), dpdk, monitoring, pipeline],
 )
+subdir('selftest')
 executable(
   'posthaste',
   'main.cpp',
-  dependencies: router,
+  dependencies: [router, selftest],
   install: true,
   override_options: control_optimization,
 )

@@ -198,6 +198,7 @@ tl::expected<Options, Answer> parse_options(int argc, const char* const* argv) {
                    words.log_level,
                    "error, warning, notice, info or debug; overrides log_level of the file")
         ->type_name("LEVEL");
+    app.add_flag("--selftest", "Try two ports with real frames; see posthaste --selftest --help");
     try {
         app.parse(argc, argv);
     } catch (const CLI::Success& asked) {  // --help, --version
@@ -211,6 +212,9 @@ tl::expected<Options, Answer> parse_options(int argc, const char* const* argv) {
             refused(words_left.empty() ? "too many arguments" : unknown_word(words_left.front())));
     } catch (const CLI::ParseError& error) {
         return tl::unexpected(refused(error.what()));
+    }
+    if (app.count("--selftest") > 0) {  // main() has taken it if it is the first
+        return tl::unexpected(refused("--selftest must be the first argument"));
     }
     return to_options(words, app);
 }

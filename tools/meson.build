@@ -17,6 +17,7 @@ ctl_lib = static_library(
     'ctl/pcapng.cpp',
     'ctl/render.cpp',
     'ctl/router_client.cpp',
+    'ctl/router_program.cpp',
     'ctl/tar.cpp',
     'ctl/text.cpp',
     'ctl/trace_text.cpp',

@@ -50,6 +50,8 @@ DPDK_HEADERS = (
     ("controlplane/process/eal", r"rte_\w+\.h"),
     # The core owns the mbufs that lcores gave up, reads their clock and launches them.
     ("controlplane/core/", r"rte_(cycles|launch|lcore|mbuf)\.h"),
+    # The selftest sends and receives frames in place of the workers.
+    ("controlplane/selftest/", r"rte_(cycles|eal|ethdev|launch|lcore|mbuf|pause|version)\.h"),
     ("controlplane/workers/worker_options.cpp", r"rte_cycles\.h"),
     # Commands that show what DPDK has.
     ("controlplane/admin/admin_module.cpp", r"rte_version\.h"),

@@ -49,7 +49,7 @@ def test_the_manuals_have_every_command(generated: pathlib.Path, build: pathlib.
     tree = json.loads(run(program(build, "posthaste"), "--print-commands").stdout)
     for command in tree["commands"]:
         assert f"{command['usage']} {command['help']}" in text
-    assert "posthastectl doctor [" in text
+    assert "posthastectl doctor [" in text and "posthastectl selftest [" in text
     assert "Prints each message as a line of JSON." in rendered(generated / "posthaste-agent.1")
 
 
@@ -83,6 +83,9 @@ def test_the_manual_has_every_metric(generated: pathlib.Path, build: pathlib.Pat
     ("posthastectl cluster check --e", {"--expect"}),
     ("posthastectl cluster check --expect ", set()),
     ("posthastectl doctor --in", {"--ini"}),
+    ("posthastectl self", {"selftest"}),
+    ("posthastectl selftest --v", {"--version", "--vlan"}),
+    ("posthastectl selftest --config posthaste.i", {"posthaste.ini.5"}),
     ("posthastectl policy test posthaste.i", {"posthaste.ini.5"}),
     ("posthastectl -s missing.sock show agents --port ", set()),
     ("posthaste --check posthaste.i", {"posthaste.ini.5"}),

@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 #include <iostream>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "controlplane/command/protocol.h"
@@ -14,6 +15,7 @@
 #include "tools/ctl/check.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/interactive.h"
+#include "tools/ctl/router_program.h"
 #include "tools/doctor/doctor.h"
 
 namespace posthaste::tools {
@@ -27,6 +29,7 @@ constexpr const char* kFooter =
     "from a pipe, one command per line up to the first error.\n"
     "Options may also follow the command. To list the commands: posthastectl help\n"
     "To examine this machine, also before the first start: posthastectl doctor [--help]\n"
+    "To try two ports of new hardware with real frames: posthastectl selftest [--help]\n"
     "\n"
     "Examples:\n"
     "  posthastectl show ports\n"
@@ -109,11 +112,14 @@ int run(int argc, char** argv) {
     if (line.help) {
         line.words.insert(line.words.begin(), "help");
     }
-    if (line.words.size() > 1 && line.words[0] == "help" && line.words[1] == "doctor") {
-        return print(doctor::run_doctor({"--help"}, line.settings));
-    }
-    if (!line.words.empty() && line.words[0] == "doctor") {
-        return print(doctor::run_doctor({line.words.begin() + 1, line.words.end()}, line.settings));
+    for (const auto& [name, run_local] :
+         {std::pair("doctor", &doctor::run_doctor), std::pair("selftest", &run_selftest)}) {
+        if (line.words.size() > 1 && line.words[0] == "help" && line.words[1] == name) {
+            return print(run_local({"--help"}, line.settings));
+        }
+        if (!line.words.empty() && line.words[0] == name) {
+            return print(run_local({line.words.begin() + 1, line.words.end()}, line.settings));
+        }
     }
     RouterClient router(line.settings.socket, line.settings.timeout_ms);
     if (!line.words.empty()) {

@@ -18,6 +18,7 @@
 #include "controlplane/config/saved_text.h"
 #include "controlplane/files/descriptor.h"
 #include "controlplane/process/file_locks.h"
+#include "tools/ctl/router_program.h"
 #include "tools/doctor/system_text.h"
 
 namespace posthaste::tools::doctor {
@@ -97,18 +98,6 @@ PortNeeds read_port(ValueReader& reader, const controlplane::IniSection& section
     port.device = dataplane::DeviceString(device);
     port.has_vlan = vlan != 0;
     return port;
-}
-
-// Beside this program, as it is installed or built; else by PATH.
-std::string router_program() {
-    std::error_code error;
-    const fs::path folder = fs::read_symlink("/proc/self/exe", error).parent_path();
-    for (const char* place : {"posthaste", "../sbin/posthaste", "../controlplane/posthaste"}) {
-        if (!error && is_present(folder / place)) {
-            return folder / place;
-        }
-    }
-    return "posthaste";
 }
 
 struct RouterCheck {

@@ -26,7 +26,7 @@ FILES = {"/etc/posthaste/posthaste.ini": "The configuration of posthaste.service
          "/run/posthaste/posthaste.sock": "The admin socket, for the group posthaste.",
          "/var/lib/posthaste/": "The store and the keyring.",
          "/usr/share/doc/posthaste/": "Examples, and how to install and operate a router."}
-LOCAL_COMMANDS = ("doctor",)  # posthastectl runs them without a router
+LOCAL_COMMANDS = ("doctor", "selftest")  # posthastectl runs them without a router
 
 
 @dataclasses.dataclass

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Device: one side of the selftest, opened by the router's own code with the router's options.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "controlplane/selftest/cable.h"
+#include "controlplane/selftest/plan.h"
+#include "dataplane/ports/port.h"
+
+namespace posthaste::controlplane::selftest {
+
+struct WorkerQueues {
+    std::vector<std::uint16_t> rx;
+    std::optional<std::uint16_t> tx;  // nullopt: another worker sends for this one
+};
+
+class Device {
+  public:
+    // Beside what the file says, the device receives all VLANs of the plan, the groups of the
+    // checks, and `second_mac`.
+    [[nodiscard]] static tl::expected<Device, std::string> open(
+        const Plan& plan, Side side, rte_mempool* pool, std::optional<routing::Mac> second_mac);
+
+    // Any lcore may call these.
+    [[nodiscard]] std::uint16_t ethdev() const noexcept { return port_->ethdev(); }
+
+    [[nodiscard]] rte_mempool* pool() const noexcept { return pool_; }
+
+    [[nodiscard]] unsigned workers() const noexcept {
+        return static_cast<unsigned>(workers_.size());
+    }
+
+    [[nodiscard]] const WorkerQueues& of_worker(unsigned worker) const noexcept {
+        return workers_[worker];
+    }
+
+    // Lets a bond send its LACP frames on the worker's transmit queue.
+    void keep_alive(unsigned worker) const noexcept;
+
+    // Main lcore only.
+    [[nodiscard]] const CableEnd& end() const noexcept { return end_; }
+
+    [[nodiscard]] Link link() const;
+    // The counter `missed` of the router.
+    [[nodiscard]] std::uint64_t missed();
+    [[nodiscard]] std::uint32_t ring_frames() const;
+    void run_timers();
+
+    [[nodiscard]] dataplane::Port& port() { return *port_; }
+
+  private:
+    Device() = default;
+
+    std::unique_ptr<dataplane::Port> port_;
+    rte_mempool* pool_ = nullptr;
+    CableEnd end_;
+    std::vector<WorkerQueues> workers_;
+};
+
+}  // namespace posthaste::controlplane::selftest

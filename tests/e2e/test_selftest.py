@@ -1,0 +1,212 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""posthastectl selftest over veth pairs and a bridge, with faults that it must name."""
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import signal
+import socket
+import subprocess
+
+import pytest
+
+from lab.laboratory import port, program
+from lab.namespaces import link, run, wait_until
+from lab.switch import Switch
+
+THERE, BACK = "left > right", "right > left"
+NO_LOAD = ("--seconds", 0)
+
+
+class Bench:
+    """A machine with the ports `left` and `right`, on a cable or on a switch."""
+
+    def __init__(self, lab, left=None, right=None, networks=("lan", "lan"), workers=1, more=()):
+        self.lab = lab
+        self.space = lab.namespace("server")
+        self.space.disable_ipv6()
+        if networks:
+            self.switch = Switch(lab, set(networks))
+            for name, network in zip(("left", "right"), networks):
+                self.switch.plug(self.space, name, network, f"to-{name}")
+        else:
+            link(self.space, "left", self.space, "right")
+        self.ports = [port("left", "edge", **{"addresses": ["10.1.0.1/24"], **(left or {})}),
+                      port("right", "fabric", ["10.0.0.1/24"], **right or {})]
+        self.router = lab.router(
+            "server", [("dataplane", {"workers": workers}), *self.ports, *more], self.space)
+
+    def command(self, *options):
+        return self.space.command(program(self.lab.build, "posthastectl"), "selftest", "--config",
+                                  self.router.ini, *options)
+
+    def report(self, *options, status):
+        done = run(*self.command("--json", *options), check=False, timeout=240)
+        assert done.returncode == status, done.stdout + done.stderr
+        return json.loads(done.stdout)
+
+    def failures(self, *options):
+        """The text and cure of each failed check, by check and subject."""
+        return {(row["check"], row["subject"]): f"{row['text']}. {row['cure']}"
+                for row in rows(self.report(*options, status=1), verdict="failed")}
+
+    def arriving(self):
+        """A socket that gets the frames of `left` at the switch."""
+        listener = self.switch.space.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)
+        self.lab.closing.append(listener)
+        listener.bind(("to-left", 3))  # ETH_P_ALL
+        listener.settimeout(60)
+        return listener
+
+
+def rows(report, **wanted):
+    return [row for row in report["results"] if wanted.items() <= row.items()]
+
+
+def test_a_cable_passes_every_check_in_both_directions(lab):
+    bench = Bench(lab, {"queues": 2, "mtu": 9000, "addresses": ["10.1.0.1/24", "fd00::1/64"]},
+                  {"queues": 2, "vlan": 100}, networks=None, workers=2)
+    report = bench.report("--seconds", 1, status=0)
+    assert report["outcome"] == "passed"
+    for way in (THERE, BACK):
+        assert {row["check"] for row in rows(report, subject=way, verdict="ok")} >= {
+            "network", "vlan", "mtu", "tx-queues", "rx-queues", "delivery", "broadcast",
+            "multicast", "second-mac", "checksums", "loss-counter"}
+        assert [row["passes"] for row in rows(report, subject=way, check="mtu")] == [9000, 1500]
+        rates = rows(report, subject=way, check="rate")
+        assert [row["frame_bytes"] for row in rates] == [110, 9018]
+        [counter] = rows(report, subject=way, check="loss-counter")
+        assert counter["missed"] == counter["lost"] > 0
+    assert report["settings"]["networks"] == [{"vlan": 0, "mtu": 9000}, {"vlan": 100, "mtu": 1500}]
+    assert [(each["driver"], each["rx_queues"]) for each in report["ports"]] == [
+        ("net_af_packet", 2)] * 2
+    assert report["machine"]["kernel"] == os.uname().release
+    assert report["versions"]["posthaste"] in run(bench.router.binary, "--version").stdout
+    bench.router.start()
+
+
+def test_a_switch_with_a_smaller_mtu_is_named_with_that_mtu(lab):
+    bench = Bench(lab, {"mtu": 9000}, {"mtu": 9000})
+    for name in ("to-left", "to-right"):
+        bench.switch.set_port(name, "mtu", 9000)
+    bench.switch.add_filter("ip length > 4321")
+    failures = bench.failures(*NO_LOAD)
+    assert failures.keys() == {("mtu", THERE), ("mtu", BACK)}
+    assert all("frames of 9018 bytes" in text and "mtu = 4321" in text
+               for text in failures.values())
+
+
+def test_a_missing_vlan_is_named_and_the_others_are_tried(lab):
+    bench = Bench(lab, {"vlan": 7}, {"vlan": 8})
+    bench.switch.add_filter("vlan id 8")
+    report = bench.report("--wait", 1, *NO_LOAD, status=1)
+    assert [(row["check"], row["subject"]) for row in rows(report, verdict="failed")] == [
+        ("vlan", THERE), ("vlan", BACK)]
+    assert "allow VLAN 8 on both switch ports" in rows(report, verdict="failed")[0]["cure"]
+    assert len(rows(report, check="delivery", verdict="ok")) == 2
+    bench.report("--vlan", 7, "--vlan=0", *NO_LOAD, status=0)
+
+
+def test_ports_on_different_networks_are_named_and_get_no_load(lab):
+    bench = Bench(lab, networks=("lan", "other"))
+    report = bench.report("--wait", 1, status=1)
+    assert [row["check"] for row in rows(report, verdict="failed")] == ["network"] * 2
+    assert "different networks" in rows(report, verdict="failed")[0]["text"]
+    assert all(each["counters"]["sent"] < 500 for each in report["ports"])
+
+
+def test_a_port_without_link_is_named_in_the_text(lab):
+    bench = Bench(lab)
+    bench.switch.set_port("to-right", "down")
+    done = run(*bench.command("--wait", 1), check=False)
+    text = " ".join(done.stdout.split())
+    assert done.returncode == 1 and not done.stderr
+    assert "ok link left up failed link right no link after 1 s Cure: check the cable" in text
+    assert text.endswith("Selftest failed: 1 failed, 0 warnings, 1 skipped, 3 ok.")
+
+
+def test_a_dead_receive_queue_is_named(lab):
+    bench = Bench(lab, right={"queues": 2}, workers=2)
+    # Packet sockets choose their queue by this hash.
+    bench.switch.add_filter("oifname to-right ether daddr & 01:00:00:00:00:00 == 0:0:0:0:0:0 "
+                            "symhash mod 2 == 1")
+    failures = bench.failures(*NO_LOAD)
+    assert failures.keys() == {("rx-queues", THERE), ("delivery", THERE)}
+    assert "no frame arrives in receive queue 1 of right" in failures["rx-queues", THERE]
+
+
+def test_a_bad_cable_is_named(lab):
+    bench = Bench(lab)
+    bench.switch.add_filter("oifname to-left numgen inc mod 64 == 63")
+    failures = bench.failures(*NO_LOAD)
+    assert failures.keys() == {("delivery", BACK)}
+    assert "8 of 512 frames are lost without load. clean" in failures["delivery", BACK]
+
+
+def test_port_security_fails_a_shared_address_whose_own_mac_is_never_sent(lab):
+    bench = Bench(lab, {"shared_address": "10.1.0.9"})
+    bench.switch.add_filter(f"iifname to-left ether saddr != {bench.space.mac('left')}")
+    listener = bench.arriving()
+    assert ("second-mac", THERE) in bench.failures(*NO_LOAD)
+    listener.setblocking(False)
+    with pytest.raises(BlockingIOError):
+        while frame := listener.recv(12):
+            assert bytes.fromhex("00005e") not in (frame[:3], frame[6:9])
+
+
+def test_a_running_router_is_left_alone_also_under_another_name(lab):
+    bench = Bench(lab)
+    bench.router.start()
+    [refusal] = bench.report(status=3)["results"]
+    assert "is running" in refusal["text"] and "systemctl stop posthaste" in refusal["cure"]
+    first, bench.router = bench.router, lab.router("other", bench.ports, bench.space)
+    [refusal] = bench.report("--mtu", 1400, status=3)["results"]
+    assert refusal["text"] == f"process {first.process.pid} uses the device of left"
+    assert " mtu 1500 " in bench.space.ip("link", "show", "left").stdout and first.running
+
+
+@pytest.mark.parametrize("victim, number, status, text", [
+    ("parent", signal.SIGINT, 3, "the test was interrupted here"),
+    ("child", signal.SIGTERM, 3, "the test was interrupted here"),
+    ("child", signal.SIGKILL, 1, "the test crashed here: Killed")])
+def test_a_test_that_ends_early_leaves_a_report_and_keeps_the_router_out(
+        lab, victim, number, status, text):
+    bench = Bench(lab, networks=("lan", "other"))
+    listener = bench.arriving()
+    process = subprocess.Popen(bench.command("--json"), stdout=subprocess.PIPE)
+    lab.processes.append(process)
+    wait_until(lambda: b"selftest" in listener.recv(200), 60, "a frame of the selftest")
+    assert "is already running" in bench.router.run().stderr
+    child = int(pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text())
+    os.kill(child if victim == "child" else process.pid, number)
+    last = json.loads(process.communicate(timeout=60)[0])["results"][-1]
+    assert (process.returncode, last["check"], last["text"]) == (status, "network", text)
+    assert not pathlib.Path(f"/proc/{child}").exists()
+
+
+def test_the_report_has_no_secret_and_the_lock_belongs_to_the_service(lab):
+    device = "net_memif0,role=client,secret=sesame,socket=/posthaste-selftest-absent"
+    bench = Bench(lab, {"device": device, "link_wait_ms": 10}, networks=None)
+    os.chown(bench.router.folder, 4747, 4747)
+    text = json.dumps(bench.report(status=1))
+    assert "its peer is absent" in text and "net_memif0" in text
+    assert not any(secret in text for secret in ("sesame", "10.1.0.1"))
+    assert (bench.router.folder / "server.lock").stat().st_uid == 4747
+
+
+def test_a_missing_device_has_the_message_of_the_routers_start(lab):
+    bench = Bench(lab, {"device": "net_af_packet9,iface=absent"}, networks=None)
+    [row] = bench.report(status=3)["results"]
+    assert row["text"] in bench.router.run().stderr and "'absent'" in row["text"]
+
+
+@pytest.mark.parametrize("options, text", [
+    (["--second", "3"], "did you mean --seconds?"),
+    (["--config", "/posthaste-absent.ini"], "posthaste-absent.ini")])
+def test_wrong_usage_ends_with_2(build, options, text):
+    ctl = program(build, "posthastectl")
+    done = run(ctl, "selftest", *options, check=False)
+    assert (done.returncode, done.stdout) == (2, "") and text in done.stderr
+    done = run(ctl, "--json", "selftest", *options, check=False)
+    assert done.returncode == 2 and text in json.loads(done.stdout)["error"]["message"]
