@@ -271,6 +271,11 @@ TxAssignment Port::tx_assignment(unsigned worker) const noexcept {
     return {.queue = queue, .handoff = handoff_[queue], .owner = worker == queue};
 }
 
+std::uint32_t Port::rx_ring_frames() const {
+    const bool is_card = traits_of(driver_).cards.vendor != 0;
+    return is_card ? rx_descriptors_ : receive_ring_frames(device_, rx_descriptors_);
+}
+
 bool Port::link_up() const noexcept {
     if (!started_ || state() != DeviceState::works) {
         return false;

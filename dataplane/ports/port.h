@@ -101,9 +101,8 @@ class Port {
 
     [[nodiscard]] std::uint16_t rx_descriptors() const noexcept { return rx_descriptors_; }
 
-    [[nodiscard]] std::uint32_t rx_ring_frames() const {
-        return receive_ring_frames(device_, rx_descriptors_);
-    }
+    // The frames that can wait at one receive queue. 0: none ever waits.
+    [[nodiscard]] std::uint32_t rx_ring_frames() const;
 
     [[nodiscard]] std::uint16_t tx_descriptors() const noexcept { return tx_descriptors_; }
 

@@ -14,7 +14,7 @@ namespace outer = routing::outer;
 namespace {
 
 // Compares IP and MAC address, or only the IP address if the MAC address is not resolved. The UDP
-// source port is not compared, since it is a hash of the conversation.
+// source port is not compared, since a sender may vary it by conversation.
 bool comes_from(const Endpoint& endpoint,
                 const ForwardingState& forwarding,
                 const std::uint8_t* frame,

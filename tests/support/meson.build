@@ -70,3 +70,14 @@ programs = declare_dependency(
   ),
   dependencies: compiler.find_library('util'),
 )
+
+# A card with the habits of real drivers: for test programs, and for LD_PRELOAD in a router.
+stand_in_card_lib = static_library(
+  'stand_in_card',
+  ['stand_in_calls.cpp', 'stand_in_card.cpp'],
+  include_directories: root,
+  dependencies: dpdk,
+  pic: true,
+)
+stand_in_card = declare_dependency(link_whole: stand_in_card_lib, dependencies: [dpdk, threads])
+shared_module('preloaded_card', dependencies: stand_in_card)

@@ -73,10 +73,11 @@ class Router:
     name replaces single keys. `lends`: a driver keeps buffers in its rings while it runs, so that
     the pools are full only at the end; then the router counts itself, and its status says it.
     `idle_sleep_us`: so late a worker may see a frame; the shorter, the more of a CPU it takes.
+    `card`: the router's devices get the habits of this driver; see tests/support/stand_in_card.h.
     """
 
     def __init__(self, binary, name, folder, sections, namespace=None, lends=False,
-                 idle_sleep_us=50):
+                 idle_sleep_us=50, card=os.environ.get("POSTHASTE_STAND_IN")):
         self.binary = pathlib.Path(binary)
         self.name = name
         self.namespace = namespace
@@ -87,6 +88,8 @@ class Router:
         self.socket = self.folder / f"{name}.sock"
         self.process: subprocess.Popen[bytes] | None = None
         self.lends = lends
+        self.card = card
+        self.card_orders = self.folder / "card-orders"
         self.cpus = next_cpus()
         self.idle_sleep_us = idle_sleep_us
         self.configure(sections)
@@ -113,6 +116,11 @@ class Router:
     def launch(self, *arguments):
         """Starts the process and returns at once."""
         command = [str(self.binary), *(str(word) for word in arguments), str(self.ini)]
+        if self.card:
+            library = self.binary.parents[1] / "tests/support/libpreloaded_card.so"
+            assert library.exists(), f"{library}: build it first"
+            command[:0] = ["env", f"LD_PRELOAD={library}", f"POSTHASTE_STAND_IN={self.card}",
+                           f"POSTHASTE_STAND_IN_ORDERS={self.card_orders}"]
         if self.namespace is not None:
             command = self.namespace.command(*command)
         with open(self.log, "ab") as log:
@@ -148,6 +156,11 @@ class Router:
         if self.namespace is not None:
             command = self.namespace.command(*command)
         return run(*command, check=False, timeout=timeout)
+
+    def order_card(self, order: str) -> None:
+        """Makes something happen to the router's first stand-in card."""
+        with open(self.card_orders, "a", encoding="ascii") as orders:
+            print(order, file=orders)
 
     def log_text(self):
         return self.log.read_text(errors="replace") if self.log.exists() else ""

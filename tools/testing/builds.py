@@ -95,7 +95,7 @@ class Build:
 
 
 # What the end-to-end tests run.
-PROGRAMS = ("controlplane/posthaste", "tools/posthastectl",
+PROGRAMS = ("controlplane/posthaste", "tools/posthastectl", "tests/support/libpreloaded_card.so",
             "tools/client/conformance/client-adapter", "tools/client/examples/example-greeter-c",
             "tools/client/examples/example-hello-c", "tools/client/examples/example-hello-cpp",
             "tests/sim/libclient-simulation.so")

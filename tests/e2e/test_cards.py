@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Routers on stand-in cards, which have the habits of real drivers; see
+tests/support/stand_in_card.h."""
+import pytest
+
+from lab.cluster import exchange
+from lab.laboratory import port
+from lab.namespaces import link, wait_until
+from lab.replay import replay_sections
+from lab.switch import Switch
+
+SHARED = "10.7.0.100"
+
+
+def quiet_namespace(lab, name):
+    space = lab.namespace(name)
+    space.disable_ipv6()
+    return space
+
+
+def router_with_agents(lab, card):
+    """A router on one card, and two registered agents."""
+    space, host = quiet_namespace(lab, "r"), lab.namespace("host")
+    link(space, "eth0", host, "eth0")
+    host.address("eth0", "10.7.0.2/24", "fd07::2/64")
+    router = lab.router("r", [port("eth0", "edge", ["10.7.0.1/24", "fd07::1/64"])], space,
+                        card=card).start()
+    agents = lab.agent(host, "10.7.0.2", "10.7.0.1"), lab.agent(host, "fd07::2", "fd07::1")
+    for agent in agents:
+        agent.register()
+    return router, agents
+
+
+def await_port(router, key, value):
+    wait_until(lambda: router.ports()["eth0"][key] == value, 20.0,
+               lambda: f"{key} is {value}: {router.ports()}")
+
+
+@pytest.mark.parametrize("card", ["bnxt", "ena", "i40e", "iavf_untrusted", "ice", "ixgbe", "mlx5"])
+def test_a_card_carries_messages_and_its_losses_are_seen(lab, card):
+    router, agents = router_with_agents(lab, card)
+    exchange(*agents)
+    assert router.command("check")["status"] == "ok"
+    router.order_card("lose 3")
+    await_port(router, "missed", 3)
+    wait_until(lambda: "frames_missed" in str(router.command("check")), 20.0, "check warns")
+
+
+@pytest.mark.parametrize("card", ["i40e", "ixgbe"])
+def test_a_card_that_is_never_empty_makes_the_worker_shed(lab, card):
+    router = lab.router("r", replay_sections(lab.folder), quiet_namespace(lab, "r"), card=card)
+    router.start()
+    wait_until(lambda: router.drops("shed") > 0, 20.0, "frames are shed")
+    assert router.stop() == 0
+
+
+def test_of_two_routers_on_x710_one_serves_the_shared_address(lab):
+    switch = Switch(lab, ["lan"])
+    routers = []
+    for number, priority in ((1, 200), (2, 100)):
+        space = quiet_namespace(lab, f"r{number}")
+        switch.plug(space, "lan", "lan", f"r{number}")
+        routers.append(lab.router(f"r{number}", [port(
+            "lan", "edge", [f"10.7.0.{number}/24"], shared_address=SHARED,
+            shared_address_priority=priority)], space, card="i40e").start())
+    host = lab.namespace("host")
+    switch.plug(host, "eth0", "lan", "host")
+    host.address("eth0", "10.7.0.50/24")
+
+    def states():
+        rows = [router.command("show", "shared-addresses")[0] for router in routers]
+        return [rows[0]["state"], rows[1]["state"], rows[1]["served_by"]]
+    wait_until(lambda: states() == ["master", "backup", "10.7.0.1"], 20.0, lambda: str(states()))
+    agents = [lab.agent(host, "10.7.0.50", SHARED) for _ in range(2)]
+    for agent in agents:
+        agent.register()
+    exchange(*agents)
+
+
+def test_broadcom_carries_a_vlan(lab):
+    spaces = [quiet_namespace(lab, name) for name in ("a", "b")]
+    link(spaces[0], "eth0", spaces[1], "eth0")
+    first, second = (lab.router(f"r{number}", [
+        port("eth0", "fabric", [f"10.0.0.{number}/24"], vlan=100),
+        ("router other", {"address": f"10.0.0.{3 - number}"})], space, card="bnxt").start()
+        for number, space in enumerate(spaces, 1))
+    mac = second.ports()["eth0"]["mac"]
+    wait_until(lambda: mac in str(first.command("show", "neighbours")), 20.0, "ARP is answered")
+
+
+def test_a_card_that_recovers_is_down_meanwhile_and_is_not_reset(lab):
+    router, agents = router_with_agents(lab, "bnxt")
+    router.order_card("recovering")
+    await_port(router, "up", False)
+    router.await_logged("the driver recovers the device from an error")
+    assert router.command("check")["status"] == "critical"
+    router.order_card("recovered")
+    await_port(router, "up", True)
+    exchange(*agents)
+    assert router.ports()["eth0"]["reconnects"] == 0
+
+
+def test_a_virtual_function_is_reset_and_served_while_its_host_hangs(lab):
+    router, agents = router_with_agents(lab, "iavf_untrusted")
+    router.order_card("lose 5")
+    await_port(router, "missed", 5)
+    router.order_card("reset")
+    router.await_logged("the device was reset", seconds=20.0)
+    await_port(router, "up", True)
+    router.order_card("host-hangs")
+    for agent in agents:
+        agent.register()
+    exchange(*agents)
+    assert router.ports()["eth0"]["missed"] == 5
+    router.order_card("host-answers")

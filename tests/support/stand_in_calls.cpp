@@ -1,0 +1,364 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The functions of DPDK that a stand-in card replaces. For other devices they call DPDK's own.
+#include <dlfcn.h>
+#include <poll.h>
+#include <rte_alarm.h>
+#include <rte_dev.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <fstream>
+#include <iterator>
+#include <memory>
+#include <string>
+
+#include "tests/support/stand_in_card.h"
+
+#define DPDK_OWN(function) reinterpret_cast<decltype(&function)>(dlsym(RTLD_NEXT, #function))
+
+namespace {
+
+using posthaste::support::CardMac;
+using posthaste::support::stand_in;
+using posthaste::support::StandInCard;
+
+constexpr std::string_view kLoopAddress = "0000:af:00.";
+constexpr std::string_view kLoopDevice = "net_ring_card";
+
+std::mutex cards_lock;
+// Workers read it without the lock, since a device is closed only when none uses it.
+std::array<std::shared_ptr<StandInCard>, RTE_MAX_ETHPORTS> cards_by_ethdev;
+
+// The ring behind one of the made-up PCI addresses; other names stay.
+std::string device_for(std::string_view name) {
+    return name.starts_with(kLoopAddress) && posthaste::support::card_model() != nullptr
+               ? std::string(kLoopDevice).append(name.substr(kLoopAddress.size()))
+               : std::string(name);
+}
+
+std::string name_of_ethdev(std::uint16_t ethdev) {
+    std::array<char, RTE_ETH_NAME_MAX_LEN> name{};
+    return rte_eth_dev_get_name_by_port(ethdev, name.data()) == 0 ? name.data() : "";
+}
+
+CardMac card_mac(const rte_ether_addr& address) {
+    return std::to_array(address.addr_bytes);
+}
+
+// A driver's receive function gets no port number, so each port has its own.
+template <std::size_t... Ethdev>
+constexpr auto receive_functions(std::index_sequence<Ethdev...> /*all*/) {
+    return std::array<eth_rx_burst_t, sizeof...(Ethdev)>{
+        [](void* queue, rte_mbuf** frames, std::uint16_t wanted) {
+            return cards_by_ethdev[Ethdev]->receive(queue, frames, wanted);
+        }...};
+}
+
+// Runs on EAL's interrupt thread, as the events of real drivers do.
+void follow_orders(void* path) {
+    static unsigned obeyed = 0;
+    std::shared_ptr<StandInCard> first;
+    {
+        const std::lock_guard guard(cards_lock);
+        const auto found = std::ranges::find_if(cards_by_ethdev, [](auto& card) { return !!card; });
+        first = found == cards_by_ethdev.end() ? nullptr : *found;
+    }
+    std::ifstream file(static_cast<const char*>(path));
+    unsigned number = 0;
+    for (std::string line; first && std::getline(file, line) && !file.eof();) {
+        if (++number > obeyed) {
+            obeyed = number;
+            first->obey(line);
+        }
+    }
+    constexpr std::uint64_t kPeriodUs = 20'000;
+    rte_eal_alarm_set(kPeriodUs, follow_orders, path);
+}
+
+// Changes a filter of a stand-in, or calls `own` for another device.
+template <typename Own, typename Change>
+int change_filter(std::uint16_t ethdev, Own own, Change change) {
+    StandInCard* const card = stand_in(ethdev);
+    if (card == nullptr) {
+        return own();
+    }
+    const std::lock_guard guard(card->lock);
+    if (card->refuses_calls()) {
+        return -EBUSY;
+    }
+    return card->model->has_filters ? change(*card) : -ENOTSUP;
+}
+
+// ethdev keeps these modes too, and a bond asks it for them.
+int set_mode(std::uint16_t ethdev, int (*own)(std::uint16_t), bool StandInCard::*mode, bool on) {
+    const int rc = own(ethdev);
+    return change_filter(
+        ethdev,
+        [rc] { return rc; },
+        [=](StandInCard& card) {
+            card.*mode = on && !card.model->untrusted;
+            return 0;
+        });
+}
+
+}  // namespace
+
+StandInCard* posthaste::support::stand_in(std::uint16_t ethdev) {
+    if (rte_eth_dev_is_valid_port(ethdev) == 0) {
+        return nullptr;
+    }
+    const std::lock_guard guard(cards_lock);
+    std::shared_ptr<StandInCard>& card = cards_by_ethdev[ethdev];
+    const std::string name = card == nullptr ? name_of_ethdev(ethdev) : "";
+    if (!name.empty() && card_model() != nullptr && !name.starts_with("net_null") &&
+        !name.starts_with("net_bond")) {
+        card = std::make_shared<StandInCard>();
+        card->ethdev = ethdev;
+        card->model = card_model();
+        card->knows_own_mac = name.starts_with(kLoopDevice) || name.starts_with("net_af_packet");
+        rte_ether_addr address{};
+        DPDK_OWN(rte_eth_macaddr_get)(ethdev, &address);
+        card->own =
+            name.starts_with(kLoopDevice) ? CardMac{2, 0, 0, 0xaf, 0, 1} : card_mac(address);
+        static char* orders = std::getenv("POSTHASTE_STAND_IN_ORDERS");
+        if (orders != nullptr) {
+            rte_eal_alarm_set(1, follow_orders, std::exchange(orders, nullptr));
+        }
+    }
+    return card.get();
+}
+
+extern "C" {
+
+int rte_eal_hotplug_add(const char* bus, const char* name, const char* arguments) {
+    const std::string device = device_for(name);
+    return DPDK_OWN(rte_eal_hotplug_add)(device == name ? bus : "vdev", device.c_str(), arguments);
+}
+
+int rte_eth_dev_get_port_by_name(const char* name, std::uint16_t* ethdev) {
+    return DPDK_OWN(rte_eth_dev_get_port_by_name)(device_for(name).c_str(), ethdev);
+}
+
+int rte_eth_dev_close(std::uint16_t ethdev) {
+    const std::string name = name_of_ethdev(ethdev);
+    const int rc = DPDK_OWN(rte_eth_dev_close)(ethdev);
+    if (name.starts_with(kLoopDevice)) {
+        rte_eal_hotplug_remove("vdev", name.c_str());
+    }
+    const std::lock_guard guard(cards_lock);
+    cards_by_ethdev.at(ethdev).reset();
+    return rc;
+}
+
+int rte_eth_dev_info_get(std::uint16_t ethdev, rte_eth_dev_info* info) {
+    const int rc = DPDK_OWN(rte_eth_dev_info_get)(ethdev, info);
+    if (const StandInCard* const card = rc == 0 ? stand_in(ethdev) : nullptr) {
+        info->driver_name = card->model->driver;
+        info->rx_offload_capa |= card->model->has_filters ? RTE_ETH_RX_OFFLOAD_VLAN_FILTER : 0;
+    }
+    return rc;
+}
+
+int rte_eth_dev_configure(std::uint16_t ethdev,
+                          std::uint16_t rx_queues,
+                          std::uint16_t tx_queues,
+                          const rte_eth_conf* conf) {
+    rte_eth_conf plain = *conf;
+    if (StandInCard* const card = stand_in(ethdev)) {
+        const std::lock_guard guard(card->lock);
+        card->filters_vlans = (conf->rxmode.offloads & RTE_ETH_RX_OFFLOAD_VLAN_FILTER) != 0;
+        plain.rxmode.offloads &= ~RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
+    }
+    return DPDK_OWN(rte_eth_dev_configure)(ethdev, rx_queues, tx_queues, &plain);
+}
+
+int rte_eth_rx_queue_setup(std::uint16_t ethdev,
+                           std::uint16_t queue,
+                           std::uint16_t descriptors,
+                           unsigned socket,
+                           const rte_eth_rxconf* conf,
+                           rte_mempool* pool) {
+    if (StandInCard* const card = stand_in(ethdev)) {
+        const std::lock_guard guard(card->lock);
+        card->descriptors = descriptors;
+    }
+    return DPDK_OWN(rte_eth_rx_queue_setup)(ethdev, queue, descriptors, socket, conf, pool);
+}
+
+int rte_eth_dev_start(std::uint16_t ethdev) {
+    static constexpr auto kReceive =
+        receive_functions(std::make_index_sequence<RTE_MAX_ETHPORTS>());
+    const int rc = DPDK_OWN(rte_eth_dev_start)(ethdev);
+    StandInCard* const card = rc == 0 ? stand_in(ethdev) : nullptr;
+    if (card != nullptr && rte_eth_fp_ops[ethdev].rx_pkt_burst != kReceive[ethdev]) {
+        const std::lock_guard guard(card->lock);
+        card->poll = std::exchange(rte_eth_fp_ops[ethdev].rx_pkt_burst, kReceive[ethdev]);
+        card->started = true;
+        card->used_descriptors.clear();
+        if (card->model->start_clears_groups) {
+            card->groups.clear();
+        }
+    }
+    return rc;
+}
+
+int rte_eth_dev_stop(std::uint16_t ethdev) {
+    if (StandInCard* const card = stand_in(ethdev)) {
+        const std::lock_guard guard(card->lock);
+        card->started = false;
+        if (card->model->vlan_needs_start) {
+            card->vlans.clear();
+        }
+    }
+    return DPDK_OWN(rte_eth_dev_stop)(ethdev);
+}
+
+// The card forgets its filters and counters.
+int rte_eth_dev_reset(std::uint16_t ethdev) {
+    StandInCard* const card = stand_in(ethdev);
+    if (card == nullptr) {
+        return DPDK_OWN(rte_eth_dev_reset)(ethdev);
+    }
+    rte_eth_dev_stop(ethdev);
+    rte_eth_stats_reset(ethdev);
+    const std::lock_guard guard(card->lock);
+    card->forbidden_calls += card->waiting_for_host + (card->recovering ? 1 : 0);
+    card->macs.clear();
+    card->groups.clear();
+    card->vlans.clear();
+    card->lost = 0;
+    card->half_reset = card->resets_fail;
+    return card->half_reset ? -EAGAIN : 0;
+}
+
+int rte_eth_dev_callback_register(std::uint16_t ethdev,
+                                  rte_eth_event_type event,
+                                  rte_eth_dev_cb_fn listener,
+                                  void* argument) {
+    if (StandInCard* const card = stand_in(ethdev)) {
+        const std::lock_guard guard(card->lock);
+        card->listeners.push_back({event, {listener, argument}});
+    }
+    return DPDK_OWN(rte_eth_dev_callback_register)(ethdev, event, listener, argument);
+}
+
+int rte_eth_macaddr_get(std::uint16_t ethdev, rte_ether_addr* address) {
+    StandInCard* const card = stand_in(ethdev);
+    if (card == nullptr) {
+        return DPDK_OWN(rte_eth_macaddr_get)(ethdev, address);
+    }
+    const std::lock_guard guard(card->lock);
+    std::ranges::copy(card->own, std::begin(address->addr_bytes));
+    return 0;
+}
+
+int rte_eth_dev_default_mac_addr_set(std::uint16_t ethdev, rte_ether_addr* address) {
+    const int rc = DPDK_OWN(rte_eth_dev_default_mac_addr_set)(ethdev, address);
+    return change_filter(
+        ethdev,
+        [rc] { return rc; },
+        [=](StandInCard& card) {
+            card.own = card_mac(*address);
+            return 0;
+        });
+}
+
+int rte_eth_dev_mac_addr_add(std::uint16_t ethdev, rte_ether_addr* address, std::uint32_t pool) {
+    return change_filter(
+        ethdev,
+        [=] { return DPDK_OWN(rte_eth_dev_mac_addr_add)(ethdev, address, pool); },
+        [=](StandInCard& card) {
+            if (card.model->untrusted) {
+                return -EIO;
+            }
+            card.macs.insert(card_mac(*address));
+            return 0;
+        });
+}
+
+int rte_eth_dev_set_mc_addr_list(std::uint16_t ethdev, rte_ether_addr* list, std::uint32_t count) {
+    return change_filter(
+        ethdev,
+        [=] { return DPDK_OWN(rte_eth_dev_set_mc_addr_list)(ethdev, list, count); },
+        [=](StandInCard& card) {
+            card.all_multicast = card.all_multicast && !card.model->groups_end_all_multicast;
+            card.groups.clear();
+            for (std::uint32_t i = 0; i < count; ++i) {
+                if (!card.groups.insert(card_mac(list[i])).second &&
+                    card.model->refuses_equal_groups) {
+                    return -EADDRINUSE;
+                }
+            }
+            return 0;
+        });
+}
+
+int rte_eth_dev_vlan_filter(std::uint16_t ethdev, std::uint16_t vlan, int on) {
+    return change_filter(
+        ethdev,
+        [=] { return DPDK_OWN(rte_eth_dev_vlan_filter)(ethdev, vlan, on); },
+        [=](StandInCard& card) {
+            if (!card.filters_vlans) {
+                return -ENOSYS;
+            }
+            if (card.model->vlan_needs_start && !card.started) {
+                return -EINVAL;
+            }
+            if (on == 0) {
+                card.vlans.erase(vlan);
+                return 0;
+            }
+            const bool is_new = card.vlans.emplace(vlan, card.own).second;
+            return is_new || !card.model->vlan_needs_start ? 0 : -EEXIST;
+        });
+}
+
+int rte_eth_promiscuous_enable(std::uint16_t ethdev) {
+    return set_mode(ethdev, DPDK_OWN(rte_eth_promiscuous_enable), &StandInCard::promiscuous, true);
+}
+
+int rte_eth_promiscuous_disable(std::uint16_t ethdev) {
+    return set_mode(
+        ethdev, DPDK_OWN(rte_eth_promiscuous_disable), &StandInCard::promiscuous, false);
+}
+
+int rte_eth_allmulticast_enable(std::uint16_t ethdev) {
+    return set_mode(
+        ethdev, DPDK_OWN(rte_eth_allmulticast_enable), &StandInCard::all_multicast, true);
+}
+
+// A driver that recovers leaves the link as it was.
+int rte_eth_link_get_nowait(std::uint16_t ethdev, rte_eth_link* link) {
+    if (StandInCard* const card = stand_in(ethdev)) {
+        const std::lock_guard guard(card->lock);
+        static_cast<void>(card->refuses_calls());
+    }
+    return DPDK_OWN(rte_eth_link_get_nowait)(ethdev, link);
+}
+
+int rte_eth_stats_get(std::uint16_t ethdev, rte_eth_stats* stats) {
+    StandInCard* const card = stand_in(ethdev);
+    if (card == nullptr) {
+        return DPDK_OWN(rte_eth_stats_get)(ethdev, stats);
+    }
+    if (card->model->asks_host && card->host_hangs) {
+        ++card->waiting_for_host;
+        constexpr unsigned kPatienceMs = 20'000;  // longer than a driver's, for busy machines
+        for (unsigned waited = 0; card->host_hangs && waited < kPatienceMs; ++waited) {
+            poll(nullptr, 0, 1);
+        }
+        --card->waiting_for_host;
+        return -EIO;
+    }
+    const std::lock_guard guard(card->lock);
+    if (card->refuses_calls()) {
+        return -EBUSY;
+    }
+    const int rc = DPDK_OWN(rte_eth_stats_get)(ethdev, stats);
+    stats->q_errors[1] += card->lost;
+    stats->imissed += card->model->counts_by_queue ? 0 : card->lost;
+    return rc;
+}
+
+}  // extern "C"

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tests/support/stand_in_card.h"
+
+#include <rte_mbuf.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <cstdlib>
+#include <string>
+
+namespace posthaste::support {
+namespace {
+
+constexpr auto kCardModels = std::to_array<CardModel>({
+    {.name = "bnxt",
+     .driver = "net_bnxt",
+     .vlan_needs_start = true,
+     .vlan_keeps_mac = true,
+     .groups_end_all_multicast = true},
+    {.name = "ena", .driver = "net_ena", .has_filters = false, .asks_host = true},
+    {.name = "i40e", .driver = "net_i40e", .refill = 32, .prunes_sources = true},
+    {.name = "iavf", .driver = "net_iavf", .refill = 32, .asks_host = true},
+    {.name = "iavf_untrusted",
+     .driver = "net_iavf",
+     .refill = 32,
+     .untrusted = true,
+     .asks_host = true},
+    {.name = "ice", .driver = "net_ice", .refill = 64},
+    {.name = "ixgbe",
+     .driver = "net_ixgbe",
+     .frames_per_call = 32,
+     .refill = 32,
+     .start_clears_groups = true,
+     .counts_by_queue = true},
+    {.name = "mlx5",
+     .driver = "mlx5_pci",
+     .vlan_drops_untagged = true,
+     .refuses_equal_groups = true},
+});
+
+[[noreturn]] void end_for_unknown(const char* what, std::string_view word) {
+    std::fprintf(stderr, "stand-in card: unknown %s '%s'\n", what, std::string(word).c_str());
+    std::abort();
+}
+
+const CardModel* model_named(std::string_view name) {
+    const auto* const found = std::ranges::find(kCardModels, name, &CardModel::name);
+    if (found == kCardModels.end() && !name.empty()) {
+        end_for_unknown("model", name);
+    }
+    return name.empty() ? nullptr : found;
+}
+
+const CardModel*& chosen_model() {
+    static const char* const name = std::getenv("POSTHASTE_STAND_IN");
+    static const CardModel* model = model_named(name == nullptr ? "" : name);
+    return model;
+}
+
+CardMac mac_at(const std::uint8_t* bytes) {
+    CardMac mac;
+    std::copy_n(bytes, mac.size(), mac.begin());
+    return mac;
+}
+
+}  // namespace
+
+void use_card_model(std::string_view name) {
+    chosen_model() = model_named(name);
+}
+
+const CardModel* card_model() {
+    return chosen_model();
+}
+
+void StandInCard::obey(std::string_view order) {
+    rte_eth_event_type event = RTE_ETH_EVENT_UNKNOWN;
+    std::unique_lock guard(lock);
+    if (order.starts_with("lose ")) {
+        lost += std::stoull(std::string(order.substr(order.find(' '))));
+    } else if (order == "recovering") {
+        recovering = true;
+        event = RTE_ETH_EVENT_ERR_RECOVERING;
+    } else if (order == "recovered") {
+        recovering = false;
+        lost = 0;
+        event = RTE_ETH_EVENT_RECOVERY_SUCCESS;
+    } else if (order == "reset") {
+        event = RTE_ETH_EVENT_INTR_RESET;
+    } else if (order == "resets-fail" || order == "resets-work") {
+        resets_fail = order == "resets-fail";
+    } else if (order == "host-hangs" || order == "host-answers") {
+        host_hangs = order == "host-hangs";
+    } else {
+        end_for_unknown("order", order);
+    }
+    const auto told = listeners;
+    guard.unlock();
+    for (const auto& [wanted, listener] : told) {
+        if (wanted == event) {
+            listener.first(ethdev, event, listener.second, nullptr);
+        }
+    }
+}
+
+std::uint16_t StandInCard::receive(void* queue, rte_mbuf** frames, std::uint16_t wanted) {
+    const std::lock_guard guard(lock);
+    if (recovering) {
+        return 0;
+    }
+    unsigned most = std::min(wanted, model->frames_per_call);
+    unsigned& used = used_descriptors[queue];
+    if (model->refill != 0) {
+        used -= used > model->refill ? model->refill : 0;
+        most = std::min(most, descriptors - 1U - used);
+    }
+    const std::uint16_t count =
+        most == 0 ? 0 : poll(queue, frames, static_cast<std::uint16_t>(most));
+    used += count;
+    std::uint16_t kept = 0;
+    for (std::uint16_t i = 0; i < count; ++i) {
+        if (accepts(rte_pktmbuf_mtod(frames[i], const std::uint8_t*))) {
+            frames[kept++] = frames[i];
+        } else {
+            rte_pktmbuf_free(frames[i]);
+        }
+    }
+    return kept;
+}
+
+bool StandInCard::accepts(const std::uint8_t* frame) const {
+    const CardMac to = mac_at(frame);
+    const CardMac from = mac_at(frame + RTE_ETHER_ADDR_LEN);
+    if (model->prunes_sources && ((knows_own_mac && from == own) || macs.contains(from))) {
+        return false;
+    }
+    if (!model->has_filters || promiscuous) {
+        return true;
+    }
+    const bool is_group = (to[0] & 1) != 0;
+    if (frame[12] == 0x81 && frame[13] == 0 && filters_vlans) {
+        const auto vlan = vlans.find(static_cast<std::uint16_t>((frame[14] & 15) << 8 | frame[15]));
+        // The filter of mlx5 consists of its entries, so an empty one passes everything.
+        if (vlan == vlans.end() ? !(model->vlan_drops_untagged && vlans.empty())
+                                : model->vlan_keeps_mac && to == own && vlan->second != own) {
+            return false;
+        }
+    } else if (model->vlan_drops_untagged && !vlans.empty() && !is_group) {
+        return false;
+    }
+    if (is_group) {
+        return all_multicast || groups.contains(to) || std::ranges::count(to, 0xff) == 6;
+    }
+    return !knows_own_mac || to == own || macs.contains(to);
+}
+
+bool StandInCard::refuses_calls() {
+    forbidden_calls += recovering || half_reset ? 1 : 0;
+    return recovering || half_reset;
+}
+
+}  // namespace posthaste::support

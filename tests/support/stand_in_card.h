@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A stand-in for network cards: it gives software devices the name, filters, counters and events of
+// a real driver. The habits are taken from the drivers' sources, not from the router's table.
+//
+// stand_in_calls.cpp replaces functions of DPDK, in a test program or by LD_PRELOAD. The variable
+// POSTHASTE_STAND_IN names the model. It applies to all devices but net_null and bonds. The PCI
+// addresses 0000:af:00.0 to .7 are cards that receive what they send. Lines that are appended to
+// the file POSTHASTE_STAND_IN_ORDERS go to obey() of the first card.
+#pragma once
+
+#include <rte_ethdev.h>
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace posthaste::support {
+
+struct CardModel {
+    std::string_view name;
+    const char* driver = nullptr;
+    std::uint16_t frames_per_call = UINT16_MAX;
+    // A poll refills this many descriptors, once more than this many are used. 0: all, at once.
+    std::uint16_t refill = 0;
+    bool prunes_sources = false;
+    bool start_clears_groups = false;
+    bool counts_by_queue = false;  // losses are in q_errors only; otherwise also in imissed
+    bool vlan_needs_start = false;
+    bool vlan_keeps_mac = false;
+    bool vlan_drops_untagged = false;
+    bool groups_end_all_multicast = false;
+    bool refuses_equal_groups = false;
+    bool untrusted = false;  // no further MAC address; promiscuous modes succeed without effect
+    bool has_filters = true;
+    bool asks_host = false;  // for its counters
+};
+
+// For devices that are opened from now on. "": none. Ends the program if the name is unknown.
+void use_card_model(std::string_view name);
+[[nodiscard]] const CardModel* card_model();
+
+using CardMac = std::array<std::uint8_t, RTE_ETHER_ADDR_LEN>;
+
+// One device. Hold `lock` for everything that is not atomic.
+struct StandInCard {
+    // "lose N": the card has lost N frames for a full queue.
+    // "recovering", "recovered", "reset": the driver reports this event.
+    // "resets-fail", "resets-work", "host-hangs", "host-answers": what later calls do.
+    // Takes the lock itself.
+    void obey(std::string_view order);
+
+    // Polls the device, and frees the frames that the filters drop.
+    [[nodiscard]] std::uint16_t receive(void* queue, rte_mbuf** frames, std::uint16_t wanted);
+    [[nodiscard]] bool accepts(const std::uint8_t* frame) const;
+    // Counts the call if the driver forbids calls now.
+    [[nodiscard]] bool refuses_calls();
+
+    std::mutex lock;
+    std::uint16_t ethdev = 0;
+    const CardModel* model = nullptr;
+    eth_rx_burst_t poll = nullptr;  // of the software device
+    bool knows_own_mac = false;     // the router does not tell its address to some devices
+    bool started = false;
+    bool recovering = false;
+    bool resets_fail = false;
+    bool half_reset = false;  // a reset has failed
+
+    CardMac own{};
+    std::set<CardMac> macs;
+    std::set<CardMac> groups;
+    bool promiscuous = false;
+    bool all_multicast = false;
+    bool filters_vlans = false;
+    std::map<std::uint16_t, CardMac> vlans;  // with the address that the card had then
+
+    std::uint16_t descriptors = 0;
+    std::map<void*, unsigned> used_descriptors;  // by queue
+    std::uint64_t lost = 0;
+    std::vector<std::pair<rte_eth_event_type, std::pair<rte_eth_dev_cb_fn, void*>>> listeners;
+
+    std::atomic<bool> host_hangs{false};
+    std::atomic<unsigned> waiting_for_host{0};  // threads
+    std::atomic<unsigned> forbidden_calls{0};
+};
+
+// Null if the device is no stand-in. Valid until the device is closed.
+[[nodiscard]] StandInCard* stand_in(std::uint16_t ethdev);
+
+}  // namespace posthaste::support
