@@ -31,6 +31,8 @@ struct Direction {
 
     [[nodiscard]] std::string name() const { return sender().name + " > " + receiver().name; }
 
+    [[nodiscard]] Direction reversed() const { return {cable, opposite(from), vlan}; }
+
     [[nodiscard]] Probe unicast(routing::Family family = routing::Family::ipv4) const;
     [[nodiscard]] Probe broadcast() const;
     // Copies of the probe, each a flow of its own, over all transmit queues.

@@ -57,6 +57,23 @@ CheckResult check_discovery_group(const Plan& plan, const Direction& way) {
     return {Verdict::ok, "frames to a group of IPv6 neighbour discovery arrive"};
 }
 
+// The switch must first learn that the address has moved to the receiver. Some take a moment.
+bool reaches_second_mac(const Direction& way, const routing::Mac& second) {
+    constexpr unsigned kTries = 3;
+    const Direction back = way.reversed();
+    Probe announcement = back.unicast();
+    announcement.source = second;
+    Probe message = way.unicast();
+    message.destination = second;
+    for (unsigned tries = 0; tries < kTries; ++tries) {
+        static_cast<void>(back.passing(announcement));
+        if (!way.passing(message).empty()) {
+            return true;
+        }
+    }
+    return false;
+}
+
 // Both cards have the second address in their filters, as those of a master and a backup do.
 CheckResult check_second_mac(const Plan& plan, const Direction& way) {
     if (!way.receiver().second_mac) {
@@ -76,14 +93,7 @@ CheckResult check_second_mac(const Plan& plan, const Direction& way) {
                      "turn off the switch's port security, and the spoof check of a virtual "
                      "function; if a direct cable fails too, send us this report");
     }
-    // The switch must learn that the address is now at the receiver.
-    const Direction back{way.cable, opposite(way.from), way.vlan};
-    Probe announcement = back.unicast();
-    announcement.source = second;
-    static_cast<void>(back.passing(announcement));
-    Probe message = way.unicast();
-    message.destination = second;
-    if (way.passing(message).empty()) {
+    if (!reaches_second_mac(way, second)) {
         return fault(plan.uses_shared_address,
                      "no frame to a second MAC address arrives, so agents would not reach a "
                      "shared address",

@@ -23,6 +23,9 @@ RateFound search_rate(const Direction& way, const std::vector<Probe>& probes, st
     std::uint64_t passed = 0;  // the highest offered rate without loss
     std::uint64_t offered = 0;
     for (std::uint32_t trial = 0; trial < kTrialsMax; ++trial) {
+        // A switch that has forgotten the receiver would flood the load to all its ports.
+        const Probe reminder = way.reversed().unicast();
+        static_cast<void>(way.cable.exchange(opposite(way.from), {&reminder, 1}));
         const Flood flood = way.cable.load(way.from, probes, offered, ms);
         const std::uint64_t sent = flood.sent * 1'000 / ms;
         if (flood.lost() == 0) {

@@ -24,6 +24,7 @@ class Bench:
 
     def __init__(self, lab, left=None, right=None, networks=("lan", "lan"), workers=1, more=()):
         self.lab = lab
+        self.environment = []
         self.space = lab.namespace("server")
         self.space.disable_ipv6()
         if networks:
@@ -37,9 +38,13 @@ class Bench:
         self.router = lab.router(
             "server", [("dataplane", {"workers": workers}), *self.ports, *more], self.space)
 
+    def use_card(self, model):
+        self.environment = [f"LD_PRELOAD={self.lab.build}/tests/support/libpreloaded_card.so",
+                            f"POSTHASTE_STAND_IN={model}"]
+
     def command(self, *options):
-        return self.space.command(program(self.lab.build, "posthastectl"), "selftest", "--config",
-                                  self.router.ini, *options)
+        return self.space.command("env", *self.environment, program(self.lab.build, "posthastectl"),
+                                  "selftest", "--config", self.router.ini, *options)
 
     def report(self, *options, status):
         done = run(*self.command("--json", *options), check=False, timeout=240)
@@ -153,6 +158,26 @@ def test_port_security_fails_a_shared_address_whose_own_mac_is_never_sent(lab):
     with pytest.raises(BlockingIOError):
         while frame := listener.recv(12):
             assert bytes.fromhex("00005e") not in (frame[:3], frame[6:9])
+
+
+@pytest.mark.parametrize("card, warnings", [
+    ("i40e", []), ("bnxt", []), ("iavf_untrusted", ["second-mac"] * 2)])
+def test_stand_in_cards_pass_as_the_router_sets_them_up(lab, card, warnings):
+    bench = Bench(lab, {"vlan": 7}, {"vlan": 8}, networks=None)
+    bench.use_card(card)
+    report = bench.report(*NO_LOAD, status=0)
+    assert all(each["driver"] == f"net_{card.split('_')[0]}" for each in report["ports"])
+    assert [row["check"] for row in rows(report, verdict="warning")] == warnings
+
+
+def test_a_card_that_refuses_a_second_mac_is_opened_without_it(lab):
+    # With `extra`, the start does not look for the cards in sysfs. Each hears only itself.
+    bench = Bench(lab, {"device": "0000:af:00.0"}, {"device": "0000:af:00.1"}, networks=None,
+                  more=[("eal", {"extra": "--no-pci --iova-mode va"})])
+    bench.use_card("iavf_untrusted")
+    report = bench.report("--wait", 1, status=1)
+    assert len(rows(report, check="open", verdict="ok")) == 2
+    assert "which the device refuses" in rows(report, check="second-mac")[0]["text"]
 
 
 def test_a_running_router_is_left_alone_also_under_another_name(lab):
