@@ -11,6 +11,7 @@ worker_setup = declare_dependency(
     'worker_setup',
     [
       'config/memory_plan.cpp',
+      'config/port_devices.cpp',
       'config/queue_owners.cpp',
       'workers/port_views.cpp',
       'workers/worker_options.cpp',
@@ -74,6 +75,7 @@ controlplane_lib = static_library(
     'command/drop_choice.cpp',
     'command/event_log.cpp',
     'config/config.cpp',
+    'config/config_bonds.cpp',
     'config/config_checks.cpp',
     'config/config_cluster.cpp',
     'config/config_compare.cpp',
@@ -87,6 +89,7 @@ controlplane_lib = static_library(
     'config/config_references.cpp',
     'config/config_table.cpp',
     'config/config_values.cpp',
+    'config/config_words.cpp',
     'config/endpoint_text.cpp',
     'config/ini_scan.cpp',
     'config/ini_values.cpp',
@@ -215,6 +218,8 @@ router_lib = static_library(
     'agents/port_removal.cpp',
     'backup/backup_module.cpp',
     'backup/backup_stream.cpp',
+    'bonds/bond_health.cpp',
+    'bonds/bonds_module.cpp',
     'cluster/cluster_health.cpp',
     'cluster/cluster_module.cpp',
     'core/conservation.cpp',
@@ -240,8 +245,11 @@ router_lib = static_library(
     'peers/rival_masters.cpp',
     'peers/tenant_digest.cpp',
     'policy/policy_module.cpp',
+    'ports/bond_keeper.cpp',
+    'ports/bond_options.cpp',
     'ports/port_commands.cpp',
     'ports/port_metrics.cpp',
+    'ports/port_slot.cpp',
     'ports/ports.cpp',
     'reload/reload_module.cpp',
     'router.cpp',
@@ -262,12 +270,12 @@ router_lib = static_library(
     'store/store_module.cpp',
     'trace/trace_module.cpp',
   ],
-  dependencies: [cluster, controlplane, dependency('jemalloc'), dpdk, monitoring, pipeline],
+  dependencies: [bonds, cluster, controlplane, dependency('jemalloc'), dpdk, monitoring, pipeline],
   override_options: control_optimization,
 )
 router = declare_dependency(
   link_with: router_lib,
-  dependencies: [cluster, controlplane, dependency('jemalloc'), dpdk, monitoring, pipeline],
+  dependencies: [bonds, cluster, controlplane, dependency('jemalloc'), dpdk, monitoring, pipeline],
 )
 subdir('selftest')
 executable(

@@ -11,6 +11,7 @@
 #include "controlplane/agents/capability_commands.h"
 #include "controlplane/agents/stray_module.h"
 #include "controlplane/backup/backup_module.h"
+#include "controlplane/bonds/bonds_module.h"
 #include "controlplane/cluster/cluster_module.h"
 #include "controlplane/core/frame_io.h"
 #include "controlplane/core/publisher.h"
@@ -59,6 +60,7 @@ using AllModules = ModuleKinds<Tables,
                                StoreModule,
                                Ports,
                                PortCommands,
+                               BondsModule,
                                NeighboursModule,
                                SharedAddressModule,
                                PolicyModule,
@@ -178,6 +180,7 @@ Router::Result Router::open_network() {
     }
     auto& ports = get<Ports>();
     add<PortCommands>({config_, clock_, ports, workers, io, tables.rib(), cpus_});
+    add<BondsModule>({ports});
     add<NeighboursModule>({config_, clock_, *publisher_, io, ports});
     add<SharedAddressModule>({config_,
                               clock_,

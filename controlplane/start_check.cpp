@@ -21,6 +21,8 @@
 #include "controlplane/cluster/keyring_file.h"
 #include "controlplane/config/key_lines.h"
 #include "controlplane/config/memory_plan.h"
+#include "controlplane/config/port_cards.h"
+#include "controlplane/config/port_devices.h"
 #include "controlplane/config/queue_owners.h"
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/memory/machine_memory.h"
@@ -159,17 +161,22 @@ class StartCheck {
 
     void check_ports() {
         for (const PortConfig& port : config_.ports) {
-            const dataplane::DeviceString device(port.device);
-            const auto socket = dataplane::listening_socket(device);
-            const bool is_own = machine_ == Machine::running && socket.has_value() &&
-                                dataplane::probe_socket(*socket) == dataplane::SocketState::live;
-            Checked found = is_own ? Checked{} : check_prerequisites(device);
-            // [eal] extra may load further drivers.
-            if (found.has_value() && config_.eal.extra.empty()) {
-                found = check_driver(device);
+            for (const std::string& device : written_devices(port)) {
+                check_device(port, dataplane::DeviceString(device));
             }
-            add("port " + port.name, "device", found);
         }
+    }
+
+    void check_device(const PortConfig& port, const dataplane::DeviceString& device) {
+        const auto socket = dataplane::listening_socket(device);
+        const bool is_own = machine_ == Machine::running && socket.has_value() &&
+                            dataplane::probe_socket(*socket) == dataplane::SocketState::live;
+        Checked found = is_own ? Checked{} : check_prerequisites(device);
+        // [eal] extra may load further drivers.
+        if (found.has_value() && config_.eal.extra.empty()) {
+            found = check_driver(device);
+        }
+        add("port " + port.name, device_key(port), found);
     }
 
     void check_store_file() {

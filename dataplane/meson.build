@@ -49,8 +49,10 @@ pipeline_lib = static_library(
     'trace/burst_tracer.cpp',
     'trace/frame_filter.cpp',
     'trace/recording.cpp',
+    'vlans/vlan_sorter.cpp',
     'wake_event.cpp',
     'worker.cpp',
+    'worker_vlans.cpp',
   ],
   include_directories: root,
   dependencies: dpdk,
@@ -83,6 +85,7 @@ ports_lib = static_library(
     'ports/reconnect.cpp',
     'ports/transmit_rings.cpp',
     'ports/vdev.cpp',
+    'ports/vlan_handoff.cpp',
   ],
   cpp_args: [dataplane_args, steering],
   include_directories: root,
@@ -92,4 +95,16 @@ ports = declare_dependency(
   link_with: ports_lib,
   include_directories: root,
   dependencies: [routing, dpdk],
+)
+
+# A library of its own, since only the router links DPDK's bonding driver.
+bonds_needs = [ports, compiler.find_library('rte_net_bond')]
+bonds = declare_dependency(
+  link_with: static_library(
+    'bonds',
+    ['bonds/bond.cpp', 'bonds/bond_device.cpp', 'bonds/queue_hooks.cpp'],
+    cpp_args: [dataplane_args, '-DALLOW_EXPERIMENTAL_API'],  # rte_eth_dev_conf_get()
+    dependencies: bonds_needs,
+  ),
+  dependencies: bonds_needs,
 )

@@ -83,6 +83,8 @@ Worker::Worker(const WorkerOptions& options,
       fast_path_(options.fast_path, fib, *resolver_, flows_, tx_) {
     for (const RxQueue& queue : options.rx) {
         rx_.emplace_back(options.shed ? queue.frames : 0);
+        sorters_.push_back(
+            queue.vlans.empty() ? nullptr : std::make_unique<VlanSorter>(queue.port, queue.vlans));
     }
     now_begins_tsc_ = options.clock.origin_tsc;
 }
@@ -160,6 +162,7 @@ void Worker::set_time(std::uint64_t tsc) noexcept {
         now_begins_tsc_ = clock.origin_tsc + clock.ms(tsc) * clock.cycles_per_ms;
         now_ms_ = clock.ms32(tsc);
         resolver_->turn(now_ms_);
+        send_lacp(forwarding_.read(), options_.tx);
         if (options_.pool != nullptr && std::ranges::any_of(rx_, &RxBacklog::size)) {
             pool_is_short_ = rte_mempool_avail_count(options_.pool) < options_.pool->size / 8;
         }
@@ -180,7 +183,11 @@ unsigned Worker::serve_rx(const ForwardingState& forwarding) noexcept {
         const PortView& port = forwarding.ports[queue.port];
         if (rx_[i].is_in_use()) {
             total += serve_backlog(forwarding, i);
-        } else if (port.up) [[likely]] {
+        } else if (!port.is_polled()) [[unlikely]] {
+            continue;
+        } else if (sorters_[i] != nullptr) {
+            total += serve_vlans(forwarding, i);
+        } else {
             StageTimer timer(counters_.stage, bursts_ % kStageSampling == 0);
             begin(burst_, queue.port, now_ms_);
             receive(burst_, port.ethdev, queue.queue, options_.burst);
@@ -213,10 +220,13 @@ unsigned Worker::serve_backlog(const ForwardingState& forwarding, std::size_t qu
         if (count == 0) {
             break;
         }
-        take_burst(forwarding, rx.port, std::span(surplus).first(count), &Worker::drop_surplus);
+        take_frames(forwarding, queue, std::span(surplus).first(count), &Worker::drop_surplus);
         shed_budget_.spend(rte_rdtsc());
         total += count;
         sheds = count == kBurstMax;  // else the queue is empty, and the rest can wait for a turn
+    }
+    if (sorters_[queue] != nullptr) {
+        return total + serve_vlans(forwarding, queue);
     }
     const std::span oldest = backlog.take_oldest(options_.burst);
     take_burst(forwarding, rx.port, oldest, &Worker::forward);
@@ -227,10 +237,7 @@ unsigned Worker::serve_backlog(const ForwardingState& forwarding, std::size_t qu
 unsigned Worker::empty_backlog(const ForwardingState& forwarding, std::size_t queue) noexcept {
     const unsigned frames = rx_[queue].size();
     do {
-        take_burst(forwarding,
-                   options_.rx[queue].port,
-                   rx_[queue].take_oldest(kBurstMax),
-                   &Worker::forward);
+        take_frames(forwarding, queue, rx_[queue].take_oldest(kBurstMax), &Worker::forward);
         serve_tx(forwarding);
     } while (rx_[queue].size() > 0);
     return frames;

@@ -32,6 +32,7 @@
 #include "dataplane/stages/punt.h"
 #include "dataplane/stages/route_use.h"
 #include "dataplane/stages/transmit.h"
+#include "dataplane/vlans/vlan_sorter.h"
 #include "routing/base/published.h"
 #include "routing/base/qsbr_domain.h"
 #include "routing/base/token_bucket.h"
@@ -49,7 +50,8 @@ namespace posthaste::dataplane {
 struct RxQueue {
     std::uint16_t port = 0;  // index
     std::uint16_t queue = 0;
-    std::uint32_t frames = 0;  // that its ring holds; 0: it has none, so nothing is shed
+    std::uint32_t frames = 0;       // that its ring holds; 0: it has none, so nothing is shed
+    std::vector<VlanPort> vlans{};  // further ports on its device
 };
 
 struct WorkerOptions {
@@ -166,6 +168,15 @@ class alignas(64) Worker {
 
     unsigned serve_backlog(const ForwardingState& forwarding, std::size_t queue) noexcept;
     unsigned empty_backlog(const ForwardingState& forwarding, std::size_t queue) noexcept;
+    unsigned serve_vlans(const ForwardingState& forwarding, std::size_t queue) noexcept;
+    void run_sorted(const ForwardingState& forwarding,
+                    VlanSorter& sorter,
+                    unsigned least,
+                    Pipeline pipeline) noexcept;
+    void take_frames(const ForwardingState& forwarding,
+                     std::size_t queue,
+                     std::span<rte_mbuf* const> frames,
+                     Pipeline pipeline) noexcept;
     void take_burst(const ForwardingState& forwarding,
                     std::uint16_t port,
                     std::span<rte_mbuf* const> frames,
@@ -206,6 +217,7 @@ class alignas(64) Worker {
     PollTime poll_time_;            // decides when to call idle_.wait()
     bool woken_by_frames_ = false;  // poll() reported frames, and none were received since
     std::vector<RxBacklog> rx_;     // by position in options_.rx
+    std::vector<std::unique_ptr<VlanSorter>> sorters_;  // the same; null: the device has one port
     ShedBudget shed_budget_;
     bool pool_is_short_ = false;
     std::vector<IngressState> ingress_;  // by port

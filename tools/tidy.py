@@ -56,7 +56,7 @@ DPDK_HEADERS = (
     # Commands that show what DPDK has.
     ("controlplane/admin/admin_module.cpp", r"rte_version\.h"),
     ("controlplane/monitoring/memory_module.cpp", r"rte_mempool\.h"),
-    ("controlplane/ports/port_commands.cpp", r"rte_(ethdev|lcore)\.h"),
+    ("controlplane/ports/port_commands.cpp", r"rte_lcore\.h"),
     ("controlplane/routes/lookup_module.cpp", r"rte_cycles\.h"),
     ("controlplane/memory/process_memory.cpp", r"rte_(lcore|malloc)\.h"),
     ("tools/benchmark/", r"rte_\w+\.h"),
@@ -64,10 +64,11 @@ DPDK_HEADERS = (
 )
 
 # What no lcore runs of dataplane/.
-SET_UP = ("dataplane/ports/", "dataplane/burst/forwarding_state.h")
+SET_UP = ("dataplane/ports/", "dataplane/bonds/bond", "dataplane/burst/forwarding_state.h")
 # Constructors here allocate what the lcore uses later, once.
 CONSTRUCTS = {"counters.h", "fan_out.cpp", "idle_wait.h", "name_check.cpp", "recording.h",
-              "rx_backlog.cpp", "tx_backlog.h", "worker.h", "worker.cpp"}
+              "queue_hooks.h", "rx_backlog.cpp", "tx_backlog.h", "vlan_sorter.h", "worker.h",
+              "worker.cpp"}
 
 BANNED_EVERYWHERE = (
     (r"\b(TO[D]O|FIX[M]E|X[X]X|HA[C]K)\b", "unfinished work"),

@@ -23,6 +23,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has lost port {{ $labels.port }}"
           description: Check the link. See posthastectl show log.
+      - alert: PosthasteBondMemberDown
+        expr: posthaste_bond_member_up == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has lost {{ $labels.member }} of bond {{ $labels.port }}"
+          description: Check its cable and the switch. See posthastectl show bonds.
       - alert: PosthasteStoreFails
         expr: posthaste_store_failing == 1
         for: 1m
@@ -109,6 +116,7 @@ groups:
       - alert: PosthasteWarningFinding
         expr: >-
           posthaste_health_findings{severity="warning",
+          code!="bond_member_down",
           code!~"table_fills|overloaded|frames_missed|member_failed|reload_refused|config_invalid"}
           > 0
         for: 5m

@@ -35,7 +35,7 @@ RegistrarOptions registrar_options(const Config& config) {
     options.registrations = share_limits(config, config.agents.registrations_per_second);
     for (const PortConfig& port : config.ports) {
         options.ports.push_back(port.name);
-        options.error_rate.push_back(error_share(port, config.dataplane.workers));
+        options.error_rate.push_back(error_share(config, port));
         options.regexes.push_back(port.regex_patterns);
     }
     return options;

@@ -142,7 +142,10 @@ class ConfigReader {
             }
         }
         for (const KeyRow& key : config_keys(kind)) {
-            if (key.required && !findings_.has_key(section.line, key.name)) {
+            const bool is_replaced =
+                key.rule == TextRule::device && (findings_.has_key(section.line, "members") ||
+                                                 findings_.has_key(section.line, "parent"));
+            if (key.required && !is_replaced && !findings_.has_key(section.line, key.name)) {
                 findings_.add(section.line, key, "missing", allowed_text(key));
                 findings_.set_broken(section.line);
             }

@@ -175,9 +175,18 @@ struct StoreConfig {              // [store]
 
 enum class IdentityMode : std::uint8_t { open, token, key };
 
+enum class BondMode : std::uint8_t { none, lacp, active_backup };
+
+enum class LacpRate : std::uint8_t { fast, slow };
+
 struct PortConfig {  // [port NAME]
     std::string name;
-    std::string device;  // PCI address, or vdev string: driver name, arguments
+    // Exactly one of `device`, `members` and `parent` is set; see port_devices.h.
+    std::string device;                // PCI address, or vdev string: driver name, arguments
+    std::vector<std::string> members;  // of a bond; each like `device`
+    std::string parent;                // the port on whose device this one is a further VLAN
+    BondMode bond = BondMode::none;
+    LacpRate lacp_rate = LacpRate::fast;
     dataplane::Role role = dataplane::Role::edge;
     std::vector<routing::Prefix> addresses;
     std::optional<routing::IpAddress> gateway;  // IPv4

@@ -2,13 +2,12 @@
 // Checks that concern several values of the single sections and the ports.
 #include <algorithm>
 #include <optional>
-#include <unordered_map>
 #include <unordered_set>
 
 #include "controlplane/config/config_findings.h"
 #include "controlplane/config/memory_plan.h"
 #include "controlplane/config/port_addresses.h"
-#include "dataplane/ports/vdev.h"
+#include "controlplane/config/port_cards.h"
 #include "routing/lookup/route_cache.h"
 
 namespace posthaste::controlplane {
@@ -84,9 +83,8 @@ class Checker {
     // fewer are wanted (CI_VPMD_DESCS_PER_LOOP_WIDE in DPDK).
     void check_burst() {
         constexpr unsigned kGroup = 8;
-        const bool has_card = std::ranges::any_of(config_.ports, [](const PortConfig& port) {
-            return dataplane::DeviceString(port.device).pci();
-        });
+        const bool has_card = std::ranges::any_of(
+            config_.ports, [](const PortConfig& port) { return !cards_of(port).empty(); });
         if (has_card && config_.dataplane.burst % kGroup != 0 &&
             !findings_.is_broken(SectionKind::dataplane)) {
             findings_.add(SectionKind::dataplane,
@@ -170,15 +168,6 @@ class Checker {
 
     void check_port(std::size_t index) {
         const PortConfig& port = config_.ports[index];
-        const std::string_view device =
-            std::string_view(port.device).substr(0, std::string_view(port.device).find(','));
-        const auto [user, first] = device_users_.emplace(device, port.name);
-        if (!first) {
-            fail(port,
-                 "device",
-                 "the device is already used by [port " + std::string(user->second) + "]",
-                 "each device once");
-        }
         if (port.mtu < kMtuIpv6Min && has_family(port, Family::ipv6)) {
             fail(port,
                  "mtu",
@@ -329,7 +318,6 @@ class Checker {
 
     const Config& config_;
     Findings& findings_;
-    std::unordered_map<std::string_view, std::string_view> device_users_;
 };
 
 // Checks the memory last, when the configuration is valid otherwise.
@@ -347,6 +335,7 @@ void check_memory(const Config& config, Findings& findings) {
 }  // namespace
 
 void check_together(const Config& config, Findings& findings) {
+    check_port_devices(config, findings);
     Checker(config, findings).run();
     check_references(config, findings);
     check_cluster(config, findings);

@@ -69,6 +69,10 @@ inline constexpr KeyType kTypeOf<dataplane::Role> = KeyType::word;
 template <>
 inline constexpr KeyType kTypeOf<ClusterProfile> = KeyType::word;
 template <>
+inline constexpr KeyType kTypeOf<BondMode> = KeyType::word;
+template <>
+inline constexpr KeyType kTypeOf<LacpRate> = KeyType::word;
+template <>
 inline constexpr KeyType kTypeOf<IdentityMode> = KeyType::word;
 template <>
 inline constexpr KeyType kTypeOf<dataplane::SourceCheck> = KeyType::word;

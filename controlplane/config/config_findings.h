@@ -79,6 +79,8 @@ class Findings {
 
 // Checks that concern several values.
 void check_together(const Config& config, Findings& findings);
+// Of these, the checks of devices, bonds and VLANs.
+void check_port_devices(const Config& config, Findings& findings);
 // Of these, the checks of routers, routes and agents.
 void check_references(const Config& config, Findings& findings);
 // Of these, the checks of the cluster.

@@ -17,7 +17,34 @@ constexpr KeyRow kNamedSectionKeys[] = {
                                 .rule = TextRule::device,
                                 .required = true,
                                 .example = "net_af_packet0,iface=eth1",
-                                .help = "PCI address, or DPDK vdev with its arguments."}),
+                                .help = "PCI address, or DPDK vdev with its arguments. A bond has "
+                                        "members instead, and a further VLAN has parent."}),
+    field<&PortConfig::bond>(
+        {.name = "bond",
+         .words = "none, lacp, active-backup",
+         .help =
+             "Joins the members to one link. lacp: all members carry frames, and the switch must "
+             "speak LACP. active-backup: one member carries frames, and the others wait."}),
+    field<&PortConfig::members>({.name = "members",
+                                 .max = 8,
+                                 .item_max = 900,
+                                 .rule = TextRule::device,
+                                 .example = "0000:03:00.0, 0000:03:00.1",
+                                 .help = "Devices of the bond, instead of device. An item with '=' "
+                                         "is an argument of the device before it."}),
+    field<&PortConfig::lacp_rate>(
+        {.name = "lacp_rate",
+         .words = "fast, slow",
+         .help = "How often the switch is asked to send LACP frames. fast: each second, and a "
+                 "silent member is out after 3 s. slow: every 30 s, and it is out after 90 s."}),
+    field<&PortConfig::parent>(
+        {.name = "parent",
+         .min = 1,
+         .max = 32,
+         .rule = TextRule::name,
+         .example = "edge0",
+         .help = "Another port, instead of device. This port is then a further VLAN on the device "
+                 "or bond of that port, and shares its queues, workers and MAC address."}),
     field<&PortConfig::role>({.name = "role",
                               .words = "edge, fabric",
                               .help = "edge: the port faces agents, which are not trusted. fabric: "

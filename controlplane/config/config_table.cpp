@@ -133,6 +133,11 @@ std::string allowed_text(const KeyRow& key) {
                 return "NAME[@PRIORITY][*WEIGHT], separated by commas; at most " +
                        std::to_string(key.max) + ", no duplicates";
             }
+            if (key.rule == TextRule::device) {
+                return "PCI addresses or vdevs with their arguments, separated by commas; at "
+                       "most " +
+                       std::to_string(key.max);
+            }
             if (key.rule == TextRule::seed) {
                 return "ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT, separated by commas; at most " +
                        std::to_string(key.max) + ", no duplicates";

@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "controlplane/config/endpoint_text.h"
+#include "controlplane/config/member_list.h"
 #include "controlplane/config/saved_text.h"
 #include "routing/base/text.h"
 #include "routing/capability/capability_name.h"
@@ -15,46 +16,19 @@ namespace posthaste::controlplane {
 
 namespace {
 
-using dataplane::Role;
-using dataplane::SourceCheck;
 using routing::ExpressionFlags;
 using routing::Family;
 using routing::IpAddress;
 using routing::Mac;
-using routing::PolicyAction;
-using routing::PolicyDirection;
 using routing::Prefix;
 
-constexpr std::array<std::string_view, 5> kLogLevels = {
-    "error", "warning", "notice", "info", "debug"};
 constexpr std::string_view kAutomatic = "auto";
-constexpr std::array<std::string_view, 2> kRoles = {"edge", "fabric"};
-constexpr std::array<std::string_view, 4> kProfiles = {"lan", "wan", "local", "fast"};
-constexpr std::array<std::string_view, 4> kSourceChecks = {"strict", "port", "off", "tag"};
-constexpr std::array<std::string_view, 3> kIdentityModes = {"open", "token", "key"};
-constexpr std::array<std::string_view, 4> kPolicyActions = {"count", "drop", "mirror", "redirect"};
-constexpr std::array<std::string_view, 2> kPolicyDirections = {"in", "out"};
 constexpr std::array<std::pair<std::string_view, bool ExpressionFlags::*>, 4> kExpressionFlags = {{
     {"caseless", &ExpressionFlags::caseless},
     {"multiline", &ExpressionFlags::multiline},
     {"dotall", &ExpressionFlags::dotall},
     {"utf8", &ExpressionFlags::utf8},
 }};
-
-template <typename T, std::size_t count>
-Why read_word(std::string_view text, const std::array<std::string_view, count>& words, T& out) {
-    const auto found = std::find(words.begin(), words.end(), lower_case(text));
-    if (found == words.end()) {
-        return "unknown value";
-    }
-    out = static_cast<T>(found - words.begin());
-    return {};
-}
-
-template <typename T, std::size_t count>
-std::string word_of(T value, const std::array<std::string_view, count>& words) {
-    return std::string(words[static_cast<std::size_t>(value)]);
-}
 
 bool is_digits(std::string_view text) {
     return !text.empty() &&
@@ -224,34 +198,6 @@ Why read_value(const KeyRow& key, std::string_view text, std::string& out) {
     return why;
 }
 
-Why read_value(const KeyRow& /*key*/, std::string_view text, LogLevel& out) {
-    return read_word(text, kLogLevels, out);
-}
-
-Why read_value(const KeyRow& /*key*/, std::string_view text, Role& out) {
-    return read_word(text, kRoles, out);
-}
-
-Why read_value(const KeyRow& /*key*/, std::string_view text, ClusterProfile& out) {
-    return read_word(text, kProfiles, out);
-}
-
-Why read_value(const KeyRow& /*key*/, std::string_view text, SourceCheck& out) {
-    return read_word(text, kSourceChecks, out);
-}
-
-Why read_value(const KeyRow& /*key*/, std::string_view text, IdentityMode& out) {
-    return read_word(text, kIdentityModes, out);
-}
-
-Why read_value(const KeyRow& /*key*/, std::string_view text, PolicyAction& out) {
-    return read_word(text, kPolicyActions, out);
-}
-
-Why read_value(const KeyRow& /*key*/, std::string_view text, PolicyDirection& out) {
-    return read_word(text, kPolicyDirections, out);
-}
-
 Why read_value(const KeyRow& /*key*/, std::string_view text, ExpressionFlags& out) {
     ExpressionFlags flags;
     for (const std::string_view item : items_of(text)) {
@@ -366,6 +312,10 @@ Why check_item(const KeyRow& key, std::string_view item, std::string& name) {
         }
         name = std::move(offer->text);
     }
+    if (key.rule == TextRule::device) {
+        name = lower_case(item.substr(0, item.find(',')));
+        return is_device(item) ? "" : "'" + name + "' is not a device";
+    }
     if (key.rule == TextRule::seed && !host_endpoint_from_text(item)) {
         return "'" + std::string(item) + "' is not ADDRESS or ADDRESS:PORT";
     }
@@ -375,7 +325,11 @@ Why check_item(const KeyRow& key, std::string_view item, std::string& name) {
 Why read_value(const KeyRow& key, std::string_view text, std::vector<std::string>& out) {
     std::vector<std::string> texts;
     std::vector<std::string> names;
-    for (const std::string_view item : items_of(text)) {
+    const std::vector<std::string> devices = member_devices(text);
+    for (const std::string_view item :
+         key.rule == TextRule::device
+             ? std::vector<std::string_view>(devices.begin(), devices.end())
+             : items_of(text)) {
         if (item.empty() || static_cast<std::int64_t>(item.size()) > key.item_max) {
             return "an item has " + std::to_string(item.size()) + " bytes";
         }
@@ -406,34 +360,6 @@ std::string write_value(bool value) {
 
 std::string write_value(const std::string& value) {
     return value;
-}
-
-std::string write_value(LogLevel value) {
-    return word_of(value, kLogLevels);
-}
-
-std::string write_value(Role value) {
-    return word_of(value, kRoles);
-}
-
-std::string write_value(ClusterProfile value) {
-    return word_of(value, kProfiles);
-}
-
-std::string write_value(SourceCheck value) {
-    return word_of(value, kSourceChecks);
-}
-
-std::string write_value(IdentityMode value) {
-    return word_of(value, kIdentityModes);
-}
-
-std::string write_value(PolicyAction value) {
-    return word_of(value, kPolicyActions);
-}
-
-std::string write_value(PolicyDirection value) {
-    return word_of(value, kPolicyDirections);
 }
 
 std::string write_value(const ExpressionFlags& value) {
@@ -468,18 +394,6 @@ std::string write_value(const std::vector<unsigned>& value) {
 
 std::string write_value(const std::vector<std::string>& value) {
     return join(value, [](const std::string& text) { return text; });
-}
-
-std::string_view to_text(LogLevel level) {
-    return kLogLevels[static_cast<std::size_t>(level)];
-}
-
-std::optional<LogLevel> log_level_from_text(std::string_view text) {
-    LogLevel level{};
-    if (!read_word(text, kLogLevels, level).empty()) {
-        return std::nullopt;
-    }
-    return level;
 }
 
 }  // namespace posthaste::controlplane

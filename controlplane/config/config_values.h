@@ -43,6 +43,8 @@ requires(std::numeric_limits<T>::is_integer && !std::is_same_v<T, bool>) [[nodis
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, LogLevel& out);
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, dataplane::Role& out);
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, ClusterProfile& out);
+[[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, BondMode& out);
+[[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, LacpRate& out);
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, IdentityMode& out);
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, dataplane::SourceCheck& out);
 [[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, routing::PolicyAction& out);
@@ -80,6 +82,8 @@ requires(std::numeric_limits<T>::is_integer && !std::is_same_v<T, bool>) [[nodis
 [[nodiscard]] std::string write_value(LogLevel value);
 [[nodiscard]] std::string write_value(dataplane::Role value);
 [[nodiscard]] std::string write_value(ClusterProfile value);
+[[nodiscard]] std::string write_value(BondMode value);
+[[nodiscard]] std::string write_value(LacpRate value);
 [[nodiscard]] std::string write_value(IdentityMode value);
 [[nodiscard]] std::string write_value(dataplane::SourceCheck value);
 [[nodiscard]] std::string write_value(routing::PolicyAction value);

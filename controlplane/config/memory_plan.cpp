@@ -7,6 +7,8 @@
 #include <sstream>
 
 #include "controlplane/config/config.h"
+#include "controlplane/config/port_cards.h"
+#include "controlplane/config/port_devices.h"
 #include "dataplane/burst/burst.h"
 #include "dataplane/ports/pool.h"
 #include "dataplane/ports/port.h"
@@ -57,10 +59,10 @@ struct Queues {
     std::uint64_t shared = 0;  // tx queues that need a handoff ring
 };
 
-Queues queues_of(const PortConfig& port, unsigned workers) {
+Queues queues_of(const PortConfig& port, const std::string& device, unsigned workers) {
     Queues queues;
     queues.rx = std::max<std::uint64_t>(port.queues, 1);
-    const bool paired = dataplane::traits_of(port.device).paired_queues;
+    const bool paired = dataplane::traits_of(device).paired_queues;
     queues.tx = paired ? queues.rx : workers;
     queues.shared =
         workers > queues.tx ? std::min<std::uint64_t>(queues.tx, workers - queues.tx) : 0;
@@ -69,8 +71,7 @@ Queues queues_of(const PortConfig& port, unsigned workers) {
 
 // Some drivers fill rings of their own size with mbufs, whatever the number of descriptors: af_xdp,
 // and memif with zero-copy.
-std::uint64_t lent_to_ring(const PortConfig& port) {
-    const dataplane::DeviceString device(port.device);
+std::uint64_t lent_to_ring(const dataplane::DeviceString& device) {
     if (device.name().starts_with("net_af_xdp")) {
         constexpr std::uint64_t kFillRing = 2'048;  // ETH_AF_XDP_DFLT_NUM_DESCS
         return kFillRing;
@@ -86,20 +87,37 @@ std::uint64_t lent_to_ring(const PortConfig& port) {
     return std::uint64_t{1} << std::min(bits, 14U);
 }
 
-void count_ports(const Config& config, MemoryPlan& plan) {
+void count_rings(const Config& config,
+                 const PortConfig& port,
+                 const std::string& text,
+                 MemoryPlan& plan) {
     const DataplaneConfig& dataplane = config.dataplane;
-    for (const PortConfig& port : config.ports) {
-        const Queues queues = queues_of(port, dataplane.workers);
-        // Drivers round a ring up to a power of two.
-        const auto rx = std::bit_ceil<std::uint64_t>(dataplane.rx_descriptors);
-        const auto tx = std::bit_ceil<std::uint64_t>(dataplane.tx_descriptors);
-        plan.rx_rings += queues.rx * std::max(rx, lent_to_ring(port));
-        // vmxnet3 fills two rings of this size (vmxnet3_dev_rxtx_init). The driver of a PCI card
-        // is not known yet, so assume it for all.
-        plan.second_rings += dataplane::DeviceString(port.device).pci() ? queues.rx * rx : 0;
-        plan.tx_rings += queues.tx * std::max(tx, lent_to_ring(port));
-        plan.handoff += queues.shared * dataplane::kHandoffFrames;
-        plan.rings += (queues.rx + queues.tx) * kPerQueue;
+    const dataplane::DeviceString device(text);
+    const Queues queues = queues_of(port, text, dataplane.workers);
+    // Drivers round a ring up to a power of two.
+    const auto rx = std::bit_ceil<std::uint64_t>(dataplane.rx_descriptors);
+    const auto tx = std::bit_ceil<std::uint64_t>(dataplane.tx_descriptors);
+    plan.rx_rings += queues.rx * std::max(rx, lent_to_ring(device));
+    // vmxnet3 fills two rings of this size (vmxnet3_dev_rxtx_init). The driver of a PCI card is not
+    // known yet, so assume it for all.
+    plan.second_rings += device.pci() ? queues.rx * rx : 0;
+    plan.tx_rings += queues.tx * std::max(tx, lent_to_ring(device));
+    plan.rings += (queues.rx + queues.tx) * kPerQueue;
+}
+
+void count_ports(const Config& config, MemoryPlan& plan) {
+    for (std::size_t index = 0; index < config.ports.size(); ++index) {
+        const PortConfig& port = config.ports[index];
+        for (const std::string& device : devices_of(port)) {
+            count_rings(config, port, device, plan);
+        }
+        // A further VLAN has handoff rings like its parent.
+        const PortConfig& owner = config.ports[device_port_of(config, index)];
+        const std::vector<std::string> devices = devices_of(owner);
+        plan.handoff +=
+            queues_of(owner, devices.empty() ? "" : devices.front(), config.dataplane.workers)
+                .shared *
+            dataplane::kHandoffFrames;
         plan.mtu = std::max(plan.mtu, port.mtu);
     }
 }
@@ -251,8 +269,7 @@ MemoryPlan plan_memory(const Config& config) {
 bool locks_memory(const Config& config) {
     return std::ranges::any_of(config.ports, [](const PortConfig& port) {
         const dataplane::DeviceString device(port.device);
-        return device.pci() || !device.pci_parts().empty() ||
-               device.name().starts_with("net_af_xdp");
+        return !cards_of(port).empty() || device.name().starts_with("net_af_xdp");
     });
 }
 

@@ -13,12 +13,18 @@ namespace posthaste::controlplane {
 // Their addresses as the kernel writes them: the port's own card, or the members of its bond.
 [[nodiscard]] inline std::vector<std::string> cards_of(const PortConfig& port) {
     const dataplane::DeviceString device(port.device);
-    return device.pci() ? std::vector{device.name()} : device.pci_parts();
+    std::vector<std::string> cards = device.pci() ? std::vector{device.name()} : device.pci_parts();
+    for (const std::string& text : port.members) {
+        if (const dataplane::DeviceString member(text); member.pci()) {
+            cards.push_back(member.name());
+        }
+    }
+    return cards;
 }
 
 // False for a port that uses the device of another port.
 [[nodiscard]] inline bool has_devices(const PortConfig& port) {
-    return !port.device.empty();
+    return port.parent.empty();
 }
 
 // The key of [port] that names its devices.

@@ -19,7 +19,7 @@ std::string workers_without_queue(const Config& config) {
     const unsigned workers = config.dataplane.workers;
     std::vector<bool> has_queue(workers, false);
     for (const PortConfig& port : config.ports) {
-        for (std::uint16_t queue = 0; queue < port.queues; ++queue) {
+        for (std::uint16_t queue = 0; port.parent.empty() && queue < port.queues; ++queue) {
             has_queue[owner_of(port, queue, workers)] = true;
         }
     }

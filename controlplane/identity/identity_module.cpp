@@ -21,7 +21,7 @@ namespace {
 std::uint64_t own_losses(const IdentityModule::Parts& parts, std::uint16_t port) {
     constexpr auto kPuntFull = static_cast<std::size_t>(routing::Drop::punt_full);
     std::uint64_t lost =
-        parts.io.counters()[port].originate_failed + parts.ports[port].device->stats().rx_missed;
+        parts.io.counters()[port].originate_failed + parts.ports[port].device_stats().rx_missed;
     for (const auto& worker : parts.workers) {
         const dataplane::PortCounters& counters = worker->counters().port[port];
         lost += counters.drops[kPuntFull].read() +

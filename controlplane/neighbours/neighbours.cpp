@@ -410,7 +410,7 @@ void Neighbours::announce(std::uint16_t port, std::uint64_t now_ms) {
             announce_one(own.address);
         }
     }
-    --ports_[port].announcements_left;
+    ports_[port].announcements_left -= ports_[port].announcements_left > 0 ? 1 : 0;
     ports_[port].announce_at_ms = now_ms + kAnnounceIntervalMs;
 }
 

@@ -187,6 +187,8 @@ class Neighbours {
     // Applies new addresses, gateway or MAC of a port after a reload or reconnect. All next hops
     // are resolved again.
     void set_port(std::uint16_t port, NeighbourPort next, std::uint64_t now_ms);
+    // Tells switches and hosts where the addresses of a port are. The port must be up.
+    void announce(std::uint16_t port, std::uint64_t now_ms);
     // The port must exist.
     void set_mtu(std::uint16_t port, std::uint16_t mtu);
     // From now on the port also answers for this address, and announces it; none: no longer.
@@ -308,7 +310,6 @@ class Neighbours {
     // Our end of the link, as hosts know it that use this address of ours.
     [[nodiscard]] LinkSide link_of(std::uint16_t port, const routing::IpAddress& own) const;
     void send(std::uint16_t port, FrameBytes bytes);
-    void announce(std::uint16_t port, std::uint64_t now_ms);
     void report_groups(std::uint16_t port, std::uint64_t now_ms);
     void probe_own_addresses(std::uint16_t port);
 

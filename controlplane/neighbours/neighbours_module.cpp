@@ -17,7 +17,7 @@ namespace {
 using routing::Drop;
 
 NeighbourPort settings_of(const PortSlot& slot) {
-    return neighbour_port(slot.applied, slot.device->mac(), slot.device->mtu());
+    return neighbour_port(slot.applied, slot.device->mac(), slot.link_mtu());
 }
 
 std::vector<NeighbourPort> neighbour_ports(const Ports& ports) {
@@ -132,6 +132,9 @@ void NeighboursModule::follow_port(std::uint16_t port, PortChange change, std::u
             return;
         case PortChange::mtu:
             neighbours_.set_mtu(port, slot.mtu);
+            return;
+        case PortChange::member:
+            neighbours_.announce(port, now_ms);
             return;
         case PortChange::settings:
             neighbours_.set_port(port, settings_of(slot), now_ms);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/ports/port_commands.h"
 
-#include <rte_ethdev.h>
 #include <rte_lcore.h>
 
 #include <algorithm>
@@ -10,6 +9,7 @@
 #include <utility>
 
 #include "controlplane/core/module_interface.h"
+#include "controlplane/ports/bond_options.h"
 #include "controlplane/ports/port_metrics.h"
 #include "controlplane/process/eal.h"
 #include "routing/frame/drop.h"
@@ -215,16 +215,12 @@ Json PortCommands::port_row(std::size_t index, const CounterBase& base) const {
             gateways.push_back(gateway->to_text());
         }
     }
-    Json link_mbps = nullptr;
-    rte_eth_link link{};
-    if (slot.device->link_up() && rte_eth_link_get_nowait(slot.device->ethdev(), &link) == 0 &&
-        link.link_speed != RTE_ETH_SPEED_NUM_UNKNOWN && link.link_speed != RTE_ETH_SPEED_NUM_NONE) {
-        link_mbps = link.link_speed;
-    }
-    const dataplane::PortStats device = slot.device->stats();
+    const auto link_mbps = slot.link_mbps();
+    const dataplane::PortStats device = slot.own_stats();
     Json row = {{"name", config.name},
                 {"index", index},
-                {"device", config.device},
+                {"device", device_text(parts_.config.ports[slot.owner])},
+                {"parent", config.parent.empty() ? Json(nullptr) : Json(config.parent)},
                 {"driver", slot.device->driver()},
                 {"role", config.role == dataplane::Role::edge ? "edge" : "fabric"},
                 {"addresses", addresses},
@@ -233,8 +229,8 @@ Json PortCommands::port_row(std::size_t index, const CounterBase& base) const {
                 {"vlan", config.vlan == 0 ? Json(nullptr) : Json(config.vlan)},
                 {"mtu", slot.mtu},
                 {"up", slot.up},
-                {"link", slot.device->link_up()},
-                {"link_mbps", link_mbps},
+                {"link", slot.has_link()},
+                {"link_mbps", link_mbps ? Json(*link_mbps) : Json(nullptr)},
                 {"rx_queues", slot.device->rx_queues()},
                 {"tx_queues", slot.device->tx_queues()}};
     for (const auto& [name, cell] : kPortCells) {
@@ -394,7 +390,7 @@ RateSample PortCommands::port_totals() const {
     RateSample sample{parts_.clock.now_ms(), std::vector<PortTotals>(parts_.ports.size())};
     for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
         PortTotals& totals = sample.ports[i];
-        totals.missed = parts_.ports[i].device->stats().rx_missed;
+        totals.missed = parts_.ports[i].own_stats().rx_missed;
         totals.drops = parts_.io.counters()[i].drops;
         for (const auto& worker : parts_.workers) {
             const PortCounters& port = worker->counters().port[i];
@@ -435,7 +431,7 @@ Outcome PortCommands::clear_counters() {
     }
     cleared_.control = parts_.io.counters();
     for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
-        cleared_.devices[i] = parts_.ports[i].device->stats();
+        cleared_.devices[i] = parts_.ports[i].own_stats();
     }
     return Json{{"outcome", "cleared"}};
 }

@@ -39,13 +39,14 @@ class PortCommands final : public Module {
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
     void report(Json& snapshot) override;
 
-    // [{name, index, device, driver, role: "edge"|"fabric", addresses: ["10.0.0.1/24"],
-    // gateways: ["10.0.0.254"], mac, vlan: number|null, mtu, up: lcores use the port, link:
-    // state of the device, link_mbps: number|null, rx_queues, tx_queues, received,
-    // received_bytes, resubmitted, copied, sent, punted, dropped, answered, answers_suppressed,
-    // transmitted, transmitted_bytes, tx_discarded, tx_backlog: frames now, control_consumed,
-    // control_resubmitted, control_dropped, control_originated, missed: frames the device lost
-    // because its receive queue was full, rx_errors, no_mbuf, tx_errors, reconnects}]
+    // [{name, index, device: or the members of a bond, parent: string|null, driver, role:
+    // "edge"|"fabric", addresses: ["10.0.0.1/24"], gateways: ["10.0.0.254"], mac, vlan:
+    // number|null, mtu, up: lcores use the port, link: state of the device, link_mbps: number|null,
+    // rx_queues, tx_queues, received, received_bytes, resubmitted, copied, sent, punted, dropped,
+    // answered, answers_suppressed, transmitted, transmitted_bytes, tx_discarded, tx_backlog:
+    // frames now, control_consumed, control_resubmitted, control_dropped, control_originated,
+    // missed: frames the device lost because its receive queue was full, rx_errors, no_mbuf,
+    // tx_errors, reconnects}]
     //
     // received to answers_suppressed count by ingress port. Between bursts, received +
     // resubmitted + copied == sent + punted + dropped. copied counts the copies for further

@@ -2,11 +2,32 @@
 #include "controlplane/ports/port_options.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "controlplane/config/port_addresses.h"
+#include "controlplane/config/port_devices.h"
 #include "controlplane/ports/multicast.h"
 
 namespace posthaste::controlplane {
+
+namespace {
+
+// IEEE 802.3, annex 57A: the destination of LACP frames.
+constexpr routing::Mac kSlowProtocolsMac{{0x01, 0x80, 0xc2, 0, 0, 0x02}};
+
+// What the device needs for one of its ports.
+void add_needs(const PortConfig& port, dataplane::PortOptions& options) {
+    options.mtu = std::max(options.mtu, port.mtu);
+    options.rx_checksum = options.rx_checksum || port.verify_checksum;
+    if (!port.parent.empty()) {
+        options.other_vlans.push_back(port.vlan);
+    }
+    if (port.shared_address) {
+        options.virtual_macs.push_back(virtual_router_mac(virtual_router_id(port)));
+    }
+}
+
+}  // namespace
 
 dataplane::PortOptions port_options(const Config& config,
                                     const PortConfig& port,
@@ -27,20 +48,26 @@ dataplane::PortOptions port_options(const Config& config,
     options.chains = std::ranges::any_of(config.ports, [](const PortConfig& other) {
         return dataplane::gives_chains(dataplane::DeviceString(other.device));
     });
-    options.groups = multicast_groups(port);
-    if (port.shared_address) {
-        options.virtual_macs.push_back(virtual_router_mac(virtual_router_id(port)));
-    }
+    options.groups = multicast_groups(config, port);
     options.rx_checksum = port.verify_checksum;
     options.link_wait_ms = port.link_wait_ms;
     options.reconnect = port.reconnect;
+    for (const PortConfig* const sharing : ports_on_device(config, port)) {
+        add_needs(*sharing, options);
+    }
     return options;
 }
 
-std::vector<routing::Mac> multicast_groups(const PortConfig& port) {
-    std::vector<routing::Mac> groups = discovery_groups(port.addresses);
-    if (port.shared_address) {
-        groups.push_back(kVrrpGroupMac);
+std::vector<routing::Mac> multicast_groups(const Config& config, const PortConfig& owner) {
+    std::vector<routing::Mac> groups;
+    for (const PortConfig* const port : ports_on_device(config, owner)) {
+        std::ranges::copy(discovery_groups(port->addresses), std::back_inserter(groups));
+        if (port->shared_address) {
+            groups.push_back(kVrrpGroupMac);
+        }
+    }
+    if (is_lacp(owner)) {
+        groups.push_back(kSlowProtocolsMac);
     }
     return groups;
 }

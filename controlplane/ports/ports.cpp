@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/ports/ports.h"
 
+#include <algorithm>
+
+#include "controlplane/config/port_devices.h"
+#include "controlplane/ports/bond_keeper.h"
+#include "controlplane/ports/bond_options.h"
 #include "controlplane/ports/port_options.h"
 #include "controlplane/process/log.h"
 #include "controlplane/workers/port_views.h"
@@ -37,35 +42,80 @@ tl::expected<std::unique_ptr<Ports>, std::string> Ports::open(const Parts& parts
     return ports;
 }
 
+Ports::Ports(const Parts& parts)
+    : parts_(parts),
+      ports_(parts.config.ports.size()),
+      bonds_(ports_.size()),
+      queues_(ports_.size()) {}
+
+Ports::~Ports() = default;
+
 tl::expected<void, std::string> Ports::open_ports() {
-    for (const PortConfig& port : parts_.config.ports) {
-        auto device =
-            dataplane::Port::open(port_options(parts_.config, port, parts_.pools.frames_of(port)));
-        if (!device.has_value()) {
-            return tl::unexpected(device.error());
+    for (std::size_t i = 0; i < ports_.size(); ++i) {
+        ports_[i].applied = parts_.config.ports[i];
+        ports_[i].owner = device_port_of(parts_.config, i);
+        if (auto opened = ports_[i].owner == i ? open_device(i) : tl::expected<void, std::string>{};
+            !opened.has_value()) {
+            return opened;
         }
-        PortSlot slot;
-        slot.device = std::move(*device);
-        slot.applied = port;
-        slot.up = slot.device->link_up();
-        slot.mtu = slot.device->mtu();
-        if (!slot.up) {
-            log_warning("port " + port.name + " (" + port.device +
-                        "): no link yet; the port is used as soon as it has one");
-        }
-        const unsigned filled = slot.device->filled_queues();
-        if (filled != 0 && filled < port.queues) {
-            log_warning(
-                "port " + port.name + " (" + port.device + "): the card spreads over " +
-                std::to_string(filled) +
-                " queues, and the others stay empty; set queues = " + std::to_string(filled));
-        }
-        const dataplane::PeerLoss loss = slot.device->peer_loss();
-        const bool restarts = port.reconnect && (loss == dataplane::PeerLoss::restart ||
-                                                 loss == dataplane::PeerLoss::reopen);
-        slot.reconnect = dataplane::Reconnect(restarts, slot.up, slot.device->started());
-        ports_.push_back(std::move(slot));
     }
+    for (std::size_t i = 0; i < ports_.size(); ++i) {
+        PortSlot& slot = ports_[i];
+        if (slot.owner != i) {
+            slot.device = ports_[slot.owner].device;
+            slot.bond = ports_[slot.owner].bond;
+            slot.up = ports_[slot.owner].up;
+            queues_[i] = queues_[slot.owner];
+            if (const auto made = vlan_handoff_.renew(queues_[i].tx); !made.has_value()) {
+                return tl::unexpected("port " + slot.applied.name + ": " + made.error());
+            }
+        }
+        slot.mtu = slot.link_mtu();
+    }
+    return {};
+}
+
+tl::expected<void, std::string> Ports::open_device(std::size_t index) {
+    const PortConfig& port = parts_.config.ports[index];
+    PortSlot& slot = ports_[index];
+    const dataplane::PortOptions options =
+        port_options(parts_.config, port, parts_.pools.frames_of(port));
+    if (const auto members = bond_options(port)) {
+        auto bond = dataplane::Bond::open(options, *members);
+        if (!bond.has_value()) {
+            return tl::unexpected(bond.error());
+        }
+        slot.bond = bond->get();
+        slot.device = slot.bond->model();
+        bonds_[index] = std::make_unique<BondKeeper>(
+            BondKeeper::Parts{parts_.clock, parts_.qsbr, parts_.publisher},
+            port.name,
+            std::move(*bond));
+    } else if (auto device = dataplane::Port::open(options); device.has_value()) {
+        slot.device = std::move(*device);
+    } else {
+        return tl::unexpected(device.error());
+    }
+    queues_[index] = device_queues(*slot.device, parts_.config.dataplane.workers);
+    if (slot.bond != nullptr) {
+        queues_[index].sockets = slot.bond->sockets();
+    }
+    slot.up = slot.has_link();
+    const std::string named = "port " + port.name + " (" + device_text(port) + "): ";
+    if (!slot.up && slot.bond != nullptr && slot.bond->is_lacp()) {
+        log_notice(named + "the port is used as soon as the switch has answered LACP");
+    } else if (!slot.up) {
+        log_warning(named + "no link yet; the port is used as soon as it has one");
+    }
+    const unsigned filled = slot.device->filled_queues();
+    if (filled != 0 && filled < port.queues) {
+        log_warning(named + "the card spreads over " + std::to_string(filled) +
+                    " queues, and the others stay empty; set queues = " + std::to_string(filled));
+    }
+    const dataplane::PeerLoss loss = slot.device->peer_loss();
+    const bool restarts = port.reconnect && (loss == dataplane::PeerLoss::restart ||
+                                             loss == dataplane::PeerLoss::reopen);
+    slot.reconnect = dataplane::Reconnect(restarts, slot.up, slot.device->started());
     return {};
 }
 
@@ -73,7 +123,12 @@ tl::expected<void, std::string> Ports::configure(const Config& config, std::uint
     for (std::size_t i = 0; i < ports_.size(); ++i) {
         if (ports_[i].applied != config.ports[i]) {
             ports_[i].applied = config.ports[i];
-            ports_[i].device->set_groups(multicast_groups(config.ports[i]));
+            auto groups = multicast_groups(config, config.ports[ports_[i].owner]);
+            if (ports_[i].bond != nullptr) {
+                ports_[i].bond->set_groups(std::move(groups));
+            } else {
+                ports_[i].device->set_groups(std::move(groups));
+            }
             tell(static_cast<std::uint16_t>(i), PortChange::settings, now_ms);
         }
     }
@@ -94,10 +149,18 @@ bool Ports::poll(Phase phase, std::uint64_t now_ms) {
     return false;
 }
 
+bool Ports::is_work_pending() const {
+    return std::ranges::any_of(bonds_, [](const auto& bond) { return bond && bond->is_busy(); });
+}
+
 void Ports::contribute(dataplane::ForwardingState& state) const {
     std::vector<PortStatus> statuses;
     for (const PortSlot& slot : ports_) {
-        statuses.emplace_back(status_of(*slot.device)).up = slot.up;
+        statuses.push_back({.ethdev = slot.ethdev(),
+                            .mac = slot.device->mac(),
+                            .mtu = slot.link_mtu(),
+                            .partial_checksums = slot.device->partial_checksums(),
+                            .up = slot.up});
     }
     write_configured(state, parts_.config, statuses);
 }
@@ -112,7 +175,10 @@ void Ports::add_names(ValueKind kind, std::vector<std::string>& names) const {
 
 void Ports::stop() {
     device_resets_.reset();  // waits for a running reset, whose device holds mbufs of the pool
+    bonds_.clear();
+    vlan_handoff_.clear();
     for (PortSlot& slot : ports_) {
+        slot.bond = nullptr;
         slot.device.reset();
     }
 }
@@ -125,12 +191,14 @@ std::uint32_t Ports::bits_of_ports_up() const {
     return up;
 }
 
-std::vector<DeviceQueues> Ports::queues() const {
-    std::vector<DeviceQueues> devices;
-    for (const PortSlot& slot : ports_) {
-        devices.push_back(device_queues(*slot.device, parts_.config.dataplane.workers));
+std::vector<std::uint16_t> Ports::sharing(std::size_t owner) const {
+    std::vector<std::uint16_t> ports;
+    for (std::size_t i = 0; i < ports_.size(); ++i) {
+        if (ports_[i].owner == owner) {
+            ports.push_back(static_cast<std::uint16_t>(i));
+        }
     }
-    return devices;
+    return ports;
 }
 
 void Ports::drive_ports(std::uint64_t now_ms) {
@@ -138,13 +206,32 @@ void Ports::drive_ports(std::uint64_t now_ms) {
         device_resets_->collect();
     }
     for (std::size_t i = 0; i < ports_.size(); ++i) {
-        drive_port(static_cast<std::uint16_t>(i), now_ms);
+        const auto index = static_cast<std::uint16_t>(i);
+        if (bonds_[i] != nullptr) {
+            follow_members(index, now_ms);
+        }
+        if (ports_[i].up) {
+            follow_mtu(index, now_ms);
+        }
+        if (ports_[i].owner == i) {
+            drive_port(index, now_ms);
+        }
+    }
+}
+
+void Ports::follow_members(std::uint16_t index, std::uint64_t now_ms) {
+    if (bonds_[index]->poll(now_ms, ports_[index].up) && ports_[index].up) {
+        for (const std::uint16_t port : sharing(index)) {
+            tell(port, PortChange::member, now_ms);
+        }
     }
 }
 
 void Ports::drive_port(std::uint16_t index, std::uint64_t now_ms) {
     PortSlot& slot = ports_[index];
-    slot.device->run_timers();
+    if (slot.bond == nullptr) {
+        slot.device->run_timers();
+    }
     if (slot.reconnect.pausing()) {
         // The grace period begins once the ForwardingState without the port has been published.
         if (!parts_.publisher.is_stale() && !slot.pause_token.has_value()) {
@@ -156,13 +243,11 @@ void Ports::drive_port(std::uint16_t index, std::uint64_t now_ms) {
         }
         return;
     }
-    if (slot.up) {
-        follow_mtu(index, now_ms);
-    }
-    const DeviceState state = slot.device->state();
+    // A bond goes on while one of its members is reset.
+    const DeviceState state = slot.bond != nullptr ? DeviceState::works : slot.device->state();
     const bool broken = dataplane::is_broken(state);
     // The driver may need a system call to tell the link.
-    const bool link_up = slot.reconnect.due(now_ms) && slot.device->link_up();
+    const bool link_up = slot.reconnect.due(now_ms) && slot.has_link();
     switch (slot.reconnect.poll(now_ms, link_up, broken)) {
         case dataplane::ReconnectStep::nothing:
             return;
@@ -205,8 +290,10 @@ void Ports::reset_device(std::uint16_t index) {
         const auto done = next->reset();
         return [this, index, next, state, done] {
             PortSlot& slot = ports_[index];
-            slot.device = next;
-            next->set_groups(multicast_groups(parts_.config.ports[index]));
+            for (const std::uint16_t port : sharing(index)) {
+                ports_[port].device = next;
+            }
+            next->set_groups(multicast_groups(parts_.config, parts_.config.ports[index]));
             slot.reconnect.restarted(parts_.clock.now_ms(), done.has_value());
             if (done.has_value()) {
                 log_notice("port " + next->name() +
@@ -226,8 +313,11 @@ void Ports::reset_device(std::uint16_t index) {
 // kernel, unless workers refuse them.
 void Ports::follow_mtu(std::uint16_t index, std::uint64_t now_ms) {
     PortSlot& slot = ports_[index];
-    slot.device->note_refused();
-    const std::uint16_t mtu = slot.device->mtu();
+    // Not for a bond: a member that loses its link refuses frames, too.
+    if (slot.bond == nullptr) {
+        slot.device->note_refused();
+    }
+    const std::uint16_t mtu = slot.link_mtu();
     if (mtu == slot.mtu) {
         return;
     }
@@ -247,13 +337,14 @@ void Ports::follow_mtu(std::uint16_t index, std::uint64_t now_ms) {
 }
 
 void Ports::set_up(std::uint16_t index, bool up, std::uint64_t now_ms) {
-    PortSlot& slot = ports_[index];
-    slot.up = up;
     parts_.publisher.invalidate();
-    parts_.events.note({.kind = up ? NotedKind::port_up : NotedKind::port_down,
-                        .at_ms = parts_.clock.wall_ms(),
-                        .name = parts_.config.ports[index].name});
-    tell(index, PortChange::link, now_ms);
+    for (const std::uint16_t port : sharing(index)) {
+        ports_[port].up = up;
+        parts_.events.note({.kind = up ? NotedKind::port_up : NotedKind::port_down,
+                            .at_ms = parts_.clock.wall_ms(),
+                            .name = parts_.config.ports[port].name});
+        tell(port, PortChange::link, now_ms);
+    }
 }
 
 void Ports::watch_checksums() {

@@ -19,28 +19,20 @@
 #include "controlplane/core/pools.h"
 #include "controlplane/core/publisher.h"
 #include "controlplane/core/workers.h"
-#include "controlplane/ports/checksum_alarm.h"
+#include "controlplane/ports/port_slot.h"
 #include "controlplane/process/builder.h"
 #include "controlplane/workers/worker_options.h"
-#include "dataplane/ports/port.h"
-#include "dataplane/ports/reconnect.h"
+#include "dataplane/ports/vlan_handoff.h"
 
 namespace posthaste::controlplane {
 
-struct PortSlot {
-    std::shared_ptr<dataplane::Port> device;  // shared with the thread that resets the device
-    dataplane::Reconnect reconnect{false, false};
-    bool up = false;                           // as in the ForwardingState, or in the next one
-    std::uint16_t mtu = 0;                     // the same
-    std::optional<std::uint64_t> pause_token;  // after this grace period no lcore uses the port
-    PortConfig applied;                        // the settings that device and observers have
-    ChecksumAlarm checksums;
-};
+class BondKeeper;
 
 enum class PortChange : std::uint8_t {
     link,  // the port went up or down
     mtu,
     settings,  // by a reload
+    member,    // another member of an active-backup bond is active
 };
 
 class Ports final : public Module {
@@ -59,10 +51,12 @@ class Ports final : public Module {
         std::function<void(std::uint16_t port, PortChange change, std::uint64_t now_ms)>;
 
     [[nodiscard]] static tl::expected<std::unique_ptr<Ports>, std::string> open(const Parts& parts);
+    ~Ports() override;
 
     [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
                                                             std::uint64_t now_ms) override;
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+    [[nodiscard]] bool is_work_pending() const override;
     void contribute(dataplane::ForwardingState& state) const override;
     void add_names(ValueKind kind, std::vector<std::string>& names) const override;
     // Closes the devices, whose rings hold mbufs.
@@ -77,23 +71,31 @@ class Ports final : public Module {
 
     // A bit for each port.
     [[nodiscard]] std::uint32_t bits_of_ports_up() const;
+
     // By port.
-    [[nodiscard]] std::vector<DeviceQueues> queues() const;
+    [[nodiscard]] const std::vector<DeviceQueues>& queues() const noexcept { return queues_; }
 
   private:
-    explicit Ports(const Parts& parts) : parts_(parts) {}
+    explicit Ports(const Parts& parts);
 
     [[nodiscard]] tl::expected<void, std::string> open_ports();
+    [[nodiscard]] tl::expected<void, std::string> open_device(std::size_t index);
     void drive_ports(std::uint64_t now_ms);
     void drive_port(std::uint16_t index, std::uint64_t now_ms);
     void reset_device(std::uint16_t index);
     void set_up(std::uint16_t index, bool up, std::uint64_t now_ms);
     void follow_mtu(std::uint16_t index, std::uint64_t now_ms);
+    void follow_members(std::uint16_t index, std::uint64_t now_ms);
+    // The ports on the device of this one, which has it in its section.
+    [[nodiscard]] std::vector<std::uint16_t> sharing(std::size_t owner) const;
     void watch_checksums();
     void tell(std::uint16_t index, PortChange change, std::uint64_t now_ms) const;
 
     Parts parts_;
     std::vector<PortSlot> ports_;
+    std::vector<std::unique_ptr<BondKeeper>> bonds_;  // by port; null: its section has no bond
+    std::vector<DeviceQueues> queues_;
+    dataplane::VlanHandoff vlan_handoff_;
     std::vector<Observer> observers_;
     std::unique_ptr<Builder> device_resets_;  // null until the first reset of a device
 };

@@ -16,6 +16,7 @@
 #include <system_error>
 
 #include "controlplane/config/memory_plan.h"
+#include "controlplane/config/port_devices.h"
 #include "controlplane/memory/machine_memory.h"
 #include "controlplane/numa/cores.h"
 #include "controlplane/process/log.h"
@@ -178,9 +179,14 @@ std::vector<std::string> eal_arguments(const Config& config,
     }
     arguments.emplace_back("--no-telemetry");
     arguments.insert(arguments.end(), {"--log-level", dpdk_level(config.system.log_level)});
-    bool any_pci = false;
+    std::vector<std::string> devices;
     for (const PortConfig& port : config.ports) {
-        const dataplane::DeviceString device(port.device);
+        const std::vector<std::string> of_port = written_devices(port);
+        devices.insert(devices.end(), of_port.begin(), of_port.end());
+    }
+    bool any_pci = false;
+    for (const std::string& text : devices) {
+        const dataplane::DeviceString device(text);
         for (const std::string& part : device.pci_parts()) {
             any_pci = true;
             arguments.insert(arguments.end(), {"-a", part});

@@ -13,8 +13,8 @@
 #include <string_view>
 
 #include "controlplane/command/protocol.h"
+#include "controlplane/config/port_cards.h"
 #include "controlplane/files/descriptor.h"
-#include "dataplane/ports/vdev.h"
 
 namespace posthaste::controlplane {
 
@@ -41,7 +41,7 @@ std::string read_line(int fd) {
 
 tl::expected<void, std::string> check_replaceable(const Config& config) {
     for (const PortConfig& port : config.ports) {
-        if (dataplane::DeviceString(port.device).pci()) {
+        if (!cards_of(port).empty()) {
             return tl::unexpected("--replace: port " + port.name +
                                   " is a network card, which one process can have at a time; stop "
                                   "the running router, then start this one");

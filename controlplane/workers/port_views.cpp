@@ -3,19 +3,22 @@
 
 #include <algorithm>
 
+#include "controlplane/config/port_devices.h"
+
 namespace posthaste::controlplane {
 
 namespace {
 
-dataplane::PortView view_of(const PortConfig& config,
-                            const DataplaneConfig& dataplane,
-                            const PortStatus& status) {
+dataplane::PortView view_of(const Config& all, std::size_t index, const PortStatus& status) {
+    const PortConfig& config = all.ports[index];
+    const DataplaneConfig& dataplane = all.dataplane;
     dataplane::PortView view;
     view.role = config.role;
     view.source_check = config.source_check;
     view.wants_keys = config.wants_keys();
     view.ethdev = status.ethdev;
-    view.error_rate = error_share(config, dataplane.workers);
+    view.error_rate = error_share(all, config);
+    view.speaks_lacp = is_lacp(config);
     view.mtu = status.mtu;
     view.up = status.up;
     routing::PortRules& rules = view.rules;
@@ -40,9 +43,13 @@ dataplane::PortView view_of(const PortConfig& config,
 
 }  // namespace
 
-std::uint32_t error_share(const PortConfig& port, unsigned workers) {
-    const std::size_t listed = port.workers.empty() ? workers : port.workers.size();
-    const auto polling = static_cast<std::uint32_t>(std::min<std::size_t>(listed, port.queues));
+std::uint32_t error_share(const Config& config, const PortConfig& port) {
+    const auto parent = std::ranges::find(config.ports, port.parent, &PortConfig::name);
+    const PortConfig& of_device = port.parent.empty() ? port : *parent;
+    const std::size_t listed =
+        of_device.workers.empty() ? config.dataplane.workers : of_device.workers.size();
+    const auto polling =
+        static_cast<std::uint32_t>(std::min<std::size_t>(listed, of_device.queues));
     return std::max<std::uint32_t>(port.error_rate / (polling + 1), port.error_rate > 0 ? 1 : 0);
 }
 
@@ -67,7 +74,7 @@ void write_configured(dataplane::ForwardingState& forwarding,
     forwarding.fan_out_max = config.capabilities.fan_out_max;
     forwarding.ports.reserve(ports.size());
     for (std::size_t i = 0; i < ports.size(); ++i) {
-        forwarding.ports.push_back(view_of(config.ports[i], config.dataplane, ports[i]));
+        forwarding.ports.push_back(view_of(config, i, ports[i]));
     }
 }
 

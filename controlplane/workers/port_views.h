@@ -25,7 +25,7 @@ struct PortStatus {
 
 // The error rate of a port for each of its workers and the control thread, which share it
 // evenly.
-[[nodiscard]] std::uint32_t error_share(const PortConfig& port, unsigned workers);
+[[nodiscard]] std::uint32_t error_share(const Config& config, const PortConfig& port);
 
 // Settings and ports. `ports` is indexed like those of `config`. The caller adds next hops and
 // policies, and calls prepare().

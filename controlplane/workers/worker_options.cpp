@@ -7,6 +7,7 @@
 #include <set>
 #include <vector>
 
+#include "controlplane/config/port_devices.h"
 #include "controlplane/config/queue_owners.h"
 #include "routing/lookup/key_hash.h"
 
@@ -33,6 +34,16 @@ std::vector<int> sockets_of(const dataplane::WorkerOptions& worker,
         sockets.insert(of_port.begin(), of_port.end());
     }
     return {sockets.begin(), sockets.end()};
+}
+
+std::vector<dataplane::VlanPort> further_ports(const Config& config, std::size_t owner) {
+    std::vector<dataplane::VlanPort> ports;
+    for (std::size_t port = 0; port < config.ports.size(); ++port) {
+        if (port != owner && device_port_of(config, port) == owner) {
+            ports.push_back({static_cast<std::uint16_t>(port), config.ports[port].vlan});
+        }
+    }
+    return ports;
 }
 
 }  // namespace
@@ -77,10 +88,13 @@ void assign_queues(dataplane::WorkerOptions& options,
     options.tx.clear();
     for (std::size_t port = 0; port < devices.size(); ++port) {
         const DeviceQueues& device = devices[port];
-        for (std::uint16_t queue = 0; queue < device.rx_queues; ++queue) {
+        const std::uint16_t queues = config.ports[port].parent.empty() ? device.rx_queues : 0;
+        for (std::uint16_t queue = 0; queue < queues; ++queue) {
             if (owner_of(config.ports[port], queue, config.dataplane.workers) == id) {
-                options.rx.push_back(
-                    {static_cast<std::uint16_t>(port), queue, device.rx_ring_frames});
+                options.rx.push_back({static_cast<std::uint16_t>(port),
+                                      queue,
+                                      device.rx_ring_frames,
+                                      further_ports(config, port)});
             }
         }
         const dataplane::TxAssignment& tx = device.tx[id];

@@ -24,7 +24,7 @@ void ForwardingState::prepare() {
     CHECK(ports.size() <= 64);
     prepared.clear();
     prepared.reserve(ports.size());
-    open_ports = direct_ports = direct_ipv6_ports = edge_ports = 0;
+    open_ports = direct_ports = direct_ipv6_ports = one_source_ports = edge_ports = 0;
     has_detours = std::ranges::any_of(
         adjacencies, [](const Adjacency& to) { return to.detour != routing::kNoDetour; });
     auto host = host_mtus.begin();
@@ -43,6 +43,7 @@ void ForwardingState::prepare() {
         open_ports |= ports[i].up && !port.has_egress_policy ? bit : 0;
         direct_ports |= port.vlan_tag == 0 && port.has_one_ipv4_source ? bit : 0;
         direct_ipv6_ports |= port.vlan_tag == 0 && ports[i].rules.ipv6_count == 1 ? bit : 0;
+        one_source_ports |= port.has_one_ipv4_source ? bit : 0;
         edge_ports |= ports[i].role == Role::edge ? bit : 0;
     }
 }

@@ -42,7 +42,10 @@ struct PortView {
     std::uint16_t ethdev = 0;      // DPDK port id
     std::uint16_t mtu = 1500;      // of the IP packet, in bytes
     bool up = false;               // false: workers neither poll the port nor send to it
+    bool speaks_lacp = false;      // an LACP bond: workers call its driver also while it is not up
     bool wants_keys = false;       // heartbeats of agents without a key do not count
+
+    [[nodiscard]] bool is_polled() const noexcept { return up || speaks_lacp; }
 
     [[nodiscard]] bool wants_tags() const noexcept {
         return role == Role::edge && source_check == SourceCheck::tag;
@@ -131,6 +134,7 @@ struct ForwardingState {
     std::uint64_t open_ports = 0;    // up, and without a policy for frames that leave; a bit each
     std::uint64_t direct_ports = 0;  // untagged, and with one IPv4 source address
     std::uint64_t direct_ipv6_ports = 0;  // untagged, and with one IPv6 address
+    std::uint64_t one_source_ports = 0;   // with one IPv4 source address, tagged or not
     std::uint64_t edge_ports = 0;
 
     // Call it before publishing.

@@ -80,7 +80,10 @@ Egress::Egress(FastBurst& fast, std::uint64_t with_room) noexcept
         open_ &= fast.forwarding.edge_ports;  // templates add the flag `relayed`, which these have
     }
     constexpr std::uint64_t kInlined = (2U << NextHop::kPortMax) - 1;
-    direct_ = fast.port.rules.vlan != 0 ? 0 : open_ & fast.forwarding.direct_ports & kInlined;
+    // A frame that came with a tag has room for one.
+    direct_ = open_ & kInlined &
+              (fast.port.rules.vlan != 0 ? fast.forwarding.one_source_ports
+                                         : fast.forwarding.direct_ports);
 }
 
 bool Egress::refuse(unsigned lane, SlowReason why) noexcept {
@@ -147,6 +150,15 @@ void Egress::finish(unsigned lane, std::uint32_t port, std::uint32_t outer_bytes
     buffer.data_len = static_cast<std::uint16_t>(length);
     buffer.pkt_len = length;
     burst_.egress[lane] = static_cast<std::uint16_t>(port);
+}
+
+// For frames that took the direct way. A loop of its own, so that untagged ports pay nothing.
+void Egress::finish_tagged(LaneMask lanes) noexcept {
+    if (fast_.port.rules.vlan != 0) {
+        for (const unsigned lane : lanes) {
+            finish(lane, burst_.egress[lane], Ipv4Template::kOuterBytes);
+        }
+    }
 }
 
 bool Egress::over_ipv4(unsigned lane,
@@ -308,6 +320,7 @@ POSTHASTE_AVX2_AES LaneMask Egress::to_next_hops(LaneMask lanes) noexcept {
             others.set(lane);
         }
     }
+    finish_tagged(lanes - others);
     return others.any() ? (lanes - others) | by_any_way(others) : lanes;
 }
 
@@ -328,6 +341,7 @@ POSTHASTE_AVX2_AES LaneMask Egress::to_agents(LaneMask lanes) noexcept {
         }
     };
     const LaneMask unknown = for_each_route(lanes, fast.destination_line, destination, send);
+    finish_tagged(lanes - unknown - others);
     fast.leave(unknown, SlowReason::destination);
     const LaneMask done = (lanes - unknown - others) | (others.any() ? by_any_way(others) : others);
     fast.ids_found += done.count();

@@ -53,6 +53,7 @@ class Egress {
     POSTHASTE_IN_LOOP void finish(unsigned lane,
                                   std::uint32_t port,
                                   std::uint32_t outer_bytes) noexcept;
+    POSTHASTE_IN_LOOP void finish_tagged(LaneMask lanes) noexcept;
     [[nodiscard]] POSTHASTE_IN_LOOP std::uint64_t old_addresses(unsigned lane) const noexcept;
     [[gnu::cold]] bool refuse(unsigned lane, SlowReason why) noexcept;
 
@@ -60,8 +61,8 @@ class Egress {
     Burst& burst_;
     const PreparedPort* ports_;
     std::uint64_t open_;  // ports that messages of this burst may leave by
-    // Of these, where an inlined next hop only replaces the addresses of a frame over IPv4. Indexed
-    // by NextHop::where().
+    // Of these, where an inlined next hop only replaces the addresses and tag of a frame over IPv4.
+    // Indexed by NextHop::where().
     std::uint64_t direct_;
     unsigned remote_ = 0;
 };

@@ -164,6 +164,16 @@ unsigned relieve(TxBacklog& backlog,
     return moved;
 }
 
+void send_lacp(const ForwardingState& forwarding, std::span<const TxQueue> tx) noexcept {
+    for (std::size_t port = 0; port < tx.size(); ++port) {
+        const PortView& view = forwarding.ports[port];
+        if (view.speaks_lacp && tx[port].owner && tx[port].queue == 0) {
+            rte_mbuf* none = nullptr;
+            (void)rte_eth_tx_burst(view.ethdev, 0, &none, 0);
+        }
+    }
+}
+
 unsigned discard(TxBacklog& backlog, PortCounters& counters) noexcept {
     unsigned total = 0;
     while (backlog.size() > 0) {

@@ -48,6 +48,10 @@ unsigned relieve(TxBacklog& backlog,
                  const PortView& port,
                  PortCounters& counters) noexcept;
 
+// Lets LACP bonds send the frames of their protocol. Their driver does that only within a transmit
+// call, and needs one every 100 ms. `tx` is indexed by port.
+void send_lacp(const ForwardingState& forwarding, std::span<const TxQueue> tx) noexcept;
+
 // Frees the frames in the backlog and counts them.
 unsigned discard(TxBacklog& backlog, PortCounters& counters) noexcept;
 

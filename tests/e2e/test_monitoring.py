@@ -58,7 +58,7 @@ def test_a_router_with_everything_has_every_metric_and_agents_add_none(lab, tabl
     wait_until(lambda: router.command("show", "routers"))
     before = samples(router)
     assert {re.sub("_(bucket|count|sum)$", "", sample.name) for sample in before} == {
-        row["name"] for row in table}
+        row["name"] for row in table if "member" not in row["labels"]}  # see test_bonds.py
     for number in range(20):
         cluster.agent(1, name=f"agent {number}", capabilities=[f"work/{number}"])
     assert len(samples(router)) == len(before)

@@ -86,6 +86,9 @@ std::string value_of(Draw& draw, const KeyRow& key) {
         case KeyType::mac:
             return "02:00:00:00:00:1" + std::to_string(draw.number(0, 9));
         case KeyType::texts:
+            if (key.rule == TextRule::device) {
+                return {};  // members: set by hand
+            }
             if (key.rule == TextRule::seed) {
                 return draw.chance(50) ? "10.9.0.2" : "10.9.0.3:7946, 10.9.0.4";
             }
@@ -125,6 +128,31 @@ routing::AgentId draw_id(Draw& draw) {
     return id;
 }
 
+// Leaves the port its device, or makes it a bond, or a further VLAN on the first port.
+void draw_device(Draw& draw, const Config& config, PortConfig& port) {
+    const std::string number = std::to_string(config.ports.size());
+    port.parent.clear();
+    if (port.bond != BondMode::lacp) {
+        port.lacp_rate = LacpRate::fast;
+    }
+    if (port.bond != BondMode::none) {
+        port.device.clear();
+        port.members = {"net_af_packet_a" + number + ",iface=a,qpairs=2",
+                        "net_af_packet_b" + number + ",iface=b"};
+    } else if (!config.ports.empty() && draw.chance(50)) {
+        const PortConfig& first = config.ports.front();
+        port.device.clear();
+        port.parent = first.name;
+        port.vlan = static_cast<std::uint16_t>((first.vlan + config.ports.size()) % 4'095);
+        port.queues = first.queues;
+        port.workers = first.workers;
+        port.mac = first.mac;
+        port.promiscuous = first.promiscuous;
+        port.link_wait_ms = first.link_wait_ms;
+        port.reconnect = first.reconnect;
+    }
+}
+
 void draw_ports(Draw& draw, Config& config) {
     const std::int64_t count = draw.number(2, 6);
     for (std::int64_t i = 0; i < count; ++i) {
@@ -150,6 +178,7 @@ void draw_ports(Draw& draw, Config& config) {
         if (draw.chance(50)) {
             port.workers = {config.dataplane.workers - 1};
         }
+        draw_device(draw, config, port);
         config.ports.push_back(port);
     }
 }

@@ -39,6 +39,9 @@ tl::expected<Config, std::string> read_settings(const std::string& path) {
 void connect_port(PortConfig& port, std::size_t index) {
     const auto network = static_cast<unsigned>(index);
     port.device = null_device(index);
+    port.members.clear();
+    port.parent.clear();
+    port.bond = controlplane::BondMode::none;
     port.mac = host_mac(kOwnHost);
     port.addresses = {{host_ip(routing::Family::ipv4, network, kOwnHost), 24},
                       {host_ip(routing::Family::ipv6, network, kOwnHost), 64}};

@@ -71,6 +71,15 @@ void in_vlans(Scenario& scenario) {
     scenario.config.ports[scenario.layout.egress].vlan = 6;
 }
 
+// The worker sorts all frames by their tags, and they leave by the device that they came from.
+void on_one_device(Scenario& scenario) {
+    in_vlans(scenario);
+    const controlplane::PortConfig& ingress = scenario.config.ports[kIngressPort];
+    controlplane::PortConfig& egress = scenario.config.ports[scenario.layout.egress];
+    egress.parent = ingress.name;
+    egress.device = ingress.device;  // the rig finds a port's device by this
+}
+
 void like_veth(Scenario& scenario) {
     scenario.partial_checksums = true;
 }
@@ -106,7 +115,7 @@ void bursts_of_one(Scenario& scenario) {
     scenario.config.dataplane.burst = 1;
 }
 
-constexpr std::array<Variant, 17> kVariants = {{
+constexpr std::array<Variant, 18> kVariants = {{
     {"trace", "with trace context", with_trace_context, kPlainKey, kLikePlain},
     {"requests", "requests alone", requests_alone, ""},
     {"names", "requests with names", requests_with_names, "requests", kLikePlain},
@@ -115,7 +124,8 @@ constexpr std::array<Variant, 17> kVariants = {{
     {"small_mtu", "1356 bytes, MTU 1280 on idle port", small_mtu_elsewhere, "long"},
     {"ipv6", "IPv6", over_ipv6, kPlainKey, kLikePlain},
     {"two_addresses", "egress with two addresses", two_addresses, kPlainKey, kLikePlain},
-    {"vlans", "VLANs", in_vlans},
+    {"vlans", "VLANs", in_vlans, kPlainKey, 0.9},
+    {"trunk", "two VLANs on one device", on_one_device, kPlainKey, 0.9},
     {"partial_checksums", "partial checksums", like_veth},
     {"policy", "a policy on another port", policy_elsewhere, kPlainKey, kLikePlain},
     {"ports", "32 ports", all_ports},

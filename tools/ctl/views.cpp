@@ -105,6 +105,19 @@ constexpr std::array kAgents{
     Key{"capability_count"},
 };
 
+constexpr std::array kBonds{
+    Key{"port"},
+    Key{"mode"},
+    Key{"member"},
+    Key{"state"},
+    Key{"link_mbps"},
+    Key{"partner"},
+    Key{"failures"},
+    Key{"received"},
+    Key{"transmitted"},
+    Key{"missed"},
+};
+
 constexpr std::array kPolicies{
     Key{"policy"},
     Key{"action"},
@@ -171,6 +184,7 @@ constexpr std::array kClaims{
 constexpr std::array kViews{
     View{"policy test", kMatches, {}},
     View{"show agents", kAgents, {}},
+    View{"show bonds", kBonds, {}},
     View{"show claims", kClaims, {}},
     View{"show drops", kDrops, kDropTotals},
     View{"show lcores", kLcores, {}},

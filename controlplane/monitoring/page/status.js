@@ -194,6 +194,16 @@ function showPorts(ports) {
   ]);
 }
 
+function showBonds(members) {
+  byId("bonds-section").hidden = members.length === 0;
+  showTable("bonds", members, [
+    ["Port", "port"], ["Mode", "mode"], ["Member", "member"], ["State", "state", "state"],
+    ["LACP partner", "partner", "id"], ["Mbit/s", "link_mbps", "number"],
+    ["Failures", "failures", "number"], ["Received", "received", "number"],
+    ["Transmitted", "transmitted", "number"],
+  ]);
+}
+
 function showDrops(totals, rates) {
   const rateOf = (drop) => rates.find((rate) =>
     rate.port === drop.port && rate.reason === drop.reason)?.dropped_per_second ?? 0;
@@ -273,8 +283,9 @@ async function showAgents(page, talkers) {
 
 async function showAll() {
   const paths = ["check", "show/version", "show/ports", "show/rates", "show/rate-history",
-    "show/routers", "show/drops", "show/fast-path", "show/top?limit=10", "show/log?limit=30"];
-  const [health, version, links, rates, history, routers, drops, fast, top, log, agents,
+    "show/routers", "show/drops", "show/fast-path", "show/top?limit=10", "show/log?limit=30",
+    "show/bonds"];
+  const [health, version, links, rates, history, routers, drops, fast, top, log, bonds, agents,
     capabilities, { peers }] = await Promise.all([...paths.map(ask), askPage("agents"),
     askPage("capabilities"), inCluster && askOr("show/peers?limit=1000", {})]);
   inCluster = Boolean(peers);
@@ -289,6 +300,7 @@ async function showAll() {
   showChart(ports, history);
   showMap(version.name, ports, nodesOfRouters(routers, peers ?? []));
   showPorts(ports);
+  showBonds(bonds);
   showDrops(drops.drops, rates.drops);
   showTable("left", fast.left.sort((a, b) => b.frames - a.frames),
     [["Port", "port"], ["Reason", "reason"], ["Total", "frames", "number"]]);

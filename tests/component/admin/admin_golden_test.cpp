@@ -77,6 +77,7 @@ constexpr const char* kInCluster[] = {
     "show policy secrets",
     "show policy copies --limit 1",
     "show ports",
+    "show bonds",
     "show refusals",
     "show routers",
     "show routes",

@@ -96,6 +96,7 @@ TEST(bench_forward, forwards_the_mix_of_requests_and_all_its_variants) {
                                    "ipv6",
                                    "two_addresses",
                                    "vlans",
+                                   "trunk",
                                    "partial_checksums",
                                    "policy",
                                    "last_port",

@@ -40,6 +40,7 @@ test(
       'stages/resolve_test.cpp',
       'stages/ask_routers_test.cpp',
       'stages/verdicts_test.cpp',
+      'vlans/vlan_sorter_test.cpp',
     ],
     dependencies: [gtest_main, pipeline, test_frames],
   ),

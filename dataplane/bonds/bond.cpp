@@ -1,0 +1,323 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/bonds/bond.h"
+
+#include <poll.h>
+#include <rte_dev.h>
+#include <rte_devargs.h>
+#include <rte_ethdev.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace posthaste::dataplane {
+
+namespace {
+
+// A member may be only the name of a device that EAL has made for --vdev. That device is removed,
+// so that a Port can open it. Returns its whole device string.
+std::string take_from_eal(const std::string& name) {
+    const DeviceString device(name);
+    std::uint16_t ethdev = 0;
+    rte_eth_dev_info info{};
+    if (device.pci() || rte_eth_dev_get_port_by_name(name.c_str(), &ethdev) != 0 ||
+        rte_eth_dev_info_get(ethdev, &info) != 0) {
+        return name;
+    }
+    const rte_devargs* const given = rte_dev_devargs(info.device);
+    const std::string arguments = given != nullptr && given->args != nullptr ? given->args : "";
+    (void)rte_eth_dev_close(ethdev);
+    (void)rte_eal_hotplug_remove("vdev", name.c_str());
+    return arguments.empty() ? name : name + ',' + arguments;
+}
+
+// Frames that came while the member was out of the bond are too old to be forwarded.
+void discard_received(const Port& port) {
+    std::array<rte_mbuf*, 32> frames;
+    for (std::uint16_t queue = 0; queue < port.rx_queues(); ++queue) {
+        for (std::size_t taken = 0; taken < port.rx_ring_frames(); taken += frames.size()) {
+            rte_pktmbuf_free_bulk(
+                frames.data(),
+                rte_eth_rx_burst(port.ethdev(), queue, frames.data(), frames.size()));
+        }
+    }
+}
+
+}  // namespace
+
+std::optional<std::uint32_t> link_mbps_of(const Port& device) noexcept {
+    rte_eth_link link{};
+    const bool known = device.link_up() && rte_eth_link_get_nowait(device.ethdev(), &link) == 0 &&
+                       link.link_speed != RTE_ETH_SPEED_NUM_UNKNOWN &&
+                       link.link_speed != RTE_ETH_SPEED_NUM_NONE;
+    return known ? std::optional(link.link_speed) : std::nullopt;
+}
+
+Bond::Bond(const PortOptions& port, const BondOptions& options)
+    : options_(port),
+      preferred_(DeviceString(options.preferred).name()),
+      mtu_(port.mtu),
+      device_(options.settings) {
+    // In LACP mode the driver filters frames itself. At a failover it sets the mode of the new
+    // member, whose card may need it for a virtual MAC address.
+    options_.promiscuous = port.promiscuous || options.settings.lacp || !port.virtual_macs.empty();
+    options_.mac = port.mac.has_value() ? port.mac : options.mac;
+    options_.link_wait_ms = 0;
+    options_.bond_member = true;
+}
+
+tl::expected<std::unique_ptr<Bond>, std::string> Bond::open(const PortOptions& port,
+                                                            const BondOptions& options) {
+    std::unique_ptr<Bond> bond{new Bond(port, options)};
+    for (const std::string& device : options.members) {
+        if (auto opened = bond->open_member(take_from_eal(device)); !opened) {
+            return tl::unexpected(std::move(opened).error());
+        }
+    }
+    if (auto started = bond->start(); !started) {
+        return tl::unexpected("port " + port.name + ": " + started.error());
+    }
+    // LACP begins only when the workers run.
+    constexpr std::uint32_t kPauseMs = 5;
+    for (std::uint32_t waited = 0;
+         !options.settings.lacp && !bond->carries_frames() && waited < port.link_wait_ms;
+         waited += kPauseMs) {
+        ::poll(nullptr, 0, kPauseMs);
+        bond->refresh();
+    }
+    return bond;
+}
+
+Bond::Done Bond::open_member(const std::string& device) {
+    options_.device = device;
+    auto opened = Port::open(options_);
+    if (!opened) {
+        return tl::unexpected(std::move(opened).error());
+    }
+    Member& member = *members_.emplace_back(std::make_unique<Member>());
+    member.port = std::move(*opened);
+    const DeviceString parsed(device);
+    member.shown = {.name = interface_of(parsed).value_or(parsed.name()), .device = device};
+    member.on_interface = interface_of(parsed).has_value();
+    if (model_ == nullptr) {
+        model_ = member.port;
+        options_.mac = model_->mac();
+    }
+    if (member.port->tx_queues() != model_->tx_queues()) {
+        return tl::unexpected("port " + options_.name + ": " + member.shown.name + " has " +
+                              std::to_string(member.port->tx_queues()) + " transmit queues, and " +
+                              members_.front()->shown.name + " has " +
+                              std::to_string(model_->tx_queues()) + "; bond devices of one kind");
+    }
+    return {};
+}
+
+Bond::Done Bond::start() {
+    Done done = device_.create(options_, *model_);
+    for (const auto& member : members_) {
+        done = done ? hand_to_driver(*member) : done;
+    }
+    done = done ? device_.start(options_, *model_) : done;
+    for (const auto& member : members_) {
+        done = done ? take_from_driver(*member) : done;
+    }
+    if (!done) {
+        return done;
+    }
+    for (const auto& member : members_) {
+        member->joined = can_work(*member);
+        if (!member->joined) {
+            device_.remove(member->port->ethdev());
+        }
+        const std::vector<int>& sockets = member->port->sockets();
+        sockets_.insert(sockets_.end(), sockets.begin(), sockets.end());
+    }
+    if (std::ranges::any_of(members_,
+                            [](auto& member) { return member->port->sockets().empty(); })) {
+        sockets_.clear();
+    }
+    refresh();
+    return {};
+}
+
+Bond::Done Bond::hand_to_driver(Member& member) {
+    Port& port = *member.port;
+    port.stop();
+    // A first member whose interface was made again has a new address.
+    rte_ether_addr address{};
+    std::ranges::copy(options_.mac.value_or(port.mac()).bytes, std::begin(address.addr_bytes));
+    (void)rte_eth_dev_default_mac_addr_set(port.ethdev(), &address);
+    member.hooks.clear();
+    if (is_lacp() && device_.settings().fast_rate &&
+        !member.hooks.ask_for_fast_rate(port.ethdev(), port.tx_queues())) {
+        return tl::unexpected(
+            std::string("DPDK refuses a transmit callback; set lacp_rate = slow"));
+    }
+    return device_.add(port.ethdev());
+}
+
+// The bonding driver has started the device. Port::start() only sets its filters again.
+Bond::Done Bond::take_from_driver(Member& member) const {
+    const DeviceString device(member.shown.device);
+    if (device.name() == preferred_) {
+        device_.prefer(member.port->ethdev());
+    }
+    // The driver has set the MTU of a kernel interface to 1500 at most.
+    return member.port->start().and_then([&] { return set_interface_mtu(device, options_.mtu); });
+}
+
+bool Bond::can_work(const Member& member) noexcept {
+    return member.port->state() == DeviceState::works &&
+           (!member.on_interface || !member.port->started() || member.port->link_up());
+}
+
+void Bond::refresh() noexcept {
+    std::uint16_t mtu = options_.mtu;
+    for (const auto& member : members_) {
+        MemberStatus status;
+        if (member->busy) {
+            status.state = member->shown.status.state == MemberState::failed ? MemberState::failed
+                                                                             : MemberState::no_link;
+        } else if (member->gone || member->port->state() != DeviceState::works ||
+                   !member->port->started()) {
+            status.state = MemberState::failed;
+        } else if (member->joined && can_work(*member)) {
+            status = device_.status_of(member->port->ethdev());
+            mtu = std::min(mtu, member->port->mtu());
+        }
+        BondMember& shown = member->shown;
+        shown.failures += is_usable(shown.status.state) && !is_usable(status.state) ? 1 : 0;
+        shown.status = status;
+    }
+    mtu_ = mtu;
+}
+
+// A member on standby counts, since the driver may be about to change over to it.
+bool Bond::carries_frames() const noexcept {
+    return std::ranges::any_of(
+        members_, [](const auto& member) { return is_usable(member->shown.status.state); });
+}
+
+PortStats Bond::stats(std::size_t member) noexcept {
+    Member& one = *members_[member];
+    if (!one.busy && !one.gone) {
+        one.stats = one.port->stats();
+    }
+    return one.stats;
+}
+
+PortStats Bond::stats() noexcept {
+    PortStats sum;
+    for (std::size_t member = 0; member < members_.size(); ++member) {
+        const PortStats one = stats(member);
+        for (const auto count : {&PortStats::rx_frames,
+                                 &PortStats::rx_bytes,
+                                 &PortStats::rx_missed,
+                                 &PortStats::rx_errors,
+                                 &PortStats::rx_no_mbuf,
+                                 &PortStats::tx_frames,
+                                 &PortStats::tx_bytes,
+                                 &PortStats::tx_errors}) {
+            sum.*count += one.*count;
+        }
+    }
+    return sum;
+}
+
+std::optional<std::uint32_t> Bond::link_mbps(std::size_t member) const noexcept {
+    const Member& one = *members_[member];
+    return one.busy ? std::nullopt : link_mbps_of(*one.port);
+}
+
+std::optional<std::uint32_t> Bond::link_mbps() const noexcept {
+    std::uint32_t sum = 0;
+    for (std::size_t member = 0; member < members_.size(); ++member) {
+        const bool active = members_[member]->shown.status.state == MemberState::active;
+        sum += active ? link_mbps(member).value_or(0) : 0;
+    }
+    return sum == 0 ? std::nullopt : std::optional(sum);
+}
+
+void Bond::set_groups(std::vector<routing::Mac> groups) {
+    options_.groups = std::move(groups);
+    for (const auto& member : members_) {
+        if (!member->busy) {
+            member->port->set_groups(options_.groups);
+        }
+    }
+}
+
+void Bond::run_timers() const noexcept {
+    for (const auto& member : members_) {
+        if (!member->busy) {
+            member->port->run_timers();
+        }
+    }
+}
+
+// Leaving comes first, since frames are lost until then.
+std::optional<MemberStep> Bond::next_step(std::uint64_t now_ms) const noexcept {
+    std::optional<MemberStep> step;
+    for (std::size_t i = 0; i < members_.size(); ++i) {
+        const Member& member = *members_[i];
+        if (member.joined && !can_work(member)) {
+            return MemberStep{MemberStep::Kind::leave, i};
+        }
+        if (member.joined || member.gone || now_ms < member.retry_at_ms) {
+            continue;
+        }
+        if (is_broken(member.port->state())) {
+            step = MemberStep{MemberStep::Kind::reset, i};
+        } else if (can_work(member)) {
+            step = MemberStep{MemberStep::Kind::join, i};
+        }
+    }
+    return step;
+}
+
+bool Bond::lcores_may_poll_leavers() const noexcept {
+    return !is_lacp() &&
+           std::ranges::none_of(members_, [](const auto& member) { return member->joined; });
+}
+
+void Bond::begin(const MemberStep& step) {
+    Member& member = *members_[step.member];
+    member.busy = true;
+    if (step.kind == MemberStep::Kind::reset) {
+        member.gone = member.port->state() == DeviceState::gone;
+        member.port = member.port->hand_over();  // model() must not change
+    }
+}
+
+Bond::Done Bond::run(const MemberStep& step) {
+    Member& member = *members_[step.member];
+    if (step.kind == MemberStep::Kind::leave) {
+        device_.remove(member.port->ethdev());
+        return {};
+    }
+    if (step.kind == MemberStep::Kind::reset) {
+        member.hooks.clear();
+        return member.port->reset();
+    }
+    if (member.port->started()) {
+        discard_received(*member.port);
+    }
+    Done done = hand_to_driver(member);
+    if (done) {
+        done = take_from_driver(member);
+        if (!done) {
+            device_.remove(member.port->ethdev());
+        }
+    }
+    return done;
+}
+
+void Bond::end(const MemberStep& step, bool succeeded, std::uint64_t now_ms) {
+    Member& member = *members_[step.member];
+    member.busy = false;
+    member.joined = succeeded && step.kind == MemberStep::Kind::join;
+    member.retry_at_ms = succeeded ? 0 : now_ms + kRetryMs;
+    member.port->set_groups(options_.groups);
+}
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// BondDevice: the port of DPDK's bonding driver. It knows its members by their port numbers only.
+//
+// add() and remove() may wait for a member's driver. One thread at a time calls them. The control
+// thread may call the const functions meanwhile, and lcores may use the bond.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+#include <tl/expected.hpp>
+
+#include "dataplane/bonds/member_state.h"
+#include "dataplane/bonds/queue_hooks.h"
+#include "dataplane/ports/port.h"
+
+namespace posthaste::dataplane {
+
+// The headers that choose the member for a frame of an LACP bond.
+enum class BondHash : std::uint8_t { macs, macs_and_addresses, addresses_and_ports };
+
+struct BondSettings {
+    bool lacp = true;  // false: active-backup
+    bool fast_rate = true;
+    BondHash hash = BondHash::addresses_and_ports;
+};
+
+class BondDevice {
+  public:
+    using Done = tl::expected<void, std::string>;
+
+    explicit BondDevice(const BondSettings& settings) : settings_(settings) {}
+
+    // Stops the members, but does not close them.
+    ~BondDevice();
+    BondDevice(const BondDevice&) = delete;
+    BondDevice& operator=(const BondDevice&) = delete;
+
+    // Call create(), add() for each member, and start(), in this order.
+    [[nodiscard]] Done create(const PortOptions& options, const Port& model);
+    // Configures the bond like `model`, and through it all members. Starts them.
+    [[nodiscard]] Done start(const PortOptions& options, const Port& model);
+
+    // The member must be stopped. A running bond configures and starts it.
+    [[nodiscard]] Done add(std::uint16_t member);
+    // The member goes on running, since lcores may use it until the next grace period.
+    void remove(std::uint16_t member);
+    // Active-backup: the member is active whenever it has a link.
+    void prefer(std::uint16_t member) const;
+
+    // Of a member that was added.
+    [[nodiscard]] MemberStatus status_of(std::uint16_t member) const noexcept;
+
+    [[nodiscard]] std::uint16_t ethdev() const noexcept { return ethdev_; }
+
+    [[nodiscard]] const BondSettings& settings() const noexcept { return settings_; }
+
+  private:
+    [[nodiscard]] Done set_up_lacp() const;
+    [[nodiscard]] Done configure(const PortOptions& options, const Port& model) const;
+    [[nodiscard]] bool has_link(std::uint16_t member) const noexcept;
+
+    const BondSettings settings_;
+    std::string name_;
+    std::uint16_t ethdev_ = kNoEthdev;
+    std::atomic<std::uint64_t> members_{0};  // a bit for each port number; lcores read it
+    QueueHooks hooks_;
+};
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The state of a bond's member, as plain values.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "routing/base/address.h"
+
+namespace posthaste::dataplane {
+
+enum class MemberState : std::uint8_t {
+    active,       // carries frames
+    standby,      // has a link, and takes over when the active member fails
+    negotiating,  // the switch speaks LACP, but does not use the link yet
+    no_partner,   // has a link, but no LACP frames arrive
+    no_link,
+    failed,  // the device is being reset, or is gone
+};
+
+[[nodiscard]] constexpr std::string_view name_of(MemberState state) noexcept {
+    constexpr std::array<std::string_view, 6> kNames = {
+        "active", "standby", "negotiating", "no_partner", "no_link", "failed"};
+    return kNames[static_cast<std::size_t>(state)];
+}
+
+[[nodiscard]] constexpr bool is_usable(MemberState state) noexcept {
+    return state == MemberState::active || state == MemberState::standby;
+}
+
+[[nodiscard]] constexpr bool has_link(MemberState state) noexcept {
+    return state != MemberState::no_link && state != MemberState::failed;
+}
+
+// The other end of a link, as its LACP frames describe it. Links with the same system and key
+// belong to one link aggregation group.
+struct LacpPartner {
+    routing::Mac system;
+    std::uint16_t key = 0;
+    std::uint16_t port = 0;
+};
+
+struct MemberStatus {
+    MemberState state = MemberState::no_link;
+    std::optional<LacpPartner> partner{};
+};
+
+}  // namespace posthaste::dataplane

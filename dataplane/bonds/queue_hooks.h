@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// QueueHooks: callbacks on the queues of a device, for two things that the bonding driver lacks.
+//
+// They run on lcores, within rte_eth_rx_burst() and rte_eth_tx_burst(). Add and destroy them only
+// while no lcore uses the device, and before it is closed.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <vector>
+
+struct rte_eth_rxtx_callback;
+
+namespace posthaste::dataplane {
+
+class QueueHooks {
+  public:
+    QueueHooks() = default;
+
+    ~QueueHooks() { clear(); }
+
+    QueueHooks(const QueueHooks&) = delete;
+    QueueHooks& operator=(const QueueHooks&) = delete;
+
+    // For a member: its LACP frames ask the switch to send one each second. False: DPDK refuses.
+    [[nodiscard]] bool ask_for_fast_rate(std::uint16_t member, std::uint16_t tx_queues);
+    // For an active-backup bond: discards what its backup members receive. `members` has a bit for
+    // the port number of each member, and outlives the hooks.
+    [[nodiscard]] bool empty_backups(std::uint16_t bond,
+                                     std::uint16_t rx_queues,
+                                     std::atomic<std::uint64_t>& members);
+    void clear() noexcept;
+
+  private:
+    struct Hook {
+        const rte_eth_rxtx_callback* callback;
+        std::uint16_t ethdev;
+        std::uint16_t queue;
+        bool receives;
+    };
+
+    std::vector<Hook> hooks_;
+};
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// VlanHandoff: the handoff rings of the ports that are further VLANs. They use the transmit queues
+// of their parent. With its rings, too, their frames would be counted for the wrong port.
+#pragma once
+
+#include <span>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "dataplane/ports/port.h"
+
+namespace posthaste::dataplane {
+
+class VlanHandoff {
+  public:
+    VlanHandoff() = default;
+
+    ~VlanHandoff() { clear(); }
+
+    VlanHandoff(const VlanHandoff&) = delete;
+    VlanHandoff& operator=(const VlanHandoff&) = delete;
+
+    // Replaces each ring of `workers` by a new one. Workers that shared a ring share the new one.
+    [[nodiscard]] tl::expected<void, std::string> renew(std::span<TxAssignment> workers);
+    // Frees the rings and their frames. No lcore may use them.
+    void clear() noexcept;
+
+  private:
+    std::vector<rte_ring*> rings_;
+};
+
+}  // namespace posthaste::dataplane

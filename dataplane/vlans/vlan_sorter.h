@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// VlanSorter: sorts the frames of one receive queue by the ports that share its device.
+//
+// One lcore owns it. Memory is allocated in the constructor only. It holds frames only within one
+// turn of the worker's loop.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "dataplane/burst/lane_mask.h"
+
+struct rte_mbuf;
+
+namespace posthaste::dataplane {
+
+struct VlanPort {
+    std::uint16_t port = 0;  // index
+    std::uint16_t vlan = 0;  // 0: untagged
+};
+
+class alignas(64) VlanSorter {
+  public:
+    struct Batch {
+        std::uint16_t port = 0;
+        std::span<rte_mbuf* const> frames{};
+    };
+
+    // `port` has the device, and gets all frames that are not for one of `others`.
+    VlanSorter(std::uint16_t port, std::span<const VlanPort> others);
+
+    // Takes at most kBurstMax frames. Before the next call, take() must have left fewer than
+    // kBurstMax for each port.
+    void add(std::span<rte_mbuf* const> frames) noexcept;
+
+    // The oldest frames of a port that has at least `least`, and at most `most` of them. Empty: no
+    // port has so many. They are valid until the next call.
+    [[nodiscard]] Batch take(unsigned least, unsigned most) noexcept;
+
+  private:
+    static constexpr std::size_t kVlans = 4'096;
+
+    struct alignas(64) Waiting {
+        std::uint32_t count = 0;
+        std::uint16_t port = 0;
+        std::array<rte_mbuf*, 2 * std::size_t{kBurstMax}> frames{};
+    };
+
+    std::array<std::uint8_t, kVlans> place_of_{};  // in waiting_, by VLAN
+    std::array<rte_mbuf*, kBurstMax> batch_{};
+    std::vector<Waiting> waiting_;
+};
+
+}  // namespace posthaste::dataplane
