@@ -153,9 +153,7 @@ class StartCheck {
             add("eal", "cores", tl::unexpected(placement.error()));
         }
         if (machine_ == Machine::free && (!placement || placement->shortages.empty())) {
-            add("eal",
-                "memory_mb",
-                check_machine(config_, plan, read_machine_memory(topology.nodes.size())));
+            add("eal", "memory_mb", check_machine(config_, plan, read_machine_memory()));
         }
     }
 

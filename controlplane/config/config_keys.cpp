@@ -64,7 +64,7 @@ constexpr KeyRow kGeneralKeys[] = {
          .item_max = 1'023,
          .example = "0-1",
          .help = "CPU cores. The first runs the control thread, the others run one worker each. "
-                 "Not set: chosen from the cores that the process may use."}),
+                 "Not set: chosen from the cores that the process may use, near the cards."}),
     field<&EalConfig::share_cores>(
         {.name = "share_cores",
          .help = "Allow several threads on one core. Meant for tests and small machines."}),
@@ -82,10 +82,11 @@ constexpr KeyRow kGeneralKeys[] = {
          .help = "Worker threads, which forward frames. Each polls its ports on its own core."}),
     field<&DataplaneConfig::udp_port>(
         {.name = "udp_port", .min = 1, .max = 65'535, .help = "UDP port of Posthaste frames."}),
-    field<&DataplaneConfig::mbufs>({.name = "mbufs",
-                                    .min = 0,
-                                    .max = 16'777'216,
-                                    .help = "Mbufs in the frame pool. 0: computed."}),
+    field<&DataplaneConfig::mbufs>(
+        {.name = "mbufs",
+         .min = 0,
+         .max = 16'777'216,
+         .help = "Mbufs in the frame pool of each NUMA node. 0: computed."}),
     field<&DataplaneConfig::rx_descriptors>({.name = "rx_descriptors",
                                              .min = 32,
                                              .max = 32'768,

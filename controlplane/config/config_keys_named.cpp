@@ -83,7 +83,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .max = 128,
          .item_max = 127,
          .example = "0",
-         .help = "Workers that poll this port, numbered from 0. Not set: all."}),
+         .help = "Workers that poll this port, numbered from 0. Not set: those on the NUMA node of "
+                 "its card, or else all."}),
     field<&PortConfig::vlan>({.name = "vlan",
                               .min = 0,
                               .max = 4'094,

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <charconv>
 #include <fstream>
-#include <numeric>
 #include <system_error>
 
 namespace posthaste::controlplane {
@@ -14,6 +13,14 @@ namespace fs = std::filesystem;
 
 constexpr std::uint64_t kKilobytesPerMegabyte = 1024;
 constexpr std::uint64_t kSmallestPage = 2048;  // kB, x86
+
+std::uint64_t free_kilobytes(const std::vector<HugepageSize>& sizes) {
+    std::uint64_t sum = 0;
+    for (const HugepageSize& size : sizes) {
+        sum += size.kilobytes * size.free;
+    }
+    return sum;
+}
 
 }  // namespace
 
@@ -42,14 +49,23 @@ std::vector<HugepageSize> read_hugepages(const fs::path& directory) {
     return sizes;
 }
 
+std::uint64_t taken_megabytes(std::uint32_t needed_mb, const std::vector<HugepageSize>& sizes) {
+    std::uint64_t rest_kb = needed_mb * kKilobytesPerMegabyte;
+    std::uint64_t smaller_kb = free_kilobytes(sizes);
+    for (const HugepageSize& size : sizes) {
+        const std::uint64_t pages = std::min(rest_kb / size.kilobytes, size.free);
+        rest_kb -= pages * size.kilobytes;
+        smaller_kb -= size.free * size.kilobytes;
+        if (pages < size.free && smaller_kb < rest_kb) {
+            return needed_mb + (size.kilobytes - rest_kb) / kKilobytesPerMegabyte;
+        }
+    }
+    return needed_mb;
+}
+
 tl::expected<void, std::string> check_hugepages(std::uint32_t needed_mb,
                                                 const std::vector<HugepageSize>& sizes) {
-    const std::uint64_t free_kb = std::accumulate(sizes.begin(),
-                                                  sizes.end(),
-                                                  std::uint64_t{0},
-                                                  [](std::uint64_t sum, const HugepageSize& size) {
-                                                      return sum + size.kilobytes * size.free;
-                                                  });
+    const std::uint64_t free_kb = free_kilobytes(sizes);
     const std::uint64_t page_kb = sizes.empty() ? kSmallestPage : sizes.back().kilobytes;
     const std::uint64_t needed_kb = needed_mb * kKilobytesPerMegabyte;
     const std::uint64_t pages = (needed_kb + page_kb - 1) / page_kb;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <fstream>
+#include <utility>
 
 #include "controlplane/config/config.h"
 
@@ -43,9 +44,26 @@ std::uint64_t needed_of(MemoryCap::Counts counts,
             break;
     }
     const std::uint64_t spaces = std::clamp<std::uint64_t>(
-        machine.hugepages.size() * machine.nodes, 1, kSpacesOfHugepagesMax);
+        machine.hugepages.size() * std::max<std::size_t>(machine.nodes.size(), 1),
+        1,
+        kSpacesOfHugepagesMax);
     return ordinary + kSpaceBase + config.dataplane.workers * kSpacePerWorker +
            (config.eal.hugepages ? spaces * kSpaceOfHugepages : 0);
+}
+
+// A card can write to all of DPDK's memory, which is made of whole pages.
+std::uint64_t locked_megabytes(const Config& config,
+                               const MemoryPlan& plan,
+                               const MachineMemory& machine) {
+    const std::uint32_t eal_mb = eal_megabytes(config, plan);
+    if (plan.nodes.shares.empty()) {
+        return config.eal.hugepages ? taken_megabytes(eal_mb, machine.hugepages) : eal_mb;
+    }
+    std::uint64_t sum = 0;
+    for (const auto& [node, sizes] : machine.nodes) {
+        sum += taken_megabytes(plan.nodes.megabytes_on(node), sizes);
+    }
+    return sum;
 }
 
 }  // namespace
@@ -62,12 +80,18 @@ std::optional<std::uint64_t> read_available(const std::filesystem::path& meminfo
     return std::nullopt;
 }
 
-MachineMemory read_machine_memory(std::size_t nodes) {
-    return {.hugepages = read_hugepages(kHugepages),
-            .available = read_available(kMeminfo),
-            .caps = read_memory_caps(),
-            .lockable = read_lock_limit(),
-            .nodes = std::max<std::size_t>(nodes, 1)};
+MachineMemory read_machine_memory() {
+    MachineMemory machine = {.hugepages = read_hugepages(kHugepages),
+                             .available = read_available(kMeminfo),
+                             .caps = read_memory_caps(),
+                             .lockable = read_lock_limit()};
+    for (int node = 0; node < kDpdkNodesMax; ++node) {
+        auto sizes = read_hugepages("/" + node_folder(node) + "/hugepages");
+        if (!sizes.empty()) {
+            machine.nodes[node] = std::move(sizes);
+        }
+    }
+    return machine;
 }
 
 tl::expected<void, std::string> check_machine(const Config& config,
@@ -98,9 +122,10 @@ tl::expected<void, std::string> check_machine(const Config& config,
                                   "; raise the limit, or set a lower agents_max in [agents]");
         }
     }
-    if (machine.lockable && *machine.lockable < eal_mb * kMegabyte && locks_memory(config)) {
+    const std::uint64_t locked_mb = locked_megabytes(config, plan, machine);
+    if (machine.lockable && *machine.lockable < locked_mb * kMegabyte && locks_memory(config)) {
         return tl::unexpected(
-            "not enough memory: network cards need " + std::to_string(eal_mb) +
+            "not enough memory: network cards need " + std::to_string(locked_mb) +
             " MB locked, but this process may lock only " + megabytes_text(*machine.lockable) +
             "; raise the limit (ulimit -l, LimitMEMLOCK= in systemd), or give the "
             "process CAP_IPC_LOCK");

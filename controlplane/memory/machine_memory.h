@@ -3,9 +3,9 @@
 // lower.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <filesystem>
+#include <map>
 #include <optional>
 #include <string>
 #include <tl/expected.hpp>
@@ -20,14 +20,14 @@ namespace posthaste::controlplane {
 
 struct MachineMemory {
     std::vector<HugepageSize> hugepages;
-    std::optional<std::uint64_t> available;   // bytes of ordinary memory; nullopt: unknown
-    std::vector<MemoryCap> caps{};            // limits on this process
-    std::optional<std::uint64_t> lockable{};  // bytes; nullopt: any number
-    std::size_t nodes = 1;                    // NUMA nodes
+    std::optional<std::uint64_t> available;            // bytes of ordinary memory; nullopt: unknown
+    std::vector<MemoryCap> caps{};                     // limits on this process
+    std::optional<std::uint64_t> lockable{};           // bytes; nullopt: any number
+    std::map<int, std::vector<HugepageSize>> nodes{};  // the hugepages of each NUMA node
 };
 
 // Reads /sys/kernel/mm/hugepages, MemAvailable from /proc/meminfo, and the limits on this process.
-[[nodiscard]] MachineMemory read_machine_memory(std::size_t nodes = 1);
+[[nodiscard]] MachineMemory read_machine_memory();
 [[nodiscard]] std::optional<std::uint64_t> read_available(const std::filesystem::path& meminfo);
 
 // The error says how much is needed, how much there is, and what to do. With hugepages on,

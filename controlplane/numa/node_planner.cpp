@@ -132,10 +132,12 @@ class NodePlanner {
         }
     }
 
+    // A cache alone is no reason to demand hugepages of a node.
     void add_caches() {
         const unsigned workers = config_.dataplane.workers;
         for (unsigned worker = 0; worker < workers; ++worker) {
-            const int node = usable_or_home(topology_.node_of_cpu(cpus_[worker + 1]));
+            const int own = topology_.node_of_cpu(cpus_[worker + 1]);
+            const int node = common_.shares.contains(own) ? own : home_;
             common_.caches.push_back(node);
             if (plan_.route_caches > 0) {
                 add(node, plan_.route_caches / workers, "route caches");

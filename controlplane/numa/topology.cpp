@@ -8,15 +8,10 @@
 #include <string_view>
 #include <system_error>
 
-#include "controlplane/memory/hugepages.h"
-
 namespace posthaste::controlplane {
 namespace {
 
 namespace fs = std::filesystem;
-
-constexpr const char* kNodeFolders = "sys/devices/system/node";
-constexpr int kDpdkNodesMax = 32;  // RTE_MAX_NUMA_NODES
 
 // 3 for "node3".
 std::optional<unsigned> number_after(std::string_view prefix, std::string_view name) {
@@ -95,7 +90,7 @@ Topology read_topology(const fs::path& root) {
     Topology topology;
     const std::uint32_t allowed = allowed_nodes(root);
     std::error_code error;
-    for (const auto& entry : fs::directory_iterator(root / kNodeFolders, error)) {
+    for (const auto& entry : fs::directory_iterator((root / node_folder(0)).parent_path(), error)) {
         if (const auto number = number_after("node", entry.path().filename().string())) {
             const auto id = static_cast<int>(*number);
             NumaNode& node = topology.nodes[id] = read_node(entry.path());
@@ -109,10 +104,6 @@ Topology read_topology(const fs::path& root) {
         }
     }
     return topology;
-}
-
-std::string node_folder(int node) {
-    return std::string(kNodeFolders) + "/node" + std::to_string(node);
 }
 
 std::string cpu_ranges(const std::vector<unsigned>& cpus) {

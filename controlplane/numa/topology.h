@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "controlplane/memory/hugepages.h"
+
 namespace posthaste::controlplane {
 
 // The kernel and DPDK write it as -1, too.
@@ -37,8 +39,6 @@ struct Topology {
 // Reads sys/ and proc/ below `root`. A kernel without NUMA has no nodes.
 [[nodiscard]] Topology read_topology(const std::filesystem::path& root = "/");
 
-// The kernel's folder for a node, relative to the root.
-[[nodiscard]] std::string node_folder(int node);
 // "0-3,8" for ascending numbers.
 [[nodiscard]] std::string cpu_ranges(const std::vector<unsigned>& cpus);
 

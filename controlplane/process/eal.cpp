@@ -227,8 +227,7 @@ tl::expected<std::unique_ptr<Eal>, std::string> Eal::start(const Config& config)
         }
     }
     plan.nodes = placement->nodes;
-    if (auto enough = check_machine(config, plan, read_machine_memory(topology.nodes.size()));
-        !enough) {
+    if (auto enough = check_machine(config, plan, read_machine_memory()); !enough) {
         return tl::unexpected(std::move(enough).error());
     }
     for (const NodeRemark& warning : placement->warnings) {

@@ -2,28 +2,12 @@
 // The checks of network cards: IOMMU, poll mode driver, firmware and kernel driver. They follow
 // "Linux Drivers" in DPDK's Getting Started Guide, and the guide of each driver.
 #include <algorithm>
-#include <array>
 
+#include "dataplane/ports/drivers.h"
 #include "tools/doctor/checks.h"
 
 namespace posthaste::tools::doctor {
 namespace {
-
-struct Firmware {
-    std::string_view driver;
-    const char* files;    // below /lib/firmware; one of them is needed
-    const char* package;  // nullptr: Debian 12 has only other versions of the file
-    unsigned device = 0;  // PCI id; 0: all other cards of the driver
-};
-
-// Debian's DPDK has no libarchive, so a compressed file does not count.
-constexpr auto kFirmware = std::to_array<Firmware>({
-    {"net_ice", "intel/ice/ddp/ice.pkg updates/intel/ice/ddp/ice.pkg", "firmware-misc-nonfree"},
-    {"net_qede", "qed/qed_init_values-8.40.33.0.bin", nullptr},
-    {"net_bnx2x", "bnx2x/bnx2x-e1h-7.13.11.0.fw", nullptr, 0x164f},  // BCM57711
-    {"net_bnx2x", "bnx2x/bnx2x-e2-7.13.11.0.fw", nullptr},
-    {"net_nfp_pf", "netronome", "firmware-netronome"},
-});
 
 constexpr const char* kLinuxFirmware =
     "https://git.kernel.org/pub/scm/linux/kernel/git/firmware/linux-firmware.git/plain/";
@@ -112,10 +96,13 @@ class CardCheck {
     }
 
     void check_firmware() {
-        const auto* const firmware = std::ranges::find_if(kFirmware, [&](const Firmware& row) {
-            return row.driver == driver().name && (row.device == 0 || row.device == card_.id[1]);
-        });
-        if (firmware == kFirmware.end()) {
+        const dataplane::DriverTraits& row = dataplane::traits_of(driver().name);
+        const auto firmware =
+            std::ranges::find_if(row.cards.firmware, [&](const dataplane::Firmware& each) {
+                return each.device == 0 || each.device == card_.id[1];
+            });
+        // A virtual function has a longer name, and loads no firmware.
+        if (row.prefix != driver().name || firmware == row.cards.firmware.end()) {
             return;
         }
         const Words files = split(firmware->files);
@@ -140,7 +127,7 @@ class CardCheck {
     }
 
     void check_bifurcated() {
-        const std::string wanted = driver().library + "_core";
+        const std::string wanted = card_.modules().front();
         Words commands;
         for (const std::string& module : driver().modules) {
             if (!is_present(machine_.root / "sys/module" / module)) {
@@ -175,11 +162,11 @@ class CardCheck {
                         "/etc/modprobe.d/posthaste-vfio.conf"};
             return "vfio-pci";
         }
-        if (has(driver().modules, "uio_pci_generic")) {
+        if (has(driver().modules, "uio_pci_generic") && has(card_.modules(), "uio_pci_generic")) {
             commands = {"modprobe uio_pci_generic"};
             return "uio_pci_generic";
         }
-        // Virtual functions lack the legacy interrupts that uio_pci_generic needs.
+        // The card lacks the legacy interrupts that uio_pci_generic needs, or its driver does.
         commands = {"apt-get install \"linux-headers-$(uname -r)\" dpdk-kmods-dkms",
                     "modprobe igb_uio"};
         return "igb_uio";
@@ -187,7 +174,8 @@ class CardCheck {
 
     void check_binding() {
         const bool is_vfio = card_.driver == "vfio-pci";
-        if (is_vfio ? card_.group.empty() : card_.is_bound() && !card_.is_translated) {
+        const bool is_usable = has(card_.modules(), card_.driver);
+        if (is_vfio ? card_.group.empty() : is_usable && !card_.is_translated) {
             add(Level::ok, "card", binding());
             return;
         }
@@ -201,7 +189,7 @@ class CardCheck {
             commands.push_back(bind_command(module, address));
         }
         if (is_for_service(machine_, needs_) && card_.has_iommu && card_.group.empty() &&
-            !card_.is_bound()) {
+            !is_usable) {
             add(Level::note,
                 "card",
                 binding() + "; the service binds the cards of its file at its start, or:",

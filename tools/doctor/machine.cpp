@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "dataplane/ports/drivers.h"
+
 namespace posthaste::tools::doctor {
 namespace {
 
@@ -114,9 +116,13 @@ bool Card::is_bound() const {
     return has({"vfio-pci", "uio_pci_generic", "igb_uio"}, driver);
 }
 
+Words Card::modules() const {
+    const dataplane::DriverTraits* const row = dataplane::driver_of_card(id[0], id[1]);
+    return split(dataplane::modules_of(row == nullptr ? dataplane::Cards{} : row->cards));
+}
+
 bool Card::is_bifurcated() const {
-    constexpr unsigned kMellanox = 0x15b3;
-    return id[0] == kMellanox;
+    return !has(modules(), "vfio-pci");
 }
 
 const Card* Machine::card(const std::string& address) const {
@@ -130,8 +136,8 @@ const Interface* Machine::interface(const std::string& name) const {
 }
 
 std::string Machine::obstacle(const Card& wanted) const {
-    const bool works_by_uio =
-        wanted.is_bound() && wanted.driver != "vfio-pci" && !wanted.is_translated;
+    const bool works_by_uio = has(wanted.modules(), wanted.driver) && wanted.driver != "vfio-pci" &&
+                              !wanted.is_translated;
     if (!wanted.use.empty() || wanted.is_bifurcated() || works_by_uio) {
         return wanted.use;
     }

@@ -29,6 +29,8 @@ struct Card {
 
     // Whether its kernel driver leaves it to DPDK.
     [[nodiscard]] bool is_bound() const;
+    // The kernel modules through which DPDK can use it, by the table of drivers.
+    [[nodiscard]] Words modules() const;
     // Whether DPDK uses it through its ordinary kernel driver.
     [[nodiscard]] bool is_bifurcated() const;
 

@@ -4,33 +4,13 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "dataplane/ports/drivers.h"
+
 namespace posthaste::tools::doctor {
 namespace {
 
 constexpr std::string_view kLibraryPrefix = "librte_net_";
 constexpr std::string_view kLibrarySuffix = ".so." POSTHASTE_DPDK_ABI;
-
-struct CardFamily {
-    unsigned vendor;
-    const char* library;
-    const char* kernel_drivers;
-};
-
-constexpr auto kCardFamilies = std::to_array<CardFamily>({
-    {0x1022, "axgbe", "amd-xgbe"},  {0x1077, "qede", "qede"},
-    {0x1137, "enic", "enic"},       {0x1425, "cxgbe", "cxgb4 cxgb4vf"},
-    {0x14e4, "bnx2x", "bnx2x"},     {0x14e4, "bnxt", "bnxt_en"},
-    {0x15ad, "vmxnet3", "vmxnet3"}, {0x15b3, "mlx4", "mlx4_core"},
-    {0x15b3, "mlx5", "mlx5_core"},  {0x1924, "sfc", "sfc"},
-    {0x19e5, "hinic", "hinic"},     {0x19ee, "nfp", "nfp nfp_netvf"},
-    {0x1ae0, "gve", "gve gvnic"},   {0x1af4, "virtio", "virtio-pci"},
-    {0x1d0f, "ena", "ena"},         {0x1d6a, "atlantic", "atlantic"},
-    {0x1dd8, "ionic", "ionic"},     {0x8086, "e1000", "e1000 e1000e igb igbvf"},
-    {0x8086, "fm10k", "fm10k"},     {0x8086, "i40e", "i40e"},
-    {0x8086, "iavf", "iavf"},       {0x8086, "ice", "ice"},
-    {0x8086, "igc", "igc"},         {0x8086, "ixgbe", "ixgbe ixgbevf"},
-    {0x8088, "ngbe", "ngbe"},       {0x8088, "txgbe", "txgbe"},
-});
 
 std::optional<PollModeDriver> parse_driver(const char* text, const std::string& library) {
     try {
@@ -92,10 +72,11 @@ std::string debian_package(std::string library) {
 
 Words likely_libraries(unsigned vendor, const std::string& kernel_driver) {
     Words libraries;
-    for (const CardFamily& family : kCardFamilies) {
-        if (family.vendor == vendor &&
-            (kernel_driver.empty() || has(split(family.kernel_drivers), kernel_driver))) {
-            libraries.emplace_back(family.library);
+    for (const dataplane::DriverTraits& row : dataplane::all_drivers()) {
+        const dataplane::Cards& cards = row.cards;
+        if (vendor != 0 && cards.vendor == vendor && !has(libraries, cards.library) &&
+            (kernel_driver.empty() || has(split(cards.kernel_drivers), kernel_driver))) {
+            libraries.emplace_back(cards.library);
         }
     }
     return libraries;

@@ -27,7 +27,7 @@ SMALL_PAGES = "hugepages-2048kB/nr_hugepages"
 PCI_ADDRESS = re.compile(r"([0-9a-f]{4}:)?([0-9a-f]{2}:[0-9a-f]{2}\.[0-9a-f])")
 NETWORK_CLASS = "0x02"
 UIO_DRIVERS = ("uio_pci_generic", "igb_uio")
-SHARED_DRIVERS = ("mlx4_core", "mlx5_core")  # DPDK uses these cards through the kernel's driver
+NO_IOMMU_MODE = pathlib.Path("/sys/module/vfio/parameters/enable_unsafe_noiommu_mode")
 
 Settings = dict[tuple[str, str], str]  # by section and key
 
@@ -82,7 +82,7 @@ def pci_address(text: str) -> str | None:
 
 def cards_of(settings: Settings) -> list[str]:
     """The PCI addresses of the ports, and of the members of bonded ports."""
-    return [address for (_, key), value in settings.items() if key == "device"
+    return [address for (_, key), value in settings.items() if key in ("device", "members")
             for part in value.split(",") if (address := pci_address(part.rpartition("=")[2]))]
 
 
@@ -96,14 +96,17 @@ def driver_of(card: pathlib.Path) -> str:
     return (card / "driver").resolve().name if (card / "driver").exists() else ""
 
 
-def check_unused(card: pathlib.Path) -> None:
+def check_unused(card: pathlib.Path, is_shared: bool = False) -> None:
     """A wrong address in the file must not take a disk or the management interface away."""
     if not (card / "class").read_text().startswith(NETWORK_CLASS):
         raise Refused(f"{card.name} is not a network card; posthastectl doctor lists the cards")
     for interface in (*card.glob("net/*"), *card.glob("virtio*/net/*")):
         shown = subprocess.check_output(["ip", "-json", "address", "show", "dev", interface.name])
+        # The router sets the interface of a shared card up. It may then get an address from any
+        # router advertisement, which must not prevent the next start.
         uses = [f"the address {each['local']}" for each in json.loads(shown)[0]["addr_info"]
-                if each["scope"] == "global"]
+                if each["scope"] == "global"
+                and not (is_shared and (each.get("mngtmpaddr") or each.get("temporary")))]
         uses += [upper.name.removeprefix("upper_") for upper in interface.glob("upper_*")]
         if uses:
             raise Refused(f"the kernel uses {card.name} as {interface.name}, for {uses[0]}; name "
@@ -112,6 +115,8 @@ def check_unused(card: pathlib.Path) -> None:
 
 def bind(card: pathlib.Path, driver: str) -> None:
     subprocess.run(["modprobe", driver], check=True)
+    if driver_of(card) == driver:  # the module has found the card by itself
+        return
     (card / "driver_override").write_text(driver)
     if driver_of(card):
         (card / "driver/unbind").write_text(card.name)
@@ -135,19 +140,43 @@ def device_files(card: pathlib.Path) -> list[pathlib.Path]:
     return [*devices.glob(f"vfio/{group}"), *devices.glob(f"vfio/noiommu-{group}")]
 
 
+def prepare_shared_card(card: pathlib.Path, module: str) -> None:
+    """DPDK uses the card through the kernel's driver, which may not have reached it yet."""
+    if driver_of(card) != module:
+        check_unused(card)
+        bind(card, module)
+    check_unused(card, is_shared=True)
+    subprocess.run(["modprobe", "--all", module.replace("_core", "_ib"), "ib_uverbs"], check=False)
+
+
+def module_without_iommu(card: pathlib.Path, modules: list[str]) -> str:
+    if "uio_pci_generic" in modules:
+        return "uio_pci_generic"
+    if NO_IOMMU_MODE.exists() and NO_IOMMU_MODE.read_text().strip() == "Y":
+        return "vfio-pci"
+    if subprocess.run(["modprobe", "--quiet", "igb_uio"], check=False).returncode != 0:
+        raise Refused(f"{card.name} cannot work with uio_pci_generic, and this kernel has no "
+                      "igb_uio; turn the IOMMU on, or install that module: apt-get install "
+                      '"linux-headers-$(uname -r)" dpdk-kmods-dkms')
+    return "igb_uio"
+
+
 def prepare_card(card: pathlib.Path) -> None:
-    driver = driver_of(card)
-    if not card.exists() or driver in SHARED_DRIVERS:  # --check reports a missing card
+    if not card.exists():  # --check reports it
         return
-    is_bound = driver in ("vfio-pci", *UIO_DRIVERS)
+    driver, modules = driver_of(card), modules_for(card)
+    if "vfio-pci" not in modules:
+        prepare_shared_card(card, modules[0])
+        return
+    is_bound = driver in modules
     if not is_bound:
         check_unused(card)
-    has_iommu = (card / "iommu").exists() and driver not in UIO_DRIVERS
+    has_iommu = (card / "iommu").exists() and not (is_bound and driver in UIO_DRIVERS)
     if not has_iommu and os.environ.get("POSTHASTE_WITHOUT_IOMMU") != "yes":
         raise Refused(f"no IOMMU protects the memory from {card.name}; turn it on (posthastectl "
                       "doctor says how), or see /usr/share/posthaste/without-iommu.conf")
     if not is_bound:
-        bind(card, "vfio-pci" if has_iommu else UIO_DRIVERS[0])
+        bind(card, "vfio-pci" if has_iommu else module_without_iommu(card, modules))
     for path in device_files(card):
         os.chown(path, pwd.getpwnam(USER).pw_uid, -1)
 

@@ -56,6 +56,15 @@ TEST(options, check_and_print_defaults_start_nothing) {
     EXPECT_EQ(print->action, Action::print_defaults);
 }
 
+TEST(options, the_plan_of_one_file_is_printed) {
+    const auto plan = parse({"--print-plan", "box.ini"});
+    ASSERT_TRUE(plan);
+    EXPECT_EQ(plan->action, Action::print_plan);
+    EXPECT_EQ(plan->config_path, "box.ini");
+    EXPECT_FALSE(parse({"--print-plan", "a.ini", "b.ini"}));
+    EXPECT_FALSE(parse({"--print-plan", "a.ini", "--check", "b.ini"}));
+}
+
 TEST(options, help_shows_every_option_and_ends_well) {
     const auto help = parse({"--help"});
     ASSERT_FALSE(help);

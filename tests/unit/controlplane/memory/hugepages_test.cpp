@@ -50,6 +50,14 @@ TEST(hugepages, too_few_are_refused_with_the_way_out) {
               "with: dpdk-hugepages.py -p 2048K --setup 101M; or set hugepages = no in [eal]");
 }
 
+TEST(hugepages, a_large_page_is_taken_whole_if_the_small_ones_do_not_cover_the_rest) {
+    EXPECT_EQ(taken_megabytes(100, {{1048576, 1}, {2048, 50}}), 100U);
+    EXPECT_EQ(taken_megabytes(100, {{1048576, 1}, {2048, 49}}), 1'024U);
+    EXPECT_EQ(taken_megabytes(1'100, {{1048576, 2}, {2048, 38}}), 1'100U);
+    EXPECT_EQ(taken_megabytes(1'100, {{1048576, 2}, {2048, 0}}), 2'048U);
+    EXPECT_EQ(taken_megabytes(0, {{1048576, 2}, {2048, 0}}), 0U);
+}
+
 TEST(hugepages, pages_of_all_sizes_count) {
     EXPECT_TRUE(check_hugepages(1024, {{1048576, 1}, {2048, 0}}));
     EXPECT_TRUE(check_hugepages(1044, {{1048576, 1}, {2048, 10}}));

@@ -94,6 +94,7 @@ TEST_F(placement, a_card_far_from_its_worker_is_named) {
 
 TEST_F(placement, a_worker_on_a_node_without_a_card_is_named) {
     server.devices["0000:83:00.0"] = 0;
+    EXPECT_EQ(on({0, 1, 5}).nodes.megabytes_on(1), 0U);
     EXPECT_HAS(
         said(on({0, 1, 5}).warnings),
         "worker 1 is on core 5 of NUMA node 1, which has no card; give it a core of NUMA node 0");
