@@ -7,6 +7,7 @@ pipeline_lib = static_library(
   'pipeline',
   [
     'burst/forwarding_state.cpp',
+    'burst/path_spread.cpp',
     'burst/prepared_port.cpp',
     'fast_path/checksums.cpp',
     'fast_path/egress.cpp',

@@ -82,7 +82,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has lost a path to {{ $labels.peer }}"
-          description: Check the fabric. See posthastectl show routers.
+          description: Check the fabric. See posthastectl show paths.
       - alert: PosthasteMemberFailed
         expr: posthaste_cluster_members{status="failed"} > 0
         for: 2m

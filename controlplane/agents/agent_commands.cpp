@@ -15,6 +15,7 @@
 #include "controlplane/command/rib_error.h"
 #include "controlplane/command/table_page.h"
 #include "controlplane/config/endpoint_text.h"
+#include "controlplane/config/ip_routes.h"
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/identity/identity_report.h"
@@ -45,8 +46,7 @@ std::optional<std::string> unreachable(const PortConfig& port, const AgentAdditi
     if (!has_family(port, address.family)) {
         return "port " + port.name + " has no address of this family: " + prefixes_text(port);
     }
-    if (!is_on_link(port, address) && !addition.mac.has_value() &&
-        !gateway_of(port, address.family).has_value()) {
+    if (!is_on_link(port, address) && !addition.mac.has_value() && !has_route_to(port, address)) {
         return address.to_text() + " is outside the prefixes of port " + port.name + " (" +
                prefixes_text(port) + "), which has no gateway; set --mac, or use another port";
     }

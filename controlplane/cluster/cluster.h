@@ -28,7 +28,7 @@ struct ClusterStart {
     gossip::claims::Generation generation{};
     std::uint16_t fabric_port = 0;  // UDP port of frames
     routing::IpAddress fabric{};    // address to which other routers send frames for our agents
-    std::optional<routing::IpAddress> second_fabric{};  // on another port, if `fabric` fails
+    std::optional<routing::IpAddress> second_fabric{};  // on another port
     std::vector<std::string> keys{};                    // raw keys, the primary first
     std::uint64_t random_seed = 0;
     std::uint64_t wall_ahead_ms = 0;  // see ClaimsClock

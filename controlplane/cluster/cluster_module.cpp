@@ -227,11 +227,15 @@ tl::expected<std::unique_ptr<ClusterModule>, std::string> ClusterModule::open(co
     start.generation = {parts.store.generation_counter(), routing::KeyHash::random_key().words[0]};
     start.fabric =
         *cluster_fabric_address(config);  // a configuration without this address is refused
-    start.second_fabric = second_fabric_address(config);
+    const std::vector<routing::IpAddress> further = further_fabric_addresses(config);
+    start.second_fabric = further.empty() ? std::nullopt : std::optional(further.front());
     start.fabric_port = config.dataplane.udp_port;
     start.random_seed = routing::KeyHash::random_key().words[0];
     start.wall_ahead_ms = parts.clock.wall_ahead_ms();
     start.tags = {{kPeerQuestionsTag, "1"}};
+    for (std::size_t i = 1; i < further.size(); ++i) {
+        start.tags.emplace(kMoreFabricTags.at(i - 1), further[i].to_text());
+    }
     if (const auto address = status_page_address(config)) {
         start.tags.emplace(kHttpTag, *address);
     }

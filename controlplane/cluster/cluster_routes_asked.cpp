@@ -67,12 +67,11 @@ void ClusterRoutes::tell_misrouted(std::span<const dataplane::Misrouted> frames)
 }
 
 // Finds a router by the source address of its frames. That is the address of the fabric port
-// they leave by. It differs from the announced address only if the router has several fabric
-// ports. A reload may change it, so the result is not cached.
+// they leave by. A reload may change it, so the result is not cached.
 std::optional<RouterId> ClusterRoutes::router_from(const routing::IpAddress& fabric) const {
     const std::vector<RouterSlot>& slots = parts_.router_table.routers();
     for (std::size_t slot = 0; slot < slots.size(); ++slot) {
-        if (slots[slot].used && slots[slot].config.address == fabric) {
+        if (slots[slot].has_address(fabric)) {
             return router_at(static_cast<std::uint16_t>(slot));
         }
     }

@@ -20,6 +20,7 @@ RouterConfig next_hop_of(const RouterMember& member) {
     router.address = member.fabric;
     router.udp_port = member.fabric_port;
     router.second_address = member.second_fabric;
+    router.more_addresses = member.more_fabric;
     router.answers_path_tests = member.answers_path_tests;
     return router;
 }

@@ -7,10 +7,12 @@
 // such tag).
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "gossip/claims/route_plane.h"
 #include "routing/base/address.h"
@@ -20,6 +22,8 @@ namespace posthaste::controlplane {
 inline constexpr const char* kVersionTag = "ver";
 inline constexpr const char* kPeerQuestionsTag = "pq";
 inline constexpr const char* kHttpTag = "http";
+// ADDRESS of a third and a fourth fabric port; optional.
+inline constexpr std::array<const char*, 2> kMoreFabricTags = {"dp3", "dp4"};
 
 struct RouterMember {
     std::string name;
@@ -29,6 +33,7 @@ struct RouterMember {
     routing::IpAddress fabric{};  // address for frames to its agents
     std::uint16_t fabric_port = 0;
     std::optional<routing::IpAddress> second_fabric{};
+    std::vector<routing::IpAddress> more_fabric{};
     bool answers_path_tests = false;
     bool answers_holder_questions = false;
     bool answers_peer_questions = false;

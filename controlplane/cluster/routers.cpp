@@ -33,6 +33,16 @@ std::string_view tag(const Tags& tags, const char* name) {
     return found == tags.end() ? std::string_view() : std::string_view(found->second);
 }
 
+std::vector<routing::IpAddress> more_fabric_addresses(const Tags& tags) {
+    std::vector<routing::IpAddress> addresses;
+    for (const char* const name : kMoreFabricTags) {
+        if (const auto address = routing::IpAddress::from_text(tag(tags, name))) {
+            addresses.push_back(*address);
+        }
+    }
+    return addresses;
+}
+
 Membership membership_of(MemberStatus status) {
     const bool there = status == MemberStatus::alive || status == MemberStatus::leaving;
     return there ? Membership::alive : Membership::out;
@@ -96,6 +106,7 @@ tl::expected<std::optional<RouterMember>, MemberRefusal> router_of(const MemberV
                         .fabric = ip_of(*fabric),
                         .fabric_port = fabric->port,
                         .second_fabric = second ? std::optional(ip_of(*second)) : std::nullopt,
+                        .more_fabric = more_fabric_addresses(member.tags),
                         .answers_path_tests = !tag(member.tags, "pt").empty(),
                         .answers_holder_questions = !tag(member.tags, "hq").empty(),
                         .answers_peer_questions = !tag(member.tags, kPeerQuestionsTag).empty(),

@@ -179,6 +179,14 @@ enum class BondMode : std::uint8_t { none, lacp, active_backup };
 
 enum class LacpRate : std::uint8_t { fast, slow };
 
+// A static IP route.
+struct IpRoute {
+    routing::Prefix destination;
+    std::vector<routing::IpAddress> gateways;
+
+    friend bool operator==(const IpRoute&, const IpRoute&) = default;
+};
+
 struct PortConfig {  // [port NAME]
     std::string name;
     // Exactly one of `device`, `members` and `parent` is set; see port_devices.h.
@@ -191,6 +199,7 @@ struct PortConfig {  // [port NAME]
     std::vector<routing::Prefix> addresses;
     std::optional<routing::IpAddress> gateway;  // IPv4
     std::optional<routing::IpAddress> gateway6;
+    std::vector<IpRoute> routes;
     std::uint16_t mtu = 1500;
     std::uint16_t queues = 1;
     std::vector<unsigned> workers;  // empty: all
@@ -227,11 +236,11 @@ struct PortConfig {  // [port NAME]
 struct RouterConfig {  // [router NAME]
     std::string name;
     routing::IpAddress address;  // on a fabric port's link, or behind its gateway
-    std::string port;            // empty: the fabric port whose prefix has it
+    std::string port;            // empty: the fabric ports that lead to `address`
     std::uint16_t udp_port = 0;  // 0: dataplane.udp_port
-    // On the link of another fabric port; used while the router does not answer at `address`.
-    std::optional<routing::IpAddress> second_address;
-    bool answers_path_tests = false;  // as a member of the cluster says of itself
+    std::optional<routing::IpAddress> second_address;  // of its second fabric port
+    std::vector<routing::IpAddress> more_addresses;    // of its third and fourth
+    bool answers_path_tests = false;                   // as a member of the cluster says of itself
     FileLine line;
 
     friend bool operator==(const RouterConfig&, const RouterConfig&) = default;
@@ -342,24 +351,17 @@ inline constexpr std::size_t kStaticAgentsMax = 32'768;
 [[nodiscard]] tl::expected<Config, ConfigError> parse_config(const std::string& text,
                                                              const std::string& path);
 
-// The index of the fabric port that leads to a router: the configured one, else the only one
-// whose prefix has the address, else the only one with a gateway of its family. It always exists
-// if parse_config() returned the configuration.
+// The index of the fabric port of the first path to a router (ip_routes.h). It always exists if
+// parse_config() returned the configuration.
 [[nodiscard]] std::optional<std::size_t> fabric_port_of(const Config& config,
                                                         const RouterConfig& router);
-
-// The fabric port on whose link the router's second address is, other than `first`. nullopt: there
-// is none.
-[[nodiscard]] std::optional<std::size_t> second_port_of(const Config& config,
-                                                        const RouterConfig& router,
-                                                        std::size_t first);
 
 // The name of this router in the cluster, and the address for frames to its agents. The address
 // always exists if parse_config() returned a configuration with a cluster.
 [[nodiscard]] std::string cluster_node(const Config& config);
 [[nodiscard]] std::optional<routing::IpAddress> cluster_fabric_address(const Config& config);
-// An address of another fabric port, to which other routers send if the first does not answer.
-[[nodiscard]] std::optional<routing::IpAddress> second_fabric_address(const Config& config);
+// The first address of each other fabric port, at most three. Other routers send there, too.
+[[nodiscard]] std::vector<routing::IpAddress> further_fabric_addresses(const Config& config);
 
 // An item of a tenant's `ids` without its star, in lower case. parse_config() refuses items that
 // begin with another one.

@@ -176,8 +176,6 @@ class Checker {
         }
         check_port_workers(port);
         check_addresses(port, index);
-        check_gateway(port, "gateway", port.gateway);
-        check_gateway(port, "gateway6", port.gateway6);
         check_shared_address(port);
     }
 
@@ -246,21 +244,6 @@ class Checker {
                      "a separate network for each port");
                 return;
             }
-        }
-    }
-
-    void check_gateway(const PortConfig& port,
-                       std::string_view key,
-                       const std::optional<IpAddress>& gateway) {
-        if (!gateway) {
-            return;
-        }
-        // Every link with IPv6 has the link-local prefix (RFC 4861, 5.1).
-        const bool link_local = is_link_local(*gateway) && has_family(port, Family::ipv6);
-        if (!is_on_link(port, *gateway) && !link_local) {
-            fail(port, key, "outside the port's prefixes", "a host in " + prefixes_text(port));
-        } else if (is_own(port, *gateway)) {
-            fail(port, key, "the port's own address", "another host in " + prefixes_text(port));
         }
     }
 

@@ -5,6 +5,7 @@
 #include "controlplane/config/config_findings.h"
 #include "controlplane/config/config_values.h"
 #include "controlplane/config/endpoint_text.h"
+#include "controlplane/config/ip_routes.h"
 
 namespace posthaste::controlplane {
 
@@ -76,16 +77,18 @@ std::optional<routing::IpAddress> cluster_fabric_address(const Config& config) {
     return std::nullopt;
 }
 
-std::optional<routing::IpAddress> second_fabric_address(const Config& config) {
+std::vector<routing::IpAddress> further_fabric_addresses(const Config& config) {
     const auto first = cluster_fabric_address(config);
+    std::vector<routing::IpAddress> further;
     for (const PortConfig& port : config.ports) {
         if (first && port.role == Role::fabric && !port.addresses.empty() &&
+            further.size() + 1 < kFabricAddressesMax &&
             std::ranges::find(port.addresses, *first, &routing::Prefix::address) ==
                 port.addresses.end()) {
-            return port.addresses.front().address;
+            further.push_back(port.addresses.front().address);
         }
     }
-    return std::nullopt;
+    return further;
 }
 
 void check_cluster(const Config& config, Findings& findings) {

@@ -94,6 +94,10 @@ template <>
 inline constexpr KeyType kTypeOf<std::vector<unsigned>> = KeyType::numbers;
 template <>
 inline constexpr KeyType kTypeOf<std::vector<std::string>> = KeyType::texts;
+template <>
+inline constexpr KeyType kTypeOf<std::vector<IpRoute>> = KeyType::texts;
+template <>
+inline constexpr KeyType kTypeOf<std::vector<routing::IpAddress>> = KeyType::texts;
 
 template <auto member>
 struct Field;

@@ -68,6 +68,15 @@ constexpr KeyRow kNamedSectionKeys[] = {
                                   .reloadable = true,
                                   .example = "2001:db8::fe",
                                   .help = "Next hop to IPv6 hosts outside the port's prefixes."}),
+    field<&PortConfig::routes>(
+        {.name = "routes",
+         .max = 32,
+         .item_max = 400,
+         .rule = TextRule::ip_route,
+         .reloadable = true,
+         .example = "198.18.0.0/15 via 192.0.2.253 192.0.2.254",
+         .help = "Static IP routes of this port, each with up to 8 gateways. The longest prefix "
+                 "decides. Each gateway is a path of its own to another router."}),
     field<&PortConfig::mtu>(
         {.name = "mtu",
          .min = 576,
@@ -200,8 +209,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .rule = TextRule::name,
          .reloadable = true,
          .example = "fabric0",
-         .help = "Fabric port that leads to the router. Not set: the port whose prefix contains "
-                 "the address, or whose gateway leads to it."}),
+         .help = "Fabric port that leads to `address`. Not set: the port whose prefix contains "
+                 "the address, or all ports with the longest route to it."}),
     field<&RouterConfig::udp_port>(
         {.name = "udp_port",
          .min = 0,
@@ -212,8 +221,16 @@ constexpr KeyRow kNamedSectionKeys[] = {
         {.name = "second_address",
          .reloadable = true,
          .example = "203.0.113.2",
-         .help = "Another IP address of the router, on the link of another fabric port. It is used "
-                 "while the first address does not answer."}),
+         .help = "IP address of the router's second fabric port. Conversations are spread over the "
+                 "paths to all addresses that answer."}),
+    field<&RouterConfig::more_addresses>(
+        {.name = "more_addresses",
+         .max = 2,
+         .item_max = 45,
+         .rule = TextRule::ip_address,
+         .reloadable = true,
+         .example = "198.18.0.2, 198.19.0.2",
+         .help = "IP addresses of the router's third and fourth fabric port."}),
 
     field<&RouteConfig::router>({.name = "router",
                                  .min = 1,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Checks the references of routers, routes and agents. Also has fabric_port_of().
+// Checks the references of routers, routes and agents.
 //
 // Time is linear in routes and agents. Texts of errors beyond the limit are not built.
 #include <algorithm>
@@ -9,6 +9,7 @@
 #include <unordered_set>
 
 #include "controlplane/config/config_findings.h"
+#include "controlplane/config/ip_routes.h"
 #include "controlplane/config/near_word.h"
 #include "controlplane/config/port_addresses.h"
 
@@ -17,26 +18,29 @@ namespace posthaste::controlplane {
 namespace {
 
 using dataplane::Role;
-using routing::Family;
 using routing::IpAddress;
 
-// The fabric ports that lead to an address: those whose prefix has it, else those with a
-// gateway.
-std::vector<std::size_t> fabric_ports_to(const Config& config, const IpAddress& address) {
-    std::vector<std::size_t> linked;
-    std::vector<std::size_t> routed;
-    for (std::size_t i = 0; i < config.ports.size(); ++i) {
-        const PortConfig& port = config.ports[i];
-        if (port.role != Role::fabric) {
-            continue;
-        }
-        if (is_on_link(port, address)) {
-            linked.push_back(i);
-        } else if (gateway_of(port, address.family) && !is_link_local(address)) {
-            routed.push_back(i);
-        }
+// An address of a [router] section.
+struct NamedAddress {
+    std::string_view key;
+    IpAddress ip;
+};
+
+std::vector<NamedAddress> named_addresses(const RouterConfig& router) {
+    std::vector<NamedAddress> all{{"address", router.address}};
+    if (router.second_address) {
+        all.push_back({"second_address", *router.second_address});
     }
-    return linked.empty() ? routed : linked;
+    for (const IpAddress& ip : router.more_addresses) {
+        all.push_back({"more_addresses", ip});
+    }
+    return all;
+}
+
+bool is_no_host(const PortConfig& port, const IpAddress& address) {
+    return std::ranges::any_of(port.addresses, [&address](const routing::Prefix& own) {
+        return is_network_or_broadcast(own, address);
+    });
 }
 
 class References {
@@ -53,6 +57,12 @@ class References {
     }
 
     void run() {
+        for (const PortConfig& port : config_.ports) {
+            if (!broken(port)) {
+                check_ip_routes(port);
+            }
+        }
+        check_cluster_reach();
         for (const RouterConfig& router : config_.routers) {
             if (!broken(router)) {
                 check_router(router);
@@ -119,75 +129,133 @@ class References {
         return text.empty() ? "none, there is no [router NAME]" : text;
     }
 
+    void check_ip_routes(const PortConfig& port) {
+        if (port.gateway) {
+            check_gateway(port, "gateway", *port.gateway);
+        }
+        if (port.gateway6) {
+            check_gateway(port, "gateway6", *port.gateway6);
+        }
+        for (const IpRoute& route : port.routes) {
+            for (const IpAddress& gateway : route.gateways) {
+                check_gateway(port, "routes", gateway);
+            }
+            check_destination(port, route.destination);
+        }
+    }
+
+    void check_gateway(const PortConfig& port, std::string_view key, const IpAddress& gateway) {
+        const auto refuse = [&](const std::string& why, const std::string& host) {
+            fail(SectionKind::port,
+                 port.line,
+                 key,
+                 key == "routes" ? "the gateway " + gateway.to_text() + " is " + why : why,
+                 host + " in " + prefixes_text(port));
+        };
+        // Every link with IPv6 has the link-local prefix (RFC 4861, 5.1).
+        const bool link_local = is_link_local(gateway) && has_family(port, gateway.family);
+        if (!is_on_link(port, gateway) && !link_local) {
+            refuse("outside the port's prefixes", "a host");
+        } else if (is_own(port, gateway)) {
+            refuse("the port's own address", "another host");
+        } else if (is_no_host(port, gateway)) {
+            refuse("the network or broadcast address", "a host");
+        } else if (key == "routes" && port.shared_address == gateway) {
+            refuse("the port's shared address", "another host");
+        }
+    }
+
+    // A host on the link is reached directly, so a route to it would have no effect.
+    void check_destination(const PortConfig& port, const routing::Prefix& destination) {
+        for (const routing::Prefix& own : port.addresses) {
+            if (own.length <= destination.length && own.contains(destination.address)) {
+                fail(SectionKind::port,
+                     port.line,
+                     "routes",
+                     destination.to_text() + " is on the port's link, " + own.to_text(),
+                     "prefixes behind a gateway");
+                return;
+            }
+        }
+    }
+
+    // Members are not named in the file, but some fabric port must lead beyond this router.
+    void check_cluster_reach() {
+        const PortConfig* last = nullptr;
+        for (const PortConfig& port : config_.ports) {
+            if (port.role != Role::fabric) {
+                continue;
+            }
+            if (!all_routes(port).empty() ||
+                std::ranges::any_of(port.addresses, [](const routing::Prefix& own) {
+                    return own.length < own.address.size() * 8;
+                })) {
+                return;
+            }
+            last = &port;
+        }
+        if (config_.cluster.address && ports_complete_ && last != nullptr) {
+            fail(SectionKind::port,
+                 last->line,
+                 "addresses",
+                 "no fabric port reaches another host, so none reaches a member of the cluster",
+                 "a prefix with room for the other end of the link, such as /31 or /127");
+        }
+    }
+
     void check_router(const RouterConfig& router) {
-        const auto fail_at =
-            [&](std::string_view key, std::string_view why, std::string_view allowed) {
-                fail(SectionKind::router, router.line, key, why, allowed);
-            };
-        const auto [first, added] =
-            router_addresses_.emplace(router.address, std::string_view(router.name));
-        if (!added) {
-            fail_at("address",
-                    "already used by [router " + std::string(first->second) + "]",
-                    "one section per router");
+        const std::vector<NamedAddress> addresses = named_addresses(router);
+        for (const NamedAddress& address : addresses) {
+            const auto [first, added] =
+                router_addresses_.emplace(address.ip, std::string_view(router.name));
+            // A link-local address may be on several links.
+            if (!added && (address.key == "address" || !is_link_local(address.ip))) {
+                fail(SectionKind::router,
+                     router.line,
+                     address.key,
+                     "already used by [router " + std::string(first->second) + "]",
+                     first->second == router.name ? "each address once" : "one section per router");
+            }
         }
         if (!router.port.empty() &&
             !check_port_name(SectionKind::router, router.line, router.port, Role::fabric)) {
             return;
         }
-        if (!ports_complete_) {
-            return;
-        }
-        if (std::ranges::any_of(config_.ports, [&](const PortConfig& port) {
-                return is_own(port, router.address);
-            })) {
-            fail_at("address", "an address of this router", "the address of another router");
-            return;
-        }
-        check_reach(router);
-    }
-
-    void check_reach(const RouterConfig& router) {
-        check_first_address(router);
-        const auto first = fabric_port_of(config_, router);
-        if (router.second_address && first && !second_port_of(config_, router, *first)) {
-            fail(
-                SectionKind::router,
-                router.line,
-                "second_address",
-                "not on the link of another fabric port",
-                "a host in the prefixes of a fabric port other than " + config_.ports[*first].name);
-        }
-    }
-
-    void check_first_address(const RouterConfig& router) {
-        if (!router.port.empty()) {
-            const PortConfig& port = *find_port(router.port);
-            if (!is_on_link(port, router.address) &&
-                !gateway_of(port, router.address.family).has_value()) {
-                fail(SectionKind::router,
-                     router.line,
-                     "address",
-                     "outside the prefixes of [port " + port.name + "], which has no gateway",
-                     "a host in " + prefixes_text(port));
+        for (const NamedAddress& address : addresses) {
+            if (ports_complete_ && !findings_.is_full()) {
+                check_reach(router, address);
             }
-            return;
         }
-        const std::vector<std::size_t> ports = fabric_ports_to(config_, router.address);
-        if (ports.empty()) {
+    }
+
+    void check_reach(const RouterConfig& router, const NamedAddress& address) {
+        const auto refuse = [&](const std::string& why, const std::string& allowed) {
+            const bool is_item = address.key == "more_addresses";
             fail(SectionKind::router,
                  router.line,
-                 "address",
-                 "no fabric port reaches this address",
-                 "a host in a fabric port's prefixes, or a fabric port with a gateway; fabric "
-                 "ports: " +
-                     names_of(Role::fabric));
-        } else if (ports.size() > 1) {
-            fail(SectionKind::router,
-                 router.line,
-                 "address",
-                 std::to_string(ports.size()) + " fabric ports reach this address",
-                 "port = NAME selects one; fabric ports: " + names_of(Role::fabric));
+                 address.key,
+                 is_item ? address.ip.to_text() + ": " + why : why,
+                 allowed);
+        };
+        const bool is_first = address.key == "address";
+        const std::vector<FabricPath> paths = paths_to_address(config_, router, address.ip);
+        const std::string ports = "fabric ports: " + names_of(Role::fabric);
+        if (std::ranges::any_of(config_.ports,
+                                [&](const PortConfig& port) { return is_own(port, address.ip); })) {
+            refuse("an address of this router", "the address of another router");
+        } else if (paths.empty() && is_first && !router.port.empty()) {
+            const PortConfig& port = *find_port(router.port);
+            refuse("outside the prefixes of [port " + port.name + "], which has no gateway" +
+                       (all_routes(port).empty() ? "" : " to it"),
+                   "a host in " + prefixes_text(port));
+        } else if (paths.empty()) {
+            refuse(std::string(is_first ? "no" : "no other") + " fabric port reaches this address",
+                   "a host in a fabric port's prefixes, or a fabric port with a gateway; " + ports);
+        } else if (is_no_host(config_.ports[paths.front().port], address.ip)) {
+            refuse("the network or broadcast address", "the address of another router");
+        } else if (is_first && paths.size() > 1 && is_link_local(address.ip)) {
+            refuse(std::to_string(paths.size()) + " fabric ports reach this address",
+                   "port = NAME selects one; " + ports);
         }
     }
 
@@ -258,7 +326,7 @@ class References {
         } else if (is_own(port, agent.address)) {
             fail_at("address", "the port's own address", "a host in " + prefixes_text(port));
         } else if (!is_on_link(port, agent.address) && !agent.mac &&
-                   !gateway_of(port, agent.address.family)) {
+                   !has_route_to(port, agent.address)) {
             fail_at("address",
                     "outside the prefixes of [port " + port.name + "]",
                     "a host in " + prefixes_text(port) +
@@ -282,33 +350,6 @@ void check_references(const Config& config, Findings& findings) {
     References(config, findings).run();
     check_policies(config, findings);
     check_identity(config, findings);
-}
-
-std::optional<std::size_t> second_port_of(const Config& config,
-                                          const RouterConfig& router,
-                                          std::size_t first) {
-    for (std::size_t i = 0; router.second_address && i < config.ports.size(); ++i) {
-        const PortConfig& port = config.ports[i];
-        if (i != first && port.role == Role::fabric && is_on_link(port, *router.second_address)) {
-            return i;
-        }
-    }
-    return std::nullopt;
-}
-
-std::optional<std::size_t> fabric_port_of(const Config& config, const RouterConfig& router) {
-    if (!router.port.empty()) {
-        const auto port = std::ranges::find(config.ports, router.port, &PortConfig::name);
-        if (port == config.ports.end() || port->role != Role::fabric) {
-            return std::nullopt;
-        }
-        return static_cast<std::size_t>(port - config.ports.begin());
-    }
-    const std::vector<std::size_t> ports = fabric_ports_to(config, router.address);
-    if (ports.size() != 1) {
-        return std::nullopt;
-    }
-    return ports.front();
 }
 
 }  // namespace posthaste::controlplane

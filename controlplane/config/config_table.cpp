@@ -76,6 +76,31 @@ constexpr std::array<SectionRow, kSectionKinds> kSections = {{
      "A group of agents that share a secret, and what that secret is good for."},
 }};
 
+std::string allowed_items(const KeyRow& key) {
+    if (key.rule == TextRule::offer) {
+        return "NAME[@PRIORITY][*WEIGHT], separated by commas; at most " + std::to_string(key.max) +
+               ", no duplicates";
+    }
+    if (key.rule == TextRule::device) {
+        return "PCI addresses or vdevs with their arguments, separated by commas; at "
+               "most " +
+               std::to_string(key.max);
+    }
+    if (key.rule == TextRule::ip_route) {
+        return "PREFIX via GATEWAY [GATEWAY ...], separated by commas; at most " +
+               std::to_string(key.max);
+    }
+    if (key.rule == TextRule::ip_address) {
+        return "unicast addresses, separated by commas; at most " + std::to_string(key.max);
+    }
+    if (key.rule == TextRule::seed) {
+        return "ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT, separated by commas; at most " +
+               std::to_string(key.max) + ", no duplicates";
+    }
+    return "texts of 1 to " + std::to_string(key.item_max) +
+           " bytes, separated by commas; at most " + std::to_string(key.max) + ", no duplicates";
+}
+
 }  // namespace
 
 std::span<const SectionRow> config_sections() {
@@ -129,22 +154,7 @@ std::string allowed_text(const KeyRow& key) {
         case KeyType::prefixes:
             return "ADDRESS/LENGTH, separated by commas; at most " + std::to_string(key.max);
         case KeyType::texts:
-            if (key.rule == TextRule::offer) {
-                return "NAME[@PRIORITY][*WEIGHT], separated by commas; at most " +
-                       std::to_string(key.max) + ", no duplicates";
-            }
-            if (key.rule == TextRule::device) {
-                return "PCI addresses or vdevs with their arguments, separated by commas; at "
-                       "most " +
-                       std::to_string(key.max);
-            }
-            if (key.rule == TextRule::seed) {
-                return "ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT, separated by commas; at most " +
-                       std::to_string(key.max) + ", no duplicates";
-            }
-            return "texts of 1 to " + std::to_string(key.item_max) +
-                   " bytes, separated by commas; at most " + std::to_string(key.max) +
-                   ", no duplicates";
+            return allowed_items(key);
         case KeyType::flags:
             return "any of " + std::string(key.words) + ", separated by commas";
         case KeyType::text:

@@ -78,6 +78,8 @@ enum class TextRule : std::uint8_t {
     node,        // [A-Za-z0-9.-]
     seed,        // for lists: ADDRESS or ADDRESS:PORT
     listen,      // ADDRESS, ADDRESS:PORT or off
+    ip_route,    // for lists: PREFIX via GATEWAY ...
+    ip_address,  // for lists
 };
 
 using Target = std::variant<SystemConfig*,

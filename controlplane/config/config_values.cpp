@@ -112,6 +112,8 @@ Why check_text(const KeyRow& key, std::string_view text) {
         case TextRule::ipv6:
         case TextRule::offer:
         case TextRule::seed:
+        case TextRule::ip_route:
+        case TextRule::ip_address:
             return {};
     }
     return {};

@@ -96,6 +96,14 @@ requires(std::numeric_limits<T>::is_integer && !std::is_same_v<T, bool>) [[nodis
 [[nodiscard]] std::string write_value(const std::vector<unsigned>& value);
 [[nodiscard]] std::string write_value(const std::vector<std::string>& value);
 
+// In ip_routes.cpp.
+[[nodiscard]] Why read_value(const KeyRow& key, std::string_view text, std::vector<IpRoute>& out);
+[[nodiscard]] Why read_value(const KeyRow& key,
+                             std::string_view text,
+                             std::vector<routing::IpAddress>& out);
+[[nodiscard]] std::string write_value(const std::vector<IpRoute>& value);
+[[nodiscard]] std::string write_value(const std::vector<routing::IpAddress>& value);
+
 // [A-Za-z0-9.-]: name of a cluster member.
 [[nodiscard]] bool is_node_name(std::string_view name);
 

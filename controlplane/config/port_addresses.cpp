@@ -29,10 +29,6 @@ bool is_own(const PortConfig& port, const IpAddress& address) {
                                [&](const Prefix& own) { return own.address == address; });
 }
 
-const std::optional<IpAddress>& gateway_of(const PortConfig& port, Family family) {
-    return family == Family::ipv4 ? port.gateway : port.gateway6;
-}
-
 bool is_network_or_broadcast(const Prefix& prefix, const IpAddress& address) {
     if (address.family != Family::ipv4 || prefix.length >= 31 || !prefix.contains(address)) {
         return false;

@@ -20,8 +20,6 @@ inline constexpr std::uint16_t kNoPort = 0xffff;
 [[nodiscard]] bool has_family(const PortConfig& port, routing::Family family);
 [[nodiscard]] bool is_on_link(const PortConfig& port, const routing::IpAddress& address);
 [[nodiscard]] bool is_own(const PortConfig& port, const routing::IpAddress& address);
-[[nodiscard]] const std::optional<routing::IpAddress>& gateway_of(const PortConfig& port,
-                                                                  routing::Family family);
 // Whether all host bits are zero or all are one: the IPv4 network or broadcast address.
 [[nodiscard]] bool is_network_or_broadcast(const routing::Prefix& prefix,
                                            const routing::IpAddress& address);

@@ -44,22 +44,24 @@ Neighbours::Neighbours(const NeighboursConfig& limits, std::vector<NeighbourPort
     }
 }
 
-tl::expected<std::uint16_t, std::string> Neighbours::acquire(std::uint16_t port,
-                                                             const IpAddress& ip,
-                                                             std::uint16_t udp_port,
-                                                             std::uint64_t now_ms) {
+tl::expected<std::uint16_t, std::string> Neighbours::acquire(
+    std::uint16_t port,
+    const IpAddress& ip,
+    std::uint16_t udp_port,
+    std::uint64_t now_ms,
+    const std::optional<IpAddress>& gateway) {
     if (port >= ports_.size()) {
         return tl::unexpected("there is no port " + std::to_string(port));
     }
     if (!ip.is_unicast_host() || is_own(port, ip)) {
         return tl::unexpected(ip.to_text() + " is not the address of another host");
     }
-    const Wanted wanted{port, udp_port, ip};
+    const Wanted wanted{port, udp_port, ip, gateway.value_or(IpAddress{})};
     if (const auto known = slot_of_.find(wanted); known != slot_of_.end()) {
         ++slots_[known->second].users;
         return known->second;
     }
-    if (slot_of_.size() >= limits_.neighbours_max) {
+    if (!gateway && slot_of_.size() - by_gateway_ >= limits_.neighbours_max) {
         return tl::unexpected("neighbours_max (" + std::to_string(limits_.neighbours_max) +
                               ") next hops are in use");
     }
@@ -75,7 +77,8 @@ tl::expected<std::uint16_t, std::string> Neighbours::acquire(std::uint16_t port,
         return tl::unexpected(std::string("every next hop is in use or was released just now"));
     }
     slot_of_.emplace(wanted, slot);
-    slots_[slot].users = 1;
+    by_gateway_ += gateway ? 1 : 0;
+    slots_[slot] = {.users = 1, .wanted = wanted};
     adjacencies_[slot] = {};
     adjacencies_[slot].used = true;
     adjacencies_[slot].port = port;
@@ -92,8 +95,8 @@ void Neighbours::release(std::uint16_t adjacency, std::uint64_t now_ms) {
         return;
     }
     detach(adjacency, Drop::neighbour_unresolved);
-    const dataplane::Adjacency& old = adjacencies_[adjacency];
-    slot_of_.erase({old.port, old.udp_port, old.ip});
+    slot_of_.erase(slots_[adjacency].wanted);
+    by_gateway_ -= slots_[adjacency].wanted.gateway.is_none() ? 0 : 1;
     adjacencies_[adjacency] = {};
     output_.adjacencies_changed = true;
     resting_.emplace_back(now_ms + kSlotRestMs, adjacency);
@@ -137,7 +140,7 @@ void Neighbours::learn(std::uint16_t port,
                        const Mac& mac,
                        std::uint64_t now_ms) {
     if (port >= ports_.size() || mac.is_group() || mac.is_zero() || !ip.is_unicast_host() ||
-        is_own(port, ip) || !is_on_link(port, ip)) {
+        is_own(port, ip) || !ports_[port].settings.is_on_link(ip)) {
         return;
     }
     const Key key{port, ip};
@@ -203,7 +206,7 @@ void Neighbours::set_port(std::uint16_t port, NeighbourPort next, std::uint64_t 
     }
     ports_[port].settings = std::move(next);
     for (auto at = table_.lower_bound({port, {}}); at != table_.end() && at->first.port == port;) {
-        at = is_on_link(port, at->first.ip) ? std::next(at) : forget(at);
+        at = ports_[port].settings.is_on_link(at->first.ip) ? std::next(at) : forget(at);
     }
     if (ports_[port].up) {
         ports_[port].announcements_left = kAnnouncements;
@@ -234,6 +237,13 @@ void Neighbours::advance(std::uint64_t now_ms) {
     // This loop ends: each timer that fires is set to a later time, or its entry is removed.
     while (!timers_.empty() && timers_.begin()->first <= now_ms) {
         on_timer(table_.find(timers_.begin()->second), now_ms);
+    }
+    for (const std::uint16_t slot : std::exchange(stranded_, {})) {
+        if (adjacencies_[slot].has_other_gateways) {
+            detach(slot, Drop::neighbour_unresolved);
+            ++slots_[slot].turn;
+            attach(slot, now_ms);
+        }
     }
     for (std::uint16_t port = 0; port < ports_.size(); ++port) {
         if (ports_[port].announcements_left > 0 && ports_[port].announce_at_ms <= now_ms) {
@@ -286,13 +296,17 @@ std::vector<NeighbourRow> Neighbours::rows() const {
 }
 
 void Neighbours::attach(std::uint16_t adjacency, std::uint64_t now_ms) {
-    const dataplane::Adjacency& wanted = adjacencies_[adjacency];
-    slots_[adjacency].next_hop = next_hop(wanted.port, wanted.ip);
-    if (!slots_[adjacency].next_hop) {
+    Slot& slot = slots_[adjacency];
+    const Wanted& wanted = slot.wanted;
+    const auto hops = ports_[wanted.port].settings.next_hops(wanted.ip, wanted.gateway);
+    output_.adjacencies_changed |= std::exchange(adjacencies_[adjacency].has_other_gateways,
+                                                 hops.size() > 1) != (hops.size() > 1);
+    if (hops.empty() || is_own(wanted.port, wanted.ip)) {
         update_adjacency(adjacency, std::nullopt);
         return;
     }
-    const Key& key = *slots_[adjacency].next_hop;
+    const Key key{wanted.port, hops[slot.turn % hops.size()]};
+    slot.next_hop = key;
     auto at = table_.find(key);
     const bool known = at != table_.end();
     if (!known) {
@@ -343,21 +357,6 @@ void Neighbours::update_adjacency(std::uint16_t adjacency, const std::optional<M
     output_.adjacencies_changed = true;
 }
 
-std::optional<Neighbours::Key> Neighbours::next_hop(std::uint16_t port, const IpAddress& ip) const {
-    if (is_own(port, ip)) {
-        return std::nullopt;
-    }
-    if (is_on_link(port, ip)) {
-        return Key{port, ip};
-    }
-    const NeighbourPort& settings = ports_[port].settings;
-    const auto& gateway = ip.family == Family::ipv4 ? settings.gateway : settings.gateway6;
-    if (!gateway) {
-        return std::nullopt;
-    }
-    return Key{port, *gateway};
-}
-
 bool Neighbours::is_served(std::uint16_t port, const IpAddress& ip) const {
     return ports_[port].served && ports_[port].served->ip == ip;
 }
@@ -366,25 +365,6 @@ bool Neighbours::is_own(std::uint16_t port, const IpAddress& ip) const {
     return is_served(port, ip) ||
            std::ranges::any_of(ports_[port].settings.addresses,
                                [&ip](const auto& own) { return own.address == ip; });
-}
-
-bool Neighbours::is_on_link(std::uint16_t port, const IpAddress& ip) const {
-    return std::ranges::any_of(ports_[port].settings.addresses,
-                               [&ip](const auto& own) { return own.contains(ip); });
-}
-
-// Our address in the same prefix, or else the first of the family.
-std::optional<IpAddress> Neighbours::source_for(std::uint16_t port, const IpAddress& ip) const {
-    std::optional<IpAddress> first;
-    for (const routing::Prefix& own : ports_[port].settings.addresses) {
-        if (own.contains(ip)) {
-            return own.address;
-        }
-        if (!first && own.address.family == ip.family) {
-            first = own.address;
-        }
-    }
-    return first;
 }
 
 LinkSide Neighbours::link_of(std::uint16_t port, const IpAddress& own) const {

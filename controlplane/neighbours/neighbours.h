@@ -24,6 +24,7 @@
 #include "controlplane/config/config.h"
 #include "controlplane/neighbours/hold_queue.h"
 #include "controlplane/neighbours/neighbour_frames.h"
+#include "controlplane/neighbours/neighbour_port.h"
 #include "dataplane/burst/forwarding_state.h"
 #include "routing/base/address.h"
 #include "routing/base/token_bucket.h"
@@ -31,16 +32,6 @@
 #include "routing/frame/message.h"
 
 namespace posthaste::controlplane {
-
-// Settings of a port, by Posthaste port index.
-struct NeighbourPort {
-    routing::Mac mac;
-    std::uint16_t vlan = 0;
-    std::uint16_t mtu = 1500;
-    std::vector<routing::Prefix> addresses;
-    std::optional<routing::IpAddress> gateway;  // IPv4
-    std::optional<routing::IpAddress> gateway6;
-};
 
 // An address that the port shares with other routers, while this router serves it.
 struct ServedAddress {
@@ -154,10 +145,14 @@ class Neighbours {
     // Returns a slot of ForwardingState::adjacencies for a router (udp_port: its UDP port) or a
     // static agent (udp_port 0), and starts to resolve it. Equal arguments give the same slot,
     // with one more reference. An error changes nothing: neighbours_max is reached.
-    [[nodiscard]] tl::expected<std::uint16_t, std::string> acquire(std::uint16_t port,
-                                                                   const routing::IpAddress& ip,
-                                                                   std::uint16_t udp_port,
-                                                                   std::uint64_t now_ms);
+    // `gateway`: the one of the port's gateways to take; such a slot does not count for the limit.
+    // Without it, a host behind several gateways is reached through one that answers.
+    [[nodiscard]] tl::expected<std::uint16_t, std::string> acquire(
+        std::uint16_t port,
+        const routing::IpAddress& ip,
+        std::uint16_t udp_port,
+        std::uint64_t now_ms,
+        const std::optional<routing::IpAddress>& gateway = std::nullopt);
     void release(std::uint16_t adjacency, std::uint64_t now_ms);
 
     // Indexed by adjacency; copied into the ForwardingState.
@@ -253,12 +248,15 @@ class Neighbours {
         std::uint16_t port = 0;
         std::uint16_t udp_port = 0;
         routing::IpAddress ip;
+        routing::IpAddress gateway;  // of no family: any
         friend auto operator<=>(const Wanted&, const Wanted&) = default;
     };
 
     struct Slot {
         std::uint32_t users = 0;
-        std::optional<Key> next_hop;  // none: off-link without a gateway
+        Wanted wanted{};
+        std::optional<Key> next_hop{};  // none: off-link without a gateway
+        std::size_t turn = 0;           // selects one of several gateways
     };
 
     void receive_arp(std::uint16_t port, const NeighbourMessage& message, std::uint64_t now_ms);
@@ -300,12 +298,7 @@ class Neighbours {
     void update_adjacencies(const Entry& entry);
     void update_adjacency(std::uint16_t adjacency, const std::optional<routing::Mac>& mac);
 
-    [[nodiscard]] std::optional<Key> next_hop(std::uint16_t port,
-                                              const routing::IpAddress& ip) const;
     [[nodiscard]] bool is_own(std::uint16_t port, const routing::IpAddress& ip) const;
-    [[nodiscard]] bool is_on_link(std::uint16_t port, const routing::IpAddress& ip) const;
-    [[nodiscard]] std::optional<routing::IpAddress> source_for(std::uint16_t port,
-                                                               const routing::IpAddress& ip) const;
     [[nodiscard]] bool is_served(std::uint16_t port, const routing::IpAddress& ip) const;
     // Our end of the link, as hosts know it that use this address of ours.
     [[nodiscard]] LinkSide link_of(std::uint16_t port, const routing::IpAddress& own) const;
@@ -320,6 +313,8 @@ class Neighbours {
     std::vector<dataplane::Adjacency> adjacencies_;
     std::vector<Slot> slots_;  // parallel to adjacencies_
     std::map<Wanted, std::uint16_t> slot_of_;
+    std::size_t by_gateway_ = 0;           // slots that name their gateway
+    std::vector<std::uint16_t> stranded_;  // slots whose next hop has just failed
     std::deque<std::pair<std::uint64_t, std::uint16_t>> resting_;  // when the slot is free, slot
     HoldQueue holds_;
     NeighbourOutput output_;

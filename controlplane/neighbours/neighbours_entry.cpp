@@ -75,7 +75,7 @@ void Neighbours::start_resolving(Place at, std::uint64_t now_ms) {
         set_timer(at, 0);  // set_port_up() continues
         return;
     }
-    if (!source_for(at->first.port, at->first.ip)) {
+    if (!ports_[at->first.port].settings.source_for(at->first.ip)) {
         fail(at, now_ms);  // the port has no address of this family for requests
         return;
     }
@@ -91,7 +91,7 @@ void Neighbours::start_probing(Place at, std::uint64_t now_ms) {
         rest_stale(at);
         return;
     }
-    if (!source_for(at->first.port, at->first.ip)) {
+    if (!ports_[at->first.port].settings.source_for(at->first.ip)) {
         fail(at, now_ms);
         return;
     }
@@ -102,15 +102,15 @@ void Neighbours::start_probing(Place at, std::uint64_t now_ms) {
 void Neighbours::request(Place at, bool unicast) {
     Entry& entry = at->second;
     const auto& [port, ip] = at->first;
-    const auto source = source_for(port, ip);
+    const auto source = ports_[port].settings.source_for(ip);
     send(port, make_request(link_of(port, *source), *source, ip, unicast ? &*entry.mac : nullptr));
     ++entry.attempts;
     ++counters_.requests;
 }
 
 void Neighbours::ask_host(std::uint16_t port, const routing::IpAddress& ip, const Mac& mac) {
-    if (const auto source = source_for(port, ip);
-        source && ports_[port].up && is_on_link(port, ip)) {
+    if (const auto source = ports_[port].settings.source_for(ip);
+        source && ports_[port].up && ports_[port].settings.is_on_link(ip)) {
         send(port, make_request(link_of(port, *source), *source, ip, &mac));
         ++counters_.requests;
     }
@@ -126,6 +126,7 @@ void Neighbours::fail(Place at, std::uint64_t now_ms) {
     ++entry.failures;
     holds_.drop(entry.id, Drop::neighbour_unresolved, output_.dropped);
     update_adjacencies(entry);
+    stranded_.insert(stranded_.end(), entry.adjacencies.begin(), entry.adjacencies.end());
     set_timer(at, now_ms + std::min(kFailedBackoffMs << doublings, kRetryIntervalMaxMs));
 }
 

@@ -49,6 +49,7 @@ NeighbourPort neighbour_port(const PortConfig& config, const routing::Mac& mac, 
     port.addresses = config.addresses;
     port.gateway = config.gateway;
     port.gateway6 = config.gateway6;
+    port.routes = config.routes;
     return port;
 }
 

@@ -88,17 +88,32 @@ Json step_of_masked(const RouterSlot& slot) {
                     : step("route", "out", "this router does not answer on the fabric");
 }
 
+Json step_of_paths(const Config& config, std::span<const RouterPath> paths) {
+    std::string names;
+    for (const RouterPath& path : paths) {
+        if (path.in_use()) {
+            names.append(names.empty() ? "" : ", ").append(to_text(config, path.to));
+        }
+    }
+    return step("paths",
+                std::to_string(std::ranges::count_if(paths, &RouterPath::in_use)),
+                "each conversation takes one of " + names);
+}
+
 void explain_route(const LookupBasis& basis, const routing::FibEntry& entry, Explanation& found) {
     found.steps.push_back(step("fib", "remote", "a route to another router"));
     const auto& routers = basis.router_table.routers();
     if (entry.router < routers.size()) {
         const RouterConfig& next = routers[entry.router].config;
         found.steps.push_back(step("router", next.name, "listens at " + next.address.to_text()));
+        const std::span paths = routers[entry.router].paths.all();
         if (const auto& detour = routers[entry.router].detour) {
             found.steps.push_back(
                 step("detour",
                      routers[detour->via].config.name,
                      "the direct path does not answer; this router passes frames on"));
+        } else if (std::ranges::count_if(paths, &RouterPath::in_use) > 1) {
+            found.steps.push_back(step_of_paths(basis.config, paths));
         }
     }
     if (!is_good(basis, entry)) {

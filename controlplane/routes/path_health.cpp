@@ -10,18 +10,25 @@ namespace {
 constexpr FindingKind kRouterUnreachable{
     "router_unreachable", Severity::critical, Fails::cluster_check};
 constexpr FindingKind kPathDown{"path_down", Severity::warning, Fails::cluster_check};
+constexpr FindingKind kPathPartial{"path_partial", Severity::warning};
 constexpr FindingKind kPathUntested{"path_untested", Severity::warning, Fails::cluster_check};
 // The operator may have withdrawn it for the upgrade.
 constexpr FindingKind kRouterWithdrawn{"router_withdrawn", Severity::warning};
 constexpr FindingKind kPathNarrow{"path_narrow", Severity::warning};
 constexpr FindingKind kPathKinds[] = {
-    kRouterUnreachable, kPathDown, kPathUntested, kPathNarrow, kRouterWithdrawn};
+    kRouterUnreachable, kPathDown, kPathPartial, kPathUntested, kPathNarrow, kRouterWithdrawn};
 
 // Clients of 0.1.0 send datagrams of at least 1 232 bytes.
 constexpr unsigned kNarrowBelow = 1'260;
 
 std::string cause_of_silence(const Json& router) {
     const auto port = router.at("port").get<std::string>();
+    if (router.contains("up_by_path") && router.at("up_by_path").size() > 1) {
+        return "none of its " + std::to_string(router.at("up_by_path").size()) +
+               " paths answers; see show paths, and check the fabric in both directions and UDP "
+               "port " +
+               router.at("udp_port").dump();
+    }
     if (router.at("port_up") == false) {
         return "port " + port + " is down; check its link";
     }
@@ -44,7 +51,12 @@ void judge_router(const Json& router, HealthFindings& found) {
     } else if (router.at("path_down") == true) {
         found.add(kPathDown,
                   "a fabric path to router " + name +
-                      " is down, so messages take another one; see show routers");
+                      " is down, so messages take another one; check the link and the routes to " +
+                      router.value("missed_paths", "it"));
+    } else if (const std::string paths = router.value("partial_paths", ""); !paths.empty()) {
+        found.add(kPathPartial,
+                  "frames from some UDP source ports do not reach router " + name + " at " + paths +
+                      "; check each member of the LAGs and ECMP groups on the way");
     } else if (router.at("answer_due") == true) {
         found.add(kPathUntested,
                   "router " + name + " has not answered at " +

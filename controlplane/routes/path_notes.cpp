@@ -13,17 +13,15 @@ namespace {
 
 const RouterSlot* router_at(const std::vector<RouterSlot>& routers, std::uint16_t adjacency) {
     const auto slot = std::ranges::find_if(routers, [adjacency](const RouterSlot& router) {
-        return router.used &&
-               (router.adjacency == adjacency || router.second_adjacency == adjacency);
+        return router.paths.find(adjacency) != nullptr;
     });
     return slot == routers.end() ? nullptr : &*slot;
 }
 
 }  // namespace
 
-std::string PathNotes::path_text(std::uint16_t adjacency) const {
-    const dataplane::Adjacency& to = parts_.neighbours.adjacencies()[adjacency];
-    return to.ip.to_text() + " on port " + parts_.config.ports[to.port].name;
+std::string PathNotes::path_text(const RouterSlot& router, std::uint16_t adjacency) const {
+    return to_text(parts_.config, router.paths.find(adjacency)->to);
 }
 
 void PathNotes::add_event(NotedKind kind, const std::string& router, const std::string& detail) {
@@ -37,7 +35,15 @@ void PathNotes::note(const PathTests::Change& change) {
     if (slot == nullptr || (change.before == PathState::untested && up)) {
         return;  // a new router's path works, as expected
     }
-    const std::string path = path_text(change.adjacency);
+    const std::string path = path_text(*slot, change.adjacency);
+    if (change.is_partial) {
+        note_partial(slot->config.name, path, *change.is_partial);
+        return;
+    }
+    if (change.before == PathState::untested && slot->paths.is_any_up() &&
+        slot->paths.find(change.adjacency)->to.gateway) {
+        return;  // it may lead to another network; the health check tells whether it is missed
+    }
     add_event(up ? NotedKind::path_up : NotedKind::path_down, slot->config.name, path);
     if (up) {
         log_notice("router " + slot->config.name + " answers at " + path);
@@ -51,12 +57,27 @@ void PathNotes::note(const PathTests::Change& change) {
     }
 }
 
+void PathNotes::note_partial(const std::string& router, const std::string& path, bool is_partial) {
+    add_event(is_partial ? NotedKind::path_down : NotedKind::path_up,
+              router,
+              path + (is_partial ? ", for some UDP source ports" : ", for all UDP source ports"));
+    if (is_partial) {
+        log_warning("frames from some UDP source ports do not reach router " + router + " at " +
+                    path +
+                    ": messages take another path, or a source port that works; check each member "
+                    "of the LAGs and ECMP groups on the way");
+    } else {
+        log_notice("frames from all UDP source ports reach router " + router + " at " + path +
+                   " again");
+    }
+}
+
 void PathNotes::note(const MtuProbes::Change& change) {
     const RouterSlot* const slot = router_at(parts_.router_table.routers(), change.adjacency);
     if (slot == nullptr) {
         return;
     }
-    const std::string path = path_text(change.adjacency);
+    const std::string path = path_text(*slot, change.adjacency);
     const std::string where = "router " + slot->config.name + " at " + path;
     const std::string mtu = std::to_string(change.mtu);
     add_event(NotedKind::path_mtu_changed, slot->config.name, mtu + " bytes to " + path);

@@ -32,7 +32,8 @@ class PathNotes {
     void note_detours();
 
   private:
-    [[nodiscard]] std::string path_text(std::uint16_t adjacency) const;
+    [[nodiscard]] std::string path_text(const RouterSlot& router, std::uint16_t adjacency) const;
+    void note_partial(const std::string& router, const std::string& path, bool is_partial);
     void add_event(NotedKind kind, const std::string& router, const std::string& detail);
 
     Parts parts_;

@@ -5,6 +5,8 @@
 #include <limits>
 #include <utility>
 
+#include "routing/base/mix.h"
+
 namespace posthaste::controlplane {
 
 namespace {
@@ -24,19 +26,28 @@ bool is_judged(const Path& path, PathState state) {
     return path.answers || state == PathState::up;
 }
 
-// Time from one test to the next.
-std::uint64_t interval_ms(const Path& path, PathState state, bool all_answered) {
-    const std::uint64_t repeat = repeat_ms(path);
-    if (state == PathState::untested && !is_judged(path, state)) {
-        return std::max<std::uint64_t>(PathTests::kSeldomMs, 3 * repeat);
-    }
-    if (state == PathState::down) {
-        return all_answered ? 0 : repeat;  // after an answer, more are wanted at once
-    }
-    return all_answered ? 3 * repeat : repeat;
-}
-
 }  // namespace
+
+std::uint64_t PathTests::interval_ms(const State& path) const {
+    const std::uint64_t repeat = repeat_ms(path.path);
+    const std::uint64_t random = routing::mix(
+        session_ ^ (std::uint64_t{path.path.adjacency} << kAdjacencyShift | path.sent));
+    const bool is_down = path.state == PathState::down;
+    const bool is_seldom =
+        is_down ? path.path.is_spare && path.answered == 0 : !is_judged(path.path, path.state);
+    if (is_seldom) {
+        const std::uint64_t seldom = std::max<std::uint64_t>(kSeldomMs, 3 * repeat);
+        return seldom + random % (seldom / 4);
+    }
+    if (path.answered != path.sent) {
+        return repeat;
+    }
+    if (is_down) {
+        return 0;  // after an answer, more are wanted at once
+    }
+    const std::uint64_t jitter = 3 * repeat / 8;
+    return path.sweep.is_in_doubt() ? repeat : 3 * repeat - jitter + random % (2 * jitter + 1);
+}
 
 void PathTests::set_paths(std::span<const Path> paths, std::uint64_t now_ms) {
     std::map<std::uint16_t, State> next;
@@ -54,6 +65,10 @@ void PathTests::set_paths(std::span<const Path> paths, std::uint64_t now_ms) {
         } else {
             // The tests of many paths are spread over time.
             state.due_ms = now_ms + next.size() % (3 * repeat_ms(path));
+            state.sweep = PortSweep(routing::mix(session_ + path.adjacency));
+        }
+        if (!path.varies_port) {
+            state.sweep = PortSweep();
         }
         state.path = path;
         next.emplace(path.adjacency, state);
@@ -79,12 +94,15 @@ std::vector<PathTests::Test> PathTests::take_due(std::uint64_t now_ms) {
     for (auto& [adjacency, path] : paths_) {
         if (path.due_ms <= now_ms) {
             judge(path, now_ms);
-            const std::uint64_t interval =
-                interval_ms(path.path, path.state, path.answered == path.sent);
+            const std::uint64_t interval = interval_ms(path);
             if (path.sent != 0 && now_ms < path.sent_ms + interval) {
                 path.due_ms = path.sent_ms + interval;
             } else {
                 due.push_back(next_test(path, now_ms));
+            }
+            if (const std::uint64_t end_ms = path.heard_ms + path.path.timeout_ms;
+                end_ms > now_ms) {
+                path.due_ms = std::min(path.due_ms, end_ms);
             }
         }
         next_due_ms_ = std::min(next_due_ms_, path.due_ms);
@@ -96,11 +114,15 @@ PathTests::Test PathTests::next_test(State& path, std::uint64_t now_ms) {
     if (path.sent == 0) {
         path.heard_ms = now_ms;
     }
-    ++path.sent;
+    const std::uint64_t unanswered = path.sent++ - path.answered;
+    const bool wants_answer = path.state == PathState::down && unanswered == 0;
+    const std::uint16_t port = path.path.varies_port
+                                   ? path.sweep.next_port(path.sent, unanswered, wants_answer)
+                                   : std::uint16_t{0};
     path.sent_ms = now_ms;
     path.due_ms = now_ms + repeat_ms(path.path);  // to see whether it was answered
     const std::uint16_t adjacency = path.path.adjacency;
-    return {adjacency, std::uint64_t{adjacency} << kAdjacencyShift | path.sent};
+    return {adjacency, std::uint64_t{adjacency} << kAdjacencyShift | path.sent, port};
 }
 
 void PathTests::take_answer(std::uint64_t session,
@@ -115,7 +137,15 @@ void PathTests::take_answer(std::uint64_t session,
     }
     State& path = found->second;
     path.in_a_row = answered == path.answered + 1 ? path.in_a_row + 1 : 1;
+    if (path.path.varies_port) {
+        const bool was_partial = path.sweep.working_port() != 0;
+        path.sweep.take_answer(answered, answered - path.answered - 1);
+        if (was_partial != (path.sweep.working_port() != 0)) {
+            changes_.push_back({path.path.adjacency, path.state, path.state, 0, !was_partial});
+        }
+    }
     path.answered = answered;
+    ++path.answers;
     path.knows_detours = knows_detours;
     if (path.state == PathState::untested ||
         (path.state == PathState::down && path.in_a_row >= kAnswersToReturn)) {
@@ -165,6 +195,28 @@ std::optional<std::uint64_t> PathTests::answer_for_detours(std::uint16_t adjacen
     const bool usable = found != paths_.end() && found->second.state == PathState::up &&
                         found->second.knows_detours;
     return usable ? std::optional(found->second.answered) : std::nullopt;
+}
+
+PathFacts PathTests::facts_of(std::uint16_t adjacency, std::uint64_t now_ms) const {
+    const auto found = paths_.find(adjacency);
+    if (found == paths_.end()) {
+        return {.is_tested = false};
+    }
+    const State& path = found->second;
+    return {.state = path.state,
+            .is_silent = silence_of(adjacency, now_ms) == Silence::lasting,
+            .is_prompt = path.state == PathState::up && path.sent - path.answered <= 1,
+            .working_port = path.sweep.working_port()};
+}
+
+std::uint16_t PathTests::working_port(std::uint16_t adjacency) const {
+    const auto found = paths_.find(adjacency);
+    return found == paths_.end() ? std::uint16_t{0} : found->second.sweep.working_port();
+}
+
+PathTests::Counts PathTests::counts_of(std::uint16_t adjacency) const {
+    const auto found = paths_.find(adjacency);
+    return found == paths_.end() ? Counts{} : Counts{found->second.sent, found->second.answers};
 }
 
 PathState PathTests::state_of(std::uint16_t adjacency) const {

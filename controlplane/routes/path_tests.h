@@ -8,6 +8,9 @@
 // loses half of its frames, this happens once in minutes. It is up again after three answers in a
 // row, which takes some milliseconds: a router that was started again must get messages at once.
 //
+// The interval between answered tests varies by a quarter, so that routers do not fall into step
+// (RFC 5880, section 6.8.7). PortSweep chooses the source ports.
+//
 // A pause of this thread is no silence of the others: only tests that were sent count.
 #pragma once
 
@@ -19,6 +22,8 @@
 #include <span>
 #include <string_view>
 #include <vector>
+
+#include "controlplane/routes/port_sweep.h"
 
 namespace posthaste::controlplane {
 
@@ -44,8 +49,20 @@ struct Path {
     // Whether the other router is known to answer tests. If not, it may be of an earlier release,
     // and silence says nothing until the first answer.
     bool answers = false;
+    bool varies_port = false;  // the tests may have any UDP source port
+    bool is_spare = false;     // it may lead nowhere: it is tested seldom until it first answers
 
     friend bool operator==(const Path&, const Path&) = default;
+};
+
+// What the tests and the port say about a path now.
+struct PathFacts {
+    PathState state = PathState::untested;
+    bool has_link = true;  // without it the state is `down`
+    bool is_tested = true;
+    bool is_silent = false;          // Silence::lasting
+    bool is_prompt = false;          // it is up, and at most its last test is unanswered
+    std::uint16_t working_port = 0;  // see PortSweep
 };
 
 class PathTests {
@@ -62,6 +79,13 @@ class PathTests {
     struct Test {
         std::uint16_t adjacency = 0;
         std::uint64_t number = 0;
+        std::uint16_t udp_source = 0;  // 0: the port on which this router receives
+    };
+
+    // Since the path was listed.
+    struct Counts {
+        std::uint64_t tests = 0;
+        std::uint64_t answers = 0;
     };
 
     struct Change {
@@ -69,6 +93,8 @@ class PathTests {
         PathState before = PathState::untested;
         PathState now = PathState::untested;
         std::uint64_t silent_ms = 0;  // since the last answer, or since the first test
+        // Set if the state is the same, but the path has become partial or whole.
+        std::optional<bool> is_partial{};
     };
 
     // Replaces the list of paths. What is known of the remaining ones is kept.
@@ -82,6 +108,12 @@ class PathTests {
     [[nodiscard]] std::vector<Change> take_changes();
 
     [[nodiscard]] PathState state_of(std::uint16_t adjacency) const;
+
+    // Of a path whose port has a link.
+    [[nodiscard]] PathFacts facts_of(std::uint16_t adjacency, std::uint64_t now_ms) const;
+    // See PortSweep.
+    [[nodiscard]] std::uint16_t working_port(std::uint16_t adjacency) const;
+    [[nodiscard]] Counts counts_of(std::uint16_t adjacency) const;
 
     // A path that is not tested has none. That of a router which may not answer tests stays brief.
     [[nodiscard]] Silence silence_of(std::uint16_t adjacency, std::uint64_t now_ms) const;
@@ -105,7 +137,12 @@ class PathTests {
         std::uint64_t answered = 0;  // highest number answered
         std::uint32_t in_a_row = 0;  // answers without a loss between them
         bool knows_detours = false;  // as its last answer says
+        std::uint64_t answers = 0;
+        PortSweep sweep{};
     };
+
+    // Time from the last test to the next.
+    [[nodiscard]] std::uint64_t interval_ms(const State& path) const;
 
     // Declares a path dead that has been silent for too long.
     void judge(State& path, std::uint64_t now_ms);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "controlplane/core/punted_frame.h"
+#include "dataplane/stages/rewrite.h"
 #include "routing/frame/path_test.h"
 
 namespace posthaste::controlplane {
@@ -26,17 +27,13 @@ std::uint64_t number_of(std::uint64_t bit,
     return std::uint64_t{high} << 48 | bit | std::uint64_t{middle} << 16 | low;
 }
 
-bool has_address(const RouterSlot& slot, const routing::IpAddress& ip) {
-    return slot.used && (slot.config.address == ip || slot.config.second_address == ip);
-}
-
 // Two routers may know a third one by different addresses, or by different names.
 std::optional<std::uint16_t> router_in(const routing::DetourQuestion& question,
                                        const RouterTable& table) {
     const std::vector<RouterSlot>& routers = table.routers();
     for (const routing::IpAddress& ip : question.addresses) {
         const auto slot = std::ranges::find_if(
-            routers, [&ip](const RouterSlot& router) { return has_address(router, ip); });
+            routers, [&ip](const RouterSlot& router) { return router.has_address(ip); });
         if (slot != routers.end()) {
             return static_cast<std::uint16_t>(slot - routers.begin());
         }
@@ -67,22 +64,54 @@ bool PathsModule::poll(Phase phase, std::uint64_t now_ms) {
     if (phase == Phase::timers) {
         test_paths(now_ms);
         probe_mtus(now_ms);
+        parts_.publisher.invalidate_if(rebalancing_.advance(now_ms));
     } else if (phase == Phase::every_second) {
         list_probed_paths(now_ms);  // the MTU of a port may have changed
     }
     return false;
 }
 
-std::uint16_t PathsModule::bytes_max_of(std::uint16_t adjacency) const {
-    const auto mtu = mtu_probes_.mtu_of(adjacency);
-    const routing::Family family = parts_.neighbours.adjacencies()[adjacency].ip.family;
-    return mtu ? static_cast<std::uint16_t>(*mtu - routing::ip_udp_bytes(family))
-               : dataplane::Adjacency{}.bytes_max;
+std::uint16_t PathsModule::bytes_max_to(const RouterSlot& router) const {
+    std::uint32_t least = dataplane::Adjacency{}.bytes_max;
+    for (const RouterPath& path : router.paths.all()) {
+        if (const auto mtu = mtu_probes_.mtu_of(path.adjacency); mtu && path.in_use()) {
+            least = std::min(least, *mtu - routing::ip_udp_bytes(path.to.address.family));
+        }
+    }
+    return static_cast<std::uint16_t>(least);
 }
 
-// Routes name the first adjacency of their router. It gets the data of the way that is in use.
+dataplane::Adjacency PathsModule::way_of(const RouterPath& path, std::uint16_t bytes_max) const {
+    dataplane::Adjacency way = parts_.neighbours.adjacencies()[path.adjacency];
+    way.bytes_max = bytes_max;
+    way.udp_source = path.facts.working_port;
+    return way;
+}
+
+void PathsModule::spread_over_paths(const RouterSlot& router,
+                                    dataplane::ForwardingState& state) const {
+    const std::uint16_t bytes_max = bytes_max_to(router);
+    std::vector<dataplane::SpreadPath> used;
+    dataplane::Adjacency& first = state.adjacencies[router.adjacency];
+    first = way_of(router.paths.direct(), bytes_max);
+    for (const RouterPath& path : router.paths.all()) {
+        if (path.in_use()) {
+            state.adjacencies[path.adjacency] = way_of(path, bytes_max);
+            used.emplace_back(path.adjacency, path.generation);
+        }
+    }
+    if (used.size() > 1) {
+        std::ranges::sort(used, {}, &dataplane::SpreadPath::generation);
+        first.first_path = static_cast<std::uint16_t>(state.spread_paths.size());
+        first.path_count = static_cast<std::uint16_t>(used.size());
+        state.spread_paths.insert(state.spread_paths.end(), used.begin(), used.end());
+    }
+}
+
+// Routes name the first adjacency of their router. It leads to the ways that are in use.
 void PathsModule::contribute(dataplane::ForwardingState& state) const {
     const std::vector<RouterSlot>& routers = parts_.router_table.routers();
+    state.path_generations = rebalancing_.buckets();
     state.detour_labels.assign(routers.size(), routing::kNoDetour);
     for (std::size_t i = 0; i < routers.size(); ++i) {
         const RouterSlot& slot = routers[i];
@@ -91,16 +120,15 @@ void PathsModule::contribute(dataplane::ForwardingState& state) const {
         }
         state.detour_labels[i] =
             routing::detour_label(static_cast<std::uint16_t>(i), slot.config.name);
-        const bool by_detour = slot.detour && routers[slot.detour->via].used;
-        const std::uint16_t next =
-            (by_detour ? routers[slot.detour->via] : slot).direct_adjacency();
-        dataplane::Adjacency& way = state.adjacencies[slot.adjacency];
-        way = parts_.neighbours.adjacencies()[next];
-        way.bytes_max = bytes_max_of(next);
-        if (by_detour) {
-            way.bytes_max = std::min(way.bytes_max, slot.detour->bytes_max);
-            way.detour = slot.detour->label;
+        if (!slot.detour || !routers[slot.detour->via].used) {
+            spread_over_paths(slot, state);
+            continue;
         }
+        const RouterSlot& via = routers[slot.detour->via];
+        dataplane::Adjacency& way = state.adjacencies[slot.adjacency];
+        way = way_of(via.paths.direct(), std::min(bytes_max_to(via), slot.detour->bytes_max));
+        way.detour = slot.detour->label;
+        way.relay = via.adjacency;
     }
 }
 
@@ -159,11 +187,11 @@ std::optional<routing::DetourOffer> PathsModule::offer_for(const routing::Detour
     }
     const RouterSlot& slot = parts_.router_table.routers()[*router];
     const auto heard = path_tests_.answer_for_detours(slot.direct_adjacency());
-    if (!heard || !slot.in_use() || slot.detour || has_address(slot, asker)) {
+    if (!heard || !slot.in_use() || slot.detour || slot.has_address(asker)) {
         return std::nullopt;
     }
     return routing::DetourOffer{routing::detour_label(*router, slot.config.name),
-                                bytes_max_of(slot.direct_adjacency()),
+                                bytes_max_to(slot),
                                 static_cast<std::uint32_t>(*heard)};
 }
 
@@ -176,7 +204,7 @@ void PathsModule::test_paths(std::uint64_t now_ms) {
         path_tests_.set_paths(table.paths(parts_.config, ports_up), now_ms);
     }
     for (const PathTests::Test& test : path_tests_.take_due(now_ms)) {
-        send_test(test.adjacency, {.number = test.number});
+        send_test(test.adjacency, {.number = test.number}, test.udp_source);
     }
     const auto changes = path_tests_.take_changes();
     for (const PathTests::Change& change : changes) {
@@ -192,10 +220,7 @@ void PathsModule::test_paths(std::uint64_t now_ms) {
     list_probed_paths(now_ms);
     for (std::size_t i = 0; i < table.routers().size(); ++i) {
         const RouterSlot& slot = table.routers()[i];
-        reached_(static_cast<std::uint16_t>(i),
-                 path_tests_.is_up(slot.adjacency) || path_tests_.is_up(slot.second_adjacency) ||
-                     slot.detour,
-                 now_ms);
+        reached_(static_cast<std::uint16_t>(i), slot.paths.is_any_up() || slot.detour, now_ms);
     }
 }
 
@@ -206,8 +231,11 @@ bool PathsModule::choose_paths(std::uint32_t ports_up, std::uint64_t now_ms) {
          detours_.advance(table.router_paths(path_tests_, ports_up, now_ms), now_ms)) {
         ask(question);
     }
-    if (!table.choose_paths(path_tests_, detours_, ports_up)) {
+    if (!table.choose_paths(path_tests_, detours_, ports_up, now_ms)) {
         return false;
+    }
+    for (const RouterSlot& slot : table.routers()) {
+        rebalancing_.begin(slot.paths.generation_to_spread());
     }
     parts_.publisher.invalidate();
     notes_.note_detours();
@@ -217,10 +245,9 @@ bool PathsModule::choose_paths(std::uint32_t ports_up, std::uint64_t now_ms) {
 void PathsModule::list_probed_paths(std::uint64_t now_ms) {
     std::vector<MtuProbes::Path> paths;
     for (const RouterSlot& slot : parts_.router_table.routers()) {
-        for (const std::uint16_t adjacency : {slot.adjacency, slot.second_adjacency}) {
-            if (path_tests_.is_up(adjacency)) {
-                const std::uint16_t port = parts_.neighbours.adjacencies()[adjacency].port;
-                paths.push_back({adjacency, parts_.publisher.state().ports[port].mtu});
+        for (const RouterPath& path : slot.paths.all()) {
+            if (path_tests_.is_up(path.adjacency)) {
+                paths.push_back({path.adjacency, parts_.publisher.state().ports[path.to.port].mtu});
             }
         }
     }
@@ -241,8 +268,10 @@ void PathsModule::probe_mtus(std::uint64_t now_ms) {
 
 void PathsModule::check_mtu(std::uint16_t port, const routing::IpAddress& ip) {
     for (const RouterSlot& slot : parts_.router_table.routers()) {
-        if (has_address(slot, ip)) {
-            mtu_probes_.check_soon(slot.port == port ? slot.adjacency : slot.second_adjacency);
+        for (const RouterPath& path : slot.paths.all()) {
+            if (path.to.port == port && path.to.address == ip) {
+                mtu_probes_.check_soon(path.adjacency);
+            }
         }
     }
 }
@@ -256,27 +285,31 @@ void PathsModule::ask(const Detours::Question& question) {
     }
     send_test(routers[question.via].direct_adjacency(),
               {.number = number_of(kQuestionBit, 0, question.via, question.far)},
+              0,
               &about);
 }
 
 // A test that cannot be sent counts as unanswered: a message could not be sent either.
 void PathsModule::send_test(std::uint16_t adjacency,
                             routing::PathTest test,
+                            std::uint16_t udp_source,
                             const routing::DetourQuestion* question) {
     const dataplane::Adjacency& to = parts_.neighbours.adjacencies()[adjacency];
     const dataplane::PortView& port = parts_.publisher.state().ports[to.port];
-    const bool ipv6 = to.ip.family == routing::Family::ipv6;
-    if (!to.resolved || (ipv6 ? port.rules.ipv6_count : port.rules.ipv4_count) == 0) {
+    const std::span own = port.rules.own_addresses(to.ip.family);
+    if (!to.resolved || own.empty()) {
         return;
     }
     routing::Hop hop;
     hop.source_mac = port.rules.mac;
     hop.destination_mac = to.mac;
     hop.vlan = port.rules.vlan;
-    hop.source_ip = ipv6 ? port.rules.ipv6[0] : port.rules.ipv4[0];
+    hop.source_ip = own[dataplane::nearest_address(own, to.ip)];  // as for messages
     hop.destination_ip = to.ip;
     hop.udp_port = to.udp_port;
-    hop.udp_source = port.rules.udp_port;
+    hop.udp_source = udp_source != 0 ? udp_source : path_tests_.working_port(adjacency);
+    test.keeps_ports = hop.udp_source != 0;
+    hop.udp_source = test.keeps_ports ? hop.udp_source : port.rules.udp_port;
     test.session = path_tests_.session();
     parts_.io.originate(to.port,
                         question == nullptr ? routing::write_path_test(hop, test)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// PathsModule: tests the paths to other routers and their MTUs, and uses those that work, or else a
-// detour. Control thread only.
+// PathsModule: tests the paths to other routers and their MTUs, and spreads messages over those
+// that work, or else uses a detour. Control thread only.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +21,7 @@
 #include "controlplane/routes/mtu_probes.h"
 #include "controlplane/routes/path_notes.h"
 #include "controlplane/routes/path_tests.h"
+#include "controlplane/routes/rebalancing.h"
 #include "controlplane/routes/router_table.h"
 
 namespace posthaste::controlplane {
@@ -48,6 +49,8 @@ class PathsModule final : public Module {
                                                             std::uint64_t now_ms) override;
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
     void contribute(dataplane::ForwardingState& state) const override;
+
+    void note_published() override { rebalancing_.note_published(parts_.clock.now_ms()); }
 
     // The observer is called for all routers after any path has changed.
     void on_change(Reached observer) { reached_ = std::move(observer); }
@@ -79,17 +82,24 @@ class PathsModule final : public Module {
     void list_probed_paths(std::uint64_t now_ms);
     void probe_mtus(std::uint64_t now_ms);
     void ask(const Detours::Question& question);
-    // With a question, the test asks for a detour.
+    // With a question, the test asks for a detour. `udp_source` 0: one that is known to work.
     void send_test(std::uint16_t adjacency,
                    routing::PathTest test,
+                   std::uint16_t udp_source = 0,
                    const routing::DetourQuestion* question = nullptr);
-    [[nodiscard]] std::uint16_t bytes_max_of(std::uint16_t adjacency) const;
+    // The longest UDP payload that all paths in use take, so that no limit depends on the
+    // conversation.
+    [[nodiscard]] std::uint16_t bytes_max_to(const RouterSlot& router) const;
+    [[nodiscard]] dataplane::Adjacency way_of(const RouterPath& path,
+                                              std::uint16_t bytes_max) const;
+    void spread_over_paths(const RouterSlot& router, dataplane::ForwardingState& state) const;
 
     Parts parts_;
     PathNotes notes_;
     PathTests path_tests_{routing::KeyHash::random_key().words[0]};
     Detours detours_{path_tests_.session()};
     MtuProbes mtu_probes_;
+    Rebalancing rebalancing_;
     std::optional<PathBasis> path_basis_;  // nullopt: the list must be made anew
     std::uint64_t choose_at_ms_ = 0;
     Reached reached_ = [](std::uint16_t, bool, std::uint64_t) {};

@@ -16,6 +16,7 @@
 #include "controlplane/core/module_interface.h"
 #include "controlplane/routes/explain_lookup.h"
 #include "controlplane/routes/path_health.h"
+#include "controlplane/routes/path_report.h"
 
 namespace posthaste::controlplane {
 
@@ -30,18 +31,13 @@ bool is_port_up(const RouteCommands::Parts& parts, std::uint16_t port) {
     return parts.publisher.state().ports[port].up;
 }
 
-// A path on a port that is down gets no tests.
-std::string_view path_state(const RouteCommands::Parts& parts, std::uint16_t adjacency) {
-    const PathState state = is_port_up(parts, parts.neighbours.adjacencies()[adjacency].port)
-                                ? parts.path_tests.state_of(adjacency)
-                                : PathState::down;
-    return kPathStateNames[static_cast<std::size_t>(state)];
+PathReport report_of_paths(const RouteCommands::Parts& parts) {
+    return {parts.config, parts.path_tests, parts.mtu_probes};
 }
 
 struct RouteRow {
     AgentId agent;
     std::uint16_t router = 0;
-    std::uint16_t adjacency = 0;
     std::string_view origin;
     std::uint64_t expires_at_ms = 0;  // 0: never
     bool is_shown = true;             // lcores use it, unless its router is out
@@ -55,7 +51,7 @@ Json to_json(const RouteCommands::Parts& parts, const RouteRow& route) {
             {"router", slot.config.name},
             {"origin", route.origin},
             {"in_use", route.is_shown && slot.in_use() && (end_ms == 0 || end_ms > now_ms)},
-            {"resolved", parts.neighbours.adjacencies()[route.adjacency].resolved},
+            {"resolved", parts.neighbours.adjacencies()[slot.direct_adjacency()].resolved},
             {"expires_in_ms",
              end_ms == 0 ? Json(nullptr) : Json(end_ms > now_ms ? end_ms - now_ms : 0)}};
 }
@@ -73,8 +69,11 @@ class RouterFilter {
           any_port_(page.port.empty()) {}
 
     [[nodiscard]] bool selects(std::uint16_t router) const {
-        return all_ || ((any_router_ || only_ == router) &&
-                        (any_port_ || parts_.router_table.routers()[router].port == port_));
+        const auto is_by_port = [this](const RouterPath& path) { return path.to.port == port_; };
+        return all_ ||
+               ((any_router_ || only_ == router) &&
+                (any_port_ || std::ranges::any_of(parts_.router_table.routers()[router].paths.all(),
+                                                  is_by_port)));
     }
 
     [[nodiscard]] std::uint64_t routes() const {
@@ -116,11 +115,8 @@ void add_claimed_routes(const RouteCommands::Parts& parts,
         }
         const routing::FibEntry& entry = *fib.entry_of_slot(number);
         if (filter.selects(entry.router)) {
-            page["routes"].push_back(to_json(parts,
-                                             {.agent = entry.agent,
-                                              .router = entry.router,
-                                              .adjacency = entry.endpoint.adjacency,
-                                              .origin = "claimed"}));
+            page["routes"].push_back(to_json(
+                parts, {.agent = entry.agent, .router = entry.router, .origin = "claimed"}));
         }
     }
     page["next"] = slot < fib.entry_count()
@@ -189,6 +185,12 @@ constexpr std::array kRouteCommands{
             call<RouteCommands>([](RouteCommands& routes, const Arguments& a) {
                 return routes.withdraw_router(a.text("router"), true);
             })},
+    Command{"show paths",
+            Access::monitor,
+            {},
+            {},
+            "Show each fabric path to another router, and whether it carries messages.",
+            call<&RouteCommands::show_paths>()},
     Command{"show routers",
             Access::monitor,
             {},
@@ -214,7 +216,19 @@ constexpr Metric kPeerMetrics[] = {
     {"peer_detour", kGauge, kByPeer, "by_detour",
      "1 if messages to another router go through a third one."},
     {"peer_path_mtu_bytes", kGauge, kByPeer, "path_mtu_bytes",
-     "MTU of the direct fabric path to another router; 0 while it is not up."},
+     "Least MTU of the direct fabric paths in use to another router; 0 while none is up."},
+    {"peer_paths_in_use", kGauge, kByPeer, "paths_in_use",
+     "Direct fabric paths over which messages to another router are spread."},
+    {"path_up", kGauge, kByPeer, "up_by_path",
+     "1 if another router answers on this fabric path.", "path"},
+    {"path_in_use", kGauge, kByPeer, "in_use_by_path",
+     "1 if this fabric path carries messages.", "path"},
+    {"path_partial", kGauge, kByPeer, "partial_by_path",
+     "1 if this fabric path loses all frames from some UDP source ports.", "path"},
+    {"path_tests", kCounter, kByPeer, "tests_by_path",
+     "Tests of this fabric path, since its port last came up.", "path"},
+    {"path_answers", kCounter, kByPeer, "answers_by_path",
+     "Answers to the tests of this fabric path.", "path"},
 };
 // clang-format on
 
@@ -230,19 +244,17 @@ const ModuleInterface RouteCommands::kInterface{.commands = kRouteCommands,
 void RouteCommands::report(Json& snapshot) {
     snapshot["routers"] = *show_routers();
     for (Json& router : snapshot["routers"]) {
-        router["path_down"] =
-            router["out"] == false && (router["path"] == "down" || router["second_path"] == "down");
         router["by_detour"] = !router["detour"].is_null();
-        router["path_mtu_bytes"] = router["path_mtu"].is_null() ? Json(0) : router["path_mtu"];
         const RouterSlot& slot =
             parts_.router_table
                 .routers()[*parts_.router_table.find_router(router["router"].get<std::string>())];
+        report_of_paths(parts_).add_to_snapshot(slot, router);
         router["port_up"] = is_port_up(parts_, slot.port);
         // Early releases answer no tests, but every router answers ARP and neighbour discovery.
         const bool is_tested = slot.member && slot.member->answers_path_tests &&
                                parts_.config.ports[slot.port].path_timeout_ms != 0;
-        router["answer_due"] =
-            router["path"] == "untested" && (is_tested || router["resolved"] == false);
+        router["answer_due"] = router["path"] == "untested" && !slot.paths.is_any_up() &&
+                               (is_tested || router["resolved"] == false);
     }
 }
 
@@ -265,7 +277,6 @@ Outcome RouteCommands::show_routes(const Page& page) {
             to_json(parts_,
                     {.agent = route.agent,
                      .router = route.router,
-                     .adjacency = route.adjacency,
                      .origin = routing::kOriginNames[static_cast<std::size_t>(route.origin)],
                      .expires_at_ms = route.expires_at_ms,
                      .is_shown = is_shown}));
@@ -289,39 +300,41 @@ Outcome RouteCommands::show_routers() {
             continue;
         }
         const dataplane::Adjacency& adjacency = parts_.neighbours.adjacencies()[slot.adjacency];
-        const PortConfig& port = parts_.config.ports[slot.port];
-        const bool on_link = is_on_link(port, slot.config.address);
-        const auto& gateway = gateway_of(port, slot.config.address.family);
-        const auto mtu = parts_.mtu_probes.mtu_of(slot.direct_adjacency());
+        // The nulls keep the order of the columns. PathReport sets their values.
         rows.push_back(
             {{"router", slot.config.name},
              {"address", slot.config.address.to_text()},
-             {"port", port.name},
+             {"port", parts_.config.ports[slot.port].name},
              {"udp_port", adjacency.udp_port},
-             {"next_hop",
-              on_link || !gateway.has_value() ? slot.config.address.to_text() : gateway->to_text()},
+             {"next_hop", slot.paths.all().front().to.next_hop().to_text()},
              {"mac", adjacency.resolved ? Json(adjacency.mac.to_text()) : Json(nullptr)},
              {"resolved", adjacency.resolved},
              {"withdrawn", slot.withdrawn},
              {"out", slot.out},
-             {"path", path_state(parts_, slot.adjacency)},
+             {"path", nullptr},
              {"second_address",
               slot.config.second_address ? Json(slot.config.second_address->to_text())
                                          : Json(nullptr)},
-             {"second_path",
-              slot.second_adjacency == routing::kNoAdjacency
-                  ? Json(nullptr)
-                  : Json(path_state(parts_, slot.second_adjacency))},
-             {"on_second_path", slot.on_second_path},
+             {"second_path", nullptr},
+             {"on_second_path", nullptr},
              {"reached", slot.is_reached()},
              {"detour",
               slot.detour ? Json(parts_.router_table.routers()[slot.detour->via].config.name)
                           : Json(nullptr)},
-             {"path_mtu", mtu ? Json(*mtu) : Json(nullptr)},
+             {"path_mtu", nullptr},
              {"member", slot.member.has_value()},
              {"routes",
               parts_.rib.routes_to(static_cast<std::uint16_t>(i)) +
                   parts_.fib_writer.claims_to(static_cast<std::uint16_t>(i))}});
+        report_of_paths(parts_).add_summary(slot, rows.back());
+    }
+    return rows;
+}
+
+Outcome RouteCommands::show_paths() {
+    Json rows = Json::array();
+    for (const RouterSlot& slot : parts_.router_table.routers()) {
+        report_of_paths(parts_).add_rows(slot, rows);
     }
     return rows;
 }

@@ -48,10 +48,18 @@ class RouteCommands final : public Module {
     // [{router, address, port, udp_port, next_hop: the router or a gateway, mac: string|null,
     // resolved, withdrawn: by the operator, out: failed or left, as the cluster reports, path:
     // "up"|"down"|"untested", whether it answers at `address`, second_address: string|null,
-    // second_path: as path, or null, on_second_path: messages go to second_address, reached:
-    // directly or by a detour, detour: the router in between|null, path_mtu: bytes, of the direct
-    // path in use|null if that is not up, member: of the cluster, routes: count}]
+    // second_path: as path, or null, on_second_path: the main path (path_set.h) does not lead to
+    // `address`, reached: directly or by a detour, detour: the router in between|null, path_mtu:
+    // bytes, the least of the direct paths in use|null if none is up, member: of the cluster,
+    // routes: count, paths_in_use: count}]
+    //
+    // port, next_hop, mac and resolved are those of the first path.
     [[nodiscard]] Outcome show_routers();
+
+    // [{router, address, port, next_hop: the router or a gateway, state: "up"|"partial"|"down"|
+    // "untested", in_use: it carries messages, missed: it is down but should work, mtu: bytes|null
+    // while it is not up, tests, answers: counts since its port last came up}]
+    [[nodiscard]] Outcome show_paths();
 
     // {router, outcome: "withdrawn"|"restored"|"unchanged"}
     [[nodiscard]] Outcome withdraw_router(const std::string& router, bool withdrawn);
@@ -70,9 +78,9 @@ class RouteCommands final : public Module {
     // Tells how the router would handle a frame from an edge port to this agent now. The steps
     // are in the order of the decisions and end with the answer: "fib" (local, remote, unknown),
     // "state" (running, draining, stopped), "endpoint" (port, address, udp port) or "router"
-    // (name, address), "detour" (the router in between), "route" (withdrawn, stale; the answer is
-    // then unknown), "adjacency" (resolved, unresolved, none), "egress" (up, down), "mtu" (largest
-    // payload).
+    // (name, address), "detour" (the router in between), "paths" (the number in use, if several),
+    // "route" (withdrawn, stale; the answer is then unknown), "adjacency" (resolved, unresolved,
+    // none), "egress" (up, down), "mtu" (largest payload).
     //
     // forwarded is also true for a frame that would first wait for a MAC address.
     [[nodiscard]] Outcome lookup(const routing::AgentId& agent);

@@ -131,6 +131,9 @@ void RouterTable::set_withdrawn(std::uint16_t router, bool withdrawn) {
 
 tl::expected<void, std::string> RouterTable::apply(const Config& next, std::uint64_t now_ms) {
     remove_vanished(next, now_ms);
+    for (RouterSlot& slot : routers_) {
+        slot.paths.forget_outages();
+    }
     if (auto done = apply_routers(next, now_ms); !done.has_value()) {
         return done;
     }

@@ -8,6 +8,7 @@
 // its address. Limits: those of the Rib and of Neighbours, and RouterMask::kRoutersMax routers.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -21,6 +22,7 @@
 #include "controlplane/config/config.h"
 #include "controlplane/neighbours/neighbours.h"
 #include "controlplane/routes/detours.h"
+#include "controlplane/routes/path_set.h"
 #include "controlplane/routes/path_tests.h"
 #include "routing/lookup/router_mask.h"
 #include "routing/rib/fib_writer.h"
@@ -30,7 +32,9 @@ namespace posthaste::controlplane {
 
 struct RouterSlot {
     RouterConfig config;     // from its section, or else from the cluster
-    std::uint16_t port = 0;  // egress
+    std::uint16_t port = 0;  // of the first path
+    // Of the first path. Routes always name it; the ForwardingState leads from there to the paths
+    // in use.
     std::uint16_t adjacency = routing::kNoAdjacency;
     bool used = false;
     bool withdrawn = false;                             // by the operator
@@ -39,13 +43,10 @@ struct RouterSlot {
     bool leaving = false;                               // will leave, but still forwards
     bool configured = false;                            // has a section
     std::optional<RouterConfig> member = std::nullopt;  // its data from the cluster
-    // The next hop at its second address; kNoAdjacency: none. Routes always name `adjacency`. While
-    // the second path is in use, the ForwardingState has that one's data there.
-    std::uint16_t second_adjacency = routing::kNoAdjacency;
-    bool on_second_path = false;
+    PathSet paths{};
     std::optional<std::uint64_t> out_since_ms = std::nullopt;  // see note_outages()
     std::optional<Detour> detour = std::nullopt;               // while no path of its own works
-    bool answers_others = false;  // another router has said that it answers tests
+    bool answers_tests = false;  // as another router has said, or another path has shown
 
     [[nodiscard]] bool in_use() const noexcept { return !withdrawn && !out && !silent; }
 
@@ -56,9 +57,15 @@ struct RouterSlot {
         return is_reached() && detour.has_value();
     }
 
-    // The next hop of the direct path that is in use.
+    // The next hop of a direct path that is in use.
     [[nodiscard]] std::uint16_t direct_adjacency() const noexcept {
-        return on_second_path ? second_adjacency : adjacency;
+        return paths.direct().adjacency;
+    }
+
+    [[nodiscard]] bool has_address(const routing::IpAddress& ip) const noexcept {
+        return used &&
+               (config.address == ip || config.second_address == ip ||
+                std::ranges::find(config.more_addresses, ip) != config.more_addresses.end());
     }
 };
 
@@ -116,10 +123,12 @@ class RouterTable {
     [[nodiscard]] std::vector<RouterPaths> router_paths(const PathTests& tests,
                                                         std::uint32_t ports_up,
                                                         std::uint64_t now_ms) const;
-    // Chooses a path or a detour that works for each router, and masks routers without one. A
-    // router stays on its path as long as that works, so that messages are not overtaken by later
-    // ones. True: a next hop has changed.
-    bool choose_paths(const PathTests& tests, const Detours& detours, std::uint32_t ports_up);
+    // Chooses the paths or a detour for each router, and masks routers without one. True: a next
+    // hop has changed.
+    bool choose_paths(const PathTests& tests,
+                      const Detours& detours,
+                      std::uint32_t ports_up,
+                      std::uint64_t now_ms);
 
     // Incremented when a router may have been masked or unmasked, or may have moved.
     [[nodiscard]] std::uint64_t changes() const noexcept { return changes_; }
@@ -159,12 +168,8 @@ class RouterTable {
     [[nodiscard]] tl::expected<void, std::string> apply_routes(const Config& next,
                                                                std::uint64_t now_ms);
 
-    // The next hops of a router, with its references to the adjacencies.
-    struct Hop {
-        std::uint16_t port = 0;
-        std::uint16_t adjacency = routing::kNoAdjacency;
-        std::uint16_t second_adjacency = routing::kNoAdjacency;
-    };
+    // The paths to a router, with its references to their adjacencies. There is at least one.
+    using Hop = std::vector<RouterPath>;
 
     // A router whose routes must be checked, because its adjacency or its mask has changed.
     struct Move {
@@ -182,7 +187,7 @@ class RouterTable {
              const Hop& hop,
              std::uint64_t now_ms);
     void free_slot(std::uint16_t router, std::uint64_t now_ms);
-    void release(const Hop& hop, std::uint64_t now_ms);
+    void release(std::span<const RouterPath> paths, std::uint64_t now_ms);
     void show_mask(std::uint16_t router);
     [[nodiscard]] bool is_next_hop(std::uint16_t adjacency) const;
 
@@ -194,6 +199,7 @@ class RouterTable {
     std::deque<Move> moves_;
     std::uint64_t changes_ = 0;
     std::uint64_t changes_noted_ = 0;
+    std::uint32_t generation_ = 0;               // of the paths that came into use last
     std::vector<routing::AgentId> file_routes_;  // from the configuration applied last
     // Static agents without a configured MAC address, and the adjacency that resolves it.
     std::unordered_map<routing::AgentId, std::uint16_t, routing::AgentIdHash> agent_adjacency_;

@@ -10,33 +10,27 @@ namespace posthaste::controlplane {
 tl::expected<RouterTable::Hop, std::string> RouterTable::acquire(const Config& config,
                                                                  const RouterConfig& router,
                                                                  std::uint64_t now_ms) {
-    const auto port = fabric_port_of(config, router);
-    if (!port.has_value()) {
-        return tl::unexpected("no fabric port reaches " + router.address.to_text());
-    }
-    const auto egress = static_cast<std::uint16_t>(*port);
     const std::uint16_t udp_port =
         router.udp_port != 0 ? router.udp_port : config.dataplane.udp_port;
-    const auto adjacency = neighbours_.acquire(egress, router.address, udp_port, now_ms);
-    if (!adjacency.has_value()) {
-        return tl::unexpected(adjacency.error());
+    Hop hop;
+    for (const FabricPath& path : fabric_paths_to(config, router)) {
+        const auto adjacency =
+            neighbours_.acquire(path.port, path.address, udp_port, now_ms, path.gateway);
+        if (adjacency.has_value()) {
+            hop.push_back({path, *adjacency});
+        } else if (hop.empty()) {  // without room for a further path, the router has fewer
+            return tl::unexpected(adjacency.error());
+        }
     }
-    Hop hop{egress, *adjacency};
-    if (const auto second = second_port_of(config, router, *port)) {
-        // Without room for it the router has one path.
-        hop.second_adjacency =
-            neighbours_
-                .acquire(
-                    static_cast<std::uint16_t>(*second), *router.second_address, udp_port, now_ms)
-                .value_or(routing::kNoAdjacency);
+    if (hop.empty()) {
+        return tl::unexpected("no fabric port reaches " + router.address.to_text());
     }
     return hop;
 }
 
-void RouterTable::release(const Hop& hop, std::uint64_t now_ms) {
-    neighbours_.release(hop.adjacency, now_ms);
-    if (hop.second_adjacency != routing::kNoAdjacency) {
-        neighbours_.release(hop.second_adjacency, now_ms);
+void RouterTable::release(std::span<const RouterPath> paths, std::uint64_t now_ms) {
+    for (const RouterPath& path : paths) {
+        neighbours_.release(path.adjacency, now_ms);
     }
 }
 
@@ -66,24 +60,22 @@ void RouterTable::put(std::uint16_t router,
                       std::uint64_t now_ms) {
     ++changes_;
     RouterSlot& slot = routers_[router];
-    const bool moved = slot.used && slot.adjacency != hop.adjacency;
+    const bool moved = slot.used && slot.adjacency != hop.front().adjacency;
     if (moved && slot.member.has_value()) {
         moves_.push_back({router, slot.adjacency, rib_.routes_to(router)});
     } else if (slot.used) {
         neighbours_.release(slot.adjacency, now_ms);
     }
-    // No route names the second adjacency, so the old one need not wait.
-    if (slot.second_adjacency != routing::kNoAdjacency) {
-        neighbours_.release(slot.second_adjacency, now_ms);
+    if (slot.used) {  // no route names the further paths, so they need not wait
+        release(slot.paths.all().subspan(1), now_ms);
     }
     slot.config = config;
-    slot.port = hop.port;
-    slot.adjacency = hop.adjacency;
-    slot.second_adjacency = hop.second_adjacency;
-    slot.on_second_path &= hop.second_adjacency != routing::kNoAdjacency;
+    slot.port = hop.front().to.port;
+    slot.adjacency = hop.front().adjacency;
+    slot.paths.replace(hop);
     slot.used = true;
     if (moved && !slot.member.has_value()) {
-        rib_.readdress_routes_to(router, hop.adjacency, std::numeric_limits<std::size_t>::max());
+        rib_.readdress_routes_to(router, slot.adjacency, std::numeric_limits<std::size_t>::max());
     }
 }
 
@@ -94,8 +86,7 @@ void RouterTable::free_slot(std::uint16_t router, std::uint64_t now_ms) {
         }
         return move.router == router;
     });
-    const RouterSlot& slot = routers_[router];
-    release({slot.port, slot.adjacency, slot.second_adjacency}, now_ms);
+    release(routers_[router].paths.all(), now_ms);
     routers_[router] = RouterSlot{};
     show_mask(router);
 }

@@ -9,8 +9,10 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <vector>
 
+#include "dataplane/burst/path_spread.h"
 #include "dataplane/burst/prepared_port.h"
 #include "routing/base/address.h"
 #include "routing/frame/detour.h"
@@ -66,6 +68,16 @@ struct Adjacency {
     // Of a router that is reached by a detour: the label for its frames. The other fields then
     // describe the router in between.
     std::uint16_t detour = routing::kNoDetour;
+    std::uint16_t relay = routing::kNoAdjacency;  // the adjacency of that router's own routes
+    // Of a router with several paths in use: their place in ForwardingState::spread_paths. Each has
+    // an adjacency of its own, and this one is among them or a copy of one.
+    std::uint16_t first_path = 0;
+    std::uint16_t path_count = 0;
+    // Of a path that loses the frames of some UDP source ports: one that works. 0: the port is
+    // kept.
+    std::uint16_t udp_source = 0;
+    // Of an agent behind several gateways: its frames may come through any of them.
+    bool has_other_gateways = false;
 };
 
 // A host of agents to which the path has a smaller MTU than the port.
@@ -102,8 +114,29 @@ struct ForwardingState {
     std::vector<routing::FibEntry> routers;
     // By router number: the label with which other routers send frames through this one to it.
     std::vector<std::uint16_t> detour_labels;
-    bool has_detours = false;        // some adjacency has one
-    std::vector<HostMtu> host_mtus;  // sorted
+    bool has_detours = false;              // some adjacency has one
+    std::vector<HostMtu> host_mtus;        // sorted
+    std::vector<SpreadPath> spread_paths;  // those of one router are sorted by generation
+    // Null, unless conversations wait to move to a new path. Shared like `policies`.
+    std::shared_ptr<PathGenerations> path_generations;
+
+    [[nodiscard]] std::span<const SpreadPath> paths_of(const Adjacency& router) const noexcept {
+        return std::span(spread_paths).subspan(router.first_path, router.path_count);
+    }
+
+    // The adjacency of the path that a frame takes. `adjacency` is that of its route, and exists.
+    [[nodiscard]] std::uint16_t path_for(std::uint16_t adjacency,
+                                         const routing::WireHeader& header) const noexcept {
+        if (adjacencies[adjacency].path_count == 0) {
+            return adjacency;
+        }
+        const std::span paths = paths_of(adjacencies[adjacency]);
+        const std::uint64_t hash = conversation_hash(header);
+        if (path_generations != nullptr) [[unlikely]] {
+            return path_generations->choose(paths, hash);
+        }
+        return best_path(paths, hash);
+    }
 
     // The longest UDP payload that the port and the path take to this host.
     [[nodiscard]] std::uint32_t bytes_max_to(std::uint16_t port,
@@ -113,13 +146,13 @@ struct ForwardingState {
         return draining || condition != routing::RouterCondition::well;
     }
 
-    // The MAC address that an agent's frames come from. Null if its adjacency is not resolved.
+    // The MAC address that an agent's frames come from. Null if that is not known.
     [[nodiscard]] const routing::Mac* mac_of(const routing::Endpoint& agent) const noexcept {
         if (agent.adjacency == routing::kNoAdjacency) {
             return &agent.mac;
         }
         const Adjacency* const via = resolved(agent.adjacency);
-        return via == nullptr ? nullptr : &via->mac;
+        return via == nullptr || via->has_other_gateways ? nullptr : &via->mac;
     }
 
     // Null if there is no such adjacency, or its MAC address is not known.

@@ -250,11 +250,15 @@ bool Egress::by_next_hop(unsigned lane) noexcept {
     }
     const bool leads_on = hop.is_remote() && fast_.port.role == Role::edge &&
                           hop.fresh(burst_.now_ms) && !fib.routers().out(hop.router());
-    const Adjacency* const router = leads_on ? fast_.forwarding.resolved(hop.adjacency()) : nullptr;
-    if (router == nullptr) [[unlikely]] {
+    const Adjacency* router = leads_on ? fast_.forwarding.resolved(hop.adjacency()) : nullptr;
+    if (router != nullptr && router->path_count != 0) {
+        const ForwardingState& forwarding = fast_.forwarding;
+        router = &forwarding.adjacencies[forwarding.path_for(hop.adjacency(), fast_.header(lane))];
+    }
+    if (router == nullptr || !router->resolved) [[unlikely]] {
         return refuse(lane, SlowReason::destination);
     }
-    if (fast_.bytes[lane] > router->bytes_max) [[unlikely]] {
+    if (fast_.bytes[lane] > router->bytes_max || router->udp_source != 0) [[unlikely]] {
         return refuse(lane, SlowReason::egress);
     }
     const bool done = by_way(

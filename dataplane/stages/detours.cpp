@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/stages/detours.h"
 
+#include <algorithm>
+#include <cstring>
+
 #include "dataplane/stages/rewrite.h"
 #include "dataplane/stages/segments.h"
 #include "routing/frame/outer_layout.h"
@@ -26,8 +29,14 @@ Drop aim_at_router(Burst& burst,
         return Drop::not_here;
     }
     const routing::FibEntry& route = forwarding.routers[router];
-    const Adjacency* const to = forwarding.resolved(route.endpoint.adjacency);
-    if (to == nullptr || to->detour != routing::kNoDetour) {
+    const Adjacency* const first = forwarding.resolved(route.endpoint.adjacency);
+    if (first == nullptr || first->detour != routing::kNoDetour) {
+        return Drop::not_here;
+    }
+    const std::uint16_t path =
+        forwarding.path_for(route.endpoint.adjacency, header_in(burst, lane));
+    const Adjacency* const to = forwarding.resolved(path);
+    if (to == nullptr) {
         return Drop::not_here;
     }
     if (!forwarding.ports[to->port].up) {
@@ -37,7 +46,7 @@ Drop aim_at_router(Burst& burst,
         return Drop::tx_full;
     }
     burst.aim(lane, &route);
-    burst.adjacency[lane] = route.endpoint.adjacency;
+    burst.adjacency[lane] = path;
     burst.egress[lane] = to->port;
     burst.flags[lane] = header_in(burst, lane).flags;
     return Drop::none;
@@ -79,13 +88,23 @@ void return_by_detour(Burst& burst,
     const Adjacency* const via = route != nullptr && route->kind == routing::RouteKind::remote
                                      ? forwarding.resolved(route->endpoint.adjacency)
                                      : nullptr;
-    if (via == nullptr || via->detour == routing::kNoDetour || via->ip.family != view.family) {
+    if (via == nullptr || via->detour == routing::kNoDetour) {
         return;
     }
     const std::uint8_t* const to =
         ip +
         (view.family == routing::Family::ipv6 ? outer::kIpv6Destination : outer::kIpv4Destination);
-    if (std::memcmp(to, via->ip.bytes.data(), via->ip.size()) == 0) {
+    const auto is_at = [&](const Adjacency& router) {
+        return router.ip.family == view.family &&
+               std::memcmp(to, router.ip.bytes.data(), router.ip.size()) == 0;
+    };
+    // The frame may have come from any address of the router in between.
+    const auto is_by = [&](const SpreadPath& path) {
+        return is_at(forwarding.adjacencies[path.adjacency]);
+    };
+    if (is_at(*via) ||
+        (via->relay != routing::kNoAdjacency &&
+         std::ranges::any_of(forwarding.paths_of(forwarding.adjacencies[via->relay]), is_by))) {
         routing::mark_for_detour(message, via->detour);
     }
 }

@@ -182,8 +182,9 @@ bool find_egress(
             burst.drop(lane, Drop::port_down);
             return false;
         }
-        exit.egress = forwarding.adjacencies[way.adjacency].port;
-        exit.resolved = forwarding.adjacencies[way.adjacency].resolved;
+        exit.adjacency = forwarding.path_for(way.adjacency, header);
+        exit.egress = forwarding.adjacencies[exit.adjacency].port;
+        exit.resolved = forwarding.adjacencies[exit.adjacency].resolved;
     } else if (way.kind == RouteKind::remote) [[unlikely]] {
         burst.drop(lane, Drop::port_down);
         return false;

@@ -52,6 +52,7 @@ routing::Hop hop_of(const Burst& burst,
             burst.dst_route[lane]->kind != routing::RouteKind::local) {
             hop.destination_ip = adjacency.ip;
             hop.udp_port = adjacency.udp_port;
+            hop.udp_source = adjacency.udp_source;
         }
     }
     return hop;

@@ -38,7 +38,7 @@ std::vector<std::uint8_t> write_own_frame(const Hop& hop,
                                        static_cast<std::uint16_t>(message_bytes),
                                        old,
                                        hop,
-                                       {.hop_limit = kHopLimitDefault});
+                                       {.hop_limit = kHopLimitDefault, .flags = header.flags});
     CHECK(written);
     return frame;
 }

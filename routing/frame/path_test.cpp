@@ -25,6 +25,7 @@ WireHeader header_of_test(const PathTest& test, PathTestKind kind) {
     WireHeader header{};
     header.type = static_cast<std::uint8_t>(Type::path_test);
     header.performative = static_cast<std::uint8_t>(kind);
+    header.flags = test.keeps_ports ? flag::relayed : std::uint16_t{0};
     header.destination = kRouterId;
     header.conversation = test.session;
     header.message = test.number;

@@ -26,6 +26,9 @@ struct PathTest {
     std::uint64_t session = 0;  // chosen by the sender; the answer repeats both
     std::uint64_t number = 0;
     std::uint16_t ip_bytes = 0;  // length of the IP packet; shorter than the headers: no payload
+    // The test has the flag `relayed`, so that its answer keeps both UDP ports. The source port may
+    // then be any, but both routers must receive on the same port.
+    bool keeps_ports = false;
 };
 
 // The router that a detour is to lead to, as the asking router knows it.
@@ -41,7 +44,8 @@ struct DetourOffer {
     std::uint32_t heard = 0;      // changes with each test that the far router answers
 };
 
-// The whole frame. `hop.udp_source` is the port on which the sender receives.
+// The whole frame. Without `keeps_ports`, `hop.udp_source` is the port on which the sender
+// receives.
 [[nodiscard]] std::vector<std::uint8_t> write_path_test(const Hop& hop, const PathTest& test);
 [[nodiscard]] std::vector<std::uint8_t> write_detour_question(const Hop& hop,
                                                               const PathTest& test,

@@ -16,7 +16,7 @@ from lab.laboratory import program
 from lab.namespaces import run, wait_until
 
 SHOWS = ["ports", "lcores", "stages", "fast-path", "drops", "agents", "routers", "routes",
-         "neighbours", "lookup", "memory", "config", "policies", "version"]
+         "neighbours", "paths", "lookup", "memory", "config", "policies", "version"]
 GOLDEN = pathlib.Path(__file__).resolve().parent.parent / "golden"
 PORT_KEYS = {"name", "device", "role", "addresses", "mac", "mtu", "up", "link", "received", "sent",
              "punted", "dropped", "transmitted"}

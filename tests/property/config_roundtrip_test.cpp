@@ -11,6 +11,7 @@
 
 #include "controlplane/config/config.h"
 #include "controlplane/config/config_table.h"
+#include "controlplane/config/ip_routes.h"
 #include "routing/lookup/route_cache.h"
 
 namespace {
@@ -88,6 +89,9 @@ std::string value_of(Draw& draw, const KeyRow& key) {
         case KeyType::texts:
             if (key.rule == TextRule::device) {
                 return {};  // members: set by hand
+            }
+            if (key.rule == TextRule::ip_route || key.rule == TextRule::ip_address) {
+                return {};
             }
             if (key.rule == TextRule::seed) {
                 return draw.chance(50) ? "10.9.0.2" : "10.9.0.3:7946, 10.9.0.4";
@@ -174,6 +178,9 @@ void draw_ports(Draw& draw, Config& config) {
             port.mtu = std::max<std::uint16_t>(port.mtu, 1'280);
         }
         port.gateway = draw.chance(30) ? routing::IpAddress::from_text(net + "254") : std::nullopt;
+        if (draw.chance(30)) {
+            port.routes = {*ip_route_from_text("172.16.0.0/12 via " + net + "252 " + net + "253")};
+        }
         port.workers = {};
         if (draw.chance(50)) {
             port.workers = {config.dataplane.workers - 1};

@@ -77,6 +77,23 @@ Rig::Turned turn_for(std::uint64_t cycles, Turn turn) noexcept {
     return turn_while(cycles, turn, [] { return true; });
 }
 
+// Adjacency 0, and one for each further path.
+void add_other_router(const Scenario& scenario, dataplane::ForwardingState& state) {
+    const std::vector one_path{scenario.layout.egress};
+    for (const std::uint16_t port : scenario.path_ports.empty() ? one_path : scenario.path_ports) {
+        const auto index = static_cast<std::uint16_t>(state.adjacencies.size());
+        const auto host = static_cast<std::uint8_t>(kOtherRouterHost - index);
+        state.adjacencies.push_back({.used = true,
+                                     .resolved = true,
+                                     .port = port,
+                                     .udp_port = scenario.config.dataplane.udp_port,
+                                     .ip = host_ip(routing::Family::ipv4, port, host),
+                                     .mac = host_mac(host)});
+        state.spread_paths.emplace_back(index, 1);
+    }
+    state.adjacencies[0].path_count = static_cast<std::uint16_t>(scenario.path_ports.size());
+}
+
 // Empty if the worker has sent every frame, or shed it where it may.
 std::string losses_of(const dataplane::WorkerCounters& counters, bool may_shed) {
     const dataplane::PortCounters& in = counters.port[kIngressPort];
@@ -227,12 +244,7 @@ tl::expected<void, std::string> Rig::publish_state(Router& router) {
     router.egress = ports[scenario.layout.egress].ethdev;
     auto state = std::make_unique<dataplane::ForwardingState>(
         controlplane::configured_state(scenario.config, ports));
-    dataplane::Adjacency& other_router = state->adjacencies.emplace_back();
-    other_router.used = other_router.resolved = true;
-    other_router.port = scenario.layout.egress;
-    other_router.udp_port = scenario.config.dataplane.udp_port;
-    other_router.ip = host_ip(routing::Family::ipv4, other_router.port, kOtherRouterHost);
-    other_router.mac = host_mac(kOtherRouterHost);
+    add_other_router(scenario, *state);
     state->policies = policies->set;
     state->prepare();
     router.forwarding =

@@ -3,6 +3,7 @@
 // agents, and the frames that they send.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <tl/expected.hpp>
 #include <vector>
@@ -21,6 +22,9 @@ struct Scenario {
     Layout layout;
     Traffic traffic;
     bool partial_checksums = false;  // the ingress is like a veth
+    // The ports of the paths to the other router, if there are several. A port may have more than
+    // one.
+    std::vector<std::uint16_t> path_ports{};
 };
 
 // The defaults, or the settings of an ini file, which need not have ports. Its first port becomes

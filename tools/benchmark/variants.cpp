@@ -80,6 +80,20 @@ void on_one_device(Scenario& scenario) {
     egress.device = ingress.device;  // the rig finds a port's device by this
 }
 
+void to_other_router(Scenario& scenario) {
+    scenario.layout.remote = true;
+    scenario.config.ports[kIngressPort].role = dataplane::Role::edge;
+    scenario.config.ports[scenario.layout.egress].role = dataplane::Role::fabric;
+}
+
+// Two uplinks, and the other router has two addresses.
+void over_four_paths(Scenario& scenario) {
+    to_other_router(scenario);
+    idle_port(scenario).role = dataplane::Role::fabric;
+    const auto second = static_cast<std::uint16_t>(scenario.config.ports.size() - 1);
+    scenario.path_ports = {scenario.layout.egress, second, scenario.layout.egress, second};
+}
+
 void like_veth(Scenario& scenario) {
     scenario.partial_checksums = true;
 }
@@ -115,7 +129,7 @@ void bursts_of_one(Scenario& scenario) {
     scenario.config.dataplane.burst = 1;
 }
 
-constexpr std::array<Variant, 18> kVariants = {{
+constexpr std::array<Variant, 20> kVariants = {{
     {"trace", "with trace context", with_trace_context, kPlainKey, kLikePlain},
     {"requests", "requests alone", requests_alone, ""},
     {"names", "requests with names", requests_with_names, "requests", kLikePlain},
@@ -130,6 +144,8 @@ constexpr std::array<Variant, 18> kVariants = {{
     {"policy", "a policy on another port", policy_elsewhere, kPlainKey, kLikePlain},
     {"ports", "32 ports", all_ports},
     {"last_port", "egress on the 32nd port", egress_on_last_port, "ports"},
+    {"one_path", "to another router, one path", to_other_router},
+    {"paths", "to another router, four paths", over_four_paths, "one_path", 0.9},
     {"tags", "tags", with_tags, kPlainKey, 0.65},
     {"some_heartbeats", "3 % heartbeats", some_heartbeats},
     {"heartbeats", "heartbeats with a tag, alone", heartbeats_alone, kPlainKey, 0, true},

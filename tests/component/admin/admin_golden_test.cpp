@@ -73,6 +73,7 @@ constexpr const char* kInCluster[] = {
     "show memory",
     "show neighbours",
     "show neighbours --limit 1",
+    "show paths",
     "show policies",
     "show policy secrets",
     "show policy copies --limit 1",

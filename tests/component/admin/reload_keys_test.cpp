@@ -108,6 +108,7 @@ const std::map<std::string, Change> kChanges = {
     {"port addresses", {"10.0.0.7/24"}},
     {"port gateway", {"10.0.0.254"}},
     {"port gateway6", {"2001:db8::fe"}},
+    {"port routes", {"192.0.2.0/24 via 10.0.0.253 10.0.0.254"}},
     {"port verify_checksum", {"no"}},
     {"port source_check", {"off"}},
     {"port identity", {"key"}},
@@ -123,6 +124,7 @@ const std::map<std::string, Change> kChanges = {
     {"router port", {"fabric1"}},
     {"router udp_port", {"7777"}},
     {"router second_address", {"172.16.1.2"}},
+    {"router more_addresses", {"172.16.1.2, 172.16.1.3"}},
     {"route router", {"r3"}},
     {"route capabilities", {"vision/ocr"}},
     {"agent port", {"edge1", {{"address", "10.0.1.2"}}}},
@@ -214,7 +216,8 @@ Json network_settings(LiveRouter& router) {
     for (const auto& port : neighbours.ports_) {
         all["links"].push_back({port.settings.addresses.front().to_text(),
                                 port.settings.gateway.has_value(),
-                                port.settings.gateway6.has_value()});
+                                port.settings.gateway6.has_value(),
+                                port.settings.routes.size()});
     }
     std::multiset<std::uint32_t> timeouts;
     for (const auto& path : router.module<PathsModule>().path_tests().paths_) {
@@ -270,6 +273,7 @@ Json lasting(Json answer) {
                                       "on_second_path",
                                       "reached",
                                       "path_mtu",
+                                      "paths_in_use",
                                       "in_use",
                                       "scratch_bytes"}) {
             answer.erase(key);

@@ -232,7 +232,13 @@ ForwardingState any_state(Draw& draw) {
         if (adjacency.port == kFabric) {
             adjacency.bytes_max = draw.one_in(4) ? 700 : adjacency.bytes_max;
             adjacency.detour = draw.of<std::uint16_t>({routing::kNoDetour, routing::kNoDetour, 77});
+            adjacency.udp_source = draw.one_in(8) ? 50'000 : 0;
         }
+    }
+    if (draw.one_in(2)) {  // the first router has three paths
+        made.spread_paths = {{kRouter, 1}, {kRouterIpv6, 1}, {kRouterUnresolved, 2}};
+        made.adjacencies[kRouter].path_count = 3;
+        made.path_generations = draw.one_in(2) ? std::make_shared<PathGenerations>(1) : nullptr;
     }
     if (draw.one_in(3)) {
         made.host_mtus = {{kEdge, edge_agent(kNeighbours).endpoint.ip, 700},

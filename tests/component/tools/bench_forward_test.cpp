@@ -100,6 +100,7 @@ TEST(bench_forward, forwards_the_mix_of_requests_and_all_its_variants) {
                                    "partial_checksums",
                                    "policy",
                                    "last_port",
+                                   "paths",
                                    "tags",
                                    "some_heartbeats"}) {
         EXPECT_GT(report["ratios"].at(name + std::string("_rate"))["value"].get<double>(), 0);

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// NeighbourPort: the addresses and routes of a port, as Neighbours needs them.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "controlplane/config/config.h"
+#include "routing/base/address.h"
+
+namespace posthaste::controlplane {
+
+struct NeighbourPort {
+    routing::Mac mac;
+    std::uint16_t vlan = 0;
+    std::uint16_t mtu = 1500;
+    std::vector<routing::Prefix> addresses;
+    std::optional<routing::IpAddress> gateway;  // IPv4
+    std::optional<routing::IpAddress> gateway6;
+    std::vector<IpRoute> routes{};
+
+    [[nodiscard]] bool is_on_link(const routing::IpAddress& ip) const;
+    // Our address in the same prefix, or else the first of the family.
+    [[nodiscard]] std::optional<routing::IpAddress> source_for(const routing::IpAddress& ip) const;
+    // The neighbours that take frames for a host: itself, or its gateways. If `only` has a family,
+    // no other gateway counts.
+    [[nodiscard]] std::vector<routing::IpAddress> next_hops(const routing::IpAddress& ip,
+                                                            const routing::IpAddress& only) const;
+};
+
+}  // namespace posthaste::controlplane

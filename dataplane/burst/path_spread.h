@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Spreads conversations over the paths to another router, and keeps each one in order.
+//
+// A conversation takes the path with the highest score for its hash (rendezvous hashing, RFC 2992,
+// "highest random weight"). So a path that fails moves only its own conversations.
+//
+// A path that comes into use must not take a conversation in mid-flow, since later frames could
+// overtake earlier ones. So each path has a generation, and so has each of kBuckets buckets of
+// conversations. A bucket uses no path of a later generation than its own. The control thread
+// raises a bucket's generation once none of its conversations that would move has sent for a while.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <span>
+
+#include "routing/base/mix.h"
+#include "routing/frame/message.h"
+
+namespace posthaste::dataplane {
+
+// A path that carries messages.
+struct SpreadPath {
+    SpreadPath(std::uint16_t to, std::uint32_t since) noexcept
+        : weight(routing::mix(routing::kMixStep * (to + 1U)) | 1),
+          generation(since),
+          adjacency(to) {}
+
+    std::uint64_t weight;      // the score is the product of this and the hash
+    std::uint32_t generation;  // in which it came into use
+    std::uint16_t adjacency;
+};
+
+// Of sender and conversation id. The destination has no part, since a conversation goes to a
+// capability first, and then to its provider.
+[[nodiscard]] inline std::uint64_t conversation_hash(const routing::WireHeader& header) noexcept {
+    std::uint64_t source[2];
+    std::uint64_t conversation;
+    std::memcpy(source, header.source.bytes.data(), sizeof source);
+    std::memcpy(&conversation, &header.conversation, sizeof conversation);
+    return routing::mix(conversation + (source[0] ^ source[1]) * routing::kMixStep);
+}
+
+// The adjacency of the path with the highest score. `paths` must not be empty.
+[[nodiscard]] inline std::uint16_t best_path(std::span<const SpreadPath> paths,
+                                             std::uint64_t hash) noexcept {
+    // The adjacency lies in the low bits of the score, so that no branch depends on the hash.
+    std::uint64_t best = 0;
+    for (const SpreadPath& path : paths) {
+        const std::uint64_t score = (hash * path.weight & ~std::uint64_t{0xffff}) | path.adjacency;
+        best = score > best ? score : best;
+    }
+    return static_cast<std::uint16_t>(best);
+}
+
+// The generation of each bucket. All workers and the control thread share it.
+class PathGenerations {
+  public:
+    static constexpr std::size_t kBuckets = 65'536;
+
+    explicit PathGenerations(std::uint32_t generation);
+
+    // For workers: best_path() among the paths that the conversation's bucket may use. `paths` are
+    // sorted by generation.
+    [[nodiscard]] std::uint16_t choose(std::span<const SpreadPath> paths,
+                                       std::uint64_t hash) noexcept;
+
+    // For the control thread: gives this generation to each bucket that has kept no conversation
+    // from a new path since the last call. Returns the number of buckets that are still behind.
+    std::size_t advance(std::uint32_t generation) noexcept;
+
+  private:
+    static constexpr std::uint32_t kHeldBack = 1;  // the other bits are the generation
+
+    std::array<std::atomic<std::uint32_t>, kBuckets> buckets_{};
+};
+
+}  // namespace posthaste::dataplane
