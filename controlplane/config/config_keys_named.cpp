@@ -229,7 +229,7 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .item_max = 45,
          .rule = TextRule::ip_address,
          .reloadable = true,
-         .example = "198.18.0.2, 198.19.0.2",
+         .example = "203.0.113.3, 203.0.113.4",
          .help = "IP addresses of the router's third and fourth fabric port."}),
 
     field<&RouteConfig::router>({.name = "router",
