@@ -5,6 +5,7 @@ import os
 import shutil
 import uuid
 
+from lab.bonded import BondedRouter
 from lab.cluster import Cluster
 from lab.laboratory import TwoRouters
 from lab.namespaces import wait_until
@@ -51,6 +52,7 @@ def test_the_page_follows_the_router_and_shows_names_as_text(lab):
         await_text(page, "drops", "unknown_agent")
         await_text(page, "left", "destination")
         await_text(page, "ports", "Fast path")
+        assert not page.find_element("id", "bonds").is_displayed()
         page.save_screenshot(str(lab.build / "status-page.png"))
         page.find_element("id", "find").send_keys(str(sender.id))
         await_text(page, "agents", "vision/ocr")
@@ -109,3 +111,13 @@ def test_the_page_of_a_cluster_has_history_names_links_and_faults(lab):
         await_text(page, "name", "r2")
         await_text(page, "map", "r1")
         assert not texts(page, "#map a"), "r1 listens on loopback only"
+
+
+def test_the_page_has_the_members_of_a_bond(lab):
+    net = BondedRouter(lab, "active-backup")
+    with page_of(net.router.start()) as page:
+        await_text(page, "bonds", "e1standby")
+        assert page.find_element("id", "bonds").is_displayed()
+        net.switch.set_link("s0", up=False)
+        await_text(page, "bonds", "e0no_link")
+        await_text(page, "findings", "member e0 has no link")
