@@ -18,7 +18,7 @@ bool carries_messages(const RouterSlot& router, const RouterPath& path) {
     return path.in_use() && router.in_use() && !router.detour;
 }
 
-std::string_view state_name(PathState state) {
+std::string_view path_state_name(PathState state) {
     return kPathStateNames[static_cast<std::size_t>(state)];
 }
 
@@ -31,7 +31,7 @@ Json state_at(const RouterSlot& router, const std::optional<routing::IpAddress>&
             best = path.facts.state;
         }
     }
-    return best ? Json(state_name(*best)) : Json(nullptr);
+    return best ? Json(path_state_name(*best)) : Json(nullptr);
 }
 
 }  // namespace
@@ -50,16 +50,17 @@ void PathReport::add_rows(const RouterSlot& router, Json& rows) const {
     for (const RouterPath& path : router.paths.all()) {
         const auto mtu = probes_.mtu_of(path.adjacency);
         const PathTests::Counts counts = tests_.counts_of(path.adjacency);
-        rows.push_back({{"router", router.config.name},
-                        {"address", path.to.address.to_text()},
-                        {"port", config_.ports[path.to.port].name},
-                        {"next_hop", path.to.next_hop().to_text()},
-                        {"state", is_partial_path(path) ? "partial" : state_name(path.facts.state)},
-                        {"in_use", carries_messages(router, path)},
-                        {"missed", router.paths.is_missed(path, router.configured)},
-                        {"mtu", mtu ? Json(*mtu) : Json(nullptr)},
-                        {"tests", counts.tests},
-                        {"answers", counts.answers}});
+        rows.push_back(
+            {{"router", router.config.name},
+             {"address", path.to.address.to_text()},
+             {"port", config_.ports[path.to.port].name},
+             {"next_hop", path.to.next_hop().to_text()},
+             {"state", is_partial_path(path) ? "partial" : path_state_name(path.facts.state)},
+             {"in_use", carries_messages(router, path)},
+             {"missed", router.paths.is_missed(path, router.configured)},
+             {"mtu", mtu ? Json(*mtu) : Json(nullptr)},
+             {"tests", counts.tests},
+             {"answers", counts.answers}});
     }
 }
 
