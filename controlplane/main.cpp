@@ -96,6 +96,7 @@ int run(const Options& options, const Config& config, const SignalSource& signal
                                       .cpus = (*eal)->cpus(),
                                       .log_level = options.log_level,
                                       .nodes = (*eal)->nodes(),
+                                      .replaces = replaces,
                                       .take_over = take_over});
     if (!router.has_value()) {
         return refuse_start(router.error());

@@ -35,6 +35,8 @@
 #include "controlplane/routes/settling_module.h"
 #include "controlplane/service/service_module.h"
 #include "controlplane/shared_address/shared_address_module.h"
+#include "controlplane/site_address/kernel_module.h"
+#include "controlplane/site_address/site_address_module.h"
 #include "controlplane/store/store_module.h"
 #include "controlplane/trace/trace_module.h"
 
@@ -57,6 +59,7 @@ using AllModules = ModuleKinds<Tables,
                                Publisher,
                                Workers,
                                FrameIo,
+                               KernelModule,
                                StoreModule,
                                Ports,
                                PortCommands,
@@ -77,6 +80,7 @@ using AllModules = ModuleKinds<Tables,
                                CapabilityCommands,
                                ClusterModule,
                                ServiceModule,
+                               SiteAddressModule,
                                TraceModule,
                                BackupModule,
                                ReloadModule,
@@ -130,6 +134,9 @@ tl::expected<std::unique_ptr<Router>, std::string> Router::open(const RouterStar
     std::unique_ptr<Router> router(new Router(start));
     const Result opened =
         router->open_core()
+            .and_then([&router, &start] {
+                return router->open_module<KernelModule>(router->config_, start.replaces);
+            })
             .and_then(start.take_over)
             .and_then([&router] { return router->open_network(); })
             .and_then([&router] {
@@ -303,10 +310,19 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
     add<ServiceModule>({config_,
                         *publisher_,
                         workers,
-                        get<SharedAddressModule>().addresses(),
+                        get<SharedAddressModule>(),
                         routes.router_table(),
                         get<PathsModule>().path_tests(),
                         cluster == nullptr ? nullptr : &cluster->cluster()});
+    add<SiteAddressModule>({config_,
+                            clock_,
+                            *publisher_,
+                            workers,
+                            get<FrameIo>(),
+                            tables.rib(),
+                            get<NeighboursModule>().neighbours(),
+                            get<KernelModule>(),
+                            get<ServiceModule>()});
     add<TraceModule>({config_,
                       plan_,
                       clock_,

@@ -32,6 +32,7 @@ struct RouterStart {
     std::vector<unsigned> cpus;           // first the control thread's, then the workers'
     std::optional<LogLevel> log_level{};  // of the command line
     NodePlan nodes{};
+    bool replaces = false;  // another process runs as this router until take_over()
     // Called before anything is opened that another process may have: the store, the ports and the
     // sockets of the cluster.
     std::function<tl::expected<void, std::string>()> take_over = [] {

@@ -33,6 +33,7 @@
 #include "controlplane/process/file_locks.h"
 #include "controlplane/process/instance.h"
 #include "controlplane/routes/static_entries.h"
+#include "controlplane/site_address/tun.h"
 #include "controlplane/store/disk_state.h"
 #include "controlplane/store/store_check.h"
 #include "dataplane/ports/driver_check.h"
@@ -162,6 +163,9 @@ class StartCheck {
             for (const std::string& device : written_devices(port)) {
                 check_device(port, dataplane::DeviceString(device));
             }
+            add("port " + port.name,
+                "kernel_interface",
+                check_tun(port.kernel_interface, machine_ == Machine::running));
         }
     }
 

@@ -19,6 +19,7 @@
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/identity/identity_report.h"
+#include "controlplane/workers/source_numbers.h"
 #include "dataplane/stages/route_use.h"
 
 namespace posthaste::controlplane {
@@ -311,6 +312,8 @@ Reply AgentCommands::add_agent(const AgentAddition& addition) {
     registration.endpoint.port = port;
     registration.endpoint.ip = addition.address;
     registration.endpoint.udp_port = addition.udp_port.value_or(parts_.config.dataplane.udp_port);
+    registration.endpoint.source =
+        source_for_static_agent(parts_.config.ports[port], addition.address.family);
     if (addition.mac.has_value()) {
         registration.endpoint.mac = *addition.mac;
     }

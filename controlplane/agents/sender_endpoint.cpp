@@ -2,7 +2,6 @@
 #include "controlplane/agents/sender_endpoint.h"
 
 #include <algorithm>
-#include <cstddef>
 
 namespace posthaste::controlplane {
 
@@ -19,18 +18,6 @@ bool is_own(const dataplane::PortView& port, const routing::IpAddress& ip) noexc
            std::find(own6, own6 + rules.ipv6_count, ip) != own6 + rules.ipv6_count;
 }
 
-// Whether the frame came to another address than the one that the port shares.
-bool is_beside_shared(const dataplane::PortView& port,
-                      std::span<const std::uint8_t> frame,
-                      const FrameView& view) noexcept {
-    constexpr std::size_t kIpv4Destination = 16;
-    const routing::IpAddress& shared = port.rules.shared_ip;
-    return view.family == routing::Family::ipv4 && !shared.is_none() &&
-           !std::equal(shared.bytes.begin(),
-                       shared.bytes.begin() + 4,
-                       frame.begin() + static_cast<std::ptrdiff_t>(view.l3 + kIpv4Destination));
-}
-
 }  // namespace
 
 tl::expected<Endpoint, std::string> sender_endpoint(std::uint16_t ingress,
@@ -39,7 +26,7 @@ tl::expected<Endpoint, std::string> sender_endpoint(std::uint16_t ingress,
                                                     const FrameView& view) {
     const routing::OuterSource from = routing::outer_source(frame.data(), view);
     if (from.mac.is_group() || from.mac.is_zero() || from.mac == port.rules.mac ||
-        from.mac == port.rules.shared_mac) {
+        from.mac == port.rules.shared_mac || from.mac == port.rules.shared_mac6) {
         return tl::unexpected(std::string("the source MAC is no host's"));
     }
     if (!from.ip.is_unicast_host() || is_own(port, from.ip)) {
@@ -48,8 +35,9 @@ tl::expected<Endpoint, std::string> sender_endpoint(std::uint16_t ingress,
     if (from.udp_port == 0) {
         return tl::unexpected(std::string("the UDP source port is 0"));
     }
+    const routing::IpAddress used = routing::outer_destination(frame.data(), view);
     return Endpoint{.ip = from.ip,
-                    .at_own_address = is_beside_shared(port, frame, view),
+                    .source = port.rules.sources.number_of(used),
                     .udp_port = from.udp_port,
                     .mac = from.mac,
                     .port = ingress};

@@ -129,8 +129,9 @@ void StrayModule::send_probe(const routing::Endpoint& holder) {
 
 bool StrayModule::is_served(const routing::Endpoint& agent) const {
     const routing::PortRules& rules = parts_.publisher.state().ports[agent.port].rules;
-    return rules.shared_ip.is_none() || agent.at_own_address ||
-           agent.ip.family != routing::Family::ipv4 || !rules.shared_mac.is_zero();
+    const routing::IpAddress* const used = rules.source_address(agent.ip.family, agent.source);
+    return used == nullptr || *used != rules.shared_address(agent.ip.family) ||
+           !rules.virtual_mac(agent.ip.family).is_zero();
 }
 
 }  // namespace posthaste::controlplane

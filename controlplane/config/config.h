@@ -216,11 +216,14 @@ struct PortConfig {  // [port NAME]
     std::uint32_t link_wait_ms = 2'000;  // longest wait for a link at start
     bool reconnect = true;  // memif, virtio_user: restart the port when the peer returns
     std::uint32_t path_timeout_ms = 700;  // a silent router is out after this time; 0: no tests
-    std::optional<routing::IpAddress> shared_address;  // IPv4; shared with other routers by VRRP
-    std::uint8_t shared_address_id = 0;                // VRID; 0: see virtual_router_id()
+    std::optional<routing::IpAddress> shared_address;   // IPv4; shared with other routers by VRRP
+    std::optional<routing::IpAddress> shared_address6;  // IPv6; also of the key shared_address
+    std::uint8_t shared_address_id = 0;                 // VRID; 0: see virtual_router_id()
     std::uint8_t shared_address_priority = 100;
     std::uint32_t shared_address_interval_ms = 250;
     bool shared_address_preempt = true;
+    bool shared_address_pseudo_header = true;  // in the checksum over IPv4
+    std::string kernel_interface;              // for BGP and BFD; empty: none
     FileLine line;
 
     [[nodiscard]] bool wants_tags() const { return source_check == dataplane::SourceCheck::tag; }

@@ -8,15 +8,14 @@
 #include "controlplane/config/memory_plan.h"
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/config/port_cards.h"
+#include "controlplane/config/site_keys.h"
 #include "routing/lookup/route_cache.h"
 
 namespace posthaste::controlplane {
 
 namespace {
 
-using dataplane::Role;
 using routing::Family;
-using routing::IpAddress;
 using routing::Prefix;
 using routing::RouteCache;
 
@@ -176,7 +175,7 @@ class Checker {
         }
         check_port_workers(port);
         check_addresses(port, index);
-        check_shared_address(port);
+        check_site_keys(config_, index, findings_);
     }
 
     void check_port_workers(const PortConfig& port) {
@@ -205,7 +204,8 @@ class Checker {
     }
 
     // Prefixes of two ports must not overlap, or the port of a host would be ambiguous. Within
-    // one port this is harmless. The link-local prefix is on every link.
+    // one port this is harmless. The link-local prefix is on every link, and a service address may
+    // be on every edge port.
     void check_addresses(const PortConfig& port, std::size_t index) {
         for (std::size_t i = 0; i < port.addresses.size(); ++i) {
             const Prefix& own = port.addresses[i];
@@ -230,7 +230,10 @@ class Checker {
     }
 
     void check_overlap(const PortConfig& port, const Prefix& own, const PortConfig& other) {
-        if (broken(other)) {
+        const auto serves = [&own](const PortConfig& at) {
+            return std::ranges::count(service_addresses(at), own.address) > 0;
+        };
+        if (broken(other) || (serves(port) && serves(other))) {
             return;
         }
         for (const Prefix& theirs : other.addresses) {
@@ -244,58 +247,6 @@ class Checker {
                      "a separate network for each port");
                 return;
             }
-        }
-    }
-
-    void check_shared_address(const PortConfig& port) {
-        if (!port.shared_address) {
-            return;
-        }
-        const IpAddress& address = *port.shared_address;
-        const bool taken =
-            port.gateway == address || std::ranges::any_of(port.addresses, [&](auto& own) {
-                return is_network_or_broadcast(own, address);
-            });
-        if (port.role != Role::edge) {
-            fail(port, "shared_address", "the port is a fabric port", "only on edge ports");
-        } else if (!is_on_link(port, address) || taken) {
-            fail(
-                port,
-                "shared_address",
-                taken ? "the gateway, network or broadcast address" : "outside the port's prefixes",
-                "an address that no host has, in " + prefixes_text(port));
-        }
-        if (virtual_router_id(port) == 0) {
-            fail(port,
-                 "shared_address_id",
-                 "the last number of shared_address is 0",
-                 "1 to 255, the same on all routers that share the address");
-        }
-        constexpr std::uint32_t kStepMs = 10;
-        if (port.shared_address_interval_ms % kStepMs != 0) {
-            fail(port,
-                 "shared_address_interval_ms",
-                 "VRRP counts in steps of 10 ms",
-                 "a multiple of 10");
-        }
-        check_shared_address_priority(port, is_own(port, address));
-    }
-
-    // RFC 5798, section 5.2.4: the owner of the address has priority 255, and nobody else.
-    void check_shared_address_priority(const PortConfig& port, bool owner) {
-        constexpr std::uint8_t kOwner = 255;
-        const std::uint8_t priority = port.shared_address_priority;
-        if (!owner && priority == kOwner) {
-            fail(port,
-                 "shared_address_priority",
-                 "only a router that has shared_address in `addresses` has priority 255",
-                 "1 to 254");
-        } else if (owner && priority != kOwner &&
-                   priority != PortConfig{}.shared_address_priority) {
-            fail(port,
-                 "shared_address_priority",
-                 "shared_address is the port's own address, so the priority is 255",
-                 "255, or leave the key out");
         }
     }
 

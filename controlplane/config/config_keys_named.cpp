@@ -3,12 +3,21 @@
 #include <algorithm>
 
 #include "controlplane/config/config_field.h"
+#include "controlplane/config/site_keys.h"
 #include "routing/capability/capability_name.h"
 #include "routing/policy/policy.h"
 
 namespace posthaste::controlplane {
 
 namespace {
+
+// One key fills two fields.
+consteval KeyRow shared_addresses_row(KeyRow row) {
+    row = field<&PortConfig::shared_address>(row);
+    row.read = read_shared_addresses;
+    row.write = write_shared_addresses;
+    return row;
+}
 
 constexpr KeyRow kNamedSectionKeys[] = {
     field<&PortConfig::device>({.name = "device",
@@ -56,8 +65,9 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .required = true,
          .reloadable = true,
          .example = "192.0.2.1/24, 2001:db8::1/64",
-         .help = "IP addresses of the port with prefix length, separated by commas. The first "
-                 "address of each family is the source address of frames."}),
+         .help = "IP addresses of the port with prefix length, separated by commas. A /32 or /128 "
+                 "on an edge port is a service address, which other ports and routers may have "
+                 "too. An agent gets all frames from the address that it sends to."}),
     field<&PortConfig::gateway>({.name = "gateway",
                                  .rule = TextRule::ipv4,
                                  .reloadable = true,
@@ -153,19 +163,19 @@ constexpr KeyRow kNamedSectionKeys[] = {
     field<&PortConfig::reconnect>(
         {.name = "reconnect",
          .help = "For memif and virtio-user: restart the port when its peer returns."}),
-    field<&PortConfig::shared_address>(
+    shared_addresses_row(
         {.name = "shared_address",
-         .rule = TextRule::ipv4,
+         .max = 2,
          .example = "192.0.2.100",
-         .help = "IPv4 address that this edge port shares with ports of other routers, by VRRP "
-                 "version 3. One of the routers serves it at a time."}),
+         .help = "Address that this edge port shares with ports of other routers, by VRRP version "
+                 "3. One of the routers serves it at a time."}),
     field<&PortConfig::shared_address_id>(
         {.name = "shared_address_id",
          .min = 0,
          .max = 255,
          .help = "Virtual router id (VRID) of shared_address. It must be the same on all routers "
                  "that share the address, and other VRRP routers of the network must not have it. "
-                 "0: the last number of the address."}),
+                 "0: the last byte of the address; of the IPv4 one if there are two."}),
     field<&PortConfig::shared_address_priority>(
         {.name = "shared_address_priority",
          .min = 1,
@@ -186,6 +196,22 @@ constexpr KeyRow kNamedSectionKeys[] = {
         {.name = "shared_address_preempt",
          .reloadable = true,
          .help = "Take shared_address over from a running router with a lower priority."}),
+    field<&PortConfig::shared_address_pseudo_header>(
+        {.name = "shared_address_pseudo_header",
+         .reloadable = true,
+         .help = "The checksum of VRRP advertisements over IPv4 covers a pseudo header, as "
+                 "keepalived and earlier releases expect. no: it does not, as in RFC 9568. "
+                 "Advertisements of both kinds are accepted."}),
+    field<&PortConfig::kernel_interface>(
+        {.name = "kernel_interface",
+         .min = 1,
+         .max = 32,
+         .rule = TextRule::name,
+         .example = "bgp0",
+         .help = "Name of a kernel interface that the router makes, of at most 15 characters. A "
+                 "routing daemon such as BIRD speaks BGP and BFD through it with the port's "
+                 "neighbours. While the router is ready, the kernel's table 4747 has a route to "
+                 "each service address of the port."}),
 
     field<&PortConfig::path_timeout_ms>(
         {.name = "path_timeout_ms",

@@ -160,7 +160,7 @@ class References {
             refuse("the port's own address", "another host");
         } else if (is_no_host(port, gateway)) {
             refuse("the network or broadcast address", "a host");
-        } else if (key == "routes" && port.shared_address == gateway) {
+        } else if (key == "routes" && shared_address_of(port, gateway.family) == gateway) {
             refuse("the port's shared address", "another host");
         }
     }

@@ -148,6 +148,9 @@ std::string allowed_text(const KeyRow& key) {
         case KeyType::mac:
             return "a unicast MAC address, as in 02:00:00:00:00:01";
         case KeyType::ip:
+            if (key.max == 2) {
+                return "a unicast IPv4 or IPv6 address, or one of each with a comma between";
+            }
             return key.rule == TextRule::ipv4   ? "a unicast IPv4 address"
                    : key.rule == TextRule::ipv6 ? "a unicast IPv6 address"
                                                 : "a unicast IPv4 or IPv6 address";

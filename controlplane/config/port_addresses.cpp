@@ -43,9 +43,53 @@ bool is_network_or_broadcast(const Prefix& prefix, const IpAddress& address) {
     return zeros || ones;
 }
 
+bool is_service_address(std::span<const Prefix> addresses, const Prefix& own) {
+    const auto is_around = [&own](const Prefix& link) {
+        return link.length < own.length && link.contains(own.address);
+    };
+    return own.length == 8 * own.address.size() && !is_link_local(own.address) &&
+           std::ranges::none_of(addresses, is_around);
+}
+
+std::vector<IpAddress> service_addresses(const PortConfig& port) {
+    std::vector<IpAddress> found;
+    for (const Prefix& own : port.addresses) {
+        if (port.role == dataplane::Role::edge && is_service_address(port.addresses, own)) {
+            found.push_back(own.address);
+        }
+    }
+    return found;
+}
+
+bool has_service_address(const PortConfig& port, Family family) {
+    return std::ranges::count(service_addresses(port), family, &IpAddress::family) > 0;
+}
+
+std::vector<Prefix> link_addresses(const PortConfig& port) {
+    std::vector<Prefix> links = port.addresses;
+    for (const IpAddress& service : service_addresses(port)) {
+        std::erase_if(links, [&service](const Prefix& own) { return own.address == service; });
+    }
+    return links;
+}
+
+const std::optional<IpAddress>& shared_address_of(const PortConfig& port, Family family) {
+    return family == Family::ipv4 ? port.shared_address : port.shared_address6;
+}
+
+std::vector<IpAddress> shared_addresses_of(const PortConfig& port) {
+    std::vector<IpAddress> found;
+    for (const auto& shared : {port.shared_address, port.shared_address6}) {
+        if (shared) {
+            found.push_back(*shared);
+        }
+    }
+    return found;
+}
+
 std::uint8_t virtual_router_id(const PortConfig& port) {
-    constexpr std::size_t kLast = 3;  // of an IPv4 address
-    return port.shared_address_id != 0 ? port.shared_address_id : port.shared_address->bytes[kLast];
+    const IpAddress& first = port.shared_address ? *port.shared_address : *port.shared_address6;
+    return port.shared_address_id != 0 ? port.shared_address_id : first.bytes[first.size() - 1];
 }
 
 std::string prefixes_text(const PortConfig& port) {
@@ -56,8 +100,9 @@ std::string prefixes_text(const PortConfig& port) {
     return text;
 }
 
-routing::Mac virtual_router_mac(std::uint8_t id) noexcept {
-    return {{0x00, 0x00, 0x5e, 0x00, 0x01, id}};
+routing::Mac virtual_router_mac(std::uint8_t id, Family family) noexcept {
+    const std::uint8_t block = family == Family::ipv4 ? 1 : 2;
+    return {{0x00, 0x00, 0x5e, 0x00, block, id}};
 }
 
 std::uint16_t port_index(const Config& config, const std::string& name) noexcept {

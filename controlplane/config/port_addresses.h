@@ -3,8 +3,10 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "controlplane/config/config.h"
 #include "routing/base/address.h"
@@ -12,6 +14,8 @@
 namespace posthaste::controlplane {
 
 inline constexpr routing::Mac kVrrpGroupMac = {{0x01, 0x00, 0x5e, 0x00, 0x00, 0x12}};
+inline constexpr routing::IpAddress kVrrpGroup6 = {
+    {0xff, 0x02, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x12}, routing::Family::ipv6};
 inline constexpr std::uint16_t kNoPort = 0xffff;
 
 // kNoPort: no port has that name.
@@ -23,10 +27,24 @@ inline constexpr std::uint16_t kNoPort = 0xffff;
 // Whether all host bits are zero or all are one: the IPv4 network or broadcast address.
 [[nodiscard]] bool is_network_or_broadcast(const routing::Prefix& prefix,
                                            const routing::IpAddress& address);
-// The VRID of the port's shared address, which must be set. 0: none can be derived from it.
+// Whether `own`, one of a port's `addresses`, is a service address: a /32 or /128 that is on none
+// of the port's links. Other ports and routers may have it too.
+[[nodiscard]] bool is_service_address(std::span<const routing::Prefix> addresses,
+                                      const routing::Prefix& own);
+// Fabric ports have none.
+[[nodiscard]] std::vector<routing::IpAddress> service_addresses(const PortConfig& port);
+[[nodiscard]] bool has_service_address(const PortConfig& port, routing::Family family);
+// The port's other addresses.
+[[nodiscard]] std::vector<routing::Prefix> link_addresses(const PortConfig& port);
+[[nodiscard]] const std::optional<routing::IpAddress>& shared_address_of(const PortConfig& port,
+                                                                         routing::Family family);
+// At most one of each family, IPv4 first.
+[[nodiscard]] std::vector<routing::IpAddress> shared_addresses_of(const PortConfig& port);
+// The VRID of the port's shared addresses; it must have one. 0: none can be derived.
 [[nodiscard]] std::uint8_t virtual_router_id(const PortConfig& port);
-// 00-00-5E-00-01-{VRID}
-[[nodiscard]] routing::Mac virtual_router_mac(std::uint8_t id) noexcept;
+// 00-00-5E-00-01-{VRID}, or 00-00-5E-00-02-{VRID} for IPv6
+[[nodiscard]] routing::Mac virtual_router_mac(
+    std::uint8_t id, routing::Family family = routing::Family::ipv4) noexcept;
 // "10.0.0.1/24, 2001:db8::1/64"
 [[nodiscard]] std::string prefixes_text(const PortConfig& port);
 

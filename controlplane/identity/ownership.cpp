@@ -86,8 +86,13 @@ bool Ownership::yields_at_once(const routing::AgentRecord& holder,
     const bool same_socket =
         contender.on_link && at.mac == from.mac && at.udp_port == from.udp_port &&
         (at.ip == from.ip || (at.port == from.port && is_on_link(config_.ports[at.port], from.ip)));
+    // The network now leads the socket to another port or router with the service address. The MAC
+    // address is that of a switch.
+    const bool rerouted = contender.on_link && at.ip == from.ip && at.udp_port == from.udp_port &&
+                          has_service_address(config_.ports[at.port], at.ip.family) &&
+                          !is_on_link(config_.ports[at.port], at.ip);
     const bool hands_over = draining_ || holder.state() != routing::AgentState::running;
-    return routing::same_host(at, from) || same_socket || hands_over ||
+    return routing::same_host(at, from) || same_socket || rerouted || hands_over ||
            (held.multi && contender.multi);
 }
 
@@ -181,10 +186,12 @@ tl::expected<bool, routing::RibError> Ownership::admit(const ControlRequest& req
         return true;
     }
     const PortConfig& port = config_.ports[request.from.port];
+    const routing::IpAddress& ip = request.from.ip;
     const Contender contender{request.from,
                               proven,
                               multi,
-                              is_on_link(port, request.from.ip) || port.shared_address.has_value()};
+                              is_on_link(port, ip) || shared_address_of(port, ip.family) ||
+                                  has_service_address(port, ip.family)};
     Contest* contest = find_contest(agent, contender);
     const Judgement found =
         contest != nullptr ? judge(holders, *contest, now_ms) : judge(holders, {contender}, now_ms);

@@ -128,8 +128,11 @@ std::optional<bool> StrayHeartbeats::is_rival(const RemoteHolder& holder,
     const StrayHeartbeat& heartbeat = stray.heartbeat;
     const routing::Endpoint& from = heartbeat.from;
     if (!holder.judges_heartbeats) {
-        // An agent comes to another router without a register only with a shared address.
-        return !config_.ports[from.port].shared_address || from.at_own_address;
+        // An agent comes to another router without a register only with a shared address, which has
+        // the number 0, or with a service address.
+        const PortConfig& port = config_.ports[from.port];
+        return !(shared_address_of(port, from.ip.family) && from.source == 0) &&
+               !has_service_address(port, from.ip.family);
     }
     if (stray.answer == HolderVerdict::unsure) {
         stray.answer.reset();

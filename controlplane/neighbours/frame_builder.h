@@ -69,10 +69,11 @@ inline void put_ipv4(FrameBuilder& frame,
                      const routing::IpAddress& destination,
                      std::size_t payload_bytes,
                      std::uint8_t protocol,
-                     std::uint8_t ttl = routing::kOuterHopLimit) {
+                     std::uint8_t ttl = routing::kOuterHopLimit,
+                     std::uint8_t traffic_class = 0) {
     const std::size_t start = frame.size();
     frame.put_u8(0x45);
-    frame.put_u8(0);
+    frame.put_u8(traffic_class);
     frame.put_u16(kIpv4BytesMin + payload_bytes);
     frame.put_u16(0);       // identification: never fragmented (RFC 6864)
     frame.put_u16(0x4000);  // do not fragment

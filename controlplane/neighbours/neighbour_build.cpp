@@ -70,7 +70,8 @@ FrameBytes make_discovery(const LinkSide& link, const Mac& to, const DiscoveryFi
     const std::size_t start = frame.size();
     frame.put_u8(fields.type);
     frame.put_zeros(3);
-    frame.put_u8(fields.flags);
+    const bool as_router = link.is_virtual_router && fields.type == kAdvertisement;
+    frame.put_u8(static_cast<std::uint8_t>(fields.flags | (as_router ? kFlagRouter : 0)));
     frame.put_zeros(3);
     frame.put(as_bytes(fields.target));
     if (fields.with_link_address) {
@@ -137,7 +138,7 @@ FrameBytes make_group_report(const LinkSide& link, const IpAddress& source, cons
     // Hop-by-hop options: ICMPv6 follows, 8 bytes; router alert for MLD (RFC 2711); padding.
     constexpr std::array<std::uint8_t, 8> kRouterAlert = {kProtocolIcmpv6, 0, 5, 2, 0, 0, 1, 0};
     constexpr std::uint8_t kHopLimit = 1;
-    const IpAddress group = solicited_node_address(own);
+    const IpAddress group = own.bytes[0] == 0xff ? own : solicited_node_address(own);
     const std::size_t bytes = kDiscoveryBytes;  // a report has the same length
     FrameBuilder frame(
         link, multicast_mac(group), kTypeIpv6, kIpv6Bytes + kRouterAlert.size() + bytes);

@@ -62,7 +62,8 @@ struct NeighbourMessage {
 // Our end of a link.
 struct LinkSide {
     routing::Mac mac;
-    std::uint16_t vlan = 0;  // 0: untagged
+    std::uint16_t vlan = 0;          // 0: untagged
+    bool is_virtual_router = false;  // its neighbour advertisements have the router flag
 };
 
 using FrameBytes = std::vector<std::uint8_t>;
@@ -84,7 +85,7 @@ inline constexpr routing::Mac kBroadcastMac = {{0xff, 0xff, 0xff, 0xff, 0xff, 0x
 [[nodiscard]] FrameBytes make_announcement(const LinkSide& link, const routing::IpAddress& own);
 // An MLD report for the solicited-node group of `own`. Switches that snoop MLD forward
 // solicitations only to ports that have reported the group. `source` is link-local or all zero
-// (RFC 3590).
+// (RFC 3590). If `own` is a group itself, the report is for that one.
 [[nodiscard]] FrameBytes make_group_report(const LinkSide& link,
                                            const routing::IpAddress& source,
                                            const routing::IpAddress& own);

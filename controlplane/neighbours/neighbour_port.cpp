@@ -13,13 +13,17 @@ bool NeighbourPort::is_on_link(const IpAddress& ip) const {
     return std::ranges::any_of(addresses, [&ip](const auto& own) { return own.contains(ip); });
 }
 
+bool NeighbourPort::is_service(const IpAddress& ip) const {
+    return std::ranges::count(service_addresses, ip) > 0;
+}
+
 std::optional<IpAddress> NeighbourPort::source_for(const IpAddress& ip) const {
     std::optional<IpAddress> first;
     for (const routing::Prefix& own : addresses) {
         if (own.contains(ip)) {
             return own.address;
         }
-        if (!first && own.address.family == ip.family) {
+        if (own.address.family == ip.family && (!first || is_service(*first))) {
             first = own.address;
         }
     }

@@ -19,9 +19,13 @@ struct NeighbourPort {
     std::optional<routing::IpAddress> gateway;  // IPv4
     std::optional<routing::IpAddress> gateway6;
     std::vector<IpRoute> routes{};
+    // Those of `addresses` that other routers have too. They are not announced or defended.
+    std::vector<routing::IpAddress> service_addresses{};
+    std::optional<routing::IpAddress> shared_address6{};  // for MLD, whether it is served or not
 
     [[nodiscard]] bool is_on_link(const routing::IpAddress& ip) const;
-    // Our address in the same prefix, or else the first of the family.
+    [[nodiscard]] bool is_service(const routing::IpAddress& ip) const;
+    // Our address in the same prefix, or else the first of the family, service addresses last.
     [[nodiscard]] std::optional<routing::IpAddress> source_for(const routing::IpAddress& ip) const;
     // The neighbours that take frames for a host: itself, or its gateways. If `only` has a family,
     // no other gateway counts.

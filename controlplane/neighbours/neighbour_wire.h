@@ -49,6 +49,7 @@ inline constexpr std::uint8_t kSolicitation = 135;
 inline constexpr std::uint8_t kAdvertisement = 136;
 inline constexpr std::uint8_t kOptionSourceLink = 1;
 inline constexpr std::uint8_t kOptionTargetLink = 2;
+inline constexpr std::uint8_t kFlagRouter = 0x80;
 inline constexpr std::uint8_t kFlagSolicited = 0x40;
 inline constexpr std::uint8_t kFlagOverride = 0x20;
 

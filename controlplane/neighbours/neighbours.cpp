@@ -6,7 +6,7 @@
 #include <array>
 #include <utility>
 
-#include "controlplane/config/port_addresses.h"
+#include "controlplane/neighbours/own_addresses.h"
 
 namespace posthaste::controlplane {
 
@@ -219,8 +219,9 @@ void Neighbours::set_port(std::uint16_t port, NeighbourPort next, std::uint64_t 
 
 void Neighbours::set_served_address(std::uint16_t port,
                                     const std::optional<ServedAddress>& served,
-                                    std::uint64_t now_ms) {
-    ports_[port].served = served;
+                                    std::uint64_t now_ms,
+                                    Family family) {
+    ports_[port].served[family == Family::ipv6 ? 1 : 0] = served;
     if (served && ports_[port].up) {
         ports_[port].announcements_left = kAnnouncements;
         announce(port, now_ms);
@@ -358,7 +359,8 @@ void Neighbours::update_adjacency(std::uint16_t adjacency, const std::optional<M
 }
 
 bool Neighbours::is_served(std::uint16_t port, const IpAddress& ip) const {
-    return ports_[port].served && ports_[port].served->ip == ip;
+    const auto& served = ports_[port].served[ip.family == Family::ipv6 ? 1 : 0];
+    return served && served->ip == ip;
 }
 
 bool Neighbours::is_own(std::uint16_t port, const IpAddress& ip) const {
@@ -369,7 +371,10 @@ bool Neighbours::is_own(std::uint16_t port, const IpAddress& ip) const {
 
 LinkSide Neighbours::link_of(std::uint16_t port, const IpAddress& own) const {
     const Port& at = ports_[port];
-    return {is_served(port, own) ? at.served->mac : at.settings.mac, at.settings.vlan};
+    if (is_served(port, own)) {
+        return {at.served[own.family == Family::ipv6 ? 1 : 0]->mac, at.settings.vlan, true};
+    }
+    return {at.settings.mac, at.settings.vlan};
 }
 
 void Neighbours::send(std::uint16_t port, FrameBytes bytes) {
@@ -382,11 +387,13 @@ void Neighbours::announce(std::uint16_t port, std::uint64_t now_ms) {
         send(port, make_announcement(link_of(port, own), own));
         ++counters_.announcements;
     };
-    if (ports_[port].served) {
-        announce_one(ports_[port].served->ip);
+    for (const auto& served : ports_[port].served) {
+        if (served) {
+            announce_one(served->ip);
+        }
     }
     for (const routing::Prefix& own : ports_[port].settings.addresses) {
-        if (!is_served(port, own.address)) {
+        if (!is_served(port, own.address) && !ports_[port].settings.is_service(own.address)) {
             announce_one(own.address);
         }
     }
@@ -394,28 +401,18 @@ void Neighbours::announce(std::uint16_t port, std::uint64_t now_ms) {
     ports_[port].announce_at_ms = now_ms + kAnnounceIntervalMs;
 }
 
-// A host with one of our addresses answers the probe (RFC 5227, 2.1.1; RFC 4862, 5.4), and the
-// conflict is reported. The port is used meanwhile, as the operator has configured its
-// addresses.
+// The port is used meanwhile, as the operator has configured its addresses.
 void Neighbours::probe_own_addresses(std::uint16_t port) {
-    for (const routing::Prefix& own : ports_[port].settings.addresses) {
-        const IpAddress nobody{{}, own.address.family};
-        send(port, make_request(link_of(port, nobody), nobody, own.address, nullptr));
+    for (FrameBytes& probe : address_probes(ports_[port].settings)) {
+        send(port, std::move(probe));
     }
 }
 
 void Neighbours::report_groups(std::uint16_t port, std::uint64_t now_ms) {
-    const std::vector<routing::Prefix>& addresses = ports_[port].settings.addresses;
-    const auto link_local = std::ranges::find_if(
-        addresses, [](const routing::Prefix& own) { return is_link_local(own.address); });
-    const IpAddress source =
-        link_local != addresses.end() ? link_local->address : IpAddress{{}, Family::ipv6};
     ports_[port].report_at_ms = 0;
-    for (const routing::Prefix& own : addresses) {
-        if (own.address.family == Family::ipv6) {
-            send(port, make_group_report(link_of(port, source), source, own.address));
-            ports_[port].report_at_ms = now_ms + kGroupReportMs;
-        }
+    for (FrameBytes& report : group_reports(ports_[port].settings)) {
+        send(port, std::move(report));
+        ports_[port].report_at_ms = now_ms + kGroupReportMs;
     }
 }
 

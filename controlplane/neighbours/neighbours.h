@@ -11,6 +11,7 @@
 // The caller must publish changed adjacencies() before it resubmits frames.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -186,10 +187,12 @@ class Neighbours {
     void announce(std::uint16_t port, std::uint64_t now_ms);
     // The port must exist.
     void set_mtu(std::uint16_t port, std::uint16_t mtu);
-    // From now on the port also answers for this address, and announces it; none: no longer.
+    // From now on the port also answers for this address, and announces it; none: no longer
+    // for the one of that family.
     void set_served_address(std::uint16_t port,
                             const std::optional<ServedAddress>& served,
-                            std::uint64_t now_ms);
+                            std::uint64_t now_ms,
+                            routing::Family family = routing::Family::ipv4);
     void set_limits(const NeighboursConfig& limits);
     // Runs the timers that are due. Call it at next_deadline_ms(); earlier calls do no harm.
     void advance(std::uint64_t now_ms);
@@ -233,7 +236,7 @@ class Neighbours {
 
     struct Port {
         NeighbourPort settings;
-        std::optional<ServedAddress> served;
+        std::array<std::optional<ServedAddress>, 2> served;  // IPv4, IPv6
         bool up = false;
         std::uint32_t announcements_left = 0;
         std::uint64_t announce_at_ms = 0;
@@ -300,6 +303,7 @@ class Neighbours {
 
     [[nodiscard]] bool is_own(std::uint16_t port, const routing::IpAddress& ip) const;
     [[nodiscard]] bool is_served(std::uint16_t port, const routing::IpAddress& ip) const;
+    [[nodiscard]] bool is_own_mac(std::uint16_t port, const routing::Mac& mac) const;
     // Our end of the link, as hosts know it that use this address of ours.
     [[nodiscard]] LinkSide link_of(std::uint16_t port, const routing::IpAddress& own) const;
     void send(std::uint16_t port, FrameBytes bytes);

@@ -6,6 +6,7 @@
 #include <cstddef>
 
 #include "controlplane/command/parameters.h"
+#include "controlplane/config/port_addresses.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/core/punted_frame.h"
 #include "controlplane/process/log.h"
@@ -50,6 +51,8 @@ NeighbourPort neighbour_port(const PortConfig& config, const routing::Mac& mac, 
     port.gateway = config.gateway;
     port.gateway6 = config.gateway6;
     port.routes = config.routes;
+    port.service_addresses = service_addresses(config);
+    port.shared_address6 = config.shared_address6;
     return port;
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Neighbours: what received frames change.
+#include <algorithm>
 #include <cstring>
 
 #include "controlplane/neighbours/neighbours.h"
@@ -32,6 +33,12 @@ void add_report(NeighbourOutput& output, std::uint16_t port, const NeighbourMess
 
 }  // namespace
 
+bool Neighbours::is_own_mac(std::uint16_t port, const Mac& mac) const {
+    return mac == ports_[port].settings.mac ||
+           std::ranges::any_of(ports_[port].served,
+                               [&mac](const auto& served) { return served && served->mac == mac; });
+}
+
 Drop Neighbours::receive(std::uint16_t port,
                          std::span<const std::uint8_t> frame,
                          std::uint64_t now_ms) {
@@ -43,13 +50,10 @@ Drop Neighbours::receive(std::uint16_t port,
         ++counters_.malformed;
         return parsed.error();
     }
-    const Mac& own = ports_[port].settings.mac;
-    const Mac shared = ports_[port].served ? ports_[port].served->mac : own;
-    if (!parsed->frame_destination.is_group() && parsed->frame_destination != own &&
-        parsed->frame_destination != shared) {
+    if (!parsed->frame_destination.is_group() && !is_own_mac(port, parsed->frame_destination)) {
         return Drop::wrong_mac;
     }
-    if (parsed->frame_source == own || parsed->frame_source == shared || !ports_[port].up) {
+    if (is_own_mac(port, parsed->frame_source) || !ports_[port].up) {
         // Our own frame came back, another router serves the same address, or the port is down.
         ++counters_.ignored;
         return Drop::none;
@@ -193,6 +197,9 @@ bool Neighbours::refuse_conflict(std::uint16_t port,
                                  std::uint64_t now_ms) {
     if (!is_own(port, ip)) {
         return false;
+    }
+    if (ports_[port].settings.is_service(ip)) {
+        return true;  // another router of the site
     }
     ++counters_.conflicts;
     Port& state = ports_[port];

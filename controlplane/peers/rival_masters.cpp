@@ -9,7 +9,13 @@
 namespace posthaste::controlplane {
 
 std::uint64_t group_number(const routing::IpAddress& address, std::uint8_t id) {
-    return std::uint64_t{routing::read_u32(address.bytes)} << 8 | id;
+    // The last twelve bytes of an IPv4 address are zero.
+    std::uint32_t folded = 0;
+    for (std::size_t at = address.bytes.size(); at > 0; at -= 4) {
+        folded = folded * 31 + routing::read_u32(std::span(address.bytes).subspan(at - 4));
+    }
+    const std::uint64_t ipv6 = address.family == routing::Family::ipv6 ? 1 : 0;
+    return ipv6 << 40 | std::uint64_t{folded} << 8 | id;
 }
 
 void RivalMasters::Group::note(const std::string& router, std::uint64_t now_ms) {

@@ -22,8 +22,8 @@ void add_needs(const PortConfig& port, dataplane::PortOptions& options) {
     if (!port.parent.empty()) {
         options.other_vlans.push_back(port.vlan);
     }
-    if (port.shared_address) {
-        options.virtual_macs.push_back(virtual_router_mac(virtual_router_id(port)));
+    for (const routing::IpAddress& shared : shared_addresses_of(port)) {
+        options.virtual_macs.push_back(virtual_router_mac(virtual_router_id(port), shared.family));
     }
 }
 
@@ -64,6 +64,10 @@ std::vector<routing::Mac> multicast_groups(const Config& config, const PortConfi
         std::ranges::copy(discovery_groups(port->addresses), std::back_inserter(groups));
         if (port->shared_address) {
             groups.push_back(kVrrpGroupMac);
+        }
+        if (port->shared_address6) {
+            groups.push_back(multicast_mac(kVrrpGroup6));
+            groups.push_back(multicast_mac(solicited_node_address(*port->shared_address6)));
         }
     }
     if (is_lacp(owner)) {

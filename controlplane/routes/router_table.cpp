@@ -5,6 +5,8 @@
 #include <unordered_set>
 #include <utility>
 
+#include "controlplane/workers/source_numbers.h"
+
 namespace posthaste::controlplane {
 
 namespace {
@@ -26,6 +28,8 @@ routing::Registration registration_of(const Config& config, const AgentConfig& a
     registration.endpoint.ip = agent.address;
     registration.endpoint.udp_port = agent.udp_port;
     registration.endpoint.port = index_of_port(config, agent.port);
+    registration.endpoint.source =
+        source_for_static_agent(config.ports[registration.endpoint.port], agent.address.family);
     if (agent.mac.has_value()) {
         registration.endpoint.mac = *agent.mac;
     }

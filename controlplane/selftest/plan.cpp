@@ -85,7 +85,8 @@ tl::expected<Plan, std::string> make_plan(const Config& file, const Request& req
             largest = std::max(largest, mtu);
             plan.uses_ipv4 = plan.uses_ipv4 || has_family(port, routing::Family::ipv4);
             plan.uses_ipv6 = plan.uses_ipv6 || has_family(port, routing::Family::ipv6);
-            plan.uses_shared_address = plan.uses_shared_address || port.shared_address.has_value();
+            plan.uses_shared_address =
+                plan.uses_shared_address || port.shared_address || port.shared_address6;
         }
     }
     if (!request.vlans.empty()) {

@@ -14,7 +14,7 @@
 #include "controlplane/core/workers.h"
 #include "controlplane/routes/router_table.h"
 #include "controlplane/service/service_judge.h"
-#include "controlplane/shared_address/shared_addresses.h"
+#include "controlplane/shared_address/shared_address_module.h"
 
 namespace posthaste::controlplane {
 
@@ -24,7 +24,7 @@ class ServiceModule final : public Module {
         const Config& config;
         Publisher& publisher;
         const Workers& workers;
-        SharedAddresses& shared_addresses;
+        SharedAddressModule& shared_addresses;
         const RouterTable& router_table;
         const PathTests& path_tests;
         Cluster* cluster;  // null: this router is in none
@@ -39,6 +39,8 @@ class ServiceModule final : public Module {
     void report(Json& snapshot) override;
 
     void begin_drain(std::uint64_t /*now_ms*/) override { draining_ = true; }
+
+    [[nodiscard]] const ServiceState& state() const noexcept { return state_; }
 
   private:
     // What the cluster says of its routers.

@@ -6,25 +6,24 @@
 
 namespace posthaste::controlplane {
 
-namespace {
-
-constexpr routing::IpAddress kNoSender{{}, routing::Family::ipv4};
-
-}  // namespace
-
 FrameBytes make_poll(const LinkSide& link,
                      const routing::Mac& master,
                      const routing::IpAddress& shared) {
-    return make_request(link, kNoSender, shared, &master);
+    // Made as a probe to all hosts, since IPv6 allows no other destination address in it.
+    FrameBytes probe = make_request(link, {{}, shared.family}, shared, nullptr);
+    std::ranges::copy(master.bytes, probe.begin());
+    return probe;
 }
 
 bool is_poll(std::span<const std::uint8_t> frame,
              std::uint16_t vlan,
              const routing::IpAddress& shared) noexcept {
     const auto message = parse_neighbour_frame(frame, vlan);
-    return message && message->kind == NeighbourMessageKind::arp_request &&
-           !message->frame_destination.is_group() && message->source == kNoSender &&
-           message->target == shared;
+    return message &&
+           (message->kind == NeighbourMessageKind::arp_request ||
+            message->kind == NeighbourMessageKind::solicitation) &&
+           !message->frame_destination.is_group() &&
+           message->source == routing::IpAddress{{}, shared.family} && message->target == shared;
 }
 
 void HearingWatch::advance(const Seen& seen, std::uint64_t now_ms) noexcept {

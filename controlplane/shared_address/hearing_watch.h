@@ -2,9 +2,9 @@
 // HearingWatch: notices that the port of a master sends, but receives nothing. Pure.
 //
 // VRRP does not notice that, since backups are silent. So each backup answers an advertisement with
-// a poll: an ARP probe for the shared address (RFC 5227), sent to the master alone. A master whose
-// polls have stopped together with all other frames is deaf. It waits for longer than the interval
-// of heartbeats, so that one agent is enough to show that only the backups have gone.
+// a poll: a probe for the shared address (RFC 5227, RFC 4862), sent to the master alone. A master
+// whose polls have stopped together with all other frames is deaf. It waits for longer than the
+// interval of heartbeats, so that one agent is enough to show that only the backups have gone.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/shared_address/shared_address_module.h"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <string_view>
@@ -45,17 +46,39 @@ void judge_shared_addresses(const Json& snapshot, HealthFindings& found) {
     }
 }
 
+constexpr MetricSource kOfSharedAddress{"/shared_addresses", "address", "address"};
+
+// clang-format off
+constexpr Metric kSharedAddressMetrics[] = {
+    {"shared_address_state", kGauge, kOfSharedAddress, "states",
+     "1 for this router's VRRP state: initialize, backup or master.", "state"},
+    {"shared_address_takeovers", kCounter, kOfSharedAddress, "times_served",
+     "Times that this router has become master."},
+    {"shared_address_advertisements_refused", kCounter, kOfSharedAddress, "advertisements_refused",
+     "Malformed VRRP advertisements, and those of another version with the same VRID."},
+};
+// clang-format on
+
+constexpr MetricGroup kSharedAddressMetricGroups[] = {{160, kSharedAddressMetrics}};
+
+constexpr std::array<std::string_view, 3> kVrrpStates = {"initialize", "backup", "master"};
+
 }  // namespace
 
 const ModuleInterface SharedAddressModule::kInterface{.commands = kSharedAddressCommands,
+                                                      .metrics = kSharedAddressMetricGroups,
                                                       .health = judge_shared_addresses,
                                                       .findings = kSharedAddressFindings};
 
 SharedAddressModule::SharedAddressModule(const Parts& parts)
-    : parts_(parts), shared_addresses_(parts.config.ports) {
+    : parts_(parts),
+      families_{SharedAddresses(parts.config.ports, routing::Family::ipv4),
+                SharedAddresses(parts.config.ports, routing::Family::ipv6)} {
     const auto follow_link = [this](std::uint16_t port, PortChange change, std::uint64_t now_ms) {
-        if (change == PortChange::link) {
-            shared_addresses_.set_port_up(port, parts_.ports[port].up, now_ms);
+        for (SharedAddresses& addresses : families_) {
+            if (change == PortChange::link) {
+                addresses.set_port_up(port, parts_.ports[port].up, now_ms);
+            }
         }
     };
     for (std::size_t i = 0; i < parts.ports.size(); ++i) {
@@ -64,67 +87,99 @@ SharedAddressModule::SharedAddressModule(const Parts& parts)
     parts.ports.observe(follow_link);
     parts.io.receive(dataplane::PuntClass::neighbour,
                      [this](unsigned, const dataplane::Punted& punted, std::uint64_t now_ms) {
-                         const auto frame = first_segment(punted.frame);
-                         if (shared_addresses_.receive_poll(punted.ingress, frame, now_ms)) {
-                             parts_.io.finish(punted, routing::Drop::none);
-                             return true;
-                         }
-                         if (!is_vrrp(frame)) {
-                             return false;
-                         }
-                         parts_.io.finish(punted,
-                                          shared_addresses_.receive(punted.ingress, frame, now_ms));
-                         return true;
+                         return receive(punted, now_ms);
                      });
+}
+
+bool SharedAddressModule::receive(const dataplane::Punted& punted, std::uint64_t now_ms) {
+    const auto frame = first_segment(punted.frame);
+    for (SharedAddresses& addresses : families_) {
+        if (addresses.receive_poll(punted.ingress, frame, now_ms)) {
+            parts_.io.finish(punted, routing::Drop::none);
+            return true;
+        }
+        if (vrrp_family(frame) == addresses.family()) {
+            parts_.io.finish(punted, addresses.receive(punted.ingress, frame, now_ms));
+            return true;
+        }
+    }
+    return false;
 }
 
 tl::expected<void, std::string> SharedAddressModule::configure(const Config& config,
                                                                std::uint64_t /*now_ms*/) {
-    shared_addresses_.set_config(config.ports);
+    for (SharedAddresses& addresses : families_) {
+        addresses.set_config(config.ports);
+    }
     return {};
 }
 
 bool SharedAddressModule::poll(Phase phase, std::uint64_t now_ms) {
     if (phase == Phase::timers) {
-        serve_shared_addresses(now_ms);
+        for (SharedAddresses& addresses : families_) {
+            serve(addresses, now_ms);
+        }
     }
     return false;
 }
 
 void SharedAddressModule::contribute(dataplane::ForwardingState& state) const {
-    for (std::size_t i = 0; i < state.ports.size(); ++i) {
-        if (const auto served = shared_addresses_.served(i)) {
-            accept_served(state.ports[i].rules, *served);
+    for (const SharedAddresses& addresses : families_) {
+        for (std::size_t i = 0; i < state.ports.size(); ++i) {
+            if (const auto served = addresses.served(i)) {
+                accept_served(state.ports[i].rules, *served);
+            }
         }
     }
 }
 
 void SharedAddressModule::report(Json& snapshot) {
-    snapshot["shared_addresses"] = *show_shared_addresses();
+    Json rows = *show_shared_addresses();
+    for (Json& row : rows) {
+        const auto present = row.at("state").get<std::string>();
+        for (const std::string_view state : kVrrpStates) {
+            row["states"][std::string(state)] = state == present ? 1 : 0;
+        }
+    }
+    snapshot["shared_addresses"] = std::move(rows);
 }
 
-void SharedAddressModule::observe_ports() {
+void SharedAddressModule::begin_drain(std::uint64_t /*now_ms*/) {
+    std::ranges::for_each(families_, &SharedAddresses::leave);
+}
+
+void SharedAddressModule::set_fitness(Fitness fitness, bool reaches_router, std::uint64_t now_ms) {
+    for (SharedAddresses& addresses : families_) {
+        addresses.set_fitness(fitness, reaches_router, now_ms);
+    }
+}
+
+bool SharedAddressModule::hears_able_master() const {
+    return std::ranges::any_of(families_, &SharedAddresses::hears_able_master);
+}
+
+void SharedAddressModule::observe_ports(SharedAddresses& addresses) const {
     for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
-        if (shared_addresses_.virtual_router(i) == nullptr) {
+        if (addresses.virtual_router(i) == nullptr) {
             continue;
         }
         SharedAddresses::PortFacts facts{.mac = parts_.publisher.state().ports[i].rules.mac};
         for (const auto& worker : parts_.workers) {
             facts.frames_received += worker->counters().port[i].received.read();
         }
-        shared_addresses_.observe(static_cast<std::uint16_t>(i), facts);
+        addresses.observe(static_cast<std::uint16_t>(i), facts);
     }
 }
 
-void SharedAddressModule::serve_shared_addresses(std::uint64_t now_ms) {
-    observe_ports();
-    shared_addresses_.advance(now_ms);
-    for (const std::string& warning : shared_addresses_.take_warnings()) {
+void SharedAddressModule::serve(SharedAddresses& addresses, std::uint64_t now_ms) {
+    observe_ports(addresses);
+    addresses.advance(now_ms);
+    for (const std::string& warning : addresses.take_warnings()) {
         log_warning(warning);
     }
-    for (const SharedAddressOrder& order : shared_addresses_.take_orders()) {
+    for (const SharedAddressOrder& order : addresses.take_orders()) {
         if (order.server_changed) {
-            note_shared_address(order.port);
+            note_shared_address(addresses, order.port);
         }
         if (order.state_changed) {
             // Workers must accept frames for the address before hosts learn where it is.
@@ -136,23 +191,24 @@ void SharedAddressModule::serve_shared_addresses(std::uint64_t now_ms) {
                 parts_.io.originate(order.port, *frame);
             }
         }
-        const auto served = shared_addresses_.served(order.port);
+        const auto served = addresses.served(order.port);
         if (order.announce || !served) {
-            parts_.neighbours.set_served_address(order.port, served, now_ms);
+            parts_.neighbours.set_served_address(order.port, served, now_ms, addresses.family());
         }
     }
 }
 
-void SharedAddressModule::note_shared_address(std::uint16_t port) {
+void SharedAddressModule::note_shared_address(const SharedAddresses& addresses,
+                                              std::uint16_t port) {
     const PortConfig& config = parts_.config.ports[port];
-    const auto server = shared_addresses_.server(port);
+    const auto server = addresses.server(port);
     std::string detail = "this router does not serve";
-    if (shared_addresses_.served(port)) {
+    if (addresses.served(port)) {
         detail = "this router serves";
     } else if (server) {
         detail = server->to_text() + " serves";
     }
-    detail += " the shared address " + config.shared_address->to_text();
+    detail += " the shared address " + shared_address_of(config, addresses.family())->to_text();
     log_notice("port " + config.name + ": " + detail);
     parts_.events.note({.kind = NotedKind::shared_address_moved,
                         .at_ms = parts_.clock.wall_ms(),
@@ -160,30 +216,34 @@ void SharedAddressModule::note_shared_address(std::uint16_t port) {
                         .detail = std::move(detail)});
 }
 
+Json SharedAddressModule::row_of(const SharedAddresses& addresses, std::size_t port) const {
+    const VirtualRouter& shared = *addresses.virtual_router(port);
+    const PortConfig& config = parts_.config.ports[port];
+    const auto server = addresses.server(port);
+    const SharedAddressCounters& counters = addresses.counters(port);
+    return {{"port", config.name},
+            {"address", shared_address_of(config, addresses.family())->to_text()},
+            {"id", virtual_router_id(config)},
+            {"state", kVrrpStates[static_cast<std::size_t>(shared.state())]},
+            {"priority", shared.options().priority},
+            {"advertised_priority", shared.priority()},
+            {"served_by", server ? Json(server->to_text()) : Json(nullptr)},
+            {"times_served", counters.times_served},
+            {"advertisements_sent", counters.advertisements_sent},
+            {"advertisements_received", counters.advertisements_received},
+            {"advertisements_refused", counters.advertisements_refused},
+            {"deaf", addresses.is_deaf(port)},
+            {"foreign_group", addresses.has_foreign_group(port)}};
+}
+
 Outcome SharedAddressModule::show_shared_addresses() {
-    constexpr std::array<std::string_view, 3> kStates = {"initialize", "backup", "master"};
     Json rows = Json::array();
     for (std::size_t i = 0; i < parts_.ports.size(); ++i) {
-        const VirtualRouter* const shared = shared_addresses_.virtual_router(i);
-        if (shared == nullptr) {
-            continue;
+        for (const SharedAddresses& addresses : families_) {
+            if (addresses.virtual_router(i) != nullptr) {
+                rows.push_back(row_of(addresses, i));
+            }
         }
-        const PortConfig& port = parts_.config.ports[i];
-        const auto server = shared_addresses_.server(i);
-        const SharedAddressCounters& counters = shared_addresses_.counters(i);
-        rows.push_back({{"port", port.name},
-                        {"address", port.shared_address->to_text()},
-                        {"id", virtual_router_id(port)},
-                        {"state", kStates[static_cast<std::size_t>(shared->state())]},
-                        {"priority", shared->options().priority},
-                        {"advertised_priority", shared->priority()},
-                        {"served_by", server ? Json(server->to_text()) : Json(nullptr)},
-                        {"times_served", counters.times_served},
-                        {"advertisements_sent", counters.advertisements_sent},
-                        {"advertisements_received", counters.advertisements_received},
-                        {"advertisements_refused", counters.advertisements_refused},
-                        {"deaf", shared_addresses_.is_deaf(i)},
-                        {"foreign_group", shared_addresses_.has_foreign_group(i)}});
     }
     return rows;
 }

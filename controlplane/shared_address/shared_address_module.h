@@ -3,6 +3,7 @@
 // thread only.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <tl/expected.hpp>
@@ -42,24 +43,27 @@ class SharedAddressModule final : public Module {
     void contribute(dataplane::ForwardingState& state) const override;
     void report(Json& snapshot) override;
 
-    [[nodiscard]] SharedAddresses& addresses() noexcept { return shared_addresses_; }
+    void begin_drain(std::uint64_t now_ms) override;
 
-    void begin_drain(std::uint64_t /*now_ms*/) override { shared_addresses_.leave(); }
+    // As those of SharedAddresses, for both families.
+    void set_fitness(Fitness fitness, bool reaches_router, std::uint64_t now_ms);
+    [[nodiscard]] bool hears_able_master() const;
 
     // [{port, address, id, state: "initialize"|"backup"|"master", priority: as configured,
     // advertised_priority, served_by: address of a router, string|null, times_served,
     // advertisements_sent, advertisements_received, advertisements_refused, deaf: the port receives
-    // nothing, foreign_group: other routers use the id}], a row for each port that shares an
-    // address
+    // nothing, foreign_group: other routers use the id}], a row for each shared address
     [[nodiscard]] Outcome show_shared_addresses();
 
   private:
-    void serve_shared_addresses(std::uint64_t now_ms);
-    void observe_ports();
-    void note_shared_address(std::uint16_t port);
+    [[nodiscard]] bool receive(const dataplane::Punted& punted, std::uint64_t now_ms);
+    void serve(SharedAddresses& addresses, std::uint64_t now_ms);
+    void observe_ports(SharedAddresses& addresses) const;
+    void note_shared_address(const SharedAddresses& addresses, std::uint16_t port);
+    [[nodiscard]] Json row_of(const SharedAddresses& addresses, std::size_t port) const;
 
     Parts parts_;
-    SharedAddresses shared_addresses_;
+    std::array<SharedAddresses, 2> families_;
 };
 
 }  // namespace posthaste::controlplane

@@ -9,51 +9,77 @@
 namespace posthaste::controlplane {
 
 using routing::Drop;
+using routing::Family;
 using routing::IpAddress;
 
 namespace {
 
-VirtualRouterOptions options_of(const PortConfig& port) {
-    const IpAddress& shared = *port.shared_address;
-    const auto own = std::ranges::find_if(
-        port.addresses, [&shared](const auto& prefix) { return prefix.contains(shared); });
-    return {.priority = is_own(port, shared) ? kOwnerPriority : port.shared_address_priority,
-            .interval_ms = port.shared_address_interval_ms,
-            .preempt = port.shared_address_preempt,
-            .own = own->address};
+// The source of advertisements. None: the port has no link-local address.
+IpAddress advertising_address(const PortConfig& port, const IpAddress& shared) {
+    const auto own = std::ranges::find_if(port.addresses, [&shared](const auto& prefix) {
+        return shared.family == Family::ipv6 ? is_link_local(prefix.address)
+                                             : prefix.contains(shared);
+    });
+    return own == port.addresses.end() ? IpAddress{} : own->address;
+}
+
+// Whether the list has only the shared address, perhaps after the virtual router's link-local one.
+bool lists_only(const std::vector<IpAddress>& listed, const IpAddress& shared) {
+    return listed.back() == shared &&
+           (listed.size() == 1 || (listed.size() == 2 && is_link_local(listed.front())));
 }
 
 }  // namespace
 
 void accept_served(routing::PortRules& rules, const ServedAddress& served) {
-    const routing::PortRules own = rules;
-    rules.shared_mac = served.mac;
-    rules.ipv4_count = 0;
-    rules.ipv4[rules.ipv4_count++] = served.ip;  // first: most frames are for it
-    for (std::size_t i = 0; i < own.ipv4_count; ++i) {
-        if (own.ipv4[i] != served.ip && rules.ipv4_count < routing::kPortAddressesMax) {
-            rules.ipv4[rules.ipv4_count++] = own.ipv4[i];
+    const bool ipv6 = served.ip.family == Family::ipv6;
+    auto& accepted = ipv6 ? rules.ipv6 : rules.ipv4;
+    std::uint8_t& count = ipv6 ? rules.ipv6_count : rules.ipv4_count;
+    const std::vector<IpAddress> own(accepted.begin(), accepted.begin() + count);
+    (ipv6 ? rules.shared_mac6 : rules.shared_mac) = served.mac;
+    count = 0;
+    accepted[count++] = served.ip;  // first: most frames are for it
+    for (const IpAddress& ip : own) {
+        if (ip != served.ip && count < routing::kPortAddressesMax) {
+            accepted[count++] = ip;
         }
     }
 }
 
-SharedAddresses::SharedAddresses(std::span<const PortConfig> ports) {
+SharedAddresses::SharedAddresses(std::span<const PortConfig> ports, Family family)
+    : family_(family) {
     for (const PortConfig& port : ports) {
         Port& made = ports_.emplace_back();
-        if (port.shared_address) {
+        if (const auto& shared = shared_address_of(port, family)) {
             made.name = port.name;
             made.vlan = port.vlan;
-            made.address = *port.shared_address;
+            made.address = *shared;
             made.id = virtual_router_id(port);
-            made.router.emplace(options_of(port));
+            if (family == Family::ipv6) {  // RFC 9568, section 5.2.9
+                made.advertised.push_back(link_local_of(virtual_router_mac(made.id, family)));
+            }
+            made.advertised.push_back(*shared);
+            made.router.emplace(VirtualRouterOptions{});
+            configure(made, port);
         }
     }
+}
+
+void SharedAddresses::configure(Port& port, const PortConfig& config) {
+    const IpAddress own = advertising_address(config, port.address);
+    port.derives_source = own.is_none();
+    port.pseudo_header = config.shared_address_pseudo_header;
+    port.router->set_options(
+        {.priority = is_own(config, port.address) ? kOwnerPriority : config.shared_address_priority,
+         .interval_ms = config.shared_address_interval_ms,
+         .preempt = config.shared_address_preempt,
+         .own = port.derives_source ? link_local_of(port.facts.mac) : own});
 }
 
 void SharedAddresses::set_config(std::span<const PortConfig> ports) {
     for (std::size_t i = 0; i < ports_.size(); ++i) {
         if (ports_[i].router) {
-            ports_[i].router->set_options(options_of(ports[i]));
+            configure(ports_[i], ports[i]);
         }
     }
 }
@@ -68,7 +94,12 @@ void SharedAddresses::set_fitness(Fitness fitness, bool reaches_router, std::uin
 }
 
 void SharedAddresses::observe(std::uint16_t port, const PortFacts& facts) {
-    ports_[port].facts = facts;
+    Port& at = ports_[port];
+    if (std::exchange(at.facts, facts).mac != facts.mac && at.derives_source) {
+        VirtualRouterOptions options = at.router->options();
+        options.own = link_local_of(facts.mac);
+        at.router->set_options(options);
+    }
 }
 
 void SharedAddresses::set_port_up(std::uint16_t port, bool up, std::uint64_t now_ms) {
@@ -104,19 +135,25 @@ Drop SharedAddresses::receive(std::uint16_t port,
     if (!at.router) {
         return Drop::wrong_address;
     }
+    if (advertised_id(frame).value_or(at.id) != at.id) {
+        return Drop::none;  // of another virtual router, which may speak any version
+    }
     const auto heard = parse_advertisement(frame);
     if (!heard) {
-        ++at.counters.advertisements_refused;
-        warnings_.push_back("port " + at.name +
-                            ": a VRRP advertisement was ignored: " + std::string(heard.error()));
+        refuse(at, heard.error(), now_ms);
         return Drop::bad_neighbour;
     }
-    if (heard->id != at.id || heard->source == at.router->options().own) {
-        return Drop::none;  // of another virtual router, or our own frame came back
+    if (heard->source == at.router->options().own) {
+        return Drop::none;  // our own frame came back
     }
     if (std::ranges::find(heard->addresses, at.address) == heard->addresses.end()) {
         note_foreign_group(at, heard->source, now_ms);
         return Drop::none;
+    }
+    // keepalived ignores an advertisement whose list differs from its own. It then becomes master,
+    // and so tells that list.
+    if (lists_only(heard->addresses, at.address)) {
+        at.advertised = heard->addresses;
     }
     ++at.counters.advertisements_received;
     HeardRouter master{
@@ -126,6 +163,15 @@ Drop SharedAddresses::receive(std::uint16_t port,
     at.router->receive(master, now_ms);
     at.wants_poll = reaches_router_;
     return Drop::none;
+}
+
+void SharedAddresses::refuse(Port& port, std::string_view why, std::uint64_t now_ms) {
+    ++port.counters.advertisements_refused;
+    if (!port.warned_ms || now_ms >= *port.warned_ms + kWarningMs) {
+        port.warned_ms = now_ms;
+        warnings_.push_back("port " + port.name +
+                            ": a VRRP advertisement was ignored: " + std::string(why));
+    }
 }
 
 void SharedAddresses::note_foreign_group(Port& port,
@@ -187,7 +233,8 @@ void SharedAddresses::watch_hearing(Port& port, std::uint64_t now_ms) {
 }
 
 routing::Mac SharedAddresses::mac_of(const Port& port) noexcept {
-    return port.foreign_until_ms != 0 ? port.facts.mac : virtual_router_mac(port.id);
+    return port.foreign_until_ms != 0 ? port.facts.mac
+                                      : virtual_router_mac(port.id, port.address.family);
 }
 
 std::vector<SharedAddressOrder> SharedAddresses::take_orders() {
@@ -214,7 +261,8 @@ std::vector<SharedAddressOrder> SharedAddresses::take_orders() {
                                                       .id = port.id,
                                                       .priority = *wanted.advertise,
                                                       .interval_ms = options.interval_ms,
-                                                      .addresses = {port.address}});
+                                                      .addresses = port.advertised},
+                                                     port.pseudo_header);
             ++port.counters.advertisements_sent;
         }
         if (const auto& master = port.router->other_master();

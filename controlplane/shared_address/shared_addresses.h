@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// SharedAddresses: the virtual routers of all ports, and the advertisements that they exchange with
-// other routers. No socket or clock.
+// SharedAddresses: the virtual routers of all ports for one family, and the advertisements that
+// they exchange with other routers. No socket or clock.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "controlplane/config/config.h"
@@ -44,6 +45,9 @@ class SharedAddresses {
     // After the last advertisement of another group with the same VRID; see has_foreign_group().
     static constexpr std::uint64_t kForeignMs = 600'000;
 
+    // Between two warnings of a port that advertisements are refused.
+    static constexpr std::uint64_t kWarningMs = 600'000;
+
     // What the module knows of a port at each turn.
     struct PortFacts {
         routing::Mac mac;
@@ -51,7 +55,10 @@ class SharedAddresses {
     };
 
     // The ports are down.
-    explicit SharedAddresses(std::span<const PortConfig> ports);
+    explicit SharedAddresses(std::span<const PortConfig> ports,
+                             routing::Family family = routing::Family::ipv4);
+
+    [[nodiscard]] routing::Family family() const noexcept { return family_; }
 
     // For a reload. The shared addresses and their ids stay as they are.
     void set_config(std::span<const PortConfig> ports);
@@ -97,6 +104,10 @@ class SharedAddresses {
         std::uint16_t vlan = 0;
         routing::IpAddress address;
         std::uint8_t id = 0;
+        std::vector<routing::IpAddress> advertised;  // `address`; over IPv6 a link-local one first
+        bool pseudo_header = true;
+        bool derives_source = false;  // the port has no link-local address, so its MAC gives one
+        std::optional<std::uint64_t> warned_ms;
         std::optional<VirtualRouter> router;  // none: the port shares no address
         bool up = false;
         PortFacts facts;
@@ -109,11 +120,14 @@ class SharedAddresses {
         SharedAddressCounters counters;
     };
 
+    static void configure(Port& port, const PortConfig& config);
+    void refuse(Port& port, std::string_view why, std::uint64_t now_ms);
     void start_or_stop(Port& port, std::uint64_t now_ms) const;
     void note_foreign_group(Port& port, const routing::IpAddress& source, std::uint64_t now_ms);
     void watch_hearing(Port& port, std::uint64_t now_ms);
     [[nodiscard]] static routing::Mac mac_of(const Port& port) noexcept;
 
+    routing::Family family_;
     std::vector<Port> ports_;
     bool reaches_router_ = false;
     std::vector<std::string> warnings_;

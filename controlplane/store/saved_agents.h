@@ -38,6 +38,9 @@ class SavedAgents {
     // `rib` and `store` must outlive the object. `ports` is indexed by port.
     SavedAgents(routing::Rib& rib, Store& store, std::vector<SavedPort> ports);
 
+    // After a change of the ports' addresses.
+    void set_ports(std::vector<SavedPort> ports) { ports_ = std::move(ports); }
+
     // Call it once, after the agents of the ini file are in the Rib. Adds the agents of the
     // file, with leases that start at `now_ms`. `after_batch` may take the Rib's changes. Agents
     // that cannot be attached here any more are deleted from the file. Agents for which the Rib

@@ -2,20 +2,58 @@
 #include "controlplane/store/session_record.h"
 
 #include <algorithm>
+#include <iterator>
+#include <optional>
+#include <string_view>
 #include <utility>
+
+#include "dataplane/stages/rewrite.h"
 
 namespace posthaste::controlplane {
 
 using routing::Origin;
 
+namespace {
+
+// The source that a port's name alone stands for.
+std::uint8_t unnamed_source(const SavedPort& port, const routing::IpAddress& agent) {
+    std::vector<routing::IpAddress> own;
+    std::ranges::copy_if(port.link_addresses, std::back_inserter(own), [&agent](const auto& ip) {
+        return ip.family == agent.family;
+    });
+    return own.empty() ? 0 : port.sources.number_of(own[dataplane::nearest_address(own, agent)]);
+}
+
+std::string stored_port(const SavedPort& port, const routing::Endpoint& agent) {
+    const routing::IpAddress& used = port.sources.of(agent.ip.family)[agent.source];
+    const bool is_link = std::ranges::count(port.link_addresses, used) > 0;
+    return used.is_none() || (is_link && agent.source == unnamed_source(port, agent.ip))
+               ? port.name
+               : port.name + "@" + used.to_text();
+}
+
+// nullopt: the port does not have that address any more.
+std::optional<std::uint8_t> stored_source(const SavedPort& port, const StoredAgent& stored) {
+    if (stored.port == port.name) {
+        return unnamed_source(port, stored.ip);
+    }
+    const auto used =
+        routing::IpAddress::from_text(std::string_view(stored.port).substr(port.name.size() + 1));
+    if (!used || used->family != stored.ip.family ||
+        port.sources.number_of(*used) == routing::kAnySource) {
+        return std::nullopt;
+    }
+    return port.sources.number_of(*used);
+}
+
+}  // namespace
+
 StoredAgent stored_from(const routing::Rib& rib,
                         const routing::AgentRecord& session,
                         std::span<const SavedPort> ports) {
     const routing::Registration& held = session.registration;
-    const SavedPort& port = ports[held.endpoint.port];
-    const bool shared = !port.shared_name.empty() && !held.endpoint.at_own_address;
     return {.agent = held.agent,
-            .port = shared ? port.shared_name : port.name,
+            .port = stored_port(ports[held.endpoint.port], held.endpoint),
             .ip = held.endpoint.ip,
             .mac = held.endpoint.mac,
             .udp_port = held.endpoint.udp_port,
@@ -36,16 +74,18 @@ Restored restore(routing::Rib& rib,
                  StoredAgent& stored,
                  std::span<const SavedPort> ports,
                  std::uint64_t now_ms) {
-    const auto port = std::ranges::find_if(ports, [&stored](const SavedPort& known) {
-        return stored.port == known.name || stored.port == known.shared_name;
-    });
+    const auto port =
+        std::ranges::find(ports, stored.port.substr(0, stored.port.find('@')), &SavedPort::name);
     // An agent in the Rib is in the ini file, or has registered since.
     if (port == ports.end() || !port->edge || rib.find_agent(stored.agent) != nullptr) {
         return Restored::no_place;
     }
-    const bool at_own_address = !port->shared_name.empty() && stored.port == port->name;
+    const auto source = stored_source(*port, stored);
+    if (!source) {
+        return Restored::no_place;
+    }
     const routing::Endpoint endpoint{.ip = stored.ip,
-                                     .at_own_address = at_own_address,
+                                     .source = *source,
                                      .udp_port = stored.udp_port,
                                      .mac = stored.mac,
                                      .port = static_cast<std::uint16_t>(port - ports.begin())};

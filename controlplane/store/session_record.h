@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Converts sessions of the Rib to rows of a store file, and back. Control thread only; pure.
+//
+// A row names the port as NAME@ADDRESS, with the address that the agent sends to. NAME alone stands
+// for the port's link address that is nearest to the agent, as in earlier releases.
 #pragma once
 
 #include <cstdint>
 #include <span>
 #include <string>
 #include <tl/expected.hpp>
+#include <vector>
 
 #include "controlplane/store/stored.h"
+#include "routing/frame/port_sources.h"
 #include "routing/rib/rib.h"
 
 namespace posthaste::controlplane {
@@ -15,9 +20,9 @@ namespace posthaste::controlplane {
 struct SavedPort {
     std::string name;
     bool edge = true;  // agents can register on it
-    // The port's name in the file for agents that are registered at the address which it shares
-    // with other routers. Empty: it shares none.
-    std::string shared_name{};
+    routing::PortSources sources{};
+    // Its addresses without the shared ones and the service addresses.
+    std::vector<routing::IpAddress> link_addresses{};
 };
 
 // `ports` is indexed by port.

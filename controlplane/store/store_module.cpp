@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "controlplane/config/port_addresses.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/core/tables.h"
 #include "controlplane/process/log.h"
@@ -15,14 +16,20 @@ namespace posthaste::controlplane {
 namespace {
 
 // By port, for files with agents.
-std::vector<SavedPort> saved_ports(const Config& config) {
+std::vector<SavedPort> saved_ports(const StoreModule::Parts& parts) {
+    const std::vector<dataplane::PortView>& views = parts.publisher.state().ports;
     std::vector<SavedPort> known;
-    for (const PortConfig& port : config.ports) {
-        known.push_back({.name = port.name,
-                         .edge = port.role == dataplane::Role::edge,
-                         .shared_name = port.shared_address
-                                            ? port.name + "@" + port.shared_address->to_text()
-                                            : std::string()});
+    for (const PortConfig& port : parts.config.ports) {
+        SavedPort saved{.name = port.name, .edge = port.role == dataplane::Role::edge};
+        if (known.size() < views.size()) {
+            saved.sources = views[known.size()].rules.sources;
+        }
+        for (const routing::Prefix& own : link_addresses(port)) {
+            if (own.address != shared_address_of(port, own.address.family)) {
+                saved.link_addresses.push_back(own.address);
+            }
+        }
+        known.push_back(std::move(saved));
     }
     return known;
 }
@@ -86,7 +93,7 @@ tl::expected<std::unique_ptr<StoreModule>, std::string> StoreModule::open(const 
         return tl::unexpected(opened.error());
     }
     module->store_ = std::move(*opened);
-    module->saved_ = std::make_unique<SavedAgents>(parts.rib, *module->store_, saved_ports(config));
+    module->saved_ = std::make_unique<SavedAgents>(parts.rib, *module->store_, saved_ports(parts));
     return module;
 }
 
@@ -100,12 +107,10 @@ tl::expected<void, std::string> StoreModule::start(std::uint64_t now_ms) {
     // Publish the next hops first, because routes use them.
     parts_.publisher.publish(now_ms);
     if (saved_ == nullptr) {
-        const auto taken =
-            take_sessions(sessions_path(parts_.config),
-                          parts_.rib,
-                          saved_ports(parts_.config),
-                          now_ms,
-                          [this, now_ms] { parts_.publisher.publish_routes(now_ms); });
+        const auto taken = take_sessions(
+            sessions_path(parts_.config), parts_.rib, saved_ports(parts_), now_ms, [this, now_ms] {
+                parts_.publisher.publish_routes(now_ms);
+            });
         if (!taken.has_value()) {
             log_warning("agents of the last run must register again: " + taken.error());
         } else if (*taken > 0) {
@@ -146,6 +151,12 @@ void StoreModule::add_wakers(std::vector<Waker>& wakers) const {
     }
 }
 
+void StoreModule::note_published() {
+    if (saved_ != nullptr) {
+        saved_->set_ports(saved_ports(parts_));
+    }
+}
+
 void StoreModule::report(Json& snapshot) {
     if (store_ != nullptr) {
         snapshot["store"] = {{"failing", store_trouble_ != 0},
@@ -157,8 +168,7 @@ void StoreModule::save() {
     if (store_ != nullptr) {
         return;  // it has them
     }
-    const auto kept =
-        keep_sessions(sessions_path(parts_.config), parts_.rib, saved_ports(parts_.config));
+    const auto kept = keep_sessions(sessions_path(parts_.config), parts_.rib, saved_ports(parts_));
     if (!kept.has_value()) {
         log_warning("agents must register again after a restart: " + kept.error());
     }

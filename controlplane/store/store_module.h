@@ -50,6 +50,7 @@ class StoreModule final : public Module {
 
     [[nodiscard]] std::uint64_t in_flight() const override { return pending_acks_.size(); }
 
+    void note_published() override;
     void report(Json& snapshot) override;
     // Without a [store]: saves the registered agents for the next run. An error is only logged.
     void save() override;

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "controlplane/config/port_devices.h"
+#include "controlplane/workers/source_numbers.h"
 
 namespace posthaste::controlplane {
 
@@ -29,6 +30,9 @@ dataplane::PortView view_of(const Config& all, std::size_t index, const PortStat
     rules.verify_checksum = config.verify_checksum;
     rules.partial_checksums = status.partial_checksums;
     rules.shared_ip = config.shared_address.value_or(routing::IpAddress{});
+    rules.shared_ip6 = config.shared_address6.value_or(routing::IpAddress{});
+    rules.has_kernel_interface = !config.kernel_interface.empty();
+    rules.sources = number_sources(config);
     for (const routing::Prefix& prefix : config.addresses) {
         const routing::IpAddress& ip = prefix.address;
         if (ip.family == routing::Family::ipv4 && rules.ipv4_count < routing::kPortAddressesMax) {

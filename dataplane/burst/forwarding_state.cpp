@@ -42,7 +42,7 @@ void ForwardingState::prepare() {
         const std::uint64_t bit = std::uint64_t{1} << i;
         open_ports |= ports[i].up && !port.has_egress_policy ? bit : 0;
         direct_ports |= port.vlan_tag == 0 && port.has_one_ipv4_source ? bit : 0;
-        direct_ipv6_ports |= port.vlan_tag == 0 && ports[i].rules.ipv6_count == 1 ? bit : 0;
+        direct_ipv6_ports |= port.vlan_tag == 0 && port.ipv6_source_mask != 0 ? bit : 0;
         one_source_ports |= port.has_one_ipv4_source ? bit : 0;
         edge_ports |= ports[i].role == Role::edge ? bit : 0;
     }

@@ -165,9 +165,9 @@ struct ForwardingState {
     // For the fast path; set by prepare().
     std::vector<PreparedPort> prepared;  // by port
     std::uint64_t open_ports = 0;    // up, and without a policy for frames that leave; a bit each
-    std::uint64_t direct_ports = 0;  // untagged, and with one IPv4 source address
-    std::uint64_t direct_ipv6_ports = 0;  // untagged, and with one IPv6 address
-    std::uint64_t one_source_ports = 0;   // with one IPv4 source address, tagged or not
+    std::uint64_t direct_ports = 0;  // untagged, and has_one_ipv4_source
+    std::uint64_t direct_ipv6_ports = 0;  // untagged, and with ipv6_sources
+    std::uint64_t one_source_ports = 0;   // has_one_ipv4_source, tagged or not
     std::uint64_t edge_ports = 0;
 
     // Call it before publishing.

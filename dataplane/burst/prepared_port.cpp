@@ -23,7 +23,9 @@ std::uint32_t ipv4_word(const routing::IpAddress& ip) noexcept {
 PreparedPort::PreparedPort(const routing::PortRules& rules, std::uint16_t mtu) noexcept
     : ipv4_pattern(rules, routing::Family::ipv4),
       ipv6_pattern(rules, routing::Family::ipv6),
-      accepted_macs{mac_word(rules.mac), mac_word(rules.ipv4_mac())} {
+      accepted_macs{mac_word(rules.mac),
+                    mac_word(rules.mac_of(rules.shared_ip)),
+                    mac_word(rules.mac_of(rules.shared_ip6))} {
     namespace outer = routing::outer;
     const auto source = [&rules](const routing::Mac& mac, const routing::IpAddress& ip) {
         return routing::MessageSource{
@@ -36,15 +38,27 @@ PreparedPort::PreparedPort(const routing::PortRules& rules, std::uint16_t mtu) n
         own_ipv4_address[own_ipv4_count] = __builtin_bswap32(ipv4_word(ip));
         own_ipv4[own_ipv4_count++] = routing::Ipv4Template(source(rules.mac, ip));
     }
-    for (unsigned i = 0; i < rules.ipv6_count; ++i) {
-        own_ipv6[i] = routing::Ipv6Template(source(rules.mac, rules.ipv6[i]));
+    const auto own6 = rules.own_addresses(routing::Family::ipv6);
+    for (std::size_t i = 0; i < own6.size(); ++i) {
+        own_ipv6[i] = routing::Ipv6Template(source(rules.mac, own6[i]));
     }
-    const bool shares = !rules.shared_ip.is_none();
-    usual_ipv4 =
-        shares ? routing::Ipv4Template(source(rules.ipv4_mac(), rules.shared_ip)) : own_ipv4[0];
-    has_one_ipv4_source = shares || own_ipv4_count == 1;
-    ipv4_bytes_max = shares || own_ipv4_count > 0 ? room_behind(outer::kIpv4Bytes) : 0;
-    ipv6_bytes_max = rules.ipv6_count > 0 ? room_behind(outer::kIpv6Bytes) : 0;
+    for (std::uint8_t number = 0; number <= routing::kAnySource; ++number) {
+        const auto bit = static_cast<std::uint16_t>(1U << number);
+        if (const auto* const ip = rules.source_address(routing::Family::ipv4, number)) {
+            ipv4_sources[number] = routing::Ipv4Template(source(rules.mac_of(*ip), *ip));
+            ipv4_source_mask |= bit;
+        }
+        if (const auto* const ip = rules.source_address(routing::Family::ipv6, number)) {
+            ipv6_sources[number] = routing::Ipv6Template(source(rules.mac_of(*ip), *ip));
+            ipv6_source_mask |= bit;
+        }
+    }
+    usual_ipv4 = ipv4_sources[0];
+    has_one_ipv4_source = (ipv4_source_mask & 1) != 0;
+    const bool sends_ipv4 = !rules.shared_ip.is_none() || own_ipv4_count > 0;
+    const bool sends_ipv6 = !rules.shared_ip6.is_none() || !own6.empty();
+    ipv4_bytes_max = sends_ipv4 ? room_behind(outer::kIpv4Bytes) : 0;
+    ipv6_bytes_max = sends_ipv6 ? room_behind(outer::kIpv6Bytes) : 0;
     if (rules.vlan != 0) {
         vlan_tag = __builtin_bswap32(std::uint32_t{outer::kEthertypeTag} << 16 | rules.vlan);
     }

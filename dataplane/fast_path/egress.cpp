@@ -164,18 +164,15 @@ void Egress::finish_tagged(LaneMask lanes) noexcept {
 bool Egress::over_ipv4(unsigned lane,
                        std::uint32_t port,
                        __m128i addresses,
-                       bool at_own_address) noexcept {
+                       std::uint8_t source) noexcept {
     namespace outer = routing::outer;
     if (!fits(lane, port, routing::Family::ipv4, addresses)) [[unlikely]] {
         return false;
     }
     const PreparedPort& out = ports_[port];
-    const Ipv4Template* source = &out.usual_ipv4;
-    if (at_own_address || !out.has_one_ipv4_source) {
-        if (out.own_ipv4_count == 0) [[unlikely]] {
-            return refuse(lane, SlowReason::egress);
-        }
-        source = &nearest_ipv4(
+    const Ipv4Template* from = &out.ipv4_sources[source];
+    if ((out.ipv4_source_mask >> source & 1) == 0) {
+        from = &nearest_ipv4(
             out, __builtin_bswap32(static_cast<std::uint32_t>(_mm_cvtsi128_si32(addresses))));
     }
     std::uint8_t* const message = burst_.message[lane];
@@ -185,7 +182,7 @@ bool Egress::over_ipv4(unsigned lane,
         outer::store_be16(ip, 0x4500U | traffic_class_of(message, true));
         outer::store_be16(ip + 2, fast_.bytes[lane] + outer::kIpv4Bytes + outer::kUdpBytes);
     }
-    source->write(message, addresses, old);
+    from->write(message, addresses, old);
     finish(lane, port, Ipv4Template::kOuterBytes);
     return true;
 }
@@ -200,16 +197,18 @@ bool Egress::over_ipv6(unsigned lane, const Way& way) noexcept {
         return refuse(lane,
                       SlowReason::headers);  // IPv6 needs a checksum, which rewrite() computes
     }
-    const routing::PortRules& rules = fast_.forwarding.ports[way.port].rules;
-    const std::size_t source =
-        rules.ipv6_count == 1 ? 0
-                              : nearest_address(rules.own_addresses(routing::Family::ipv6), way.ip);
-    ports_[way.port].own_ipv6[source].write(message,
-                                            way.mac,
-                                            way.ip,
-                                            way.udp_port,
-                                            old_addresses(lane),
-                                            traffic_class_of(message, fast_.ipv6.has(lane)));
+    const PreparedPort& out = ports_[way.port];
+    const Ipv6Template* from = &out.ipv6_sources[way.source];
+    if ((out.ipv6_source_mask >> way.source & 1) == 0) {
+        const routing::PortRules& rules = fast_.forwarding.ports[way.port].rules;
+        from = &out.own_ipv6[nearest_address(rules.own_addresses(routing::Family::ipv6), way.ip)];
+    }
+    from->write(message,
+                way.mac,
+                way.ip,
+                way.udp_port,
+                old_addresses(lane),
+                traffic_class_of(message, fast_.ipv6.has(lane)));
     finish(lane, way.port, Ipv6Template::kOuterBytes);
     return true;
 }
@@ -225,14 +224,14 @@ bool Egress::by_way(unsigned lane, const Way& way) noexcept {
         load<int>(mac),
         static_cast<int>(load<std::uint16_t>(mac + 4) | std::uint32_t{way.udp_port} << 16),
         0);
-    return over_ipv4(lane, way.port, addresses, way.at_own_address);
+    return over_ipv4(lane, way.port, addresses, way.source);
 }
 
 bool Egress::by_next_hop(unsigned lane) noexcept {
     const NextHop& hop = burst_.dst_nexthop[lane];
     const routing::Fib& fib = fast_.tables.fib;
     if (hop.is_local()) {
-        return over_ipv4(lane, hop.port(), routing::load_128(&hop), false);
+        return over_ipv4(lane, hop.port(), routing::load_128(&hop), 0);
     }
     if (hop.is_host()) {
         const routing::Endpoint& host = fib.host_of(hop, fast_.entry[lane]);
@@ -246,7 +245,7 @@ bool Egress::by_next_hop(unsigned lane) noexcept {
             mac = &via->mac;
             port = via->port;
         }
-        return by_way(lane, {host.ip, *mac, hop.udp_port(), port, host.at_own_address});
+        return by_way(lane, {host.ip, *mac, hop.udp_port(), port, host.source});
     }
     const bool leads_on = hop.is_remote() && fast_.port.role == Role::edge &&
                           hop.fresh(burst_.now_ms) && !fib.routers().out(hop.router());
@@ -262,7 +261,7 @@ bool Egress::by_next_hop(unsigned lane) noexcept {
         return refuse(lane, SlowReason::egress);
     }
     const bool done = by_way(
-        lane, {router->ip, router->mac, __builtin_bswap16(router->udp_port), router->port, false});
+        lane, {router->ip, router->mac, __builtin_bswap16(router->udp_port), router->port, 0});
     if (router->detour != routing::kNoDetour && done) [[unlikely]] {
         routing::mark_for_detour(burst_.message[lane], router->detour);
     }
@@ -285,19 +284,20 @@ POSTHASTE_AVX2_AES LaneMask Egress::within_ipv6(LaneMask lanes) noexcept {
             hop.is_host() ? &fib.host_of(hop, fast.entry[lane]) : nullptr;
         if (host == nullptr || host->ip.family != routing::Family::ipv6 ||
             host->adjacency != routing::kNoAdjacency || host->port >= 64 ||
-            (direct >> host->port & 1) == 0 || fast.bytes[lane] > ports[host->port].ipv6_bytes_max)
-            [[unlikely]] {
+            (direct >> host->port & 1) == 0 ||
+            (ports[host->port].ipv6_source_mask >> host->source & 1) == 0 ||
+            fast.bytes[lane] > ports[host->port].ipv6_bytes_max) [[unlikely]] {
             others.set(lane);
             continue;
         }
         std::uint8_t* const message = burst.message[lane];
         burst.egress[lane] = host->port;
-        ports[host->port].own_ipv6[0].write(message,
-                                            host->mac,
-                                            host->ip,
-                                            hop.udp_port(),
-                                            ipv6_addresses(message),
-                                            traffic_class_of(message, true));
+        ports[host->port].ipv6_sources[host->source].write(message,
+                                                           host->mac,
+                                                           host->ip,
+                                                           hop.udp_port(),
+                                                           ipv6_addresses(message),
+                                                           traffic_class_of(message, true));
     }
     return others;
 }

@@ -30,7 +30,7 @@ class Egress {
         const routing::Mac& mac;
         std::uint16_t udp_port;  // in wire order
         std::uint16_t port;
-        bool at_own_address;
+        std::uint8_t source;  // as in Endpoint
     };
 
     [[nodiscard]] POSTHASTE_AVX2_AES LaneMask by_any_way(LaneMask lanes) noexcept;
@@ -40,7 +40,7 @@ class Egress {
     [[nodiscard]] POSTHASTE_IN_LOOP bool over_ipv4(unsigned lane,
                                                    std::uint32_t port,
                                                    __m128i addresses,
-                                                   bool at_own_address) noexcept;
+                                                   std::uint8_t source) noexcept;
     [[nodiscard]] POSTHASTE_IN_LOOP bool over_ipv6(unsigned lane, const Way& way) noexcept;
     [[nodiscard]] POSTHASTE_IN_LOOP bool fits(unsigned lane,
                                               std::uint32_t port,

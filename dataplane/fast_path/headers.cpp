@@ -122,7 +122,7 @@ class HeaderCheck {
 
     [[nodiscard]] POSTHASTE_IN_LOOP bool is_for_port(const std::uint8_t* message) const noexcept {
         const std::uint64_t mac = load<std::uint64_t>(message - kOuter - tag()) << 16 >> 16;
-        if (mac != port_.accepted_macs[1] && mac != port_.accepted_macs[0]) {
+        if (mac != port_.accepted_macs[kIpv4 ? 1 : 2] && mac != port_.accepted_macs[0]) {
             return false;
         }
         const std::uint8_t* const ip = message - kOuter + outer::kEthernetBytes;

@@ -35,11 +35,11 @@ class PlainHead {
     [[nodiscard]] std::uint16_t egress() const noexcept { return egress_; }
 
   private:
-    // A local agent with a known MAC address, reached over IPv4.
+    // A local agent with a known MAC address, reached over IPv4 from the address number 0.
     [[nodiscard]] static bool is_simple(const routing::FibEntry& to) noexcept {
         return to.kind == routing::RouteKind::local &&
                to.endpoint.adjacency == routing::kNoAdjacency &&
-               to.endpoint.ip.family == routing::Family::ipv4 && !to.endpoint.at_own_address;
+               to.endpoint.ip.family == routing::Family::ipv4 && to.endpoint.source == 0;
     }
 
     std::array<std::uint8_t, kBytes> head_;  // headers for the first recipient

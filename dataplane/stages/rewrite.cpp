@@ -66,22 +66,19 @@ int common_bits(const routing::IpAddress& a, const routing::IpAddress& b) noexce
     return differ(0) != 0 ? std::countl_zero(differ(0)) : 64 + std::countl_zero(differ(8));
 }
 
-// Sets the source address. So agents get messages from the address that they registered with:
-// - the address that the port shares with other routers, unless the agent is `at_own_address`;
-// - otherwise the port's address with the longest common prefix with the destination.
-// False: the port has no address of that family.
-bool set_source(routing::Hop& hop, const routing::PortRules& rules, bool at_own_address) noexcept {
-    const bool ipv6 = hop.destination_ip.family == Family::ipv6;
-    if (!ipv6 && !rules.shared_ip.is_none() && !at_own_address) {
-        hop.source_mac = rules.ipv4_mac();
-        hop.source_ip = rules.shared_ip;
+// Sets the source address: the one that the agent sends to, if that is known, and otherwise the
+// nearest one. False: the port has no address of that family.
+bool set_source(routing::Hop& hop, const routing::PortRules& rules, std::uint8_t source) noexcept {
+    if (const auto* const known = rules.source_address(hop.destination_ip.family, source)) {
+        hop.source_mac = rules.mac_of(*known);
+        hop.source_ip = *known;
         return true;
     }
     const auto own = rules.own_addresses(hop.destination_ip.family);
     if (own.empty()) {
         return false;
     }
-    hop.source_ip = own[own.size() == 1 ? 0 : nearest_address(own, hop.destination_ip)];
+    hop.source_ip = own[nearest_address(own, hop.destination_ip)];
     return true;
 }
 
@@ -93,7 +90,7 @@ Drop rewrite_lane(Burst& burst, unsigned lane, const ForwardingState& forwarding
 
     const Endpoint endpoint = endpoint_in(burst, lane);
     routing::Hop hop = hop_of(burst, lane, endpoint, forwarding);
-    if (!set_source(hop, port.rules, endpoint.at_own_address)) {
+    if (!set_source(hop, port.rules, endpoint.source)) {
         return Drop::no_source_address;
     }
     const std::uint32_t message_bytes = std::uint32_t{view.header_bytes} + view.payload_bytes;
@@ -179,7 +176,7 @@ std::size_t nearest_address(std::span<const routing::IpAddress> own,
 
 std::optional<routing::Hop> hop_to_agent(const PortView& port, const Endpoint& agent) noexcept {
     routing::Hop hop = hop_to(agent, port.rules);
-    return set_source(hop, port.rules, agent.at_own_address) ? std::optional(hop) : std::nullopt;
+    return set_source(hop, port.rules, agent.source) ? std::optional(hop) : std::nullopt;
 }
 
 }  // namespace posthaste::dataplane

@@ -14,10 +14,9 @@
 #include "routing/base/address.h"
 #include "routing/frame/drop.h"
 #include "routing/frame/message.h"
+#include "routing/frame/port_sources.h"
 
 namespace posthaste::routing {
-
-inline constexpr std::size_t kPortAddressesMax = 8;  // of each family
 
 // Which frames a port accepts. The control thread builds it; it is immutable once published to
 // lcores.
@@ -35,21 +34,49 @@ struct PortRules {
     std::array<IpAddress, kPortAddressesMax> ipv4{};
     std::array<IpAddress, kPortAddressesMax> ipv6{};
     // An IPv4 address that the port shares with other routers by VRRP; none if its family is none.
-    // Messages to agents leave from it. It is in `ipv4` while this router serves it.
+    // It is the first of `ipv4` while this router serves it.
     IpAddress shared_ip;
     // The virtual router's MAC address while this router serves the shared address; otherwise zero.
     Mac shared_mac;
+    // The same for IPv6.
+    IpAddress shared_ip6;
+    Mac shared_mac6;
+    bool has_kernel_interface = false;  // BGP and BFD are accepted, for the kernel
+    PortSources sources;                // empty on fabric ports
 
-    // The MAC address of frames over IPv4.
-    [[nodiscard]] const Mac& ipv4_mac() const noexcept {
-        return shared_mac.is_zero() ? mac : shared_mac;
+    [[nodiscard]] const IpAddress& shared_address(Family family) const noexcept {
+        return family == Family::ipv6 ? shared_ip6 : shared_ip;
+    }
+
+    [[nodiscard]] const Mac& virtual_mac(Family family) const noexcept {
+        return family == Family::ipv6 ? shared_mac6 : shared_mac;
+    }
+
+    // The MAC address of frames from and to an address of the port.
+    [[nodiscard]] const Mac& mac_of(const IpAddress& own) const noexcept {
+        const Mac& served = virtual_mac(own.family);
+        return served.is_zero() || own != shared_address(own.family) ? mac : served;
     }
 
     // The port's addresses of a family, without the shared one.
     [[nodiscard]] std::span<const IpAddress> own_addresses(Family family) const noexcept {
-        const std::size_t shared = shared_mac.is_zero() ? 0 : 1;  // the first of `ipv4`
-        return family == Family::ipv6 ? std::span(ipv6).first(ipv6_count)
-                                      : std::span(ipv4).first(ipv4_count).subspan(shared);
+        const auto all = family == Family::ipv6 ? std::span(ipv6).first(ipv6_count)
+                                                : std::span(ipv4).first(ipv4_count);
+        return all.subspan(virtual_mac(family).is_zero() ? 0 : 1);
+    }
+
+    // The source address of frames to an agent with this Endpoint::source. Null: it depends on the
+    // agent's address, or the port has none of that family.
+    [[nodiscard]] const IpAddress* source_address(Family family,
+                                                  std::uint8_t source) const noexcept {
+        if (const IpAddress& used = sources.of(family)[source]; !used.is_none()) {
+            return &used;
+        }
+        if (const IpAddress& shared = shared_address(family); !shared.is_none()) {
+            return &shared;
+        }
+        const auto own = own_addresses(family);
+        return own.size() == 1 ? own.data() : nullptr;
     }
 
     // UDP source port of messages that leave by this port. On edge ports it is the port that agents
@@ -67,7 +94,7 @@ enum class FrameKind : std::uint8_t {
     message,
     heartbeat,   // answered on the lcore
     control,     // register, deregister: for the control thread
-    neighbour,   // ARP, neighbour discovery, ping, VRRP: for the control thread
+    neighbour,   // ARP, neighbour discovery, ping, VRRP, BGP, BFD: for the control thread
     path_test,   // of another router; answered on the lcore
     path_reply,  // of another router, or its question for a detour: for the control thread
     detour,      // a message or an error that another router sends through this one
@@ -154,6 +181,12 @@ struct OuterSource {
 };
 
 [[nodiscard]] OuterSource outer_source(const std::uint8_t* frame, const FrameView& view) noexcept;
+[[nodiscard]] IpAddress outer_destination(const std::uint8_t* frame,
+                                          const FrameView& view) noexcept;
+
+// Whether a TCP or UDP header, of which `l4` has both ports, belongs to BGP (RFC 4271) or to BFD
+// over one hop (RFC 5881).
+[[nodiscard]] bool is_bgp_or_bfd(std::uint8_t protocol, const std::uint8_t* l4) noexcept;
 
 // Bytes of an IP packet before its UDP payload.
 [[nodiscard]] constexpr std::uint32_t ip_udp_bytes(Family family) noexcept {

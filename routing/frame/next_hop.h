@@ -6,8 +6,8 @@
 // other routes it is "not inlined": the Fib entry must be read.
 //
 // It has the addresses of a local agent that is reached over IPv4 by a MAC learnt from it, on a
-// port with an index up to kPortMax. For other local agents it has the number of their host in the
-// HostTable (routing/lookup/host_table.h).
+// port with an index up to kPortMax, from the port's address with the number 0. For other local
+// agents it has the number of their host in the HostTable (routing/lookup/host_table.h).
 #pragma once
 
 #include <emmintrin.h>

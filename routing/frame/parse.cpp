@@ -188,8 +188,8 @@ POSTHASTE_HOT Drop parse_udp(Reading& in, std::uint32_t ip_payload) noexcept {
         return why;
     }
     const std::uint8_t* const udp = in.bytes + at;
-    if (load_be16(udp + kUdpDestination) != in.rules.udp_port) {
-        return Drop::wrong_udp_port;
+    if (load_be16(udp + kUdpDestination) != in.rules.udp_port) [[unlikely]] {
+        return parse_for_kernel(in, kProtocolUdp, ip_payload, Drop::wrong_udp_port);
     }
     if (load_be16(udp + kUdpLength) != ip_payload) {
         return Drop::bad_udp_length;
@@ -275,8 +275,9 @@ POSTHASTE_HOT Drop parse_ipv4(Reading& in) noexcept {
         return in.group ? Drop::wrong_mac : parse_udp(in, total - header_bytes);
     }
     constexpr std::uint8_t kEchoRequest = 8;
-    return ip[9] == kProtocolIcmp ? parse_icmp(in, total - header_bytes, kEchoRequest, true)
-                                  : Drop::wrong_protocol;
+    return ip[9] == kProtocolIcmp
+               ? parse_icmp(in, total - header_bytes, kEchoRequest, true)
+               : parse_for_kernel(in, ip[9], total - header_bytes, Drop::wrong_protocol);
 }
 
 [[nodiscard]] bool is_ipv6_extension(std::uint8_t next_header) noexcept {
@@ -345,11 +346,11 @@ POSTHASTE_HOT Drop parse_ipv6(Reading& in) noexcept {
         return parse_icmp(
             in, payload_bytes, kEchoRequest, to_port && is_ipv6_host(ip + kIpv6Source));
     }
-    if (!to_port) {
-        return Drop::wrong_address;
+    if (!to_port) [[unlikely]] {
+        return parse_vrrp(in);
     }
-    if (next_header != kProtocolUdp) {
-        return Drop::wrong_protocol;
+    if (next_header != kProtocolUdp) [[unlikely]] {
+        return parse_for_kernel(in, next_header, payload_bytes, Drop::wrong_protocol);
     }
     if (!is_ipv6_host(ip + kIpv6Source)) {
         return Drop::bad_ip_header;
@@ -358,8 +359,8 @@ POSTHASTE_HOT Drop parse_ipv6(Reading& in) noexcept {
 }
 
 [[nodiscard]] bool is_shared_mac(const PortRules& rules, const std::uint8_t* at) noexcept {
-    return !rules.shared_mac.is_zero() &&
-           std::equal(rules.shared_mac.bytes.begin(), rules.shared_mac.bytes.end(), at);
+    const auto is = [at](const Mac& served) { return !served.is_zero() && same_mac(at, served); };
+    return is(rules.shared_mac) || is(rules.shared_mac6);
 }
 
 POSTHASTE_HOT Drop parse_ethernet(Reading& in) noexcept {

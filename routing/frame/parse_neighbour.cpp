@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Parses ARP, ICMP and neighbour discovery, and selects the frames for the control thread.
+// Selects the frames for the control thread: ARP, ICMP, neighbour discovery, VRRP, BGP and BFD.
 #include <algorithm>
 
 #include "routing/frame/reading.h"
@@ -98,11 +98,37 @@ Drop parse_icmp(Reading& in,
 
 Drop parse_vrrp(Reading& in) noexcept {
     constexpr std::uint8_t kProtocolVrrp = 112;
-    constexpr std::uint8_t kVrrpGroup[4] = {224, 0, 0, 18};
+    constexpr std::uint8_t kGroup4[4] = {224, 0, 0, 18};
+    constexpr std::uint8_t kGroup6[16] = {0xff, 0x02, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x12};
     const std::uint8_t* const ip = in.bytes + in.view.l3;
-    if (in.rules.shared_ip.is_none() || !in.group || ip[9] != kProtocolVrrp ||
-        !std::equal(kVrrpGroup, kVrrpGroup + 4, ip + kIpv4Destination)) {
+    const bool is_vrrp =
+        in.view.family == Family::ipv4
+            ? ip[9] == kProtocolVrrp && std::equal(kGroup4, kGroup4 + 4, ip + kIpv4Destination)
+            : ip[6] == kProtocolVrrp && same_ipv6(kGroup6, ip + kIpv6Destination);
+    if (!is_vrrp || !in.group || in.rules.shared_address(in.view.family).is_none()) {
         return Drop::wrong_address;
+    }
+    in.view.kind = FrameKind::neighbour;
+    return Drop::none;
+}
+
+bool is_bgp_or_bfd(std::uint8_t protocol, const std::uint8_t* l4) noexcept {
+    constexpr std::uint8_t kProtocolTcp = 6;
+    constexpr std::uint16_t kBgpPort = 179;
+    constexpr std::uint16_t kBfdPort = 3'784;
+    const std::uint16_t to = load_be16(l4 + 2);
+    return protocol == kProtocolTcp ? to == kBgpPort || load_be16(l4) == kBgpPort
+                                    : protocol == kProtocolUdp && to == kBfdPort;
+}
+
+Drop parse_for_kernel(Reading& in,
+                      std::uint8_t protocol,
+                      std::uint32_t payload_bytes,
+                      Drop otherwise) noexcept {
+    if (!in.rules.has_kernel_interface || in.group || payload_bytes < kUdpBytes ||
+        in.reach(in.view.l4 + kUdpBytes) != Drop::none ||
+        !is_bgp_or_bfd(protocol, in.bytes + in.view.l4)) {
+        return otherwise;
     }
     in.view.kind = FrameKind::neighbour;
     return Drop::none;

@@ -64,9 +64,15 @@ struct Reading {
                               std::uint32_t payload_bytes,
                               std::uint8_t echo_request,
                               bool to_port) noexcept;
-// For an IPv4 datagram that is not addressed to the port: Drop::none if it is a VRRP advertisement
-// and the port shares an address.
+// For a datagram that is not addressed to the port: Drop::none if it is a VRRP advertisement and
+// the port shares an address of its family.
 [[nodiscard]] Drop parse_vrrp(Reading& in) noexcept;
+// For a datagram to the port that is no message and no ICMP: Drop::none if it is BGP or BFD and the
+// port has a kernel interface, else `otherwise`.
+[[nodiscard]] Drop parse_for_kernel(Reading& in,
+                                    std::uint8_t protocol,
+                                    std::uint32_t payload_bytes,
+                                    Drop otherwise) noexcept;
 // Whether the address is ff02::1, or ff02::1:ffXX:XXXX with the last 24 bits of an address of the
 // port.
 [[nodiscard]] bool is_neighbour_group(const PortRules& rules, const std::uint8_t* at) noexcept;

@@ -61,6 +61,13 @@ OuterSource outer_source(const std::uint8_t* frame, const FrameView& view) noexc
     return source;
 }
 
+IpAddress outer_destination(const std::uint8_t* frame, const FrameView& view) noexcept {
+    IpAddress ip{.family = view.family};
+    const std::uint32_t at = view.family == Family::ipv4 ? kIpv4Destination : kIpv6Destination;
+    std::memcpy(ip.bytes.data(), frame + view.l3 + at, ip.size());
+    return ip;
+}
+
 OldOuter read_outer(const std::uint8_t* frame, const FrameView& view) noexcept {
     const std::uint8_t* const l4 = frame + view.l4;
     OldOuter old;

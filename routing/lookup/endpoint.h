@@ -14,9 +14,8 @@ inline constexpr std::uint16_t kNoAdjacency = 0xffff;
 // MAC is that of the adjacency. Otherwise it was learnt from the agent's registration.
 struct Endpoint {
     IpAddress ip;
-    // The agent is registered at an address of the port itself, although the port shares another
-    // one with other routers. Messages reach it from the port's own address.
-    bool at_own_address = false;
+    // The port's address that the agent sends to: a number of its PortSources, or kAnySource.
+    std::uint8_t source = 0;
     std::uint16_t udp_port = 0;
     Mac mac;
     std::uint16_t port = 0;  // index of the Posthaste port
@@ -25,7 +24,7 @@ struct Endpoint {
     friend bool operator==(const Endpoint&, const Endpoint&) = default;
 };
 
-// Compares everything but the UDP port.
+// Whether both are sockets of one host.
 [[nodiscard]] inline bool same_host(const Endpoint& a, const Endpoint& b) noexcept {
     return a.port == b.port && a.mac == b.mac && a.ip == b.ip;
 }

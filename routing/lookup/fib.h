@@ -101,7 +101,7 @@ static_assert(sizeof(FibEntry) == 64);
 
 // Whether a NextHop has room for all that is needed to reach this endpoint.
 [[nodiscard]] inline bool fits_next_hop(const Endpoint& at) noexcept {
-    return at.ip.family == Family::ipv4 && !at.at_own_address && at.adjacency == kNoAdjacency &&
+    return at.ip.family == Family::ipv4 && at.source == 0 && at.adjacency == kNoAdjacency &&
            at.port <= NextHop::kPortMax;
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "routing/rib/rib_checks.h"
+#include "routing/rib/static_agent.h"
 
 namespace posthaste::routing {
 
@@ -20,13 +21,6 @@ constexpr std::size_t kAgentBucketsAtStart = 64;
 // The number of a port in Rib::ports_.
 constexpr std::size_t share_of(std::uint16_t port) noexcept {
     return port + std::size_t{1};
-}
-
-// Whether a registration comes from the configured endpoint of a static agent. If the agent has an
-// adjacency, its MAC is stored there and not compared.
-bool same_place(const Endpoint& known, const Endpoint& seen) noexcept {
-    return known.port == seen.port && known.ip == seen.ip && known.udp_port == seen.udp_port &&
-           (known.adjacency != kNoAdjacency || known.mac == seen.mac);
 }
 
 }  // namespace
@@ -101,18 +95,17 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     if (authority(wanted.origin) < authority(held.origin)) {
         if (wanted.origin == Origin::registered && same_place(held.endpoint, wanted.endpoint)) {
             record.heard_ms = now_ms;
-            if (held.credentials.session != wanted.credentials.session) {
+            count_token(held, -1);
+            if (take_session(held, wanted)) {
                 look_again(held.agent);
             }
-            count_token(held, -1);
-            held.credentials.session = wanted.credentials.session;
-            held.credentials.secret = wanted.credentials.secret;
             count_token(held, 1);
             return RegisterOutcome::refreshed;
         }
         return tl::unexpected(id_in_use_error(
             held.agent, std::string(words_for(held.origin)) + " and cannot be taken over"));
     }
+    keep_source(held, wanted);
     const Endpoint left = held.endpoint;
     const bool moved = held.endpoint != wanted.endpoint;
     const bool restated = record.state() != wanted.state;

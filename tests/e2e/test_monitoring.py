@@ -53,7 +53,9 @@ def test_a_router_with_everything_has_every_metric_and_agents_add_none(lab, tabl
     cluster = Cluster(lab, 2, extra=[("policy words", {"expression": "secret"}),
                                      ("tenant billing", {"secret_file": secrets})])
     router = cluster.routers[1]
-    router.configure([*router.sections, ("store", {"path": router.folder / "store.db"})])
+    site = ("port site", {"device": "net_null0,no-rx=1", "addresses": "10.77.0.2/24",
+                          "shared_address": "10.77.0.1", "kernel_interface": "bgp0"})
+    router.configure([*router.sections, site, ("store", {"path": router.folder / "store.db"})])
     cluster.start()
     wait_until(lambda: router.command("show", "routers"))
     before = samples(router)

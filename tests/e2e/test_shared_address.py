@@ -16,6 +16,7 @@ from lab.laboratory import client, port
 from lab.namespaces import link, wait_until
 
 SHARED = "10.7.0.100"
+SHARED6 = "fd00:7::64"
 VIRTUAL_MAC = "00:00:5e:00:01:64"
 CLIENT = pathlib.Path(__file__).resolve().parents[2] / "tools" / "client"
 # An agent as users write it, with the package in tools/client. It sends each message back.
@@ -46,23 +47,25 @@ class Lan:
     def host(self, number):
         made = self.lab.namespace(f"host{number}")
         self.plug(made, "eth0", f"h{number}")
-        made.address("eth0", f"10.7.0.{number}/24")
+        made.address("eth0", f"10.7.0.{number}/24", f"fd00:7::{number}/64")
         return made
 
     @staticmethod
     def shared_port(number, priority, **keys):
-        return port("lan", "edge", [f"10.7.0.{number}/24"], shared_address=SHARED,
-                    shared_address_priority=priority, **keys)
+        return port("lan", "edge", [f"10.7.0.{number}/24", f"fd00:7::{number}/64"],
+                    **{"shared_address": SHARED, "shared_address_priority": priority, **keys})
 
-    def router(self, number, priority):
+    def router(self, number, priority, **keys):
         space = self.lab.namespace(f"r{number}")
         space.disable_ipv6()
         self.plug(space, "lan", f"r{number}")
-        return self.lab.router(f"r{number}", [self.shared_port(number, priority)], space).start()
+        sections = [self.shared_port(number, priority, **keys)]
+        return self.lab.router(f"r{number}", sections, space).start()
 
     def agent(self, host, number, router=SHARED):
         """An agent on a connected socket, which takes messages from the address it knows only."""
-        made = self.lab.agent(host, f"10.7.0.{number}", router)
+        own = f"fd00:7::{number}" if ":" in router else f"10.7.0.{number}"
+        made = self.lab.agent(host, own, router)
         made.socket.connect((router, client.PORT))
         made.send_datagram = made.socket.send
         return made
@@ -71,8 +74,9 @@ class Lan:
 class Keepalived:
     """keepalived on a host of the network."""
 
-    def __init__(self, lan, number, priority):
+    def __init__(self, lan, number, priority, addresses=(f"{SHARED}/24",)):
         self.space = lan.host(number)
+        listed = "\n".join(addresses)
         folder = lan.lab.folder
         configuration = folder / "keepalived.conf"
         configuration.write_text(f"""
@@ -85,7 +89,7 @@ class Keepalived:
                 priority {priority}
                 advert_int 0.25
                 virtual_ipaddress {{
-                    {SHARED}/24
+                    {listed}
                 }}
             }}""", encoding="ascii")
         self.log = folder / "keepalived.log"
@@ -163,6 +167,54 @@ def test_agents_hear_from_the_address_that_they_know(lab):
         exchange(sender, receiver, count=3)
     host.run("ping", "-c", "1", "-W", "5", SHARED)
     host.run("ping", "-c", "1", "-W", "5", "10.7.0.1")
+
+
+@pytest.mark.parametrize("listed", [(), ("fe80::1/64",)], ids=["global", "link-local-first"])
+def test_a_router_and_keepalived_share_an_ipv6_address(lab, listed):
+    lan = Lan(lab)
+    host = lan.host(50)
+    router = lan.router(2, priority=200, shared_address=SHARED6)
+    await_state(router, "master")
+    keepalived = Keepalived(lan, 3, priority=150, addresses=(*listed, f"{SHARED6}/64"))
+    keepalived.await_state("MASTER")  # until the router advertises the same list
+    keepalived.await_state("BACKUP", times=2)
+    agent, other = lan.agent(host, 50, SHARED6), lan.agent(host, 50, "fd00:7::2")
+    agent.register()
+    other.register()
+    exchange(agent, other)
+    exchange(other, agent)
+
+    router.configure([lan.shared_port(2, priority=100, shared_address=SHARED6)])
+    router.command("reload")
+    await_state(router, "backup")
+    assert shared(router)["served_by"].startswith("fe80::")
+    keepalived.stop()
+    await_state(router, "master")
+    assert shared(router)["advertisements_refused"] == 0
+
+
+def test_one_port_shares_an_address_of_each_family(lab):
+    lan = Lan(lab)
+    host = lan.host(50)
+    first, second = (lan.router(number, 300 - 100 * number, shared_address=[SHARED, SHARED6])
+                     for number in (1, 2))
+
+    def await_states(router, state):
+        lines = {f'posthaste_shared_address_state{{address="{address}",state="{state}"}} 1'
+                 for address in (SHARED, SHARED6)}
+        wait_until(lambda: lines <= set(router.command("show", "metrics")["text"].split("\n")),
+                   20.0, f"{router.name} is {state} twice")
+    agents = [lan.agent(host, 50, address) for address in (SHARED, SHARED6)]
+    await_states(second, "backup")
+    for master in (first, second):
+        await_states(master, "master")
+        for agent in agents:
+            agent.register()
+        exchange(*agents)
+        exchange(*reversed(agents))
+        assert host.ip("neigh", "show", SHARED6).stdout.split()[4] == "00:00:5e:00:02:64"
+        host.run("ping", "-c", "1", "-W", "5", SHARED6)
+        assert master.stop() == 0
 
 
 def test_a_reload_moves_the_address(lab):

@@ -59,7 +59,7 @@ vlan = 7
 
 [port edge2]
 device = net_memif0,role=client,id=0,socket-abstract=no,socket=DIR/nobody.memif
-addresses = 10.0.2.1/24
+addresses = 10.0.2.1/24, 10.255.0.1/32
 shared_address = 10.0.2.100
 link_wait_ms = 0
 

@@ -45,7 +45,7 @@ void connect_port(PortConfig& port, std::size_t index) {
     port.mac = host_mac(kOwnHost);
     port.addresses = {{host_ip(routing::Family::ipv4, network, kOwnHost), 24},
                       {host_ip(routing::Family::ipv6, network, kOwnHost), 64}};
-    port.gateway = port.gateway6 = port.shared_address = std::nullopt;
+    port.gateway = port.gateway6 = port.shared_address = port.shared_address6 = std::nullopt;
     port.routes.clear();
     port.queues = 1;
     port.workers.clear();

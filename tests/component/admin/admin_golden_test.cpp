@@ -85,6 +85,7 @@ constexpr const char* kInCluster[] = {
     "show routes --limit 1",
     "show routes --router r2 --port fabric0",
     "route remove " UNKNOWN,
+    "show service-addresses",
     "show shared-addresses",
     "show stages",
     "show store",

@@ -119,6 +119,7 @@ const std::map<std::string, Change> kChanges = {
     {"port shared_address_priority", {"77"}},
     {"port shared_address_interval_ms", {"30000"}},
     {"port shared_address_preempt", {"no"}},
+    {"port shared_address_pseudo_header", {"no"}},
     {"port path_timeout_ms", {"7777", {}, "port fabric0"}},
     {"router address", {"172.16.0.7"}},
     {"router port", {"fabric1"}},
@@ -200,7 +201,7 @@ Json agent_settings(LiveRouter& router) {
 Json network_settings(LiveRouter& router) {
     const Neighbours& neighbours = router.module<NeighboursModule>().neighbours();
     const NeighboursConfig& limits = neighbours.limits_;
-    const SharedAddresses& shared = router.module<SharedAddressModule>().shared_addresses_;
+    const SharedAddresses& shared = router.module<SharedAddressModule>().families_[0];
     const VirtualRouterOptions& vrrp = shared.virtual_router(0)->options();
     Json all = {{"neighbours",
                  {limits.neighbours_max,
@@ -212,7 +213,8 @@ Json network_settings(LiveRouter& router) {
                  {of(neighbours.holds_.limits_),
                   of(router.module<LookupModule>().route_waits_.limits_),
                   of(router.module<FrameIo>().held_)}},
-                {"vrrp", {vrrp.priority, vrrp.interval_ms, vrrp.preempt, vrrp.own.to_text()}}};
+                {"vrrp", {vrrp.priority, vrrp.interval_ms, vrrp.preempt, vrrp.own.to_text()}},
+                {"pseudo_header", shared.ports_[0].pseudo_header}};
     for (const auto& port : neighbours.ports_) {
         all["links"].push_back({port.settings.addresses.front().to_text(),
                                 port.settings.gateway.has_value(),

@@ -49,6 +49,10 @@ inline void add_tag(FrameSpec& spec) {
 inline void share_address(routing::PortRules& rules, bool served) {
     rules.shared_ip = ip("10.9.0.2");
     if (served) {
+        if (rules.ipv6_count > 0) {
+            rules.shared_ip6 = rules.ipv6[0];
+            rules.shared_mac6 = rules.mac;
+        }
         rules.shared_ip = rules.ipv4[0];
         rules.shared_mac = rules.mac;
         rules.mac.bytes[5] ^= 0x80;

@@ -100,7 +100,7 @@ FrameSpec any_outer_headers(Draw& draw, const Ingress& ingress, const routing::F
         draw.below(std::max<unsigned>(1, ipv6 ? rules.ipv6_count : rules.ipv4_count));
     spec.destination_ip = (ipv6 ? rules.ipv6 : rules.ipv4)[address];
     spec.destination_ip.family = spec.source_ip.family;
-    spec.destination_mac = draw.one_in(2) ? rules.mac : rules.ipv4_mac();
+    spec.destination_mac = draw.one_in(2) ? rules.mac : rules.mac_of(rules.shared_ip);
     if (rules.vlan != 0 || draw.odd(20)) {
         spec.tag =
             static_cast<std::uint16_t>((draw.odd(8) ? 101 : rules.vlan) | draw.below(8) << 13);
@@ -226,6 +226,14 @@ ForwardingState any_state(Draw& draw) {
         if (draw.one_in(6)) {
             share_address(rules, draw.one_in(2));
         }
+        if (rules.edge && draw.one_in(2)) {
+            std::reverse_copy(rules.ipv4.begin(),
+                              rules.ipv4.begin() + rules.ipv4_count,
+                              rules.sources.ipv4.begin());
+            std::reverse_copy(rules.ipv6.begin(),
+                              rules.ipv6.begin() + rules.ipv6_count,
+                              rules.sources.ipv6.begin());
+        }
     }
     for (Adjacency& adjacency : made.adjacencies) {
         adjacency.resolved = adjacency.resolved && !draw.odd(6);
@@ -350,7 +358,7 @@ class TwoRouters {
         entry.endpoint.mac = mac(static_cast<std::uint8_t>(100 + draw.below(3)));
         entry.endpoint.port = draw.of({kEdge, kEdge, kEdge, kEdge, kIpv4Only, kTagged, kFabric});
         entry.state = draw.one_in(8) ? routing::AgentState::stopped : routing::AgentState::running;
-        entry.endpoint.at_own_address = draw.one_in(8);
+        entry.endpoint.source = draw.of<std::uint8_t>({0, 0, 0, 0, 0, 1, 2, routing::kAnySource});
         if (draw.one_in(3)) {  // so many hosts with one address that the HostTable has no room
             entry.endpoint.ip = ipv6(200);
             entry.endpoint.mac = mac(static_cast<std::uint8_t>(number));

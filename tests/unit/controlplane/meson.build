@@ -63,6 +63,7 @@ test(
       'shared_address/advertisement_test.cpp',
       'shared_address/shared_addresses_test.cpp',
       'shared_address/virtual_router_test.cpp',
+      'site_address/kernel_packets_test.cpp',
       'trace/tracing_test.cpp',
     ],
     dependencies: [controlplane, gtest_main, test_frames],

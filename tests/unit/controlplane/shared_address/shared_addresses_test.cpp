@@ -240,6 +240,40 @@ TEST_F(SharedAddressesTest, what_is_wrong_with_an_advertisement_is_said) {
               std::vector<std::string>{
                   "port edge0: a VRRP advertisement was ignored: its checksum is wrong"});
     EXPECT_EQ(routers_[0].counters(0).advertisements_refused, 1U);
+    EXPECT_EQ(routers_[0].receive(0, frame, now_ms_ + 1'000), Drop::bad_neighbour);
+    EXPECT_TRUE(routers_[0].take_warnings().empty()) << "it is said once";
+}
+
+TEST_F(SharedAddressesTest, version_2_of_another_group_is_no_fault) {
+    FrameBytes frame = make_advertisement({virtual_router_mac(7), 0},
+                                          {.source = *IpAddress::from_text("10.0.0.3"),
+                                           .id = 7,
+                                           .priority = 100,
+                                           .interval_ms = 1'000,
+                                           .addresses = {}});
+    frame[34] = 0x21;
+    EXPECT_EQ(routers_[0].receive(0, frame, now_ms_), Drop::none);
+    EXPECT_TRUE(routers_[0].take_warnings().empty());
+}
+
+TEST_F(SharedAddressesTest, over_ipv6_routers_know_each_other_by_link_local_addresses) {
+    for (std::size_t i = 0; i < routers_.size(); ++i) {
+        std::vector<PortConfig> ports = port(i == 0 ? "fd00::1/64" : "fd00::2/64", 100);
+        ports[0].shared_address6 = IpAddress::from_text("fd00::64");
+        routers_[i] = SharedAddresses(ports, routing::Family::ipv6);
+        routers_[i].set_port_up(0, true, now_ms_);
+        routers_[i].set_fitness(Fitness::able, true, now_ms_);
+    }
+    connected_ = false;
+    run(2'000);
+    connected_ = true;
+    run(2'000);
+    ASSERT_EQ(masters(), "1") << "the higher address wins a tie";
+    EXPECT_EQ(routers_[0].server(0), IpAddress::from_text("fe80::ff:fe00:1"));
+    EXPECT_EQ(routers_[1].served(0)->mac.to_text(), "00:00:5e:00:02:64");
+    deaf_ = 1;
+    run(2'000);
+    EXPECT_EQ(masters(), "0") << "the polls have stopped";
 }
 
 TEST(shared_addresses, the_owner_of_the_address_serves_it_at_once) {

@@ -149,28 +149,35 @@ TEST_F(saved_agents, are_in_the_next_rib_as_they_were_with_a_full_lease) {
 }
 
 TEST_F(saved_agents, the_address_that_an_agent_knows_is_kept) {
-    const std::vector<SavedPort> alone = {{.name = "p0"}};
-    const std::vector<SavedPort> sharing = {{.name = "p0", .shared_name = "p0@10.0.0.100"}};
-    const auto put = [this](const std::vector<SavedPort>& ports, std::uint8_t agent, bool own) {
+    const routing::IpAddress link = *routing::IpAddress::from_text("192.0.2.1");
+    const routing::IpAddress service = *routing::IpAddress::from_text("10.0.0.100");
+    const routing::IpAddress gone = *routing::IpAddress::from_text("10.0.0.101");
+    const auto port = [&link](const routing::PortSources::Numbered& numbered) {
+        return std::vector<SavedPort>{
+            {.name = "p0", .sources = {.ipv4 = numbered}, .link_addresses = {link}}};
+    };
+    const auto put = [this](const auto& ports, std::uint8_t agent, std::uint8_t source) {
         Life life(path_, ports);
         life.load();
         Registration wanted = support::registered_agent(agent);
         wanted.endpoint.port = 0;
-        wanted.endpoint.at_own_address = own;
+        wanted.endpoint.source = source;
         life.add(wanted);
         EXPECT_TRUE(life.settle(wanted.agent));
     };
-    put(alone, 1, false);  // before the port shared an address
-    put(sharing, 2, false);
-    put(sharing, 3, true);
-    Life life(path_, sharing);
+    put(port({link}), 1, 0);  // before the port had other addresses
+    put(port({link, service, gone}), 2, 1);
+    put(port({link, service, gone}), 3, 0);
+    put(port({link, service, gone}), 4, 2);
+    Life life(path_, port({service, link}));
     life.load();
-    const auto at_own = [&life](std::uint8_t agent) {
-        return life.rib.find_agent(support::id_of(agent))->registration.endpoint.at_own_address;
+    const auto source = [&life](std::uint8_t agent) {
+        return life.rib.find_agent(support::id_of(agent))->registration.endpoint.source;
     };
-    EXPECT_TRUE(at_own(1));
-    EXPECT_FALSE(at_own(2));
-    EXPECT_TRUE(at_own(3));
+    EXPECT_EQ(source(1), 1);
+    EXPECT_EQ(source(2), 0);
+    EXPECT_EQ(source(3), 1);
+    EXPECT_EQ(life.rib.find_agent(support::id_of(4)), nullptr);
 }
 
 TEST_F(saved_agents, only_what_registered_in_band_is_kept) {
