@@ -269,6 +269,8 @@ bool ph_core_input_late(
             errors_frame(core, &frame, now);
             if (frame.performative == PH_UNAUTHORISED) { /* perhaps the router has started anew */
                 registration_check(core, now);
+            } else if ((frame.flags & UNSETTLED) != 0) {
+                registration_doubt(core, now);
             }
         }
         return true;

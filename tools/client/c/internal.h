@@ -322,4 +322,5 @@ void registration_start(ph_core* core, uint64_t now);
 void registration_answer(ph_core* core, const struct frame* frame, uint64_t now);
 void registration_conflict(ph_core* core, const struct frame* frame, uint64_t now);
 void registration_check(ph_core* core, uint64_t now);
+void registration_doubt(ph_core* core, uint64_t now);
 uint64_t registration_due(ph_core* core, uint64_t now);

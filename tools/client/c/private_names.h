@@ -130,6 +130,7 @@
 #define refuse_requests ph_private_refuse_requests
 #define registration_answer ph_private_registration_answer
 #define registration_check ph_private_registration_check
+#define registration_doubt ph_private_registration_doubt
 #define registration_conflict ph_private_registration_conflict
 #define registration_due ph_private_registration_due
 #define registration_start ph_private_registration_start

@@ -175,6 +175,14 @@ void registration_check(ph_core* core, uint64_t now) {
     }
 }
 
+/* The router lacks routes. The ack of a heartbeat tells whether it is cut off. */
+void registration_doubt(ph_core* core, uint64_t now) {
+    const struct registration* const r = &core->registration;
+    if (r->routers > 1 && r->asked == 0 && now >= later(r->renewed_at, kTry)) {
+        registration_check(core, now);
+    }
+}
+
 void ph_core_end(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     if (r->state >= PH_REFUSED) {

@@ -16,7 +16,7 @@ from .errors import Closed, PosthasteError, TooLarge, with_delivery
 from .frame import (
     ACKNOWLEDGE, ANSWERS, CANCEL, DATAGRAM_MIN, EXTENDED, INFORM, MESSAGE_BYTES_MAX, NUMBERS,
     PACKED, PART, PROBE_PAYLOAD, READY, REPEATED, REPORT, REQUEST, TAG_ROOM, TOO_LARGE,
-    UNAUTHORISED, Frame, Record, name_tlv, padded)
+    UNAUTHORISED, UNSETTLED, Frame, Record, name_tlv, padded)
 from .inbox import Inbox
 from .jobs import Jobs
 from .packing import RECORD_ROOM, Packs
@@ -277,6 +277,8 @@ class Core:
             self.errors.frame(frame, now)
             if frame.performative == UNAUTHORISED:
                 self.registration.check(now)
+            elif frame.flags & UNSETTLED:
+                self.registration.doubt(now)
 
     def due(self, now: float) -> float | None:
         """Does what is due. Returns when to call it next, None: after the next event."""

@@ -206,6 +206,11 @@ class Registration:
         if self.state == "registered" and (not self.request or self.kind == HELLO):
             self._heartbeat(now)
 
+    def doubt(self, now: float) -> None:
+        """The router lacks routes. The ack of a heartbeat tells whether it is cut off."""
+        if self.routers > 1 and not self.request and now >= self.renewed_at + TRY_SECONDS:
+            self.check(now)
+
     def _heartbeat(self, now: float) -> None:
         self._end_trial()
         load = b"" if self.load is None else encode_tlvs([(TLV_LOAD, LOAD.pack(*self.load()))])
