@@ -254,6 +254,7 @@ Router::Result Router::open_agents() {
                                       routes.router_table(),
                                       routes.fib_writer(),
                                       maintenance.discovery(),
+                                      maintenance.access(),
                                       identity});
     add<StrayModule>(
         {config_, tables, *publisher_, io, neighbours, identity.ownership(), agents.registrar()});

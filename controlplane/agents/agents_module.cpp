@@ -91,6 +91,7 @@ AgentsModule::AgentsModule(const Parts& parts)
                     parts.tables.fib(),
                     parts.tables.qsbr(),
                     parts.router_table,
+                    parts.access,
                     parts.config.capabilities),
       patterns_(parts.builder, rib_.names(), capabilities_.index(), parts.config.capabilities),
       registrar_(rib_, capabilities_, patterns_, RegistrarOptions{}) {

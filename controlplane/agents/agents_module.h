@@ -44,6 +44,7 @@ class AgentsModule final : public Module {
         const RouterTable& router_table;
         routing::FibWriter& fib_writer;
         routing::Discovery& discovery;
+        const routing::AccessLog& access;
         IdentityModule& identity;
     };
 

@@ -31,10 +31,12 @@ Capabilities::Capabilities(routing::Rib& rib,
                            routing::Fib& fib,
                            routing::QsbrDomain& qsbr,
                            const RouterTable& router_table,
+                           const routing::AccessLog& access,
                            const CapabilitiesConfig& config)
     : rib_(rib),
       fib_(fib),
       router_table_(router_table),
+      access_(access),
       sets_(qsbr, set_count(config)),
       index_(rib.names(), sets_, fib, index_options(config)) {}
 
@@ -107,9 +109,15 @@ const routing::RouterMask& Capabilities::routers() const {
     return fib_.routers();
 }
 
-std::optional<std::uint64_t> Capabilities::out_since_ms(std::uint16_t router) const {
+std::uint64_t Capabilities::out_for_ms(const routing::Provider& provider,
+                                       std::uint64_t now_ms) const {
     const auto& routers = router_table_.routers();
-    return router < routers.size() ? routers[router].out_since_ms : std::nullopt;
+    const std::optional<std::uint64_t> out_ms =
+        provider.router < routers.size() ? routers[provider.router].out_since_ms : std::nullopt;
+    // It may have moved there later, with a request in hand.
+    const std::uint64_t there_ms =
+        access_.changed_ms(provider.agent_slot, static_cast<std::uint32_t>(now_ms));
+    return std::min(now_ms - std::min(now_ms, out_ms.value_or(now_ms)), there_ms);
 }
 
 bool Capabilities::has_lost_router_since(std::uint64_t at_ms) const {

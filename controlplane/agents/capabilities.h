@@ -17,6 +17,7 @@
 #include "routing/base/qsbr_domain.h"
 #include "routing/capability/provider_sets.h"
 #include "routing/lookup/fib.h"
+#include "routing/rib/access_log.h"
 #include "routing/rib/capability_index.h"
 #include "routing/rib/discovery.h"
 #include "routing/rib/rib.h"
@@ -32,6 +33,7 @@ class Capabilities final : public Directory, public ProvidersHere {
                  routing::Fib& fib,
                  routing::QsbrDomain& qsbr,
                  const RouterTable& router_table,
+                 const routing::AccessLog& access,
                  const CapabilitiesConfig& config);
 
     // Takes changed offers into the index. The Fib must already have their agents. Returns the
@@ -56,7 +58,8 @@ class Capabilities final : public Directory, public ProvidersHere {
     void discover(std::string_view name, std::uint64_t now_ms) override;
     [[nodiscard]] routing::Load load(const routing::Provider& provider) const override;
     [[nodiscard]] const routing::RouterMask& routers() const override;
-    [[nodiscard]] std::optional<std::uint64_t> out_since_ms(std::uint16_t router) const override;
+    [[nodiscard]] std::uint64_t out_for_ms(const routing::Provider& provider,
+                                           std::uint64_t now_ms) const override;
     [[nodiscard]] bool has_lost_router_since(std::uint64_t at_ms) const override;
     [[nodiscard]] std::string_view router_name(std::uint16_t router) const override;
 
@@ -75,6 +78,7 @@ class Capabilities final : public Directory, public ProvidersHere {
     routing::Rib& rib_;
     const routing::Fib& fib_;
     const RouterTable& router_table_;
+    const routing::AccessLog& access_;
     Patterns* patterns_ = nullptr;
     routing::Discovery* discovery_ = nullptr;
     routing::ProviderSets sets_;

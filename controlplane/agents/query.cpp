@@ -49,11 +49,7 @@ bool is_long_out(const Provider& provider,
                  const Query& query,
                  const Directory& directory,
                  std::uint64_t now_ms) {
-    if (!query.since_ms) {
-        return false;
-    }
-    const std::optional<std::uint64_t> out_ms = directory.out_since_ms(provider.router);
-    return out_ms && *out_ms + *query.since_ms < now_ms;
+    return query.since_ms && directory.out_for_ms(provider, now_ms) > *query.since_ms;
 }
 
 // The providers of a router that leaves or fails are passed over, and then register elsewhere. So

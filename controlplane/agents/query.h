@@ -30,7 +30,7 @@ struct Query {
     std::string name;
     std::uint32_t cursor = 0;  // providers to skip; taken from an earlier reply
     std::uint8_t flags = 0;
-    // Providers whose router has been out of use for longer are left out.
+    // Providers that have been at a router out of use for longer are left out.
     std::optional<std::uint32_t> since_ms;
 };
 
@@ -47,10 +47,11 @@ class Directory {
     // Routers that are out of service. No frame reaches the agents behind them.
     [[nodiscard]] virtual const routing::RouterMask& routers() const = 0;
 
-    // When the router went out of use. nullopt: it is in use, or the time is not known.
-    [[nodiscard]] virtual std::optional<std::uint64_t> out_since_ms(
-        std::uint16_t /*router*/) const {
-        return std::nullopt;
+    // For how long the provider has been at a router that is out of use. 0: its router is in use,
+    // or the time is not known.
+    [[nodiscard]] virtual std::uint64_t out_for_ms(const routing::Provider& /*provider*/,
+                                                   std::uint64_t /*now_ms*/) const {
+        return 0;
     }
 
     // Whether a router is about to leave, or has gone out of use at this time or later.

@@ -137,6 +137,10 @@ AccessLog::Use AccessLog::describe(std::uint32_t agent_slot, std::uint32_t now_m
             .changed_ms = since(of.changed_at_ms, now_ms)};
 }
 
+std::uint32_t AccessLog::changed_ms(std::uint32_t agent_slot, std::uint32_t now_ms) const noexcept {
+    return agent_slot < slot_count_ ? since(records_[agent_slot].changed_at_ms, now_ms) : 0;
+}
+
 std::optional<AccessLog::Use> AccessLog::find(std::uint32_t agent_slot,
                                               std::uint32_t now_ms) const noexcept {
     if (agent_slot >= slot_count_ || records_[agent_slot].uses == 0) {

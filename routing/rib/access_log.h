@@ -55,6 +55,9 @@ class AccessLog {
     // slots must be visited every 12 days.
     void age(std::uint32_t now_ms) noexcept;
 
+    // Time since the route of the agent slot was written.
+    [[nodiscard]] std::uint32_t changed_ms(std::uint32_t agent_slot,
+                                           std::uint32_t now_ms) const noexcept;
     // nullopt: no sample.
     [[nodiscard]] std::optional<Use> find(std::uint32_t agent_slot,
                                           std::uint32_t now_ms) const noexcept;

@@ -155,6 +155,23 @@ def test_agents_of_a_router_that_restarts_never_get_a_plain_error(lab, end):
     await_settled(sender)
 
 
+@pytest.mark.parametrize("first", [1, 2])
+def test_a_provider_that_moves_to_a_router_out_of_use_is_listed_as_just_lost(lab, first):
+    cluster = Cluster(lab, 3).start()
+    sender = cluster.agent(1, lease_ms=LEASE_MS)
+    cluster.await_route(cluster.agent(3, capabilities=["old"], lease_ms=LEASE_MS).id, 3)
+    provider = cluster.agent(first, capabilities=["ocr"], lease_ms=LEASE_MS)
+    cluster.await_route(provider.id, first)
+    cluster.cut_fabric(3)
+    wait_until(lambda: not is_listed_since(sender, "old", 3_000), 20.0, "r3 is out for 3 s", 0.1)
+    moved_at = time.monotonic()
+    provider.close()
+    cluster.agent(3, provider.id, capabilities=["ocr"], lease_ms=LEASE_MS)
+    wait_until(lambda: listed(sender, "ocr", ALL_STATES | UNAVAILABLE_ONLY) == [
+        (provider.id, "running")], 20.0)
+    assert is_listed_since(sender, "ocr", int((time.monotonic() - moved_at + 1) * 1_000))
+
+
 def test_agents_that_are_gone_get_a_plain_error_beside_a_dead_router(lab):
     cluster = Cluster(lab, 3).start()
     sender = cluster.agent(1, lease_ms=LEASE_MS)
