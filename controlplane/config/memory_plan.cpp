@@ -10,6 +10,7 @@
 #include "controlplane/config/port_cards.h"
 #include "controlplane/config/port_devices.h"
 #include "dataplane/burst/burst.h"
+#include "dataplane/ports/drivers.h"
 #include "dataplane/ports/pool.h"
 #include "dataplane/ports/port.h"
 #include "dataplane/ports/vdev.h"
@@ -43,6 +44,11 @@ constexpr std::uint64_t kControlInHand = 1024;
 constexpr std::uint64_t kReserveBase = 16 * kMegabyte;
 constexpr std::uint64_t kPerQueue = 256 * 1024;
 constexpr std::uint64_t kReservePercent = 10;
+
+// For each member, the bonding driver makes a pool of LACP frames that can fill all its transmit
+// rings (bond_mode_8023ad_activate_slave). It lies on the member's node.
+constexpr std::uint64_t kLacpFrameBytes = 512;
+constexpr std::uint64_t kLacpPoolBase = 2 * kMegabyte;  // its caches
 
 // Rounded up.
 std::uint64_t megabytes(std::uint64_t bytes) {
@@ -94,15 +100,17 @@ void count_rings(const Config& config,
     const DataplaneConfig& dataplane = config.dataplane;
     const dataplane::DeviceString device(text);
     const Queues queues = queues_of(port, text, dataplane.workers);
-    // Drivers round a ring up to a power of two.
-    const auto rx = std::bit_ceil<std::uint64_t>(dataplane.rx_descriptors);
-    const auto tx = std::bit_ceil<std::uint64_t>(dataplane.tx_descriptors);
+    // Drivers round a ring up to a power of two, and those of cards have a smallest size.
+    const std::uint64_t least = device.pci() ? dataplane::kCardDescriptorsMin : 0;
+    const auto rx = std::max(std::bit_ceil<std::uint64_t>(dataplane.rx_descriptors), least);
+    const auto tx = std::max(std::bit_ceil<std::uint64_t>(dataplane.tx_descriptors), least);
     plan.rx_rings += queues.rx * std::max(rx, lent_to_ring(device));
     // vmxnet3 fills two rings of this size (vmxnet3_dev_rxtx_init). The driver of a PCI card is not
     // known yet, so assume it for all.
     plan.second_rings += device.pci() ? queues.rx * rx : 0;
     plan.tx_rings += queues.tx * std::max(tx, lent_to_ring(device));
     plan.rings += (queues.rx + queues.tx) * kPerQueue;
+    plan.rings += is_lacp(port) ? kLacpPoolBase + queues.tx * tx * kLacpFrameBytes : 0;
 }
 
 void count_ports(const Config& config, MemoryPlan& plan) {

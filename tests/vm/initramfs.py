@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 
 from lab.namespaces import run
 
-DRIVERS = ("mempool_ring", "net_virtio", "net_e1000", "net_vmxnet3")
+DRIVERS = ("mempool_ring", "net_virtio", "net_e1000", "net_vmxnet3", "net_bond")
 # A line of ldd: "libm.so.6 => /lib/libm.so.6 (0x...)", or the path alone for the loader.
 LIBRARY = re.compile(r"(\S+) => (/\S+)|^\s+(/\S+) \(", flags=re.M)
 

@@ -33,6 +33,8 @@ def cases_for(nodes: int) -> list[Case]:
               Case(pair, 100_000, more="memory_mb = 600")]
     if last:
         cases.append(Case((0, NO_NODE), 500_000, (0, 1), pages="far"))
+    if nodes >= 4:
+        cases.append(Case((0, NO_NODE), 50_000, (0, 1), bond=(2, 3)))
     return cases
 
 

@@ -51,6 +51,7 @@ class Case:
     pages: str = "service"
     gigabyte: bool = False  # each node has a page of 1 GiB from the boot
     more: str = ""  # further lines for [eal], or further sections
+    bond: tuple[int, ...] = ()  # the nodes of the members of an LACP bond with two VLANs
     doctor: bool = False
 
     def ini(self) -> str:
@@ -59,6 +60,10 @@ class Case:
         ports = "".join(f"[port p{number}]\ndevice = {card_on(node)}\nrole = edge\n"
                         f"addresses = 10.{number}.0.1/24\nlink_wait_ms = 1\n"
                         for number, node in enumerate(self.cards, 1))
+        if self.bond:
+            ports += (f"[port p3]\nbond = lacp\nmembers = {', '.join(map(card_on, self.bond))}\n"
+                      "vlan = 3\nrole = edge\naddresses = 10.3.0.1/24\nlink_wait_ms = 1\n"
+                      "[port p4]\nparent = p3\nvlan = 4\nrole = edge\naddresses = 10.4.0.1/24\n")
         return (f"[system]\ndrain_ms = 0\n[agents]\nagents_max = {self.agents}\n"
                 f"[dataplane]\nworkers = {workers}\nidle_sleep_us = 10000\n"
                 f"{ports}[eal]\n{cores}{self.more}\n")

@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <fstream>
@@ -15,6 +16,7 @@
 
 #include "controlplane/config/config.h"
 #include "controlplane/config/ini_scan.h"
+#include "controlplane/config/member_list.h"
 #include "controlplane/config/saved_text.h"
 #include "controlplane/files/descriptor.h"
 #include "controlplane/process/file_locks.h"
@@ -85,19 +87,40 @@ class ValueReader {
     Words errors_;
 };
 
-PortNeeds read_port(ValueReader& reader, const controlplane::IniSection& section) {
+// Adds a row for the port's device, or one for its bond and one for each member.
+void read_port(ValueReader& reader, const controlplane::IniSection& section, Needs& needs) {
     PortNeeds port{.name = split(section.name).back()};
     std::string device;
+    std::string members;
+    std::string parent;
     unsigned vlan = 0;
     reader.read(section.name, "device", device);
+    reader.read(section.name, "members", members);
+    reader.read(section.name, "parent", parent);
     reader.read(section.name, "vlan", vlan);
     reader.read(section.name, "promiscuous", port.promiscuous);
-    if (device.empty()) {
+    port.has_vlan = vlan != 0;
+    Words devices = {device};
+    if (!members.empty()) {
+        devices = controlplane::member_devices(members);
+        devices.emplace_back("net_bonding");
+    } else if (device.empty() && parent.empty()) {
         reader.fail(section.line, "[port " + port.name + "] has no device");
     }
-    port.device = dataplane::DeviceString(device);
-    port.has_vlan = vlan != 0;
-    return port;
+    port.parent = parent;
+    for (const std::string& each : devices) {
+        port.device = dataplane::DeviceString(each);
+        needs.ports.push_back(port);
+    }
+}
+
+// The device of a parent receives the VLANs of its other ports, too.
+void add_vlans_to_parents(Needs& needs) {
+    for (PortNeeds& port : needs.ports) {
+        port.has_vlan |= std::ranges::any_of(needs.ports, [&port](const PortNeeds& other) {
+            return other.parent == port.name && other.has_vlan;
+        });
+    }
 }
 
 struct RouterCheck {
@@ -154,11 +177,13 @@ tl::expected<Needs, std::string> parse_needs(std::string_view text, const std::s
     reader.read("eal", "share_cores", needs.share_cores);
     reader.read("dataplane", "workers", needs.workers);
     reader.read("cluster", "address", needs.cluster_address);
+    std::size_t ports = 0;
     for (const controlplane::IniSection& section : scan.sections) {
-        if (section.name.starts_with("port ") && needs.ports.size() < controlplane::kPortsMax) {
-            needs.ports.push_back(read_port(reader, section));
+        if (section.name.starts_with("port ") && ports++ < controlplane::kPortsMax) {
+            read_port(reader, section, needs);
         }
     }
+    add_vlans_to_parents(needs);
     if (!reader.errors().empty()) {
         return tl::unexpected(join(reader.errors(), "\n"));
     }

@@ -16,8 +16,10 @@ namespace posthaste::tools::doctor {
 // The file of posthaste.service.
 inline constexpr const char* kDefaultConfig = "/etc/posthaste/posthaste.ini";
 
+// A device of a port. A bond has one of these for each member, and one for itself.
 struct PortNeeds {
     std::string name;
+    std::string parent{};  // not empty: the port has no device
     dataplane::DeviceString device{""};
     bool has_vlan = false;
     bool promiscuous = false;

@@ -258,6 +258,17 @@ TEST_F(doctor, a_file_narrows_the_findings_to_its_cards) {
     EXPECT_HAS(complaints("[port a]\ndevice = net_bonding0,slave=03:00.1"), kSecond);
 }
 
+TEST_F(doctor, the_members_of_a_bond_are_examined_with_the_vlans_of_all_its_ports) {
+    card(kSecond, kX520, "ixgbe", "eth2");
+    interfaces[1].offloads = {"rx-vlan-filter"};
+    const std::string bond =
+        "[port a]\nbond = lacp\nmembers = 03:00.1, net_af_packet0,iface=eth1\n";
+    EXPECT_HAS(complaints(bond), "--bind=uio_pci_generic " + kSecond);
+    EXPECT_HAS(complaints(bond), "$ apt-get install librte-net-bond");
+    EXPECT_LACKS(complaints(bond), "rx-vlan-filter");
+    EXPECT_HAS(complaints("[port b]\nparent = a\nvlan = 7\n" + bond), "eth1 rx-vlan-filter off");
+}
+
 TEST_F(doctor, missing_hugepages_are_added_to_those_in_use) {
     write(kPages + "free_hugepages", "10");
     Needs needs = needs_of(kCardPort + "[eal]\nmemory_mb = 101");

@@ -127,6 +127,22 @@ TEST_F(placement, each_member_of_a_bond_has_rings_on_its_own_node) {
     EXPECT_HAS(said(placed.warnings), "card 0000:83:00.0 is on NUMA node 1, but the buffers");
 }
 
+TEST_F(placement, an_lacp_member_has_its_pool_on_its_node_and_a_further_vlan_has_none) {
+    config.dataplane.tx_descriptors = 16'384;
+    config.ports[0].device = "";
+    config.ports[0].members = {"83:00.0", "03:00.0"};
+    config.ports[0].bond = BondMode::active_backup;
+    config.ports[1].device = "";
+    config.ports[1].parent = "a";
+    const std::uint32_t without_mb = on({4, 5, 6}).nodes.megabytes_on(0);
+    config.ports[0].bond = BondMode::lacp;
+    const Placement placed = on({4, 5, 6});
+    EXPECT_GE(placed.nodes.megabytes_on(0), without_mb + 16);
+    EXPECT_EQ(placed.nodes.shares.at(0).frame_mbufs, 0U);
+    EXPECT_EQ(placed.nodes.shares.at(1).frame_mbufs, plan_memory(config).frame_mbufs);
+    EXPECT_HAS(said(placed.warnings), "[port a] members: card 0000:03:00.0 is on NUMA node 0");
+}
+
 TEST_F(placement, threads_that_move_between_nodes_keep_all_queues) {
     config.eal.share_cores = true;
     const Placement placed = on({0, 1, 5});
