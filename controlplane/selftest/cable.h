@@ -30,7 +30,8 @@ struct CableEnd {
 struct Link {
     bool up = false;
     std::uint32_t megabits = 0;             // 0: unknown
-    std::vector<std::string> idle_members;  // of a bond: those that should carry frames and do not
+    std::vector<std::string> idle_members;  // of a bond: a sentence for each one that is not usable
+    std::vector<std::string> standby_members;  // of a bond: their names
 };
 
 // What became of a probe. The last four fields describe its first copy.

@@ -6,7 +6,10 @@
 #include <utility>
 
 #include "controlplane/config/port_addresses.h"
+#include "controlplane/config/port_devices.h"
 #include "controlplane/config/queue_owners.h"
+#include "controlplane/ports/bond_keeper.h"
+#include "controlplane/ports/bond_options.h"
 #include "controlplane/ports/multicast.h"
 #include "controlplane/ports/port_options.h"
 
@@ -25,7 +28,10 @@ dataplane::PortOptions test_options(const Plan& plan,
     if (second_mac) {
         options.virtual_macs.push_back(*second_mac);
     }
-    options.groups = discovery_groups({{test_address(routing::Family::ipv6, side), 64}});
+    for (const routing::Mac& group :
+         discovery_groups({{test_address(routing::Family::ipv6, side), 64}})) {
+        options.groups.push_back(group);
+    }
     options.groups.push_back(kVrrpGroupMac);
     return options;
 }
@@ -37,15 +43,24 @@ tl::expected<Device, std::string> Device::open(const Plan& plan,
                                                rte_mempool* pool,
                                                std::optional<routing::Mac> second_mac) {
     const PortConfig& config = plan.config.ports[side];
-    auto opened = dataplane::Port::open(test_options(plan, side, pool, second_mac));
-    if (!opened) {
-        return tl::unexpected(opened.error());
-    }
-    if (!(*opened)->started()) {
-        return tl::unexpected("port " + config.name + ": its peer is absent; start that first");
-    }
+    const dataplane::PortOptions options = test_options(plan, side, pool, second_mac);
     Device device;
-    device.port_ = std::move(*opened);
+    if (const auto members = bond_options(config)) {
+        auto bond = dataplane::Bond::open(options, *members);
+        if (!bond) {
+            return tl::unexpected(bond.error());
+        }
+        device.bond_ = std::move(*bond);
+        device.port_ = device.bond_->model();
+    } else if (auto single = dataplane::Port::open(options); !single) {
+        return tl::unexpected(single.error());
+    } else if (!(*single)->started()) {
+        return tl::unexpected("port " + config.name + ": its peer is absent; start that first");
+    } else {
+        device.port_ = std::move(*single);
+    }
+    device.ethdev_ = device.bond_ ? device.bond_->ethdev() : device.port_->ethdev();
+    device.is_card_ = dataplane::DeviceString(devices_of(config).front()).pci();
     device.pool_ = pool;
     const dataplane::Port& port = *device.port_;
     device.end_ = {.name = config.name,
@@ -67,31 +82,48 @@ tl::expected<Device, std::string> Device::open(const Plan& plan,
     return device;
 }
 
-void Device::keep_alive(unsigned /*worker*/) const noexcept {}
+void Device::keep_alive(unsigned worker) const noexcept {
+    if (bond_ && bond_->is_lacp() && workers_[worker].tx == 0) {
+        rte_mbuf* none = nullptr;
+        static_cast<void>(rte_eth_tx_burst(ethdev_, 0, &none, 0));
+    }
+}
 
-Link Device::link() const {
-    Link link{.up = port_->link_up(), .megabits = 0, .idle_members = {}};
-    // Software devices make a speed up.
-    rte_eth_dev_info info{};
-    if (rte_eth_link told{}; link.up && rte_eth_dev_info_get(ethdev(), &info) == 0 &&
-                             dataplane::DeviceString(rte_dev_name(info.device)).pci() &&
-                             rte_eth_link_get_nowait(ethdev(), &told) == 0 &&
-                             told.link_speed != RTE_ETH_SPEED_NUM_UNKNOWN) {
-        link.megabits = told.link_speed;
+Link Device::link(std::uint64_t now_ms) {
+    Link link;
+    if (!bond_) {
+        link.up = port_->link_up();
+        link.megabits = is_card_ ? dataplane::link_mbps_of(*port_).value_or(0) : 0;
+        return link;
+    }
+    if (const auto step = bond_->next_step(now_ms)) {
+        bond_->begin(*step);
+        bond_->end(*step, bond_->run(*step).has_value(), now_ms);
+    }
+    bond_->refresh();
+    link.up = bond_->carries_frames();
+    link.megabits = is_card_ ? bond_->link_mbps().value_or(0) : 0;
+    for (std::size_t index = 0; index < bond_->size(); ++index) {
+        const dataplane::BondMember& member = (*bond_)[index];
+        if (member.status.state == dataplane::MemberState::standby) {
+            link.standby_members.push_back(member.name);
+        } else if (member.status.state != dataplane::MemberState::active) {
+            link.idle_members.push_back(member_text(member.name, member.status.state));
+        }
     }
     return link;
 }
 
-std::uint64_t Device::missed() {
-    return port_->stats().rx_missed;
-}
-
-std::uint32_t Device::ring_frames() const {
-    return port_->rx_ring_frames();
+dataplane::PortStats Device::stats() {
+    return bond_ ? bond_->stats() : port_->stats();
 }
 
 void Device::run_timers() {
-    port_->run_timers();
+    if (bond_) {
+        bond_->run_timers();
+    } else {
+        port_->run_timers();
+    }
 }
 
 }  // namespace posthaste::controlplane::selftest

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Device: one side of the selftest, opened by the router's own code with the router's options.
+// Device: one side of the selftest, a single device or a bond. It is opened by the router's own
+// code with the router's options.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +12,7 @@
 
 #include "controlplane/selftest/cable.h"
 #include "controlplane/selftest/plan.h"
+#include "dataplane/bonds/bond.h"
 #include "dataplane/ports/port.h"
 
 namespace posthaste::controlplane::selftest {
@@ -28,7 +30,7 @@ class Device {
         const Plan& plan, Side side, rte_mempool* pool, std::optional<routing::Mac> second_mac);
 
     // Any lcore may call these.
-    [[nodiscard]] std::uint16_t ethdev() const noexcept { return port_->ethdev(); }
+    [[nodiscard]] std::uint16_t ethdev() const noexcept { return ethdev_; }
 
     [[nodiscard]] rte_mempool* pool() const noexcept { return pool_; }
 
@@ -46,18 +48,22 @@ class Device {
     // Main lcore only.
     [[nodiscard]] const CableEnd& end() const noexcept { return end_; }
 
-    [[nodiscard]] Link link() const;
-    // The counter `missed` of the router.
-    [[nodiscard]] std::uint64_t missed();
-    [[nodiscard]] std::uint32_t ring_frames() const;
+    // Lets the members of a bond join and leave, so no lcore may run.
+    [[nodiscard]] Link link(std::uint64_t now_ms);
+    // The counters that the router shows.
+    [[nodiscard]] dataplane::PortStats stats();
     void run_timers();
 
-    [[nodiscard]] dataplane::Port& port() { return *port_; }
+    // Of a bond: its first member, which has its driver and queues.
+    [[nodiscard]] const dataplane::Port& port() const { return *port_; }
 
   private:
     Device() = default;
 
-    std::unique_ptr<dataplane::Port> port_;
+    std::shared_ptr<dataplane::Port> port_;
+    std::unique_ptr<dataplane::Bond> bond_;  // may be null
+    std::uint16_t ethdev_ = dataplane::kNoEthdev;
+    bool is_card_ = false;  // software devices make a speed up
     rte_mempool* pool_ = nullptr;
     CableEnd end_;
     std::vector<WorkerQueues> workers_;

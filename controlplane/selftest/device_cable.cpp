@@ -174,10 +174,10 @@ Flood DeviceCable::overflow(Side from, const Probe& probe) {
     const Side to = opposite(from);
     Device& receiver = *devices_[to];
     const Frames frames = write({&probe, 1});
-    const std::uint64_t missed_before = receiver.missed();
+    const std::uint64_t missed_before = receiver.stats().rx_missed;
     Flood flood;
     for (const std::uint64_t until = now_ms() + kSendingMs;
-         flood.sent < receiver.ring_frames() + kBeyondRing && now_ms() < until;
+         flood.sent < receiver.port().rx_ring_frames() + kBeyondRing && now_ms() < until;
          idle(to)) {
         for (unsigned burst = 0; burst < kBurstsPerPause; ++burst) {
             flood.sent += send_frames(*devices_[from], probe.tx_queue, frames, 0, 32);
@@ -185,7 +185,7 @@ Flood DeviceCable::overflow(Side from, const Probe& probe) {
     }
     collect(to, flood);
     for (const std::uint64_t until = now_ms() + kCountingMs;; pause(50)) {
-        flood.missed = receiver.missed() - missed_before;
+        flood.missed = receiver.stats().rx_missed - missed_before;
         if (flood.missed >= flood.lost() || now_ms() >= until) {
             return flood;
         }
@@ -198,7 +198,7 @@ Flood DeviceCable::load(Side from,
                         std::uint32_t ms) {
     Device& receiver = *devices_[opposite(from)];
     const Frames frames = write(probes);
-    const std::uint64_t missed_before = receiver.missed();
+    const std::uint64_t missed_before = receiver.stats().rx_missed;
     Flood flood = run_load({*devices_[from], receiver, frames, batch_, frames_per_second, ms}, [&] {
         devices_[0]->run_timers();
         devices_[1]->run_timers();
@@ -207,7 +207,7 @@ Flood DeviceCable::load(Side from,
     });
     idle(opposite(from));
     collect(opposite(from), flood);
-    flood.missed = receiver.missed() - missed_before;
+    flood.missed = receiver.stats().rx_missed - missed_before;
     return flood;
 }
 

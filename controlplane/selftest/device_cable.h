@@ -25,7 +25,7 @@ class DeviceCable final : public Cable {
 
     [[nodiscard]] const CableEnd& end(Side side) const override { return devices_[side]->end(); }
 
-    [[nodiscard]] Link link(Side side) override { return devices_[side]->link(); }
+    [[nodiscard]] Link link(Side side) override { return devices_[side]->link(now_ms()); }
 
     [[nodiscard]] std::vector<Fate> exchange(Side from, std::span<const Probe> probes) override;
     void join(Side side, std::uint16_t vlan, const routing::IpAddress& address) override;

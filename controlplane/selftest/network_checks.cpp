@@ -19,16 +19,20 @@ std::string seconds_text(const Plan& plan) {
     return std::to_string(plan.wait_ms / 1'000) + " s";
 }
 
-CheckResult judge_link(const Plan& plan, const Link& link) {
-    std::string members;
-    for (const std::string& member : link.idle_members) {
-        members += (members.empty() ? "" : "; ") + member;
+std::string joined(const std::vector<std::string>& parts, const char* separator) {
+    std::string text;
+    for (const std::string& part : parts) {
+        text += (text.empty() ? "" : separator) + part;
     }
-    if (!members.empty()) {
+    return text;
+}
+
+CheckResult judge_link(const Plan& plan, const Link& link) {
+    if (!link.idle_members.empty()) {
         return {Verdict::failed,
-                (link.up ? "the bond is up, but " : "the bond is down: ") + members,
-                "check the member's cable; for LACP, the switch must have the ports of all "
-                "members in one LAG"};
+                (link.up ? "the bond is up, but " : "the bond is down: ") +
+                    joined(link.idle_members, ". "),
+                "mend that, or try single members by their numbers, such as PORT/1"};
     }
     if (!link.up) {
         return {Verdict::failed,
@@ -36,8 +40,12 @@ CheckResult judge_link(const Plan& plan, const Link& link) {
                 "check the cable and the transceivers, and that the other end is enabled and has "
                 "the same speed and FEC; an interface of the kernel must be up"};
     }
-    return {Verdict::ok,
-            link.megabits == 0 ? "up" : "up, " + std::to_string(link.megabits) + " Mbit/s"};
+    std::string text =
+        link.megabits == 0 ? "up" : "up, " + std::to_string(link.megabits) + " Mbit/s";
+    if (!link.standby_members.empty()) {
+        text += "; on standby, and so not tried: " + joined(link.standby_members, ", ");
+    }
+    return {Verdict::ok, text};
 }
 
 bool check_links(const Plan& plan, Cable& cable, const Progress& progress) {
@@ -139,6 +147,12 @@ CheckResult judge_contact(const Plan& plan, const Contact& there, const Contact&
         return {Verdict::failed,
                 "no frame arrives, although frames pass in the other direction",
                 "check both fibres, filters of the switch, and dmesg for faults of the IOMMU"};
+    }
+    if (plan.has_member) {
+        return {Verdict::failed,
+                "both have link, but no frame arrives within " + seconds_text(plan) +
+                    "; a switch does not serve the members of an LACP bond one by one",
+                "connect the two by a cable, or by switch ports of one network and of no LAG"};
     }
     return {Verdict::failed,
             "both ports have link, but no frame arrives within " + seconds_text(plan) +

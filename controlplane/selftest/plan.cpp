@@ -3,59 +3,98 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "controlplane/config/port_addresses.h"
-#include "dataplane/ports/vdev.h"
+#include "controlplane/config/port_devices.h"
 
 namespace posthaste::controlplane::selftest {
 namespace {
 
-bool share_device(const PortConfig& one, const PortConfig& other) {
-    return dataplane::DeviceString(one.device).name() ==
-           dataplane::DeviceString(other.device).name();
+// What one side of the test opens.
+struct Choice {
+    std::size_t owner = 0;   // the port that has the device or the bond in its section
+    std::size_t member = 0;  // of its bond, from 1; 0: the whole
+};
+
+std::size_t members_of(const PortConfig& port) {
+    return bond_mode_of(port) == BondMode::none ? 0 : devices_of(port).size();
 }
 
-// The first port on a device has the settings of the device.
-const PortConfig& first_on_device(const Config& file, const PortConfig& port) {
-    return *std::ranges::find_if(
-        file.ports, [&port](const PortConfig& other) { return share_device(port, other); });
+std::string member_name(const PortConfig& port, std::size_t member) {
+    return port.name + "/" + std::to_string(member);
 }
 
-tl::expected<std::vector<PortConfig>, std::string> choose_ports(
-    const Config& file, const std::vector<std::string>& names) {
-    std::vector<PortConfig> devices;
-    std::string all;
-    for (const PortConfig& port : file.ports) {
-        all += (all.empty() ? "" : ", ") + port.name;
-        if (&first_on_device(file, port) == &port) {
-            devices.push_back(port);
+// By the name that the command line has for it.
+std::vector<std::pair<std::string, Choice>> all_choices(const Config& file) {
+    std::vector<std::pair<std::string, Choice>> choices;
+    for (std::size_t index = 0; index < file.ports.size(); ++index) {
+        const PortConfig& port = file.ports[index];
+        choices.emplace_back(port.name, Choice{device_port_of(file, index), 0});
+        for (std::size_t member = 1; member <= members_of(port); ++member) {
+            choices.emplace_back(member_name(port, member), Choice{index, member});
         }
     }
-    if (devices.size() < 2) {
+    return choices;
+}
+
+tl::expected<std::vector<Choice>, std::string> choose(const Config& file,
+                                                      const std::vector<std::string>& names) {
+    const auto choices = all_choices(file);
+    std::string all;
+    for (const auto& [name, choice] : choices) {
+        all += (all.empty() ? "" : ", ") + name;
+    }
+    std::vector<Choice> chosen;
+    for (const std::string& name : names) {
+        const auto found = std::ranges::find_if(
+            choices, [&name](const auto& choice) { return choice.first == name; });
+        if (found == choices.end()) {
+            return tl::unexpected(file.path + " has no port '" + name + "'; it has: " + all);
+        }
+        chosen.push_back(found->second);
+    }
+    for (std::size_t index = 0; names.empty() && index < file.ports.size(); ++index) {
+        if (device_port_of(file, index) == index) {
+            chosen.push_back({index, 0});
+        }
+    }
+    if (chosen.size() == 1) {
+        const std::size_t owner = chosen.front().owner;
+        chosen.clear();
+        for (std::size_t member = 1; member <= members_of(file.ports[owner]); ++member) {
+            chosen.push_back({owner, member});
+        }
+    }
+    if (chosen.size() < 2) {
         return tl::unexpected(file.path + " has one device, and the selftest needs two; give it " +
                               "a file with a second port by --config");
     }
-    if (names.empty()) {
-        if (devices.size() > 2) {
-            return tl::unexpected("name the two ports that are connected; " + file.path +
-                                  " has: " + all);
-        }
-        return devices;
+    if (chosen.size() > 2) {
+        return tl::unexpected("name the two ports that are connected; " + file.path +
+                              " has: " + all);
     }
-    std::vector<PortConfig> chosen;
-    for (const std::string& name : names) {
-        const std::uint16_t index = port_index(file, name);
-        if (index == kNoPort) {
-            return tl::unexpected(file.path + " has no port '" + name + "'; it has: " + all);
-        }
-        chosen.push_back(first_on_device(file, file.ports[index]));
-        chosen.back().name = name;
-    }
-    if (share_device(chosen[0], chosen[1])) {
+    const auto [one, other] = std::pair(chosen[0], chosen[1]);
+    if (one.owner == other.owner &&
+        (one.member == other.member || one.member == 0 || other.member == 0)) {
         return tl::unexpected(names[0] + " and " + names[1] +
-                              " are on one device; name ports on two devices");
+                              " are on one device; name ports on two devices, or two members");
     }
     return chosen;
+}
+
+PortConfig port_of(const Config& file, const Choice& choice) {
+    PortConfig port = file.ports[choice.owner];
+    port.verify_checksum = std::ranges::any_of(ports_on_device(file, file.ports[choice.owner]),
+                                               &PortConfig::verify_checksum);
+    if (choice.member != 0) {
+        port.device = devices_of(port)[choice.member - 1];
+        port.name = member_name(port, choice.member);
+        port.members.clear();
+        port.bond = BondMode::none;
+        port.mac.reset();  // it is that of the bond, and two members need two
+    }
+    return port;
 }
 
 }  // namespace
@@ -69,7 +108,7 @@ std::vector<std::uint16_t> Plan::vlans() const {
 }
 
 tl::expected<Plan, std::string> make_plan(const Config& file, const Request& request) {
-    const auto chosen = choose_ports(file, request.ports);
+    const auto chosen = choose(file, request.ports);
     if (!chosen) {
         return tl::unexpected(chosen.error());
     }
@@ -78,15 +117,17 @@ tl::expected<Plan, std::string> make_plan(const Config& file, const Request& req
     plan.wait_ms = request.wait_seconds * 1'000;
     std::set<Network> networks;
     std::uint16_t largest = 0;
-    for (const PortConfig& port : file.ports) {
-        if (share_device(port, chosen->front()) || share_device(port, chosen->back())) {
-            const std::uint16_t mtu = request.mtu != 0 ? request.mtu : port.mtu;
-            networks.insert({port.vlan, mtu});
+    for (const Choice& choice : *chosen) {
+        plan.config.ports.push_back(port_of(file, choice));
+        plan.has_member = plan.has_member || choice.member != 0;
+        for (const PortConfig* const port : ports_on_device(file, file.ports[choice.owner])) {
+            const std::uint16_t mtu = request.mtu != 0 ? request.mtu : port->mtu;
+            networks.insert({port->vlan, mtu});
             largest = std::max(largest, mtu);
-            plan.uses_ipv4 = plan.uses_ipv4 || has_family(port, routing::Family::ipv4);
-            plan.uses_ipv6 = plan.uses_ipv6 || has_family(port, routing::Family::ipv6);
+            plan.uses_ipv4 = plan.uses_ipv4 || has_family(*port, routing::Family::ipv4);
+            plan.uses_ipv6 = plan.uses_ipv6 || has_family(*port, routing::Family::ipv6);
             plan.uses_shared_address =
-                plan.uses_shared_address || port.shared_address || port.shared_address6;
+                plan.uses_shared_address || port->shared_address || port->shared_address6;
         }
     }
     if (!request.vlans.empty()) {
@@ -108,7 +149,6 @@ tl::expected<Plan, std::string> make_plan(const Config& file, const Request& req
     plan.config.lookup = file.lookup;
     plan.config.capabilities = file.capabilities;
     plan.config.neighbours = file.neighbours;
-    plan.config.ports = *chosen;
     for (PortConfig& port : plan.config.ports) {
         port.mtu = largest;
         port.vlan = plan.networks.back().vlan;

@@ -25,6 +25,7 @@ struct Plan {
     // Both ports have the largest MTU of `networks`, since each must receive what the other sends.
     Config config;
     std::vector<Network> networks;  // of all ports on the two devices; sorted, each once
+    bool has_member = false;        // a member of a bond is opened by itself, without LACP
     // What the file relies on. Other faults are only warnings.
     bool uses_ipv4 = false;
     bool uses_ipv6 = false;

@@ -17,7 +17,8 @@ Tries two ports of this machine against each other, with real frames in both dir
 queue, VLAN and MTU, the card's filters, checksums and loss counter, and the rate without loss.
 Prints a report without secrets, which you can send with a question. Connect the two ports by
 a cable or a switch, and stop the router first. The ports must be named if the file has more
-than two devices. The measurement of the rate fills the link.
+than two devices. PORT/1 is the first member of a bond. The measurement of the rate fills the
+link.
 
 Options:
   --config FILE  The router's file (default: /etc/posthaste/posthaste.ini)

@@ -11,6 +11,7 @@
 #include <memory>
 #include <sstream>
 
+#include "controlplane/config/port_devices.h"
 #include "controlplane/process/instance.h"
 #include "controlplane/process/version.h"
 #include "controlplane/selftest/facts.h"
@@ -66,10 +67,21 @@ Json first_report(const Plan& plan) {
                    {"results", Json::array()},
                    {"log", Json::array()}};
     for (const PortConfig& port : plan.config.ports) {
+        Json cards = Json::array();
+        for (const std::string& device : devices_of(port)) {
+            cards.push_back(card_facts("/", device));
+            if (const auto slot = check_slot(cards.back())) {
+                const std::string member = "/" + std::to_string(cards.size());
+                report["results"].push_back(
+                    result_json("pcie", port.name + (device == port.device ? "" : member), *slot));
+            }
+        }
         Json facts = {{"name", port.name}};
-        facts.update(card_facts("/", port.device));
-        if (const auto slot = check_slot(facts)) {
-            report["results"].push_back(result_json("pcie", port.name, *slot));
+        if (cards.front()["device"] == port.device) {
+            facts.update(cards.front());
+        } else {
+            facts["lacp"] = is_lacp(port);
+            facts["members"] = cards;
         }
         report["ports"].push_back(facts);
     }
@@ -88,9 +100,11 @@ tl::expected<std::unique_ptr<Instance>, CheckResult> claim_ports(const Config& c
                        "stop it first, which cuts its agents off: systemctl stop posthaste");
     }
     for (const PortConfig& port : config.ports) {
-        if (const auto pid = other_user("/", port.device)) {
-            return refusal("process " + *pid + " uses the device of " + port.name,
-                           "stop that process first");
+        for (const std::string& device : devices_of(port)) {
+            if (const auto pid = other_user("/", device)) {
+                return refusal("process " + *pid + " uses the device of " + port.name,
+                               "stop that process first");
+            }
         }
     }
     const std::string lock = system.run_dir + "/" + system.name + ".lock";

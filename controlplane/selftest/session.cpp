@@ -47,7 +47,8 @@ Json thread_facts(const Eal& eal) {
     return {{"threads", threads}, {"iova", rte_eal_iova_mode() == RTE_IOVA_PA ? "PA" : "VA"}};
 }
 
-Json driver_facts(dataplane::Port& port) {
+Json driver_facts(Device& device) {
+    const dataplane::Port& port = device.port();
     Json facts = {{"driver", port.driver()}};
     const std::uint16_t ethdev = port.ethdev();
     if (std::array<char, 128> firmware{};
@@ -64,7 +65,7 @@ Json driver_facts(dataplane::Port& port) {
     if (rte_eth_fc_conf pause{}; rte_eth_dev_flow_ctrl_get(ethdev, &pause) == 0) {
         facts["flow_control"] = pause.mode != RTE_ETH_FC_NONE;
     }
-    const dataplane::PortStats stats = port.stats();
+    const dataplane::PortStats stats = device.stats();
     facts["counters"] = {{"received", stats.rx_frames},
                          {"sent", stats.tx_frames},
                          {"missed", stats.rx_missed},
@@ -149,7 +150,7 @@ class Session {
                 continue;
             }
             progress_.result({Verdict::ok, "the device starts with the router's settings"});
-            tell_(to_line({{"port", driver_facts(device->port())}, {"side", side}}));
+            tell_(to_line({{"port", driver_facts(*device)}, {"side", side}}));
             devices.push_back(std::move(*device));
         }
         if (devices.size() == 2) {
@@ -161,7 +162,7 @@ class Session {
                 return;  // run_child() reports it
             }
             for (const Side side : {0U, 1U}) {
-                tell_(to_line({{"port", driver_facts(devices[side].port())}, {"side", side}}));
+                tell_(to_line({{"port", driver_facts(devices[side])}, {"side", side}}));
             }
         }
         progress_.begin("close", "");

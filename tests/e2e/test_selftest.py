@@ -13,6 +13,8 @@ import pytest
 
 from lab.laboratory import port, program
 from lab.namespaces import link, run, wait_until
+from lab.open_vswitch import OpenVSwitch
+from lab.router import af_packet
 from lab.switch import Switch
 
 THERE, BACK = "left > right", "right > left"
@@ -178,6 +180,38 @@ def test_a_card_that_refuses_a_second_mac_is_opened_without_it(lab):
     report = bench.report("--wait", 1, status=1)
     assert len(rows(report, check="open", verdict="ok")) == 2
     assert "which the device refuses" in rows(report, check="second-mac")[0]["text"]
+
+
+def bond_with_two_vlans(*members):
+    return [("port rack", {"bond": "lacp", "members": [af_packet(name) for name in members],
+                           "vlan": 10, "role": "edge", "addresses": "10.1.0.1/24"}),
+            ("port fabric", {"parent": "rack", "vlan": 20, "role": "fabric",
+                             "addresses": "10.0.0.1/24"})]
+
+
+def test_the_members_of_the_only_bond_are_tried_against_each_other(lab):
+    bench = Bench(lab, networks=None)
+    bench.router.configure(bond_with_two_vlans("left", "right"))
+    report = bench.report(*NO_LOAD, status=0)
+    assert [row["text"] for row in rows(report, check="vlan", subject="rack/2 > rack/1")] == [
+        "VLAN 10: frames arrive", "VLAN 20: frames arrive"]
+
+
+def test_an_lacp_bond_is_tried_through_its_switch_and_a_dead_member_is_named(lab):
+    bench, switch = Bench(lab, networks=None), OpenVSwitch(lab)
+    for name in ("e0", "e1", "spare"):
+        switch.cable(bench.space, name, f"to-{name}")
+    switch.add_lacp_group("lag", "to-e0", "to-e1")
+    switch.add_port("to-spare")
+    bench.router.configure([*bond_with_two_vlans("e0", "e1"),
+                            port("spare", "edge", ["10.2.0.1/24"], vlan=10)])
+    report = bench.report("--seconds", 1, "fabric", "spare", status=0)
+    assert len(report["ports"][0]["members"]) == 2
+    assert len(rows(report, check="vlan", verdict="ok")) == 4
+    switch.set_link("to-e1", up=False)
+    failures = bench.failures("--wait", 3, *NO_LOAD)
+    assert failures.keys() == {("link", "rack")}
+    assert "member e1 has no link" in failures["link", "rack"]
 
 
 def test_a_running_router_is_left_alone_also_under_another_name(lab):
