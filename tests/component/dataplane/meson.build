@@ -65,3 +65,29 @@ test(
   depends: port_peer,
   timeout: 120,
 )
+
+# The ordinary tests of ports once for each stand-in card, and the tests of their habits.
+component_cards = executable(
+  'component-cards',
+  ['card_habits_test.cpp', 'port_test.cpp'],
+  dependencies: [eal_fixture, gtest_main, pipeline, ports, stand_in_card],
+)
+test(
+  'component-cards',
+  component_cards,
+  args: '--gtest_filter=*CardHabits*',
+  suite: 'component',
+  protocol: 'gtest',
+  timeout: 120,
+)
+foreach card : ['bnxt', 'ena', 'i40e', 'iavf', 'ice', 'ixgbe', 'mlx5']
+  test(
+    'component-ports-' + card,
+    component_cards,
+    args: '--gtest_filter=Port*',
+    env: {'POSTHASTE_STAND_IN': card},
+    suite: 'component',
+    protocol: 'gtest',
+    timeout: 120,
+  )
+endforeach

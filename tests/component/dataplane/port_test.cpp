@@ -73,7 +73,8 @@ TEST_F(PortOpen, net_ring_gives_back_what_is_sent) {
     ASSERT_TRUE(port) << port.error();
     ASSERT_TRUE(send(**port, 100, 9));
     EXPECT_EQ(receive(**port), (std::vector<Received>{{.bytes = 100, .segments = 1, .number = 9}}));
-    EXPECT_EQ((*port)->stats().tx_frames, 1U);
+    // Some drivers are read on another thread.
+    EXPECT_TRUE(eventually([&] { return (*port)->stats().tx_frames == 1; }));
     EXPECT_EQ((*port)->stats().rx_frames, 1U);
 }
 

@@ -4,11 +4,13 @@ test(
     'unit-ports',
     [
       'ports/driver_check_test.cpp',
+      'ports/drivers_test.cpp',
       'ports/interface_watch_test.cpp',
       'ports/reconnect_test.cpp',
       'ports/transmit_rings_test.cpp',
       'ports/vdev_test.cpp',
     ],
+    cpp_args: '-DPOSTHASTE_SOURCE="@0@"'.format(meson.project_source_root()),
     dependencies: [ports, gtest_main],
   ),
   suite: 'unit',

@@ -3,6 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <fstream>
+
+#include "dataplane/ports/receive_filters.h"
 #include "tests/support/scratch_directory.h"
 
 namespace posthaste::dataplane {
@@ -34,6 +37,36 @@ TEST(driver_check, a_card_must_exist_and_be_left_to_dpdk) {
     EXPECT_EQ(problem("0000:03:00.2", devices.path()), "there is no PCI device 0000:03:00.2");
     EXPECT_EQ(problem("net_bonding0,slave=0000:03:00.2", devices.path()),
               "there is no PCI device 0000:03:00.2");
+}
+
+std::string problem_of_card(const char* vendor, const char* device, const char* module) {
+    const support::ScratchDirectory devices;
+    const fs::path card = devices.path() / "0000:03:00.0";
+    fs::create_directory(card);
+    std::ofstream(card / "vendor") << vendor << '\n';
+    std::ofstream(card / "device") << device << '\n';
+    fs::create_symlink(fs::path("/sys/bus/pci/drivers") / module, card / "driver");
+    return problem("03:00.0", devices.path());
+}
+
+TEST(driver_check, a_card_needs_a_module_that_its_driver_can_use) {
+    EXPECT_EQ(problem_of_card("0x8086", "0x10fb", "uio_pci_generic"), "") << "82599";
+    EXPECT_EQ(problem_of_card("0x8086", "0x1889", "igb_uio"), "");
+    EXPECT_EQ(problem_of_card("0x8086", "0x1889", "uio_pci_generic"),
+              "PCI device 0000:03:00.0 is bound to uio_pci_generic, with which DPDK cannot use "
+              "this card; bind it with: dpdk-devbind.py --bind=vfio-pci 0000:03:00.0, or without "
+              "an IOMMU to igb_uio");
+    EXPECT_EQ(problem_of_card("0x1d0f", "0xec20", "uio_pci_generic").empty(),
+              dpdk_release() >= 2403)
+        << "ENA";
+}
+
+TEST(driver_check, a_connectx_card_stays_with_its_kernel_driver) {
+    EXPECT_EQ(problem_of_card("0x15b3", "0x1017", "mlx5_core"), "");
+    EXPECT_EQ(problem_of_card("0x15b3", "0x1007", "mlx4_core"), "");
+    EXPECT_EQ(problem_of_card("0x15b3", "0x1017", "vfio-pci"),
+              "PCI device 0000:03:00.0 is bound to vfio-pci, with which DPDK cannot use this "
+              "card; bind it with: dpdk-devbind.py --bind=mlx5_core 0000:03:00.0");
 }
 
 }  // namespace
