@@ -3,6 +3,7 @@
 tests/support/stand_in_card.h."""
 import pytest
 
+from lab.bonded import BondedRouter
 from lab.cluster import exchange
 from lab.laboratory import port
 from lab.namespaces import link, wait_until
@@ -86,6 +87,19 @@ def test_broadcom_carries_a_vlan(lab):
         for number, space in enumerate(spaces, 1))
     mac = second.ports()["eth0"]["mac"]
     wait_until(lambda: mac in str(first.command("show", "neighbours")), 20.0, "ARP is answered")
+
+
+@pytest.mark.parametrize("card", ["bnxt", "i40e", "mlx5"])
+def test_a_bond_of_cards_carries_its_vlans_after_a_failover(lab, card):
+    net = BondedRouter(lab, "active-backup")
+    net.router.card = card
+    net.router.start()
+    net.await_states("active", "standby")
+    net.agent("red")
+    net.space.ip("link", "set", "dev", "e0", "down")
+    wait_until(lambda: net.states()[1] == "active", 20.0, lambda: str(net.states()))
+    net.agent("blue")
+    assert len(net.router.agents()) == 2
 
 
 def test_a_card_that_recovers_is_down_meanwhile_and_is_not_reset(lab):

@@ -173,6 +173,16 @@ int rte_eth_dev_configure(std::uint16_t ethdev,
     return DPDK_OWN(rte_eth_dev_configure)(ethdev, rx_queues, tx_queues, &plain);
 }
 
+// A bond is configured like its first member.
+int rte_eth_dev_conf_get(std::uint16_t ethdev, rte_eth_conf* conf) {
+    const int rc = DPDK_OWN(rte_eth_dev_conf_get)(ethdev, conf);
+    if (StandInCard* const card = rc == 0 ? stand_in(ethdev) : nullptr) {
+        const std::lock_guard guard(card->lock);
+        conf->rxmode.offloads |= card->filters_vlans ? RTE_ETH_RX_OFFLOAD_VLAN_FILTER : 0;
+    }
+    return rc;
+}
+
 int rte_eth_rx_queue_setup(std::uint16_t ethdev,
                            std::uint16_t queue,
                            std::uint16_t descriptors,

@@ -138,14 +138,15 @@ bool StandInCard::accepts(const std::uint8_t* frame) const {
         return true;
     }
     const bool is_group = (to[0] & 1) != 0;
-    if (frame[12] == 0x81 && frame[13] == 0 && filters_vlans) {
+    const bool is_tagged = frame[12] == 0x81 && frame[13] == 0;
+    if (is_tagged && filters_vlans) {
         const auto vlan = vlans.find(static_cast<std::uint16_t>((frame[14] & 15) << 8 | frame[15]));
         // The filter of mlx5 consists of its entries, so an empty one passes everything.
         if (vlan == vlans.end() ? !(model->vlan_drops_untagged && vlans.empty())
                                 : model->vlan_keeps_mac && to == own && vlan->second != own) {
             return false;
         }
-    } else if (model->vlan_drops_untagged && !vlans.empty() && !is_group) {
+    } else if (!is_tagged && model->vlan_drops_untagged && !vlans.empty() && !is_group) {
         return false;
     }
     if (is_group) {
