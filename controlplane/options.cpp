@@ -198,7 +198,8 @@ tl::expected<Options, Answer> parse_options(int argc, const char* const* argv) {
                    words.log_level,
                    "error, warning, notice, info or debug; overrides log_level of the file")
         ->type_name("LEVEL");
-    app.add_flag("--selftest", "Try two ports with real frames; see posthaste --selftest --help");
+    app.add_flag("--selftest")
+        ->description("Try two ports with real frames; see posthaste --selftest --help");
     try {
         app.parse(argc, argv);
     } catch (const CLI::Success& asked) {  // --help, --version
