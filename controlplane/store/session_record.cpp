@@ -39,8 +39,11 @@ std::optional<std::uint8_t> stored_source(const SavedPort& port, const StoredAge
     }
     const auto used =
         routing::IpAddress::from_text(std::string_view(stored.port).substr(port.name.size() + 1));
-    if (!used || used->family != stored.ip.family ||
-        port.sources.number_of(*used) == routing::kAnySource) {
+    // Earlier releases name the shared IPv4 address for agents over IPv6 too.
+    if (used && used->family != stored.ip.family) {
+        return unnamed_source(port, stored.ip);
+    }
+    if (!used || port.sources.number_of(*used) == routing::kAnySource) {
         return std::nullopt;
     }
     return port.sources.number_of(*used);

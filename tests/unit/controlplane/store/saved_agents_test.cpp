@@ -148,6 +148,19 @@ TEST_F(saved_agents, are_in_the_next_rib_as_they_were_with_a_full_lease) {
     EXPECT_EQ(life.store->counts().queued, 0U) << "what was loaded is not written again";
 }
 
+TEST_F(saved_agents, an_earlier_row_of_an_ipv6_agent_may_name_the_shared_ipv4_address) {
+    const std::vector<SavedPort> ports = {{.name = "p0"}};
+    Life life(path_, ports);
+    Registration wanted = support::registered_agent(1);
+    wanted.endpoint.port = 0;
+    wanted.endpoint.ip = *routing::IpAddress::from_text("fd00::9");
+    life.load().add(wanted);
+    StoredAgent row = stored_from(life.rib, *life.rib.find_agent(wanted.agent), ports);
+    row.port = "p0@10.0.0.100";
+    Rib next(kLimits, support::hash_key(1));
+    EXPECT_EQ(restore(next, row, ports, 0), Restored::added);
+}
+
 TEST_F(saved_agents, the_address_that_an_agent_knows_is_kept) {
     const routing::IpAddress link = *routing::IpAddress::from_text("192.0.2.1");
     const routing::IpAddress service = *routing::IpAddress::from_text("10.0.0.100");
