@@ -175,10 +175,15 @@ tl::expected<void, std::string> apply_state(Netlink& kernel,
                                             unsigned interface,
                                             const KernelState& wanted) {
     InterfaceSteps steps(kernel, interface);
-    steps.set_link(wanted.up, wanted.mtu);
-    steps.set_addresses(wanted.up ? std::span(wanted.addresses) : std::span<const Prefix>());
-    if (wanted.up) {  // the kernel removes the routes of an interface that goes down
+    if (wanted.up) {
+        // Addresses come first. BIRD 2.0.12 remembers those of an interface that was deleted. When
+        // one with that name comes up, it binds its BFD socket at once, and does not try again.
+        steps.set_addresses(wanted.addresses);
+        steps.set_link(true, wanted.mtu);
         steps.set_routes(wanted.routes);
+    } else {
+        steps.set_link(false, wanted.mtu);  // the kernel removes the routes
+        steps.set_addresses({});
     }
     if (!steps.failure().empty()) {
         return tl::unexpected(steps.failure());

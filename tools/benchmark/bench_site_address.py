@@ -34,7 +34,7 @@ def longest_gap(site: RoutedSite, fault: str, address: str) -> float:
         for asker_at in site.routers:
             name = next(NAMES)
             provider, asker = site.agent_at(1, address), site.agent_at(asker_at, address)
-            provider.serve(name, provider.take)
+            provider.echo().serve(name, provider.take)
             stack.callback(provider.abandon)
             stack.callback(asker.abandon)
             answers.append(stack.enter_context(answers_timed(asker, name)))

@@ -142,12 +142,18 @@ class RoutedSite:
         return hops
 
     def await_routes(self, *numbers: int) -> None:
-        """Until the switch uses all uplinks of these routers, and no others."""
+        """Until the switch uses and watches all uplinks of these routers, and no others."""
         wanted = {address for number in numbers for uplink in UPLINKS
                   for address in uplink_ends(number, uplink)["router"]}
         wait_until(lambda: self.next_hops() == wanted, SECONDS,
                    lambda: f"routes to {numbers}, not {sorted(self.next_hops())}:\n"
                    f"{self.switch_bird.ask('show', 'protocols')}", 0.1)
+
+        def watched() -> set[str]:
+            rows = self.switch_bird.ask("show", "bfd", "sessions").splitlines()
+            return {row.split()[0] for row in rows if " Up " in row}
+        wait_until(lambda: watched() >= wanted, SECONDS,
+                   lambda: f"BFD with {sorted(wanted - watched())}", 0.1)
 
     def agent(self, address: str = SERVICE, **options: Any) -> SiteAgent:
         """An open agent of the Python package. The laboratory closes it."""
