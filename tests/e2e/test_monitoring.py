@@ -42,7 +42,7 @@ def test_names_and_labels_of_metrics_stay(table):
 
 
 def test_promtool_accepts_the_text_format_of_prometheus(lab):
-    router = lab.router("r", [QUIET_PORT]).start()
+    router = lab.router("r", [QUIET_PORT], lab.namespace("r")).start()
     run("promtool", "check", "metrics", input=router.http("/metrics", Accept="text/plain")[1])
     both = "application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5"
     assert router.http("/metrics", Accept=both)[1].endswith("# EOF\n")

@@ -75,6 +75,7 @@ programs = declare_dependency(
 stand_in_card_lib = static_library(
   'stand_in_card',
   ['stand_in_calls.cpp', 'stand_in_card.cpp'],
+  cpp_args: '-DALLOW_EXPERIMENTAL_API',  # rte_eth_dev_conf_get()
   include_directories: root,
   dependencies: dpdk,
   pic: true,
