@@ -241,7 +241,9 @@ def test_the_model_knows_which_agents_have_no_working_way(fault, without):
 def test_a_seed_gives_the_same_rounds_with_all_faults_and_with_pairs():
     one, again, other = (list(itertools.islice(plans_of(seed), 120)) for seed in (1, 1, 2))
     assert one == again != other
-    assert {plan.name for plan in one} >= {*KINDS, *FIRST}
+    assert {plan.name for plan in itertools.islice(plans_of(1, rack=True), 120)} >= {*KINDS, *FIRST}
+    assert {*KINDS} - {plan.name for plan in one} == {
+        name for name, kind in KINDS.items() if kind.only_in_rack}
     assert sum(len(plan.kinds) == 2 for plan in one) > 25
     assert all(plan == plan_of(plan.name, plan.number, 1) for plan in one)
     with pytest.raises(ValueError, match="cannot be combined"):

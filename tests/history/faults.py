@@ -32,6 +32,7 @@ class Kind:
     gap_goal: float = GAP_SECONDS
     needs: tuple[object, ...] = ()  # routers and agents whose processes no other fault may touch
     pairs: bool = True
+    only_in_rack: bool = False
 
     def goes_with(self, other: Kind) -> bool:
         return self != other and self.pairs and other.pairs and not {*self.needs} & {*other.needs}
@@ -164,6 +165,17 @@ def network_faults() -> Iterator[Kind]:
     yield Kind("foreign VRRP group", of_site(Faults.foreign_vrrp_group))
 
 
+def rack_faults() -> Iterator[Kind]:
+    """One of two links fails. The other one works, so they do no damage."""
+    kind = partial(Kind, gap_goal=LINK_GAP_SECONDS, only_in_rack=True)
+    for n in (1, 3):
+        yield kind(f"bond member r{n} loses carrier", of_site(Faults.active_member_down, n),
+                   needs=(n,))
+    yield kind("second fabric r2 loses carrier", of_site(Faults.link_down, "f2b"))
+    yield kind("second fabric stops",
+               of_site(Faults.drop, *(f'iifname "f{n}b"' for n in ROUTERS)), pairs=False)
+
+
 def agent_faults() -> Iterator[Kind]:
     def kind(name: str, inject: Inject, agent: str, *routers: int, pairs: bool = True) -> Kind:
         return Kind(name, inject, Damage(down=routers, restarted=(agent,)), BRIEF_SECONDS,
@@ -182,4 +194,4 @@ def agent_faults() -> Iterator[Kind]:
 
 KINDS = {kind.name: kind for kind in (
     Kind(NO_FAULT, lambda *_: Fault(), pairs=False), *process_faults(), *network_faults(),
-    *agent_faults())}
+    *rack_faults(), *agent_faults())}

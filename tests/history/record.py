@@ -115,6 +115,7 @@ class Record:
     def __init__(self, folder: pathlib.Path) -> None:
         self.folder = folder
         self.seed = 0
+        self.rack = False
         self.clock_offset = 0.0  # from the monotonic clock to that of the routers' logs
         self.end = 0.0
         self.processes: dict[str, Process] = {}
@@ -189,6 +190,8 @@ class Record:
     def add_event(self, at: float, word: str, *values: Any) -> None:
         if word == "run":
             self.seed, self.clock_offset = values
+        elif word == "rack":
+            self.rack = True
         elif word == "round":
             self.rounds.append(Round(values[0], values[1], at))
         elif word == "repaired":

@@ -65,7 +65,7 @@ class Report:
             yield from self._log_lines(span, played)[:shown and LOG_LINES_MAX]
             if played.number:
                 yield (f"  again: {COMMAND} --seed {self.record.seed} --round {played.number} "
-                       f"--fault {shlex.quote(played.name)}\n")
+                       f"--fault {shlex.quote(played.name)}{' --rack' * self.record.rack}\n")
 
     @staticmethod
     def _line(violation: Violation, played: Round) -> str:

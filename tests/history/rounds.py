@@ -36,6 +36,8 @@ class Rounds:
 
     def begin(self, seed: int) -> None:
         write_event(self._events, "run", seed, time.time() - time.monotonic())
+        if self._site.rack:
+            write_event(self._events, "rack")
         for name in NAMES:
             self._agents.start(name)
         self._recover()
@@ -117,11 +119,11 @@ class Rounds:
 
 
 def record_run(build: pathlib.Path, folder: pathlib.Path, seed: int, plans: Iterable[Plan],
-               seconds: float) -> None:
+               seconds: float, rack: bool) -> None:
     """Begins rounds for `seconds`, and leaves the record and the routers' logs in `folder`."""
     with Laboratory(build, idle_sleep_us=IDLE_SLEEP_US) as lab:
         try:
-            site = Site(lab).start()
+            site = Site(lab, rack=rack).start()
             rounds = Rounds(site, folder)
             with contextlib.closing(Watch(site, folder)) as watch:
                 rounds.begin(seed)

@@ -40,6 +40,8 @@ def parse_arguments() -> tuple[argparse.Namespace, Iterable[Plan]]:
                         help="run only this fault, or a pair as 'ONE + OTHER'; may be repeated")
     parser.add_argument("--round", type=int, metavar="N",
                         help="run only this round of the seed; with --fault, use its timing")
+    parser.add_argument("--rack", action="store_true",
+                        help="give each router a bond and two fabrics, and add their faults")
     parser.add_argument("--list", action="store_true", help="print the names of the faults")
     parser.add_argument("--short", action="store_true",
                         help="for a busy machine: only the first rounds, about three minutes; gaps "
@@ -61,13 +63,15 @@ def parse_arguments() -> tuple[argparse.Namespace, Iterable[Plan]]:
         parser.error(f"{options.check} has no record")
     if options.fault:
         try:
-            return options, [plan_of(name, number, options.seed)
-                             for number, name in enumerate(options.fault, options.round or 1)]
+            plans = [plan_of(name, number, options.seed)
+                     for number, name in enumerate(options.fault, options.round or 1)]
         except ValueError as error:
             parser.error(f"{error}; see --list")
+        options.rack |= any(kind.only_in_rack for plan in plans for kind in plan.kinds)
+        return options, plans
     first = options.round - 1 if options.round else 0
     last = options.round or (SHORT_ROUNDS if options.short else None)
-    return options, itertools.islice(plans_of(options.seed), first, last)
+    return options, itertools.islice(plans_of(options.seed, options.rack), first, last)
 
 
 def check(folder: pathlib.Path, goals: bool) -> int:
@@ -106,7 +110,7 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         folder = new_folder(options)
-        record_run(options.build, folder, options.seed, plans, options.seconds)
+        record_run(options.build, folder, options.seed, plans, options.seconds, options.rack)
     except (MissingCommit, FileNotFoundError) as error:
         print(f"history: {error}", file=sys.stderr)
         return NOT_RUN

@@ -46,18 +46,20 @@ def plan_of(name: str, number: int, seed: int) -> Plan:
     return Plan(number, kinds, dice.uniform(0.0, DELAY_SECONDS_MAX), dice.random() < 0.5)
 
 
-def plans_of(seed: int) -> Iterator[Plan]:
-    return (plan_of(name, number, seed) for number, name in enumerate(_names_of(seed), 1))
+def plans_of(seed: int, rack: bool = False) -> Iterator[Plan]:
+    return (plan_of(name, number, seed) for number, name in enumerate(_names_of(seed, rack), 1))
 
 
-def _names_of(seed: int) -> Iterator[str]:
+def _names_of(seed: int, rack: bool) -> Iterator[str]:
     dice = random.Random(seed)
+    kinds = {name: kind for name, kind in KINDS.items() if rack or not kind.only_in_rack}
     yield NO_FAULT
+    yield from (name for name, kind in kinds.items() if kind.only_in_rack)
     yield from dice.sample(FIRST, len(FIRST))
-    pairs = [one.name + AND + other.name for one, other in itertools.permutations(KINDS.values(), 2)
+    pairs = [one.name + AND + other.name for one, other in itertools.permutations(kinds.values(), 2)
              if one.goes_with(other)]
     while True:
-        for count, name in enumerate(dice.sample(list(KINDS), len(KINDS)), 1):
+        for count, name in enumerate(dice.sample(list(kinds), len(kinds)), 1):
             yield name
             if count % (PAIR_EVERY - 1) == 0:
                 yield dice.choice(pairs)

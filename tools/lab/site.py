@@ -6,8 +6,10 @@ has the highest VRRP priority. Router N has the last number N in each network:
 
     edge     10.7.0.0/24   shared address .100, hosts from .11, gateway .254
     fabric   10.0.0.0/24
-    second   10.0.1.0/24   a second fabric, only on request
+    second   10.0.1.0/24   a second fabric, only in a rack
     mgmt     10.9.0.0/24
+
+In a rack, the edge port is also an active-backup bond of two links.
 
     site = Site(lab).start()
     agent = site.agent(SHARED)
@@ -26,7 +28,7 @@ from typing import Any
 
 from .laboratory import Laboratory, port
 from .namespaces import Namespace, link, wait_until
-from .router import Router
+from .router import Router, af_packet
 from .site_agent import SiteAgent
 from .site_faults import Faults
 from .switch import Switch
@@ -50,9 +52,9 @@ class Site:
     """Up to four routers. `changes` are for all of them."""
 
     def __init__(self, lab: Laboratory, changes: Changes | None = None, count: int = 3,
-                 second_fabric: bool = False) -> None:
-        self.lab = lab
-        self.networks = ("edge", "fabric", "mgmt", *["second"] * second_fabric)
+                 rack: bool = False) -> None:
+        self.lab, self.rack = lab, rack
+        self.networks = ("edge", "fabric", "mgmt", *["second"] * rack)
         self.switch = Switch(lab, self.networks)
         self.faults = Faults(self)
         self.secret_files = {tenant: self.private_file(f"{tenant}.secret", secrets.token_hex(32))
@@ -73,16 +75,20 @@ class Site:
 
     # Routers.
 
-    @staticmethod
-    def port_of(number: int, network: str) -> str:
-        """The bridge port of a router: e1, f1, m1 or s1."""
-        return f"{network[0]}{number}"
+    def ports_of(self, number: int, network: str) -> list[str]:
+        """The bridge ports of a router: e1, f1 or m1. A rack also has e1b, and f1b in the second
+        fabric."""
+        first = f"{network[0]}{number}"
+        return [first, f"{first}b"] if self.rack and network != "mgmt" else [first]
 
     def _make_router(self, number: int, key: str) -> Router:
         space = self.lab.namespace(f"r{number}")
         space.disable_ipv6()
-        for network in self.networks:
-            self.switch.plug(space, network, network, self.port_of(number, network))
+        for network in ("edge", "fabric", "mgmt"):
+            self.switch.plug(space, network, network, self.ports_of(number, network)[0])
+        if self.rack:
+            self.switch.plug(space, "edge2", "edge", self.ports_of(number, "edge")[1])
+            self.switch.plug(space, "second", "second", self.ports_of(number, "fabric")[1])
         space.address("mgmt", f"10.9.0.{number}/24")
         self.private_file(f"r{number}.keyring", key)
         router: Router = self.lab.router(f"r{number}", self.sections(number), space)
@@ -108,6 +114,9 @@ class Site:
             *((f"tenant {tenant}", {"secret_file": path, "ids": f"{tenant}111*",
                                     "capabilities": f"{tenant}/*"})
               for tenant, path in self.secret_files.items())])
+        if self.rack:
+            made["port edge"].update(device=None, bond="active-backup",
+                                     members=[af_packet("edge"), af_packet("edge2")])
         for changes in self.changes[number]:
             for header, keys in changes.items():
                 if keys is None:

@@ -40,7 +40,8 @@ class Fault:
 
 
 class Faults:
-    """Routers are named by their numbers; networks are edge, fabric, mgmt and second."""
+    """Routers are named by their numbers; networks are edge, fabric and mgmt. In a rack, a fault
+    of a network affects both links to it."""
 
     def __init__(self, site: Site) -> None:
         self._site = site
@@ -56,19 +57,21 @@ class Faults:
 
     def cut(self, number: int, *networks: str) -> Fault:
         """A router can neither send nor hear in these networks."""
-        return self.drop(*(f'{way} "{self._site.port_of(number, network)}"'
-                           for network in networks for way in ("iifname", "oifname")))
+        return self.drop(*(f'{way} "{name}"' for way in ("iifname", "oifname")
+                           for network in networks
+                           for name in self._site.ports_of(number, network)))
 
     def cannot_send(self, number: int, network: str) -> Fault:
-        return self.drop(f'iifname "{self._site.port_of(number, network)}"')
+        return self.drop(*(f'iifname "{name}"' for name in self._site.ports_of(number, network)))
 
     def cannot_hear(self, number: int, network: str) -> Fault:
-        return self.drop(f'oifname "{self._site.port_of(number, network)}"')
+        return self.drop(*(f'oifname "{name}"' for name in self._site.ports_of(number, network)))
 
     def cut_between(self, one: int, other: int, network: str = "fabric") -> Fault:
         """Two routers do not reach each other. Both reach all others."""
-        ports = (self._site.port_of(one, network), self._site.port_of(other, network))
-        return self.drop(*(f'iifname "{a}" oifname "{b}"' for a, b in (ports, ports[::-1])))
+        links = zip(self._site.ports_of(one, network), self._site.ports_of(other, network))
+        return self.drop(*(f'iifname "{a}" oifname "{b}"'
+                           for ends in links for a, b in (ends, ends[::-1])))
 
     def loss(self, percent: int) -> Fault:
         """All networks lose this share of their frames."""
@@ -83,7 +86,8 @@ class Faults:
         """The bridge ports of the routers get a smaller MTU, so a router's own send fails."""
         def set_all(mtu: int) -> None:
             for number in self._site.numbers:
-                self._site.switch.set_port(self._site.port_of(number, network), "mtu", mtu)
+                for name in self._site.ports_of(number, network):
+                    self._site.switch.set_port(name, "mtu", mtu)
         set_all(size)
         return Fault(lambda: set_all(1500))
 
@@ -91,6 +95,11 @@ class Faults:
         """A bridge port, such as f1 or h2, loses its carrier."""
         self._site.switch.set_port(name, "down")
         return Fault(lambda: self._site.switch.set_port(name, "up"))
+
+    def active_member_down(self, number: int) -> Fault:
+        """In a rack: the link that carries a router's edge frames loses its carrier."""
+        states = [row["state"] for row in self._site.routers[number].command("show", "bonds")]
+        return self.link_down(self._site.ports_of(number, "edge")[states[1] == "active"])
 
     def foreign_vrrp_group(self, priority: int = 220) -> Fault:
         """A router of another site serves another address with our VRID on the edge network."""
