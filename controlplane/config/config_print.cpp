@@ -50,6 +50,10 @@ std::string describe(const KeyRow& key) {
                    (key.reloadable ? " Read again on SIGHUP." : " A change needs a restart."));
 }
 
+bool replaces_device(const KeyRow& key) {
+    return key.section == SectionKind::port && (key.name == "members" || key.name == "parent");
+}
+
 // The text of one section. A key that is not set appears with its example after ';'. `mark`
 // precedes every setting: ';' turns the whole section into an example.
 std::string section_text(SectionKind kind,
@@ -70,7 +74,7 @@ std::string section_text(SectionKind kind,
             text +=
                 std::string(mark) + std::string(key.name) + " = " + quoted_if_needed(value) + "\n";
         } else if (with_help) {
-            text += ";" + std::string(key.name) + " = " +
+            text += (replaces_device(key) ? ";;" : ";") + std::string(key.name) + " = " +
                     quoted_if_needed(std::string(key.example)) + "\n";
         }
     }
@@ -112,7 +116,7 @@ std::string print_defaults() {
         "has\n"
         "# its default. Values with ';', '#' or a quote in them stand in quotes. Check a file "
         "with\n"
-        "# posthaste --check FILE.\n\n";
+        "# posthaste --check FILE. A line that begins with ';;' is set in place of device.\n\n";
     text += single_texts(Config{});
     const auto port = with_examples<PortConfig>(SectionKind::port);
     const auto router = with_examples<RouterConfig>(SectionKind::router);

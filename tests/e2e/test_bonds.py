@@ -17,10 +17,6 @@ from lab.router import Router, af_packet
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
-def findings(router):
-    return {row["code"]: row["text"] for row in router.command("check")["findings"]}
-
-
 def member_metrics(router):
     """{(metric without its prefix, member): value}"""
     rows = re.findall(r'^posthaste_bond_member_(\w+){port="red",member="(\w+)"} (\d+)$',
@@ -45,8 +41,8 @@ def test_each_member_loses_its_link_and_no_acknowledged_message_is_lost(lab, mod
             net.switch.set_link(ENDS[member], up=False)
             net.await_states(*states)
             await_progress(flows)
-            assert list(findings(router)) == ["bond_member_down"]
-            assert f"port red: member {member} has no link" in findings(router)["bond_member_down"]
+            assert list(router.findings()) == ["bond_member_down"]
+            assert f"port red: member {member} has no link" in router.findings()["bond_member_down"]
             values = member_metrics(router)
             assert [values[name, member] for name in ("up", "active", "link")] == [0, 0, 0]
             assert values["failures_total", member] >= 1
@@ -54,7 +50,7 @@ def test_each_member_loses_its_link_and_no_acknowledged_message_is_lost(lab, mod
             net.await_whole()
             await_progress(flows)
     assert all(flow.is_complete() for flow in flows)
-    assert not findings(router)
+    assert not router.findings()
     assert "link down" not in router.log_text()
     assert {f"posthaste_bond_member_{name}" for name, _ in member_metrics(router)} == set(
         re.findall(r"^posthaste_bond\w+", (ROOT / "tests/golden/metrics.txt").read_text(), re.M))
@@ -70,7 +66,7 @@ def test_an_lacp_bond_is_up_only_while_the_switch_speaks_lacp(lab):
     net.await_states("no_partner", "no_partner")
     assert not any(port["up"] or port["link"] for port in router.ports().values())
     assert router.http("/readyz")[0] == 503
-    assert "receives no LACP frames" in findings(router)["bond_member_down"]
+    assert "receives no LACP frames" in router.findings()["bond_member_down"]
 
     net.switch.add_lacp_group("group", *ENDS.values())
     net.await_whole()
@@ -79,7 +75,7 @@ def test_an_lacp_bond_is_up_only_while_the_switch_speaks_lacp(lab):
 
     net.switch.process.send_signal(signal.SIGSTOP)  # its links stay up
     net.await_states("no_partner", "no_partner")
-    wait_until(lambda: "no_port_up" in findings(router), 10, "the ports are down")
+    wait_until(lambda: "no_port_up" in router.findings(), 10, "the ports are down")
     net.switch.process.send_signal(signal.SIGCONT)
     net.await_whole()
     exchange(net)
@@ -91,7 +87,7 @@ def test_members_in_different_lacp_groups_are_reported(lab):
         net.switch.configure("set", "port", end, "lacp=active", "other_config:lacp-time=fast")
     router = net.router.start()
     net.await_whole()
-    assert "e0 and e1 lead to different switches or LACP groups" in findings(router)["bond_split"]
+    assert "e0 and e1 lead to different switches or LACP groups" in router.findings()["bond_split"]
 
 
 def test_an_idle_bond_in_the_notation_of_dpdk_keeps_talking(lab):
@@ -216,5 +212,5 @@ def test_the_example_of_a_bonded_rack(lab):
         sender.reaches(receiver.id)
     for router in routers:
         assert router.ports()["routers"]["sent"] > 0
-        wait_until(lambda asked=router: not findings(asked), 30,
-                   lambda asked=router: f"a healthy router, not {findings(asked)}")
+        wait_until(lambda asked=router: not asked.findings(), 30,
+                   lambda asked=router: f"a healthy router, not {asked.findings()}")

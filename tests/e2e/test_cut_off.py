@@ -66,12 +66,12 @@ def test_a_router_outside_its_cluster_takes_neither_the_address_nor_agents(echoe
 
 def test_a_router_outside_its_cluster_does_not_deny_the_agents_of_others(echoes):
     site = echoes.site
-    listed = echoes.start(ALL, R1, R2)
+    listed = echoes.start(["c"], R1, R2)  # it closes its socket when it moves
     with site.faults.start_without(1, "mgmt"):
         echoes.await_at(2, listed)
         stranded = site.agent(R1, host=2)
         calls = [ThreadPoolExecutor().submit(stranded.request, each.id, b"x", timeout=60)
-                 for each in (*listed[:len(NEW)], echoes.asker.echo())]
+                 for each in (*listed, echoes.asker.echo())]
         # For longer than a router waits for its first claims.
         wait_until(lambda: any(call.done() for call in calls) or
                    site.routers[1].command("show", "version")["uptime_ms"] > 11_500,

@@ -16,13 +16,9 @@ CROSSED = ((0, 1), (1, 0))
 ETH_P_ALL = 3
 
 
-def findings(router):
-    return {each["code"]: each["text"] for each in router.command("check")["findings"]}
-
-
 def await_findings(router, *codes):
-    wait_until(lambda: set(findings(router)) == set(codes), 20.0, lambda: f"{findings(router)}")
-    return findings(router)
+    wait_until(lambda: set(router.findings()) == set(codes), 20.0, lambda: f"{router.findings()}")
+    return router.findings()
 
 
 def pair(rack, one=1, other=2):
@@ -103,7 +99,7 @@ def test_conversations_take_both_uplinks_and_outlive_the_loss_of_one(lab, v6):
     assert stream.is_whole
     name = f"{rack.address(2, plane)} on port {UPLINKS[plane]} via {rack.gateway(1, plane)}"
     assert name in await_findings(first, "path_down")["path_down"]
-    assert "port_down" in findings(second)
+    assert "port_down" in second.findings()
     wait_until(lambda: f'posthaste_path_up{{peer="r2",path="{name}"}} 0'
                in first.http("/metrics")[1])
     assert set(taps.uplinks_of(sender, receiver, before).values()) == {1 - plane}

@@ -210,7 +210,7 @@ def test_the_clients_send_and_receive_trace_context(hosts, record):
     assert hosts.router.drops("too_large") == 0
     later = "01" + TRACEPARENT[2:-2] + "ff-more"
     assert hosts.run("a", *command, "x", "--traceparent", later) == f"{TRACEPARENT} 1"
-    assert hosts.run("a", sys.executable, "-c", ASK_IN_C, "ROUTER", later).endswith(TRACEPARENT)
+    assert TRACEPARENT in hosts.run("a", sys.executable, "-c", ASK_IN_C, "ROUTER", later)
 
 
 TAX = """

@@ -85,7 +85,8 @@ std::size_t take_worker(const Machine& machine,
                         std::vector<std::size_t>& ports_of_worker) {
     const int node = machine.topology.node_of_card(device);
     const auto rank = [&](std::size_t worker) {
-        const bool is_far = node != machine.topology.node_of_cpu(cores[worker + 1]);
+        const bool is_far = node != controlplane::kNoNode &&
+                            node != machine.topology.node_of_cpu(cores[worker + 1]);
         return std::pair(is_far, ports_of_worker[worker]);
     };
     std::size_t best = 0;

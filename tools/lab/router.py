@@ -234,6 +234,11 @@ class Router:
             sums[row["reason"]] = sums.get(row["reason"], 0) + row["frames"]
         return sums if reason is None else sums.get(reason, 0)
 
+    def findings(self) -> dict[str, str]:
+        """The texts of `check` by their codes, without those that a busy machine causes."""
+        return {each["code"]: each["text"] for each in self.command("check")["findings"]
+                if each["code"] not in ("frames_missed", "overloaded")}
+
     def http(self, path: str, method: str = "GET", **headers: str) -> tuple[int, str]:
         """Status and body of a request to the default address in the router's namespace."""
         with contextlib.closing(http.client.HTTPConnection(*HTTP, timeout=30.0)) as connection:

@@ -121,7 +121,7 @@ def configuration_sections(defaults: str) -> Iterator[str]:
         if line.startswith("#"):
             comment.append(line[1:].strip())
             continue
-        setting, text = line.removeprefix(";"), " ".join(comment)
+        setting, text = line.lstrip(";"), " ".join(comment)
         comment = []
         if setting.startswith("["):
             yield f".SS {roff(setting)}\n{roff(text)}"
