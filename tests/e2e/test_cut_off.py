@@ -66,7 +66,7 @@ def test_a_router_outside_its_cluster_takes_neither_the_address_nor_agents(echoe
 
 def test_a_router_outside_its_cluster_does_not_deny_the_agents_of_others(echoes):
     site = echoes.site
-    listed = echoes.start(["c"], R1, R2)  # it closes its socket when it moves
+    listed = echoes.start(["earlier-c"], R1, R2)  # it closes its socket when it moves
     with site.faults.start_without(1, "mgmt"):
         echoes.await_at(2, listed)
         stranded = site.agent(R1, host=2)

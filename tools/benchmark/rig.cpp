@@ -12,6 +12,7 @@
 #include <functional>
 #include <utility>
 
+#include "controlplane/config/port_devices.h"
 #include "controlplane/policy/policy_rules.h"
 #include "controlplane/ports/port_options.h"
 #include "controlplane/workers/fast_path_totals.h"
@@ -75,6 +76,12 @@ Rig::Turned turn_while(std::uint64_t cycles, Turn turn, Condition may_go_on) noe
 template <typename Turn>
 Rig::Turned turn_for(std::uint64_t cycles, Turn turn) noexcept {
     return turn_while(cycles, turn, [] { return true; });
+}
+
+const std::string& device_of(const controlplane::Config& config,
+                             const controlplane::PortConfig& port) {
+    const auto index = static_cast<std::size_t>(&port - config.ports.data());
+    return config.ports[controlplane::device_port_of(config, index)].device;
 }
 
 // Adjacency 0, and one for each further path.
@@ -184,7 +191,7 @@ tl::expected<std::unique_ptr<Rig>, std::string> Rig::open(RigOptions options) {
 // Opens those that are not open yet, with queues for all workers of the rig.
 tl::expected<void, std::string> Rig::open_devices(const Scenario& scenario) {
     for (const controlplane::PortConfig& port : scenario.config.ports) {
-        if (devices_.contains(port.device)) {
+        if (!port.parent.empty() || devices_.contains(port.device)) {
             continue;
         }
         dataplane::PortOptions options =
@@ -236,7 +243,7 @@ tl::expected<void, std::string> Rig::publish_state(Router& router) {
     }
     std::vector<controlplane::PortStatus> ports;
     for (const controlplane::PortConfig& port : scenario.config.ports) {
-        ports.push_back(controlplane::status_of(*devices_.at(port.device)));
+        ports.push_back(controlplane::status_of(*devices_.at(device_of(scenario.config, port))));
         ports.back().mtu = port.mtu;  // another scenario may have opened the device
     }
     ports[kIngressPort].partial_checksums = scenario.partial_checksums;
@@ -266,8 +273,8 @@ tl::expected<void, std::string> Rig::add_router(const Scenario& scenario) {
     }
     std::vector<controlplane::DeviceQueues> queues;
     for (const controlplane::PortConfig& port : config.ports) {
-        queues.push_back(
-            controlplane::device_queues(*devices_.at(port.device), config.dataplane.workers));
+        queues.push_back(controlplane::device_queues(*devices_.at(device_of(config, port)),
+                                                     config.dataplane.workers));
         queues.back().rx_queues = port.queues;
         if (port.device == clocked_device()) {
             queues.back().rx_ring_frames = ring_->fill().capacity();

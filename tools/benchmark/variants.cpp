@@ -77,7 +77,7 @@ void on_one_device(Scenario& scenario) {
     const controlplane::PortConfig& ingress = scenario.config.ports[kIngressPort];
     controlplane::PortConfig& egress = scenario.config.ports[scenario.layout.egress];
     egress.parent = ingress.name;
-    egress.device = ingress.device;  // the rig finds a port's device by this
+    egress.device.clear();
 }
 
 void to_other_router(Scenario& scenario) {
