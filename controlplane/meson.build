@@ -1,6 +1,7 @@
 # The composition root: everything is put together here.
 cli11 = dependency('CLI11', include_type: 'system')
 iniparser = compiler.find_library('iniparser', has_headers: 'iniparser/iniparser.h')
+mnl = dependency('libmnl', include_type: 'system')
 sqlite = dependency('sqlite3', version: '>=3.37', include_type: 'system')
 nlohmann_json = dependency('nlohmann_json', include_type: 'system')
 
@@ -199,6 +200,7 @@ controlplane_lib = static_library(
     dpdk,
     gossip_claims,
     iniparser,
+    mnl,
     nlohmann_json,
     pipeline,
     ports,

@@ -8,7 +8,6 @@
 #include <linux/rtnetlink.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <span>
 #include <system_error>
@@ -25,7 +24,7 @@ std::uint8_t kernel_family(Family family) {
     return family == Family::ipv4 ? AF_INET : AF_INET6;
 }
 
-IpAddress address_from(NetlinkBody::Bytes bytes) {
+IpAddress address_from(NetlinkBytes bytes) {
     IpAddress ip;
     if (bytes.size() == 4 || bytes.size() == 16) {
         ip.family = bytes.size() == 4 ? Family::ipv4 : Family::ipv6;
@@ -49,7 +48,7 @@ class InterfaceSteps {
         link.ifi_flags = up ? IFF_UP : 0;
         link.ifi_change = IFF_UP;
         note("set its state",
-             kernel_.change(RTM_NEWLINK, 0, NetlinkBody(link).add_u32(IFLA_MTU, mtu)));
+             kernel_.change(NetlinkRequest(RTM_NEWLINK, 0, link).add_u32(IFLA_MTU, mtu)));
     }
 
     // Removes first, since IPv4 removes the other addresses of a subnet with its first one.
@@ -97,19 +96,20 @@ class InterfaceSteps {
 
     std::vector<Prefix> addresses() {
         std::vector<Prefix> found;
-        const auto take = [this, &found](NetlinkBody::Bytes body) {
+        const auto take = [this, &found](NetlinkBytes body) {
             const auto head = netlink_value<ifaddrmsg>(body);
             const IpAddress ip = address_from(netlink_attribute(body, sizeof head, IFA_ADDRESS));
             if (head.ifa_index == interface_ && !ip.is_none()) {
                 found.push_back({ip, head.ifa_prefixlen});
             }
         };
-        note("read its addresses", kernel_.dump(RTM_GETADDR, NetlinkBody(ifaddrmsg{}), take));
+        note("read its addresses",
+             kernel_.ask(NetlinkRequest(RTM_GETADDR, NLM_F_DUMP, ifaddrmsg{}), take));
         return found;
     }
 
     void add_routes(Family family, std::vector<KernelRoute>& found) {
-        const auto take = [this, family, &found](NetlinkBody::Bytes body) {
+        const auto take = [this, family, &found](NetlinkBytes body) {
             const auto number = [body](std::uint16_t type) {
                 return netlink_value<std::uint32_t>(netlink_attribute(body, sizeof(rtmsg), type));
             };
@@ -121,8 +121,9 @@ class InterfaceSteps {
         };
         rtmsg filter{};
         filter.rtm_family = kernel_family(family);
-        const int error =
-            kernel_.dump(RTM_GETROUTE, NetlinkBody(filter).add_u32(RTA_TABLE, kServiceTable), take);
+        const int error = kernel_.ask(
+            NetlinkRequest(RTM_GETROUTE, NLM_F_DUMP, filter).add_u32(RTA_TABLE, kServiceTable),
+            take);
         note("read its routes", error == ENOENT ? 0 : error);  // the first route makes the table
     }
 
@@ -134,7 +135,7 @@ class InterfaceSteps {
                              .ifa_index = interface_};
         const auto bytes = std::span(own.address.bytes).first(own.address.size());
         return kernel_.change(
-            type, flags, NetlinkBody(head).add(IFA_LOCAL, bytes).add(IFA_ADDRESS, bytes));
+            NetlinkRequest(type, flags, head).add(IFA_LOCAL, bytes).add(IFA_ADDRESS, bytes));
     }
 
     int change(std::uint16_t type, std::uint16_t flags, const KernelRoute& route) {
@@ -144,9 +145,7 @@ class InterfaceSteps {
         head.rtm_protocol = RTPROT_STATIC;
         head.rtm_scope = RT_SCOPE_LINK;
         head.rtm_type = RTN_UNICAST;
-        return kernel_.change(type,
-                              flags,
-                              NetlinkBody(head)
+        return kernel_.change(NetlinkRequest(type, flags, head)
                                   .add(RTA_DST, std::span(route.to.bytes).first(route.to.size()))
                                   .add_u32(RTA_OIF, interface_)
                                   .add_u32(RTA_TABLE, kServiceTable)
@@ -161,14 +160,14 @@ class InterfaceSteps {
 }  // namespace
 
 void forbid_link_local(Netlink& kernel, unsigned interface) {
-    constexpr std::array<std::uint8_t, 1> kMode = {IN6_ADDR_GEN_MODE_NONE};
-    NetlinkBody ipv6;
-    ipv6.add(IFLA_INET6_ADDR_GEN_MODE, kMode);
-    NetlinkBody families;
-    families.add(AF_INET6, ipv6.bytes());
-    // It fails in a kernel without IPv6.
-    static_cast<void>(kernel.change(
-        RTM_NEWLINK, 0, NetlinkBody(link_header(interface)).add(IFLA_AF_SPEC, families.bytes())));
+    NetlinkRequest request(RTM_NEWLINK, 0, link_header(interface));
+    nlmsghdr* const message = request.message();
+    nlattr* const families = mnl_attr_nest_start(message, IFLA_AF_SPEC);
+    nlattr* const ipv6 = mnl_attr_nest_start(message, AF_INET6);
+    mnl_attr_put_u8(message, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE);
+    mnl_attr_nest_end(message, ipv6);
+    mnl_attr_nest_end(message, families);
+    static_cast<void>(kernel.change(request));  // it fails in a kernel without IPv6
 }
 
 tl::expected<void, std::string> apply_state(Netlink& kernel,

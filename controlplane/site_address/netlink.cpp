@@ -1,124 +1,100 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/site_address/netlink.h"
 
-#include <linux/netlink.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 
-#include <algorithm>
 #include <cerrno>
+#include <vector>
+
+#include "routing/base/check.h"
 
 namespace posthaste::controlplane {
 
 namespace {
 
-constexpr std::size_t netlink_aligned(std::size_t bytes) noexcept {
-    return (bytes + 3) & ~std::size_t{3};
-}
-
-// What follows an element of this length.
-NetlinkBody::Bytes after_element(NetlinkBody::Bytes bytes, std::size_t length) noexcept {
-    return bytes.subspan(std::min(netlink_aligned(length), bytes.size()));
-}
-
-Descriptor open_rtnetlink() {
-    Descriptor opened(socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE));
-    if (opened.is_open()) {
+mnl_socket* open_rtnetlink() {
+    mnl_socket* const opened = mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC);
+    if (opened != nullptr) {
         // The kernel then filters dumps, so a large routing table costs nothing.
-        const int on = 1;
+        int on = 1;
         const timeval longest{.tv_sec = 2, .tv_usec = 0};
-        setsockopt(opened.get(), SOL_NETLINK, NETLINK_GET_STRICT_CHK, &on, sizeof on);
-        setsockopt(opened.get(), SOL_SOCKET, SO_RCVTIMEO, &longest, sizeof longest);
+        mnl_socket_setsockopt(opened, NETLINK_GET_STRICT_CHK, &on, sizeof on);
+        setsockopt(mnl_socket_get_fd(opened), SOL_SOCKET, SO_RCVTIMEO, &longest, sizeof longest);
     }
     return opened;
 }
 
-}  // namespace
-
-void NetlinkBody::append(Bytes bytes) {
-    const std::size_t at = bytes_.size();
-    bytes_.resize(at + netlink_aligned(bytes.size()));
-    std::ranges::copy(bytes, bytes_.data() + at);
+int pass_netlink_row(const nlmsghdr* message, void* row) {
+    const auto* const body = static_cast<const std::uint8_t*>(mnl_nlmsg_get_payload(message));
+    (*static_cast<Netlink::Row*>(row))({body, mnl_nlmsg_get_payload_len(message)});
+    return MNL_CB_OK;
 }
 
-NetlinkBody& NetlinkBody::add(std::uint16_t type, Bytes value) {
-    const nlattr head{.nla_len = static_cast<std::uint16_t>(sizeof(nlattr) + value.size()),
-                      .nla_type = type};
-    append({reinterpret_cast<const std::uint8_t*>(&head), sizeof head});
-    append(value);
+}  // namespace
+
+NetlinkRequest& NetlinkRequest::add(std::uint16_t type, NetlinkBytes value) {
+    const bool fits =
+        mnl_attr_put_check(message(), buffer_.size(), type, value.size(), value.data());
+    CHECK(fits);
     return *this;
 }
 
-NetlinkBody& NetlinkBody::add_u32(std::uint16_t type, std::uint32_t value) {
+NetlinkRequest& NetlinkRequest::add_u32(std::uint16_t type, std::uint32_t value) {
     return add(type, {reinterpret_cast<const std::uint8_t*>(&value), sizeof value});
 }
 
-NetlinkBody::Bytes netlink_attribute(NetlinkBody::Bytes body,
-                                     std::size_t header_bytes,
-                                     std::uint16_t type) noexcept {
-    for (body = after_element(body, header_bytes);;) {
-        const auto head = netlink_value<nlattr>(body);
-        if (head.nla_len < sizeof head || head.nla_len > body.size()) {
-            return {};
+NetlinkBytes netlink_attribute(NetlinkBytes body,
+                               std::size_t header_bytes,
+                               std::uint16_t type) noexcept {
+    struct Wanted {
+        std::uint16_t type;
+        NetlinkBytes value;
+    } wanted{type, {}};
+
+    const auto take = [](const nlattr* attribute, void* data) {
+        auto& search = *static_cast<Wanted*>(data);
+        if (mnl_attr_get_type(attribute) == search.type) {
+            search.value = {static_cast<const std::uint8_t*>(mnl_attr_get_payload(attribute)),
+                            mnl_attr_get_payload_len(attribute)};
         }
-        if (head.nla_type == type) {
-            return body.first(head.nla_len).subspan(sizeof head);
-        }
-        body = after_element(body, head.nla_len);
+        return MNL_CB_OK;
+    };
+    if (const std::size_t at = MNL_ALIGN(header_bytes); at < body.size()) {
+        mnl_attr_parse_payload(&body[at], body.size() - at, take, &wanted);
     }
+    return wanted.value;
 }
 
-int Netlink::change(std::uint16_t type, std::uint16_t flags, const NetlinkBody& body) {
-    return ask(type, flags | NLM_F_ACK, body, [](NetlinkBody::Bytes) {});
+int Netlink::change(NetlinkRequest request) {
+    request.message()->nlmsg_flags |= NLM_F_ACK;
+    return ask(request, [](NetlinkBytes) {});
 }
 
-int Netlink::dump(std::uint16_t type, const NetlinkBody& filter, const Row& row) {
-    return ask(type, NLM_F_DUMP, filter, row);
-}
-
-int Netlink::ask(std::uint16_t type, std::uint16_t flags, const NetlinkBody& body, const Row& row) {
-    if (!socket_.is_open()) {
-        socket_ = open_rtnetlink();
+int Netlink::ask(NetlinkRequest request, Row row) {
+    if (socket_ == nullptr) {
+        socket_.reset(open_rtnetlink());
     }
-    std::vector<std::uint8_t> message(sizeof(nlmsghdr) + body.bytes().size());
-    const nlmsghdr head{.nlmsg_len = static_cast<std::uint32_t>(message.size()),
-                        .nlmsg_type = type,
-                        .nlmsg_flags = static_cast<std::uint16_t>(flags | NLM_F_REQUEST),
-                        .nlmsg_seq = ++sequence_,
-                        .nlmsg_pid = 0};
-    std::memcpy(message.data(), &head, sizeof head);
-    std::ranges::copy(body.bytes(), message.data() + sizeof head);
-    if (!socket_.is_open() || send(socket_.get(), message.data(), message.size(), 0) < 0) {
-        return errno;
-    }
-    return read_answer(row);
-}
-
-int Netlink::read_answer(const Row& row) const {
+    const nlmsghdr* const message = request.message();
+    int status =
+        socket_ != nullptr && mnl_socket_sendto(socket_.get(), message, message->nlmsg_len) > 0
+            ? MNL_CB_OK
+            : MNL_CB_ERROR;
     std::vector<std::uint8_t> buffer(32'768);  // the longest datagram of a dump
-    for (;;) {
-        const ssize_t count = recv(socket_.get(), buffer.data(), buffer.size(), 0);
-        if (count < 0 && errno != EINTR) {
-            return errno;
-        }
-        NetlinkBody::Bytes rest(buffer.data(),
-                                static_cast<std::size_t>(std::max<ssize_t>(count, 0)));
-        while (!rest.empty()) {
-            const auto head = netlink_value<nlmsghdr>(rest);
-            if (head.nlmsg_len < sizeof head || head.nlmsg_len > rest.size()) {
-                return EBADMSG;
-            }
-            const auto body = rest.first(head.nlmsg_len).subspan(sizeof head);
-            rest = after_element(rest, head.nlmsg_len);
-            if (head.nlmsg_seq != sequence_) {
-                continue;  // a late answer to an earlier request
-            }
-            if (head.nlmsg_type == NLMSG_ERROR || head.nlmsg_type == NLMSG_DONE) {
-                return -netlink_value<int>(body);
-            }
-            row(body);
+    while (status == MNL_CB_OK) {
+        const ssize_t count = mnl_socket_recvfrom(socket_.get(), buffer.data(), buffer.size());
+        if (count >= 0) {
+            status = mnl_cb_run(
+                buffer.data(), static_cast<std::size_t>(count), 0, 0, pass_netlink_row, &row);
+        } else if (errno != EINTR) {
+            status = MNL_CB_ERROR;
         }
     }
+    const int error = status == MNL_CB_ERROR ? errno : 0;
+    if (error != 0) {
+        socket_.reset();
+    }
+    return error;
 }
 
 }  // namespace posthaste::controlplane

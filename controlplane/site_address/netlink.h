@@ -1,45 +1,47 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Netlink: requests to the kernel by rtnetlink(7). A call may wait for a lock of the kernel, so the
-// control thread makes none.
+// Netlink: requests to the kernel by rtnetlink(7), with libmnl. A call may wait for a lock of the
+// kernel, so the control thread makes none.
 #pragma once
 
+#include <libmnl/libmnl.h>
+
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <functional>
+#include <memory>
 #include <span>
-#include <vector>
-
-#include "controlplane/files/descriptor.h"
 
 namespace posthaste::controlplane {
 
-// A message without its nlmsghdr: a fixed header, then attributes.
-class NetlinkBody {
+using NetlinkBytes = std::span<const std::uint8_t>;
+
+// A fixed header, then a few short attributes.
+class NetlinkRequest {
   public:
-    using Bytes = std::span<const std::uint8_t>;
-
-    NetlinkBody() = default;
-
     template <typename Header>
-    explicit NetlinkBody(const Header& header) {
-        append({reinterpret_cast<const std::uint8_t*>(&header), sizeof header});
+    NetlinkRequest(std::uint16_t type, std::uint16_t flags, const Header& header) {
+        nlmsghdr* const message = mnl_nlmsg_put_header(buffer_.data());
+        message->nlmsg_type = type;
+        message->nlmsg_flags = flags | NLM_F_REQUEST;
+        std::memcpy(mnl_nlmsg_put_extra_header(message, sizeof header), &header, sizeof header);
     }
 
-    NetlinkBody& add(std::uint16_t type, Bytes value);
-    NetlinkBody& add_u32(std::uint16_t type, std::uint32_t value);
+    NetlinkRequest& add(std::uint16_t type, NetlinkBytes value);
+    NetlinkRequest& add_u32(std::uint16_t type, std::uint32_t value);
 
-    [[nodiscard]] Bytes bytes() const noexcept { return bytes_; }
+    [[nodiscard]] nlmsghdr* message() noexcept {
+        return reinterpret_cast<nlmsghdr*>(buffer_.data());
+    }
 
   private:
-    void append(Bytes bytes);
-
-    std::vector<std::uint8_t> bytes_;
+    alignas(nlmsghdr) std::array<std::uint8_t, 256> buffer_{};
 };
 
 // The value at the start of `bytes`; zero if they are too few.
 template <typename Value>
-[[nodiscard]] Value netlink_value(NetlinkBody::Bytes bytes) noexcept {
+[[nodiscard]] Value netlink_value(NetlinkBytes bytes) noexcept {
     Value value{};
     if (bytes.size() >= sizeof value) {
         std::memcpy(&value, bytes.data(), sizeof value);
@@ -48,27 +50,22 @@ template <typename Value>
 }
 
 // The value of an attribute that follows a fixed header; empty if there is none.
-[[nodiscard]] NetlinkBody::Bytes netlink_attribute(NetlinkBody::Bytes body,
-                                                   std::size_t header_bytes,
-                                                   std::uint16_t type) noexcept;
+[[nodiscard]] NetlinkBytes netlink_attribute(NetlinkBytes body,
+                                             std::size_t header_bytes,
+                                             std::uint16_t type) noexcept;
 
 class Netlink {
   public:
-    using Row = std::function<void(NetlinkBody::Bytes body)>;
+    // Gets a message without its nlmsghdr.
+    using Row = std::function<void(NetlinkBytes body)>;
 
     // Both return 0, or an errno.
-    [[nodiscard]] int change(std::uint16_t type, std::uint16_t flags, const NetlinkBody& body);
-    [[nodiscard]] int dump(std::uint16_t type, const NetlinkBody& filter, const Row& row);
+    [[nodiscard]] int change(NetlinkRequest request);
+    [[nodiscard]] int ask(NetlinkRequest request, Row row);
 
   private:
-    [[nodiscard]] int ask(std::uint16_t type,
-                          std::uint16_t flags,
-                          const NetlinkBody& body,
-                          const Row& row);
-    [[nodiscard]] int read_answer(const Row& row) const;
-
-    Descriptor socket_;  // opened by the first request
-    std::uint32_t sequence_ = 0;
+    // Opened by the first request, and again after an error, so that no late answer is read.
+    std::unique_ptr<mnl_socket, int (*)(mnl_socket*)> socket_{nullptr, mnl_socket_close};
 };
 
 }  // namespace posthaste::controlplane

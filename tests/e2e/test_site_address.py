@@ -116,6 +116,7 @@ def test_the_kernel_interface_follows_the_port_and_takes_only_bgp(lab):
     router.configure(sections("10.255.0.2/32"))
     router.command("reload")
     wait_until(lambda: routes_in(space).split()[:1] == ["10.255.0.2"], 20, "the new route alone")
+    assert "fe80" not in space.ip("address", "show", "bgp0").stdout
     space.ip("link", "delete", "bgp0")
     wait_until(lambda: "10.255.0.2" in routes_in(space), 20, "the interface is made again")
 
