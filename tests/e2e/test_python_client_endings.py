@@ -180,6 +180,15 @@ def test_close_says_what_did_not_arrive_and_ends_other_calls(hosts: TwoHosts) ->
     assert len(hosts.router.agents()) == 1
 
 
+def test_close_is_silent_about_a_message_of_one_frame_that_is_sent_once(hosts: TwoHosts) -> None:
+    _, sender = receiver_and_sender(hosts, """
+        agent.send(other, bytes(1400))  # in two frames, until probes have confirmed its size
+        agent.close(timeout=0.2)
+        say(agent.state)
+        """)
+    assert sender.lines() == ["closed"]
+
+
 def test_an_asyncio_agent_says_what_did_not_arrive_but_hides_no_exception(hosts: TwoHosts) -> None:
     assert Program(hosts, "a", """
         import uuid

@@ -403,10 +403,10 @@ class Base:
         with self.line as (core, now):
             owed = self._owed
 
-            def watch() -> Done:
+            def watch(is_short: bool = False) -> Done:
                 owed.messages += 1
                 owed.bytes += len(data)
-                return functools.partial(owed.message_ended, to, data, done)
+                return lambda error: owed.message_ended(to, data, done, None if is_short else error)
 
             where = destination(to, strategy, to_all)
             if posted:

@@ -175,9 +175,11 @@ class Core:
 
     def send(self, to: Destination, data: bytes, now: float, *, done: Done | None = None,
              conversation: int | None = None, timeout: float = 30.0,
-             traceparent: str | None = None, watch: Callable[[], Done] = lambda: ignore) -> None:
+             traceparent: str | None = None,
+             watch: Callable[[bool], Done] = lambda _: ignore) -> None:
         """With `done` it is acknowledged, and ends by its timeout. Without, a long one is sent as
-        long as its receiver reports; watch() gives its Done."""
+        long as its receiver reports; watch() gives its Done. It is told whether the message would
+        fit one frame on a path of full size; the program expects no word of those."""
         self.check(data)
         deliveries, trace = self.deliveries, trace_tlv(traceparent)
         sizes = deliveries.transmitter.sizes
@@ -205,7 +207,7 @@ class Core:
             size = sizes.safe(long)
         if done is not None or header + len(data) > size:
             message = self._delivery(to, data, conversation, 0, trace, now + timeout,
-                                     done or watch(), now)
+                                     done or watch(header + len(data) <= sizes.datagram_bytes), now)
             message.patience = timeout if done is None else 0.0
             deliveries.start(message, now)
             if long is not None and size < sizes.of(long):
