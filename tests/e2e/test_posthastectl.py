@@ -18,6 +18,8 @@ from lab.namespaces import run, wait_until
 SHOWS = ["ports", "lcores", "stages", "fast-path", "drops", "agents", "routers", "routes",
          "neighbours", "paths", "lookup", "memory", "config", "policies", "version"]
 GOLDEN = pathlib.Path(__file__).resolve().parent.parent / "golden"
+# Null until the other router has answered a path test, which that of the golden files never does.
+PATH_MTUS = {"show_routers": "path_mtu", "show_paths": "mtu"}
 PORT_KEYS = {"name", "device", "role", "addresses", "mac", "mtu", "up", "link", "received", "sent",
              "punted", "dropped", "transmitted"}
 
@@ -70,6 +72,8 @@ def test_answers_have_the_keys_and_types_that_are_promised(network, ctl):
     for words in commands:
         name = "_".join(word for word in words if isinstance(word, str) and word.count("-") < 4)
         shape = json.loads((GOLDEN / f"admin_{name}.json").read_text(encoding="utf-8"))
+        if name in PATH_MTUS:
+            shape[0][PATH_MTUS[name]] = "number|null"
         found += differences(as_json(ctl("--json", *words)), shape, name)
     assert not found, "\n".join(found)
 
