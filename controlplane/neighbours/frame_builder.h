@@ -85,4 +85,20 @@ inline void put_ipv4(FrameBuilder& frame,
     frame.checksum(start, start + 10);
 }
 
+inline void put_ipv6(FrameBuilder& frame,
+                     const routing::IpAddress& source,
+                     const routing::IpAddress& destination,
+                     std::size_t payload_bytes,
+                     std::uint8_t protocol,
+                     std::uint8_t hop_limit = routing::kOuterHopLimit,
+                     std::uint8_t traffic_class = 0) {
+    frame.put_u16(0x6000U | unsigned{traffic_class} << 4U);
+    frame.put_u16(0);  // flow label
+    frame.put_u16(payload_bytes);
+    frame.put_u8(protocol);
+    frame.put_u8(hop_limit);
+    frame.put(as_bytes(source));
+    frame.put(as_bytes(destination));
+}
+
 }  // namespace posthaste::controlplane::wire

@@ -18,21 +18,6 @@ using routing::Family;
 using routing::IpAddress;
 using routing::Mac;
 
-void put_ipv6(FrameBuilder& frame,
-              const IpAddress& source,
-              const IpAddress& destination,
-              std::size_t payload_bytes,
-              std::uint8_t hop_limit,
-              std::uint8_t protocol = kProtocolIcmpv6) {
-    frame.put_u8(0x60);
-    frame.put_zeros(3);
-    frame.put_u16(payload_bytes);
-    frame.put_u8(protocol);
-    frame.put_u8(hop_limit);
-    frame.put(as_bytes(source));
-    frame.put(as_bytes(destination));
-}
-
 struct ArpFields {
     std::uint16_t operation = 1;
     IpAddress sender;
@@ -66,7 +51,7 @@ struct DiscoveryFields {
 FrameBytes make_discovery(const LinkSide& link, const Mac& to, const DiscoveryFields& fields) {
     const std::size_t bytes = kDiscoveryBytes + (fields.with_link_address ? 8 : 0);
     FrameBuilder frame(link, to, kTypeIpv6, kIpv6Bytes + bytes);
-    put_ipv6(frame, fields.source, fields.destination, bytes, kDiscoveryHopLimit);
+    put_ipv6(frame, fields.source, fields.destination, bytes, kProtocolIcmpv6, kDiscoveryHopLimit);
     const std::size_t start = frame.size();
     frame.put_u8(fields.type);
     frame.put_zeros(3);
@@ -142,7 +127,7 @@ FrameBytes make_group_report(const LinkSide& link, const IpAddress& source, cons
     const std::size_t bytes = kDiscoveryBytes;  // a report has the same length
     FrameBuilder frame(
         link, multicast_mac(group), kTypeIpv6, kIpv6Bytes + kRouterAlert.size() + bytes);
-    put_ipv6(frame, source, group, kRouterAlert.size() + bytes, kHopLimit, kProtocolHopByHop);
+    put_ipv6(frame, source, group, kRouterAlert.size() + bytes, kProtocolHopByHop, kHopLimit);
     frame.put(kRouterAlert);
     const std::size_t start = frame.size();
     frame.put_u8(kListenerReport);
@@ -162,7 +147,7 @@ FrameBytes make_echo_reply(const LinkSide& link, const NeighbourMessage& request
     if (ipv4) {
         put_ipv4(frame, request.target, request.source, bytes, kProtocolIcmp);
     } else {
-        put_ipv6(frame, request.target, request.source, bytes, routing::kOuterHopLimit);
+        put_ipv6(frame, request.target, request.source, bytes, kProtocolIcmpv6);
     }
     const std::size_t start = frame.size();
     frame.put_u8(ipv4 ? 0 : kEchoReply6);

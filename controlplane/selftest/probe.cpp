@@ -42,13 +42,7 @@ std::vector<std::uint8_t> write_probe(const Probe& probe,
     const auto source = wire::as_bytes(probe.source_ip);
     const auto destination = wire::as_bytes(probe.destination_ip);
     if (v6) {
-        frame.put_u16(0x6000);
-        frame.put_u16(0);
-        frame.put_u16(udp_bytes);
-        frame.put_u8(kProbeProtocol);
-        frame.put_u8(routing::kOuterHopLimit);
-        frame.put(source);
-        frame.put(destination);
+        wire::put_ipv6(frame, probe.source_ip, probe.destination_ip, udp_bytes, kProbeProtocol);
     } else {
         wire::put_ipv4(frame, probe.source_ip, probe.destination_ip, udp_bytes, kProbeProtocol);
     }

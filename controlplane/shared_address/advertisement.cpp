@@ -80,13 +80,8 @@ FrameBuilder begin_advertisement(const LinkSide& link, const IpAddress& source, 
         return frame;
     }
     FrameBuilder frame(link, multicast_mac(kVrrpGroup6), kTypeIpv6, kIpv6Bytes + bytes);
-    frame.put_u16(0x6000U | routing::outer::kNetworkControl << 4U);
-    frame.put_u16(0);
-    frame.put_u16(bytes);
-    frame.put_u8(kProtocolVrrp);
-    frame.put_u8(kTtl);
-    frame.put(as_bytes(source));
-    frame.put(as_bytes(kVrrpGroup6));
+    put_ipv6(
+        frame, source, kVrrpGroup6, bytes, kProtocolVrrp, kTtl, routing::outer::kNetworkControl);
     return frame;
 }
 

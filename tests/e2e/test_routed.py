@@ -216,7 +216,7 @@ def test_a_router_of_the_earlier_release_is_reached_through_both_uplinks(lab, ea
     earlier = rack.routers[2]
     earlier.binary = program(earlier_build, "posthaste")
     rack.change(2, "port fabric2", {"gateway": None})  # it takes only one port with a gateway
-    rack.hosts[2].run("ethtool", "-K", "eth0", "tx", "off")
+    rack.hosts[2].run("ethtool", "-K", "eth0", "tx", "off")  # it needs complete checksums
     rack.start()
     sender, receiver = pair(rack)
     rack.await_in_use(1, 2, *STRAIGHT, *CROSSED)
