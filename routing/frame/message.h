@@ -163,6 +163,8 @@ enum class Tlv : std::uint8_t {
     signature = 47,
     since = 48,  // u32: ms; a query leaves out providers whose router has been out for longer
     router_condition = 49,  // u8: RouterCondition
+    heartbeat_ms = 50,      // u32, in an ack: the interval that is enough for an idle agent
+    retry_ms = 51,          // u32, in an error: when the sender should ask again
     removed = 255,          // skipped; replaces a TLV that is no longer valid
 };
 
