@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Every example in configs/ is started as it stands; only its run_dir is the test's own."""
+import configparser
+import ipaddress
 import pathlib
 import socket
 import uuid
@@ -178,3 +180,18 @@ def test_two_routers_of_a_cluster(lab):
     assert checked["result"] == "equal"
     assert [peer["router"] for peer in checked["peers"]] == ["cluster-b"]
     assert "up    cluster-b" in routers[0].command("show", "topology")["text"]
+
+
+def test_the_production_example_holds_what_it_plans():
+    """A million agents with four capabilities each, all lists different, on 50 000 hosts."""
+    agents, hosts = 1_000_000, 50_000
+    ini = configparser.ConfigParser()
+    ini.read(CONFIGS / "production.ini", encoding="utf-8")
+    for section, key, used in [("agents", "agents_max", agents),
+                               ("capabilities", "providers_max", 4 * agents),
+                               ("cluster", "claims_max", 2 * agents),
+                               ("neighbours", "neighbours_max", hosts)]:
+        assert used < 0.8 * ini.getint(section, key), f"check would warn of {key}"
+    # All agents may be at other routers, which get three quarters.
+    assert 4 * agents <= 0.75 * ini.getint("capabilities", "providers_max")
+    assert ipaddress.ip_interface(ini["port agents"]["addresses"]).network.num_addresses > hosts
