@@ -129,23 +129,35 @@ int EventLoop::run() {
     bool busy = false;
     for (;;) {
         wait(busy);
-        serve_signals();
+        CycleWatch& cycles = router_.cycles();
+        cycles.begin_cycle();
+        {
+            const CycleWatch::Span span(cycles, signals_part_);
+            serve_signals();
+        }
         const std::uint64_t now_ms = router_.clock().now_ms();
         watch_pauses(now_ms - std::exchange(turned_at_ms, now_ms), now_ms);
         busy = router_.cycle(now_ms);
         service_.turn(workers_.liveness().has_value(), now_ms);
-        for (const auto& socket : sockets_) {
-            socket->poll(now_ms);
-        }
-        http_->turn(now_ms);
+        serve_operators(now_ms);
         if (now_ms - flushed_at_ms >= kLogFlushMs) {
             log_flush();
             flushed_at_ms = now_ms;
         }
+        cycles.end_cycle();
         if (finished(now_ms)) {
             return close();
         }
     }
+}
+
+void EventLoop::serve_operators(std::uint64_t now_ms) {
+    for (const auto& socket : sockets_) {
+        const CycleWatch::Span span(router_.cycles(), commands_part_);
+        socket->poll(now_ms);
+    }
+    const CycleWatch::Span span(router_.cycles(), http_part_);
+    http_->turn(now_ms);
 }
 
 // The machine was paused (a snapshot, a migration), or this process (SIGSTOP). Agents could not

@@ -62,6 +62,7 @@ class EventLoop {
     void wait(bool busy);
     void watch_pauses(std::uint64_t passed_ms, std::uint64_t now_ms);
     void serve_signals();
+    void serve_operators(std::uint64_t now_ms);
     void begin_drain(const std::string& why);
     [[nodiscard]] Drain::Seen seen_now(std::uint64_t now_ms) const;
     // No frame was received for `idle_ms`, and none is in the router.
@@ -71,6 +72,9 @@ class EventLoop {
 
     Router& router_;
     const SignalSource& signals_;
+    CycleWatch::Part signals_part_ = router_.cycles().add_part("signals");
+    CycleWatch::Part commands_part_ = router_.cycles().add_part("commands");
+    CycleWatch::Part http_part_ = router_.cycles().add_part("http");
     routing::Rib& rib_;
     Workers& workers_;
     AdminModule& admin_;

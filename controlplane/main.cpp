@@ -77,9 +77,13 @@ int run(const Options& options, const Config& config, const SignalSource& signal
     if (!problems.empty()) {
         return kExitStart;
     }
+    std::vector<unsigned> free_cpus = available_cpus();  // EAL narrows them
     const auto eal = Eal::start(config);
     if (!eal.has_value()) {
         return refuse_start(eal.error());
+    }
+    for (const unsigned cpu : (*eal)->cpus()) {
+        std::erase(free_cpus, cpu);
     }
     // The running process forwards until this one needs its ports.
     const auto take_over = [&]() -> tl::expected<void, std::string> {
@@ -96,6 +100,7 @@ int run(const Options& options, const Config& config, const SignalSource& signal
                                       .cpus = (*eal)->cpus(),
                                       .log_level = options.log_level,
                                       .nodes = (*eal)->nodes(),
+                                      .free_cpus = free_cpus,
                                       .replaces = replaces,
                                       .take_over = take_over});
     if (!router.has_value()) {

@@ -14,10 +14,12 @@
 #include "controlplane/bonds/bonds_module.h"
 #include "controlplane/cluster/cluster_module.h"
 #include "controlplane/core/frame_io.h"
+#include "controlplane/core/module_name.h"
 #include "controlplane/core/publisher.h"
 #include "controlplane/core/tables.h"
 #include "controlplane/core/workers.h"
 #include "controlplane/identity/identity_module.h"
+#include "controlplane/monitoring/cycles_module.h"
 #include "controlplane/monitoring/memory_module.h"
 #include "controlplane/monitoring/monitoring_module.h"
 #include "controlplane/neighbours/neighbours_module.h"
@@ -86,6 +88,7 @@ using AllModules = ModuleKinds<Tables,
                                ReloadModule,
                                AdminModule,
                                MonitoringModule,
+                               CyclesModule,
                                MemoryModule,
                                PeersModule>;
 
@@ -99,7 +102,7 @@ const Catalog& catalog() {
 template <typename Kind>
 Kind& Router::add(const typename Kind::Parts& parts) {
     static_assert(AllModules::kHas<Kind>, "enter the module in AllModules");
-    return modules_.add(std::make_unique<Kind>(parts));
+    return modules_.add(std::make_unique<Kind>(parts), module_name<Kind>());
 }
 
 template <typename Kind, typename... Arguments>
@@ -109,7 +112,7 @@ Router::Result Router::open_module(const Arguments&... arguments) {
     if (!opened.has_value()) {
         return tl::unexpected(opened.error());
     }
-    modules_.add(std::move(*opened));
+    modules_.add(std::move(*opened), module_name<Kind>());
     return {};
 }
 
@@ -119,7 +122,10 @@ Kind& Router::get() const {
 }
 
 Router::Router(const RouterStart& start)
-    : config_(start.config), cpus_(start.cpus), plan_(plan_memory(config_)) {
+    : config_(start.config),
+      cpus_(start.cpus),
+      plan_(plan_memory(config_)),
+      spare_threads_(start.free_cpus) {
     plan_.nodes = start.nodes;
 }
 
@@ -247,6 +253,7 @@ Router::Result Router::open_agents() {
                                       *publisher_,
                                       io,
                                       builder_,
+                                      spare_threads_,
                                       memory_guard_,
                                       store,
                                       neighbours,
@@ -336,6 +343,7 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
     add<ReloadModule>({config_, clock_, modules_, *publisher_, builder_, policy, log_level});
     add<AdminModule>({config_, clock_, catalog(), modules_, events_, tables.rib()});
     add<MonitoringModule>({clock_, catalog(), modules_, workers});
+    add<CyclesModule>({cycles_});
     add<MemoryModule>({config_,
                        plan_,
                        memory_guard_,
@@ -390,7 +398,11 @@ bool Router::cycle(std::uint64_t now_ms) {
 bool Router::serve(std::uint64_t now_ms) {
     bool more = false;
     const auto poll = [&](Phase phase) { more = modules_.poll(phase, now_ms) || more; };
-    builder_.collect();
+    {
+        const CycleWatch::Span span(cycles_, builder_part_);
+        builder_.collect();
+        spare_threads_.collect();
+    }
     poll(Phase::collect);
     // Frames are judged with the changes of operators, the builder and other routers.
     publisher_->publish(now_ms);
@@ -411,7 +423,8 @@ Conservation Router::stop() {
 }
 
 bool Router::is_work_pending() const {
-    return builder_.pending() > 0 || std::ranges::any_of(modules_.all(), &Module::is_work_pending);
+    return builder_.pending() + spare_threads_.pending() > 0 ||
+           std::ranges::any_of(modules_.all(), &Module::is_work_pending);
 }
 
 std::vector<Waker> Router::wakers() const {

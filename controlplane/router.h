@@ -23,6 +23,7 @@
 #include "controlplane/memory/memory_guard.h"
 #include "controlplane/policy/policy_rules.h"
 #include "controlplane/process/builder.h"
+#include "controlplane/process/spare_threads.h"
 
 namespace posthaste::controlplane {
 
@@ -32,7 +33,8 @@ struct RouterStart {
     std::vector<unsigned> cpus;           // first the control thread's, then the workers'
     std::optional<LogLevel> log_level{};  // of the command line
     NodePlan nodes{};
-    bool replaces = false;  // another process runs as this router until take_over()
+    std::vector<unsigned> free_cpus{};  // of this process, without `cpus`
+    bool replaces = false;              // another process runs as this router until take_over()
     // Called before anything is opened that another process may have: the store, the ports and the
     // sockets of the cluster.
     std::function<tl::expected<void, std::string>()> take_over = [] {
@@ -71,6 +73,8 @@ class Router {
 
     [[nodiscard]] const ControlClock& clock() const noexcept { return clock_; }
 
+    [[nodiscard]] CycleWatch& cycles() noexcept { return cycles_; }
+
     [[nodiscard]] EventLog& events() noexcept { return events_; }
 
   private:
@@ -101,8 +105,11 @@ class Router {
     MemoryGuard memory_guard_;
     EventLog events_;
     Pools pools_;
-    Modules modules_;
-    Builder builder_;  // after the modules, which its completions use
+    CycleWatch cycles_;
+    Modules modules_{cycles_};
+    Builder builder_;             // after the modules, which its completions use
+    SpareThreads spare_threads_;  // the same
+    CycleWatch::Part builder_part_ = cycles_.add_part("builder");
     Publisher* publisher_ = nullptr;
     std::uint64_t second_began_ms_ = 0;
 };

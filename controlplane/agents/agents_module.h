@@ -25,6 +25,7 @@
 #include "controlplane/neighbours/neighbours_module.h"
 #include "controlplane/policy/policies.h"
 #include "controlplane/process/builder.h"
+#include "controlplane/process/spare_threads.h"
 #include "controlplane/store/store_module.h"
 
 namespace posthaste::controlplane {
@@ -37,6 +38,7 @@ class AgentsModule final : public Module {
         Publisher& publisher;
         FrameIo& io;
         Builder& builder;
+        SpareThreads& spare_threads;
         const MemoryGuard& memory_guard;
         StoreModule& store;
         NeighboursModule& neighbours;

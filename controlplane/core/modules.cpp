@@ -24,8 +24,9 @@ Module* Modules::find(const ModuleInterface& interface) const {
 
 bool Modules::poll(Phase phase, std::uint64_t now_ms) const {
     bool more = false;
-    for (const auto& module : all_) {
-        more = module->poll(phase, now_ms) || more;
+    for (std::size_t i = 0; i < all_.size(); ++i) {
+        const CycleWatch::Span span(cycles_, cycle_parts_[i]);
+        more = all_[i]->poll(phase, now_ms) || more;
     }
     return more;
 }

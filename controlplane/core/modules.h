@@ -7,23 +7,27 @@
 #include <utility>
 #include <vector>
 
+#include "controlplane/core/cycle_watch.h"
 #include "controlplane/core/module.h"
 
 namespace posthaste::controlplane {
 
 class Modules {
   public:
-    Modules() = default;
+    explicit Modules(CycleWatch& cycles) : cycles_(cycles) {}
+
     Modules(const Modules&) = delete;
     Modules& operator=(const Modules&) = delete;
     // Destroys the last one first, because it may use the earlier ones.
     ~Modules();
 
+    // Its time counts under `name`.
     template <typename Kind>
-    Kind& add(std::unique_ptr<Kind> module) {
+    Kind& add(std::unique_ptr<Kind> module, std::string_view name) {
         Kind& added = *module;
         all_.push_back(std::move(module));
         interfaces_.push_back(&Kind::kInterface);
+        cycle_parts_.push_back(cycles_.add_part(name));
         return added;
     }
 
@@ -46,8 +50,10 @@ class Modules {
     [[nodiscard]] const std::vector<std::unique_ptr<Module>>& all() const noexcept { return all_; }
 
   private:
+    CycleWatch& cycles_;
     std::vector<std::unique_ptr<Module>> all_;
     std::vector<const ModuleInterface*> interfaces_;  // indexed like all_
+    std::vector<CycleWatch::Part> cycle_parts_;       // the same
 };
 
 }  // namespace posthaste::controlplane

@@ -12,31 +12,41 @@ namespace posthaste::controlplane {
 
 namespace {
 
-constexpr int kNice = 10;
-
-// Lowers the priority of this thread. If the system refuses, only other programs on this CPU are
-// slower.
-void yield_to_everybody() {
-    pthread_setname_np(pthread_self(), "builder");
+// Gives this thread its name, priority and CPUs. If the system refuses, jobs or other programs are
+// only slower.
+void settle_thread(const BuilderOptions& options) {
+    pthread_setname_np(pthread_self(), options.name);
     const sched_param parameters{};
     pthread_setschedparam(pthread_self(), SCHED_BATCH, &parameters);
-    setpriority(PRIO_PROCESS,
-                static_cast<id_t>(gettid()),
-                kNice);  // on Linux this affects only this thread
+    // On Linux this affects only this thread.
+    setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), options.nice);
+    cpu_set_t cpus;
+    CPU_ZERO(&cpus);
+    for (const unsigned cpu : options.cpus) {
+        CPU_SET(cpu, &cpus);
+    }
+    if (!options.cpus.empty()) {
+        pthread_setaffinity_np(pthread_self(), sizeof cpus, &cpus);
+    }
 }
 
 }  // namespace
 
-Builder::Builder(std::size_t jobs_max)
-    : jobs_max_(jobs_max), thread_([this](const std::stop_token& stop) { run(stop); }) {}
+Builder::Builder(BuilderOptions options) : options_(std::move(options)) {
+    while (threads_.size() < options_.threads) {
+        threads_.emplace_back([this](const std::stop_token& stop) { run(stop); });
+    }
+}
 
 Builder::~Builder() {
-    thread_.request_stop();
-    thread_.join();
+    for (std::jthread& thread : threads_) {
+        thread.request_stop();
+    }
+    threads_.clear();
 }
 
 bool Builder::submit(Job job) {
-    if (pending_ == jobs_max_) {
+    if (pending_ == options_.jobs_max) {
         return false;
     }
     ++pending_;
@@ -67,7 +77,7 @@ unsigned Builder::collect() {
 }
 
 void Builder::run(const std::stop_token& stop) {
-    yield_to_everybody();
+    settle_thread(options_);
     std::unique_lock lock(mutex_);
     while (wake_.wait(lock, stop, [this] { return !waiting_.empty(); }) && !stop.stop_requested()) {
         Job job = std::move(waiting_.front());

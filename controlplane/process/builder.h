@@ -13,8 +13,17 @@
 #include <functional>
 #include <mutex>
 #include <thread>
+#include <vector>
 
 namespace posthaste::controlplane {
+
+struct BuilderOptions {
+    std::size_t jobs_max = 0;
+    const char* name = "builder";
+    int nice = 10;
+    std::size_t threads = 1;
+    std::vector<unsigned> cpus{};  // empty: those of the control thread
+};
 
 class Builder {
   public:
@@ -26,7 +35,9 @@ class Builder {
 
     // Call it on the control thread, after EAL has set its CPU: the new thread inherits CPU and
     // signal mask.
-    explicit Builder(std::size_t jobs_max = kJobsMax);
+    explicit Builder(std::size_t jobs_max = kJobsMax) : Builder(BuilderOptions{jobs_max}) {}
+
+    explicit Builder(BuilderOptions options);
     // Waits for the running job. Waiting jobs are discarded, and no completion runs any more.
     ~Builder();
     Builder(const Builder&) = delete;
@@ -41,16 +52,18 @@ class Builder {
     // Submitted jobs whose completions have not run. Control thread.
     [[nodiscard]] std::size_t pending() const noexcept { return pending_; }
 
+    [[nodiscard]] std::size_t threads() const noexcept { return threads_.size(); }
+
   private:
     void run(const std::stop_token& stop);
 
-    const std::size_t jobs_max_;
+    const BuilderOptions options_;
     std::size_t pending_ = 0;  // control thread only
     std::mutex mutex_;
     std::condition_variable_any wake_;
     std::deque<Job> waiting_;           // under mutex_
     std::deque<Completion> completed_;  // under mutex_
-    std::jthread thread_;  // last member: its thread ends before the others are destroyed
+    std::vector<std::jthread> threads_;
 };
 
 }  // namespace posthaste::controlplane
