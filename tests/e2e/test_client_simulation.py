@@ -211,6 +211,33 @@ def test_a_provider_that_stands_still_beyond_its_lease_is_not_gone(scenes, provi
     assert first.lapsed and call.outcome == "ok" and len(call.begun) == 1
 
 
+def test_a_lease_that_ends_while_its_provider_is_asked_frees_no_request(scenes):
+    """The search begins when a newcomer has not seen the request, just before the lease ends."""
+    scene = scenes()
+    first, cluster = scene.providers[0], scene.cluster
+    calls = [scene.ask(work=0.2, timeout=6) for _ in range(10)]
+    scene.clock.run(0.0003)
+    first.stall(20)
+    scene.clock.run(1)
+    newcomer = scene.join()
+    assert scene.clock.run(1.2, lambda: any(
+        datagram[16:32] == first.id for datagram, _ in first.socket[-1:]))
+    del cluster.sessions[first.id]
+    scene.settle()
+    assert first.received == calls and not newcomer.received
+    assert {(call.outcome, call.delivered) for call in calls} == {("NoAnswer", None)}
+
+
+@pytest.mark.parametrize("seconds", [2, 2.25, 2.5, 2.75, 3, 4])
+def test_a_caller_that_stands_still_takes_no_lapsed_provider_for_gone(scenes, seconds):
+    scene = scenes(2)
+    call = scene.ask(work=0.2, timeout=8)
+    scene.await_begun(call).stall(20)
+    scene.caller.stall(seconds)
+    scene.settle()
+    assert (call.outcome, call.delivered, len(call.begun)) == ("NoAnswer", None, 1)
+
+
 def test_what_waited_in_the_socket_beyond_the_lease_is_not_begun_twice(scenes):
     scene = scenes(2)
     scene.providers[0].stall(5)

@@ -197,17 +197,27 @@ def test_questions_to_a_silent_router_end_by_their_timeout(hosts: TwoHosts, bloc
 
 def test_a_handler_that_holds_the_interpreter_beyond_its_lease_keeps_its_request(
         hosts: TwoHosts) -> None:
+    """The simulation has the case in which the handler begins before the report has left."""
     first = Provider(hosts, """
         import ctypes
         def handle(message):
             say("begun")
+            input()
             ctypes.PyDLL(None).read(0, ctypes.create_string_buffer(1), 1)
-        """, options="lease=2")
+        """, options="lease=4")
     caller = Program(hosts, "a", """
         with posthaste.blocking.Agent(ROUTER) as agent:
-            say(outcome(agent.request, "job", timeout=6))
-        """)
+            asking = threading.Thread(target=lambda: say(outcome(agent.request, "job", timeout=9)))
+            asking.start()
+            input()
+            agent.send(sys.argv[2], b"", acknowledge=True)  # all reports leave together
+            say("reported")
+            asking.join()
+        """, first.id)
     assert first.line() == "begun"
+    caller.go_on()
+    assert caller.line() == "reported"
+    first.go_on()
     second = Provider(hosts, "def handle(message): return b'second'")
     assert caller.lines() == ["NoAnswer"]
     assert [*map(str, hosts.router.agents())] == [second.id]

@@ -237,6 +237,8 @@ struct deliveries {
     struct link stirred; /* paths; transmit() must be called for them */
     struct link packing; /* paths with packs */
     struct timers timers;
+    uint64_t due_at;         /* the first of them, after the last deliveries_due() */
+    uint64_t stalled_until;  /* see has_stalled() */
     unsigned datagram_bytes; /* that the agent's own network takes */
     unsigned round;          /* the number of the last round of probes */
     struct recent recent[RECENT];
@@ -371,6 +373,8 @@ void delivery_finish(
 void delivery_fail(ph_core* core, struct delivery* delivery, ph_error code, uint64_t now);
 /* Counts messages that were accepted and will not arrive. */
 void deliveries_lost(ph_core* core, size_t messages, ph_error error);
+/* Whether this process has just stood still, and so has counted no timeouts. */
+bool has_stalled(const ph_core* core, uint64_t now);
 uint64_t deliveries_due(ph_core* core, uint64_t now);
 /* Ends all, since the agent is closed. */
 void deliveries_end(ph_core* core);

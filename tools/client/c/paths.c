@@ -9,6 +9,7 @@ enum { PATHS_MAX = 10000, SEQUENCES_MAX = 65536 }; /* then those that are idle a
 enum { REORDERING = 3 }; /* later frames that make a missing one a loss (RFC 9002, 6.1.1) */
 
 void paths_open(struct deliveries* all) {
+    all->due_at = NEVER;
     struct link* const lists[] = {&all->open,
                                   &all->ended,
                                   &all->paths_by_age,

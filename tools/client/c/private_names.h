@@ -47,6 +47,7 @@
 #define frame_read ph_private_frame_read
 #define frames_fit ph_private_frames_fit
 #define ground ph_private_ground
+#define has_stalled ph_private_has_stalled
 #define hash_key ph_private_hash_key
 #define headers_are_valid ph_private_headers_are_valid
 #define headers_bytes ph_private_headers_bytes

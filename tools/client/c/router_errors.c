@@ -95,7 +95,8 @@ static void absent(ph_core* core,
         resend(core, delivery, true);
     }
     if (path->code == PH_OK) {
-        path->lapsed = delivery->held && path->timeouts >= SILENT_TIMEOUTS;
+        path->lapsed =
+            delivery->held && (path->timeouts >= SILENT_TIMEOUTS || has_stalled(core, now));
     }
     path->code = code;
     path->unreachable = (frame->flags & UNREACHABLE) != 0;

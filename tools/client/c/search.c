@@ -147,12 +147,18 @@ static void conclude(ph_core* core, struct search* search, uint64_t now) {
     }
 }
 
+/* The lease of a provider that has the message may end just as it is asked. So the search for a
+ * silent message begins again then, and finds that the provider has vanished. */
 void search_answered(ph_core* core, struct delivery* probe, ph_error error, uint64_t now) {
     struct search* const search = probe->search;
     list_remove(&probe->in_search);
-    if (search != NULL && error > PH_NO_PROVIDER && error != PH_GONE) {
+    if (search == NULL) {
+        return;
+    }
+    const ph_error code = error == PH_GONE ? probe->code : error;
+    if (code > PH_NO_PROVIDER || (code == PH_UNKNOWN_AGENT && search->delivery->was_silent)) {
         search_end(core, search, now);
-    } else if (search != NULL && list_is_empty(&search->probes)) {
+    } else if (list_is_empty(&search->probes)) {
         conclude(core, search, now);
     }
 }

@@ -5,6 +5,8 @@
 #include "delivery.h"
 #include "internal.h"
 
+static const uint64_t kStall = 500 * MS; /* by which a timer is late if the process stood still */
+static const uint64_t kAfterStall = 1000 * MS; /* until silent agents have had their timeouts */
 /* To the router; then a second round trip for the name is too slow. */
 static const uint64_t kNameAtOnce = 50 * MS;
 /* Then a request with PH_IF_SILENT goes to another provider. */
@@ -396,8 +398,15 @@ static void wake(ph_core* core, struct delivery* delivery, uint64_t now) {
     set_timer(core, delivery, now);
 }
 
+bool has_stalled(const ph_core* core, uint64_t now) {
+    return now > later(core->deliveries.due_at, kStall) || now < core->deliveries.stalled_until;
+}
+
 uint64_t deliveries_due(ph_core* core, uint64_t now) {
     struct deliveries* const all = &core->deliveries;
+    if (now > later(all->due_at, kStall)) {
+        all->stalled_until = now + kAfterStall;
+    }
     while (true) {
         struct timer* const timer = timers_take(&all->timers, now);
         if (timer != NULL && timer->of_path) {
@@ -414,5 +423,6 @@ uint64_t deliveries_due(ph_core* core, uint64_t now) {
     }
     delete_all(&all->ended);
     paths_tidy(core);
-    return timers_first_at(&all->timers);
+    all->due_at = timers_first_at(&all->timers);
+    return all->due_at;
 }

@@ -86,7 +86,8 @@ class RouterErrors:
         if path.scout is None:
             path.scout, path.denied_at, path.scout_wait = delivery, NEVER, 0.0
         if not path.code:
-            path.lapsed = bool(delivery.holder) and path.timeouts >= SILENT_TIMEOUTS
+            path.lapsed = bool(delivery.holder) and (path.timeouts >= SILENT_TIMEOUTS or
+                                                     self.deliveries.has_stalled(now))
         if path.scout is delivery:
             delivery.wait = path.scout_wait
             self.transmitter.rest(delivery, now, CALLING)

@@ -8,7 +8,7 @@ from posthaste_client import CAPABILITY_ANY
 
 from .delivery import Delivery
 from .errors import PosthasteError
-from .frame import ASK, PROBE, PROBE_PAYLOAD
+from .frame import ASK, PROBE, PROBE_PAYLOAD, UNKNOWN_AGENT
 from .path import Path
 from .queries import ALL_STATES, ONLY_UNAVAILABLE, Queries, Query
 from .sending import ABSENT, Deliveries
@@ -48,10 +48,15 @@ class Search:
             self._conclude(now)
 
     def _answered(self, agent: bytes, error: PosthasteError | None) -> None:
-        """The provider has not seen the message, or is gone; or else the search has failed."""
+        """The provider has not seen the message, or is gone; or else the search has failed.
+
+        The lease of a provider that has the message may end just as it is asked. So the search for
+        a silent message begins again then, and finds that the provider has vanished."""
         if self.probes.pop(agent, None) is None:
             return
-        if error is not None and getattr(error, "code", 0) not in ABSENT:
+        code = getattr(error, "code", 0)
+        if error is not None and code not in ABSENT or \
+                code == UNKNOWN_AGENT and self.delivery.was_silent:
             self.end()
         elif not self.probes:
             self._conclude(self.deliveries.now)

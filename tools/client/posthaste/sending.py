@@ -25,6 +25,8 @@ FRESH_SECONDS = 0.02  # most messages end so soon, and need no timer for their d
 WATCH_SECONDS = 0.5  # between two pings to a provider that has requests in hand
 SILENCE_SECONDS = 2.0  # then a request with REPEAT_IF_SILENT goes to another provider
 NAME_AT_ONCE = 0.05  # seconds to the router; then a second round trip for the name is too slow
+STALL_SECONDS = 0.5  # by which a timer is late if the process has stood still
+AFTER_STALL_SECONDS = 1.0  # until silent agents have had their timeouts
 ABSENT = (UNKNOWN_AGENT, UNKNOWN_CAPABILITY, NO_PROVIDER)
 
 
@@ -53,6 +55,8 @@ class Deliveries:
         self.progress = 0  # grows with each report of something new
         self.now = 0.0  # of the frame or timer that is being handled
         self.closing = False
+        self._due_at = NEVER
+        self._stalled_at = -NEVER
         self._fresh: list[Delivery] = []
         self._fresh_until = NEVER
         self._idle: list[Callable[[], None]] = []
@@ -391,6 +395,10 @@ class Deliveries:
 
     # Time.
 
+    def has_stalled(self, now: float) -> bool:
+        """Whether this process has just stood still, and so has counted no timeouts."""
+        return now > self._due_at + STALL_SECONDS or now < self._stalled_at + AFTER_STALL_SECONDS
+
     def _set_timer(self, delivery: Delivery, now: float) -> None:
         at = min(delivery.deadline, delivery.again_at)
         if delivery.repeat == REPEAT_IF_SILENT:
@@ -415,6 +423,8 @@ class Deliveries:
 
     def due(self, now: float) -> float:
         """Sends what is due. Returns when to call it next."""
+        if now > self._due_at + STALL_SECONDS:
+            self._stalled_at = now
         if now >= self._fresh_until:
             fresh, self._fresh, self._fresh_until = self._fresh, [], NEVER
             for delivery in fresh:
@@ -433,7 +443,8 @@ class Deliveries:
             idle, self._idle = self._idle, []
             for callback in idle:
                 callback()
-        return min(timers.first_at, self._fresh_until)
+        self._due_at = min(timers.first_at, self._fresh_until)
+        return self._due_at
 
     def _serve(self, path: Path, now: float) -> None:
         if path.watch_at != NEVER:
