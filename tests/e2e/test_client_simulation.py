@@ -86,6 +86,14 @@ def test_seeded_histories_keep_the_contract(cores, share):
     assert {"ok", "NoAnswer", "cancelled"} <= outcomes
 
 
+def test_histories_at_crowded_routers_keep_the_contract(cores):
+    for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 6):
+        try:
+            History(seed, cores, lease=6).crowd().run()
+        except AssertionError as error:
+            raise AssertionError(f"seed {seed}: {error}") from error
+
+
 def test_damaged_frames_break_no_core(cores):
     for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 3):
         assert any(call.ended_at < math.inf for call in run_damaged(seed, cores))

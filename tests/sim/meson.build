@@ -65,7 +65,7 @@ test(
   timeout: 60,
 )
 
-# The C client for the simulation in clients/, which tests/e2e/test_client_simulation.py runs.
+# The C client for the simulation in clients/, which tests in tests/e2e run.
 shared_module(
   'client-simulation',
   [client_sources, 'clients/seeded_entropy.c'],

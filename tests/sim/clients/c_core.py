@@ -39,6 +39,7 @@ PROTOTYPES = {
     "ph_core_reply_with": (c_int, P, P, P, SIZE, P, TIME),
     "ph_core_reply_part": (c_int, P, P, P, SIZE, P, TIME), "ph_core_has_room": (c_bool, P, P),
     "ph_core_deadline": (TIME, P), "ph_core_drain": (c_int, P, TIME),
+    "ph_core_set_load": (c_int, P, c_uint, ctypes.c_uint32), "ph_core_end": (None, P, TIME),
     "ph_core_unreported": (SIZE, P), "ph_core_failure": (c_int, P),
     "ph_next_header": (c_bool, P, P), "ph_may_have_arrived": (c_bool, c_int)}
 
@@ -174,6 +175,15 @@ class CCore:
 
     def drain(self, now):
         assert self.c.ph_core_drain(self.core, micro(now)) == OK
+
+    def take_key(self):
+        pass
+
+    def set_load(self, per_mille):
+        assert self.c.ph_core_set_load(self.core, per_mille, per_mille) == OK
+
+    def end(self, now):
+        self.c.ph_core_end(self.core, micro(now))
 
     def leftovers(self):
         return self.c.ph_core_unreported(self.core)

@@ -5,6 +5,7 @@ import math
 
 from .calls import Call
 from .processes import LOOK_SECONDS, World
+from .routers import LEASE_SECONDS, REGISTER
 
 SECONDS = 6.0  # of calls and faults
 LONG = 25.0  # a timeout that outlasts all faults
@@ -13,8 +14,9 @@ JOB = "job"
 
 
 class History:
-    def __init__(self, seed, cores, process=None):
+    def __init__(self, seed, cores, process=None, lease=LEASE_SECONDS):
         self.world = world = World(seed, cores, process)
+        world.cluster.lease = lease
         self.clock, self.random = world.clock, world.clock.random
         self.languages = sorted(cores)
         self.callers = [self._start() for _ in range(2)]
@@ -27,6 +29,16 @@ class History:
             self.clock.after(self.random.uniform(0, SECONDS), self._fault)
         for _ in range(40):
             self.clock.after(self.random.uniform(0, SECONDS), self._burst)
+
+    def crowd(self):
+        """Routers tell the longest interval that the lease allows, and are full for a while."""
+        cluster = self.world.cluster
+        cluster.idle_seconds = 15
+        for router in range(len(cluster.up)):
+            self.clock.after(self.random.uniform(0, SECONDS / 2), cluster.waits.setdefault,
+                             (router, REGISTER), self.random.choice((0.1, 2)))
+        self.clock.after(SECONDS, cluster.waits.clear)
+        return self
 
     def _start(self, offers=(), like=None):
         return self.world.start(self.random.choice(self.languages), offers, like,

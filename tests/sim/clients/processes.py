@@ -12,10 +12,10 @@ LOOK_SECONDS = 0.005  # a program that waits for room or for a part looks again
 class World:
     """`cores`: classes by the name of their language."""
 
-    def __init__(self, seed, cores, process=None):
+    def __init__(self, seed, cores, process=None, routers=2):
         self.process = process or Process
         self.clock = Clock(seed)
-        self.cluster = Cluster(self.clock)
+        self.cluster = Cluster(self.clock, routers)
         self.cores = cores
         self.calls = []
         self.processes = self.cluster.processes

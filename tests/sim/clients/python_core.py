@@ -10,6 +10,7 @@ from posthaste.core import Core
 from posthaste.delivery import REPEATS, ignore
 from posthaste.frame import DRAINING, FAILURE, INFORM, OVERLOADED, REQUEST
 from posthaste.headers import encode_headers
+from posthaste.identity import identify
 from posthaste.streams import Parts
 
 from .calls import INBOX_BYTES, Received
@@ -24,7 +25,7 @@ class PythonCore:
         self.closing = False
         self.core = Core(agent, 1_472, routers, lambda *_: None, self._moved, self._accept,
                          self._refusal, lambda: numbers.getrandbits(64))
-        self.core.registration.capabilities = offers
+        self.core.registration.settings.capabilities = offers
         self.core.registration.start(now)
 
     def _moved(self, router):
@@ -105,8 +106,19 @@ class PythonCore:
         return not arrival.job.is_full()
 
     def drain(self, now):
-        self.core.registration.draining = True
+        self.core.registration.settings.draining = True
         self.core.registration.start(now)
+
+    def take_key(self):
+        """Only an agent with a key tries other routers. Those of the C client always have one."""
+        self.core.registration.identity = identify(None, None, None)[1]
+
+    def set_load(self, per_mille):
+        """In a program, the load changes only when a message comes or a handler ends."""
+        self.core.registration.load = lambda: (per_mille, per_mille)
+
+    def end(self, now):
+        self.core.end(now)
 
     def leftovers(self):
         core = self.core

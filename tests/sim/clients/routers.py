@@ -5,11 +5,13 @@ import dataclasses
 import struct
 import uuid
 import zlib
+from typing import NamedTuple
 
 from frames import HEADER, read_tlvs
 from harness import NAMESPACE, ROUTER
 
 MESSAGE, REGISTER, HEARTBEAT, DEREGISTER, QUERY, QUERY_REPLY, ACK, ERROR = 1, *range(16, 23)
+HELLO, COOKIE, OVERLOADED = 23, 24, 10
 UNKNOWN_AGENT, UNKNOWN_CAPABILITY, NO_PROVIDER, UNAUTHORISED, TOO_LARGE = 1, 2, 3, 7, 11
 WANT_ERROR, EXTENDED, UNREACHABLE, UNSETTLED, ATTEMPT = 1, 256, 512, 1024, 0x7000
 FINAL = 32768
@@ -26,6 +28,14 @@ class Session:
     renewed_at: float
 
 
+class Request(NamedTuple):
+    at: float
+    process: object
+    router: int
+    kind: int
+    tlvs: dict
+
+
 class Cluster:
     def __init__(self, clock, routers=2):
         self.clock = clock
@@ -36,6 +46,11 @@ class Cluster:
         self.tells_limit = False  # in the error too-large
         self.forbidden = None  # a policy drops frames that end so
         self.lease = LEASE_SECONDS
+        self.idle_seconds = 0  # the interval that routers tell; 0: none
+        self.leaving = set()  # routers that say that they shut down
+        self.waits = {}  # by router and type: the seconds that it names instead of serving
+        self.greets = False  # routers answer a hello
+        self.requests = []  # all that were sent to a router
         self.version = 0  # of the providers
         self.unsettled_until = 0.0
         self.processes = []
@@ -57,16 +72,24 @@ class Cluster:
                 process.lapsed = True
 
     def receive(self, process, router, datagram):
-        if not self.up[router]:
-            return
         header = HEADER.unpack_from(datagram)
         kind, source = header[2], header[11]
         payload = datagram[(header[1] & 15) * 16:]
         session = self.sessions.get(source)
-        if kind == REGISTER:
+        if kind != MESSAGE:
+            self.requests.append(
+                Request(self.clock.now, process, router, kind, dict(read_tlvs(payload))))
+        if not self.up[router]:
+            return
+        if (router, kind) in self.waits:
+            self._answer(process, router, header, ERROR, OVERLOADED, EXTENDED, struct.pack(
+                "!BBBBBI", 5, 1, OVERLOADED, 51, 4, round(1_000 * self.waits[router, kind])))
+        elif kind == HELLO and self.greets:
+            self._answer(process, router, header, COOKIE, 0, payload=bytes((49, 1, 0)))
+        elif kind == REGISTER:
             self._register(process, router, payload)
             self._answer(process, router, header, ACK, kind,
-                         payload=struct.pack("!BBI", 33, 4, 1_000 * self.lease))
+                         payload=struct.pack("!BBI", 33, 4, round(1_000 * self.lease)))
         elif session is None or session.process is not process or session.router != router:
             self._refuse(process, router, header, UNAUTHORISED)
         elif kind == MESSAGE:
@@ -78,7 +101,10 @@ class Cluster:
             if kind == DEREGISTER:
                 del self.sessions[source]
                 self.version += 1
-            self._answer(process, router, header, ACK, kind)
+            told = struct.pack("!BBI", 50, 4, round(1_000 * self.idle_seconds))
+            leaves = bytes((34, 1, DRAINING)) * (router in self.leaving)
+            self._answer(process, router, header, ACK, kind,
+                         payload=told * bool(self.idle_seconds) + leaves)
 
     def _register(self, process, router, payload):
         tlvs = [*read_tlvs(payload)]

@@ -70,6 +70,14 @@ static int await_registration(ph_agent* agent) {
     }
     const ph_state state = agent->state;
     const ph_error cause = agent->cause, refusal = agent->core->registration.refusal;
+    const ph_error full = agent->core->registration.booking.refusal;
+    if (state == PH_NEW && waited != PH_INTERRUPTED && full != PH_OK) {
+        identity_notify(
+            &agent->core->identity,
+            full,
+            "not registered in time: %s; the router is full, and has named a later time",
+            ph_error_text(full));
+    }
     pthread_mutex_unlock(&agent->lock);
     if (state >= PH_REFUSED) {
         return cause == PH_INVALID ? EINVAL : cause == PH_ID_IN_USE ? EADDRINUSE : EACCES;
@@ -78,7 +86,7 @@ static int await_registration(ph_agent* agent) {
         return EINTR;
     }
     if (state == PH_NEW) {
-        return refusal == PH_OK || is_for_a_while(refusal) ? ETIMEDOUT : EACCES;
+        return refusal == PH_OK || is_for_a_while(refusal) || full != PH_OK ? ETIMEDOUT : EACCES;
     }
     return 0;
 }

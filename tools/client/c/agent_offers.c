@@ -66,6 +66,7 @@ ph_error ph_set_load(ph_agent* agent, unsigned per_mille, uint32_t queued) {
     }
     pthread_mutex_lock(&agent->lock);
     const ph_error error = ph_core_set_load(agent->core, per_mille, queued);
+    settle(agent, now_us()); /* an idle agent reports it at once */
     pthread_mutex_unlock(&agent->lock);
     return error;
 }

@@ -24,6 +24,10 @@ uint64_t jitter(ph_core* core, uint64_t time) {
     return time - time * (random_id(core) % 256) / 1024;
 }
 
+uint64_t share_of(ph_core* core, uint64_t time) {
+    return time * (random_id(core) % 1024) / 1024;
+}
+
 static bool set_options(ph_core* core, const ph_options* options) {
     struct registration* const r = &core->registration;
     if (options->name != NULL && (r->name = strdup(options->name)) == NULL) {
@@ -55,7 +59,7 @@ ph_core* ph_core_new_as(const ph_options* options,
     core->seed = random_id(core);
     core->incarnation = (uint32_t)(random_id(core) % UINT32_MAX) + 1;
     core->now = now;
-    core->registration.last_round_trip = NEVER;
+    pace_open(&core->registration.pace);
     list_clear(&core->searches);
     list_clear(&core->stream_list);
     paths_open(&core->deliveries);
@@ -230,6 +234,7 @@ bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t n
 
 static void take_message(ph_core* core, const struct frame* frame, uint64_t came_at, uint64_t now) {
     struct path* const peer = path_get(core, &frame->from);
+    core->registration.pace.stirred = true;
     if (peer == NULL) {
         return;
     }
@@ -281,7 +286,10 @@ bool ph_core_input_late(
 
 uint64_t ph_core_due(ph_core* core, uint64_t now) {
     core->now = now;
-    uint64_t next = earlier(registration_due(core, now), packs_due(core, now, now));
+    uint64_t next = packs_due(core, now, now);
+    core->registration.pace.stirred |=
+        !list_is_empty(&core->deliveries.open) || core->queries != NULL;
+    next = earlier(next, registration_due(core, now));
     next = earlier(next, arrivals_due(core, now));
     queries_due(core, now); /* those that end may start probes, and deliveries may start queries */
     next = earlier(next, deliveries_due(core, now));

@@ -65,6 +65,7 @@ uint8_t* output_frame(ph_core* core, const struct frame* frame) {
     const size_t tag = tag_room(&core->identity, frame->type);
     const size_t header = HEADER + tag + padded(frame->tlv_bytes);
     const size_t bytes = sizeof(uint32_t) + header + frame->bytes;
+    core->registration.pace.stirred |= frame->type == TYPE_MESSAGE;
     if (output->used + bytes > output->size) {
         const size_t size = output->size * 2 + bytes + 4096;
         uint8_t* grown = realloc(output->bytes, size);

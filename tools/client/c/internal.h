@@ -5,7 +5,9 @@
 #include <stdatomic.h>
 
 #include "arrival.h"
+#include "booking.h"
 #include "identity.h"
+#include "pace.h"
 #include "trials.h"
 
 /* --- address.c --- */
@@ -62,6 +64,8 @@ enum { TLV_STATE = 34, STATE_DRAINING = 2 };
 uint8_t* write_settings(const ph_core* core, uint8_t* at);
 /* Writes the load as a TLV, if the agent has offers. */
 uint8_t* write_load(const struct offers* offers, uint8_t* at);
+/* For how long the router has had the agent's offers without a change. */
+uint64_t offered_time(const ph_core* core, uint64_t now);
 /* Tells the program how its changes went. After an error they are undone. */
 void offers_settled(ph_core* core, ph_error error);
 /* The name of the capability that a frame is for; empty if there is none. NULL: only a pattern can
@@ -180,8 +184,6 @@ static inline size_t inbox_room(const ph_message* message) {
 }
 
 /* --- core.c --- */
-enum { REGISTER_TRY_MS = 250 };
-
 struct registration {
     ph_state state;
     unsigned routers, router;
@@ -201,21 +203,15 @@ struct registration {
     ph_error refusal;  /* the last one since the agent was registered */
     bool narrow;       /* a long register has not arrived, so all are short now */
     struct trials trials;
-    bool may_try;          /* the program sends each datagram to its own router */
-    bool on_trial;         /* `router` is asked although `joined` still has the agent */
-    uint64_t heartbeat_at; /* the next one, during a trial */
-    uint64_t next_at, interval;
-    uint64_t lease;      /* as granted; 0: none */
-    uint64_t renewed_at; /* when the router last renewed it, at the earliest */
-    unsigned silent;     /* routers that have not answered, in a row */
-    uint64_t asked_at;   /* of the first copy of the request, until its first answer */
-    uint64_t round_trip, last_round_trip; /* to the router; the lesser of the last two */
-    uint64_t registered_at;               /* of the last ack of a register */
-    uint64_t joined_at;      /* of the last one after a router had lost the agent, or a move */
-    bool returning;          /* the next one is such */
-    uint64_t restarts_until; /* a router shuts down, and may be back before this time */
-    uint64_t conflict_heartbeat_at, conflict_notice_at; /* not before */
-    unsigned cookies;                                   /* that came for the request */
+    bool may_try;  /* the program sends each datagram to its own router */
+    bool on_trial; /* `router` is asked although `joined` still has the agent */
+    uint64_t next_at;
+    struct booking booking;
+    struct pace pace;
+    uint64_t registered_at; /* of the last ack of a register */
+    uint64_t joined_at;     /* of the last one after a router had lost the agent, or a move */
+    bool returning;         /* the next one is such */
+    unsigned cookies;       /* that came for the request */
     uint8_t tlvs[REQUEST_TLVS_MAX]; /* its payload without key, cookie and proofs */
     size_t tlv_bytes;
     uint8_t request[DATAGRAM_SMALL - HEADER]; /* its whole payload */
@@ -259,6 +255,8 @@ static inline uint64_t next_ticket(ph_core* core) {
 uint64_t random_id(ph_core* core);
 /* Three quarters of the time, up to all of it. Agents that failed together drift apart. */
 uint64_t jitter(ph_core* core, uint64_t time);
+/* Any part of the time. */
+uint64_t share_of(ph_core* core, uint64_t time);
 /* Nothing can be sent or answered any more. */
 void core_ended(ph_core* core);
 
@@ -306,6 +304,8 @@ uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now);
 void packs_send_to(ph_core* core, const ph_id* agent, uint64_t now);
 
 /* --- refusals.c --- */
+/* Reads a TLV with milliseconds. False: it is missing. */
+bool time_in(const struct frame* frame, uint8_t type, uint64_t* time);
 /* Gives the text of a router's error to the program. */
 void tell_reason(const ph_core* core, ph_error what, const struct frame* frame);
 bool is_taken(const struct frame* frame);       /* another process holds the id */
@@ -313,9 +313,6 @@ bool is_holder_down(const struct frame* frame); /* at a router that is down, so 
 bool is_for_a_while(ph_error refusal);          /* it ends by itself */
 
 /* --- registration.c --- */
-/* For how long the router has had the agent's offers without a change. */
-uint64_t offered_time(const ph_core* core, uint64_t now);
-bool may_have_lapsed(const ph_core* core, uint64_t now);
 /* Whether the router may just have started. Newer routers say so themselves. */
 bool is_unsettled(const ph_core* core, uint64_t now);
 void registration_start(ph_core* core, uint64_t now);

@@ -152,10 +152,19 @@ ph_error ph_core_set_load(ph_core* core, unsigned per_mille, uint32_t queued) {
     if (per_mille > LOAD_MAX) {
         return PH_INVALID;
     }
+    core->registration.pace.stirred |=
+        per_mille != core->offers.load || queued != core->offers.queued;
     core->offers.load_set = true;
     core->offers.load = (uint16_t)per_mille;
     core->offers.queued = queued;
     return PH_OK;
+}
+
+uint64_t offered_time(const ph_core* core, uint64_t now) {
+    const struct registration* const r = &core->registration;
+    const bool changing = r->state != PH_REGISTERED || r->returning || r->booking.waits ||
+                          r->asked == TYPE_REGISTER || r->asked == TYPE_DEREGISTER;
+    return changing ? 0 : now - r->registered_at;
 }
 
 /* --- TLVs --- */

@@ -194,8 +194,8 @@ typedef struct ph_agent ph_agent;
 /* Registers. `routers`: up to 16 addresses or host names, separated by commas; the first that
  * answers is taken. Up to 8 addresses of each name are tried, IPv4 and IPv6, and names are looked
  * up again when the router is lost. `options` may be NULL. NULL: failed; errno is ETIMEDOUT if no
- * router answered in 10 s (longer with more than 8 addresses), EACCES if they refused, EADDRINUSE
- * if the id is in use, EINVAL if no router has an address or an option is wrong. */
+ * router answered or had time in 10 s (longer with more than 8 addresses), EACCES if they refused,
+ * EADDRINUSE if the id is in use, EINVAL if no router has an address or an option is wrong. */
 ph_agent* ph_open(const char* routers, const ph_options* options);
 /* The same with an identity, which may be NULL. errno is EINVAL if a file cannot be used. */
 ph_agent* ph_open_as(const char* routers, const ph_options* options, const ph_identity* identity);

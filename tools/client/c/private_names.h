@@ -19,8 +19,13 @@
 #define block_data ph_private_block_data
 #define block_name ph_private_block_name
 #define block_new ph_private_block_new
+#define booking_begins_tour ph_private_booking_begins_tour
+#define booking_cancel ph_private_booking_cancel
+#define booking_holds_back ph_private_booking_holds_back
+#define booking_take ph_private_booking_take
 #define call ph_private_call
 #define close_attempt ph_private_close_attempt
+#define condition_in ph_private_condition_in
 #define core_ended ph_private_core_ended
 #define core_event ph_private_core_event
 #define count_loss ph_private_count_loss
@@ -79,7 +84,6 @@
 #define leave_path ph_private_leave_path
 #define leave_sequence ph_private_leave_sequence
 #define lose ph_private_lose
-#define may_have_lapsed ph_private_may_have_lapsed
 #define message_error ph_private_message_error
 #define message_in ph_private_message_in
 #define met ph_private_met
@@ -105,6 +109,22 @@
 #define output_frame ph_private_output_frame
 #define output_is_for_old_router ph_private_output_is_for_old_router
 #define output_put_back ph_private_output_put_back
+#define pace_answered ph_private_pace_answered
+#define pace_answers_conflict ph_private_pace_answers_conflict
+#define pace_held_tries ph_private_pace_held_tries
+#define pace_is_idle ph_private_pace_is_idle
+#define pace_may_have_lapsed ph_private_pace_may_have_lapsed
+#define pace_next_beat ph_private_pace_next_beat
+#define pace_note_work ph_private_pace_note_work
+#define pace_open ph_private_pace_open
+#define pace_plan_beat ph_private_pace_plan_beat
+#define pace_plan_refused ph_private_pace_plan_refused
+#define pace_plan_restart ph_private_pace_plan_restart
+#define pace_plan_try ph_private_pace_plan_try
+#define pace_renewed ph_private_pace_renewed
+#define pace_take_interval ph_private_pace_take_interval
+#define pace_take_lease ph_private_pace_take_lease
+#define pace_tells_conflict ph_private_pace_tells_conflict
 #define packs_due ph_private_packs_due
 #define packs_send_to ph_private_packs_send_to
 #define path_find ph_private_path_find
@@ -131,8 +151,8 @@
 #define refuse_requests ph_private_refuse_requests
 #define registration_answer ph_private_registration_answer
 #define registration_check ph_private_registration_check
-#define registration_doubt ph_private_registration_doubt
 #define registration_conflict ph_private_registration_conflict
+#define registration_doubt ph_private_registration_doubt
 #define registration_due ph_private_registration_due
 #define registration_start ph_private_registration_start
 #define replace ph_private_replace
@@ -148,6 +168,7 @@
 #define requests_cancel ph_private_requests_cancel
 #define resend ph_private_resend
 #define rest ph_private_rest
+#define retry_at_of ph_private_retry_at_of
 #define router_id ph_private_router_id
 #define routers_address ph_private_routers_address
 #define routers_close ph_private_routers_close
@@ -169,6 +190,7 @@
 #define sequence_open ph_private_sequence_open
 #define serve ph_private_serve
 #define settle ph_private_settle
+#define share_of ph_private_share_of
 #define size_divided ph_private_size_divided
 #define size_lower ph_private_size_lower
 #define size_of ph_private_size_of
@@ -192,6 +214,7 @@
 #define take_in_hand ph_private_take_in_hand
 #define tally_release ph_private_tally_release
 #define tell_reason ph_private_tell_reason
+#define time_in ph_private_time_in
 #define timer_close ph_private_timer_close
 #define timer_open ph_private_timer_open
 #define timer_set ph_private_timer_set
@@ -209,6 +232,7 @@
 #define trials_failed ph_private_trials_failed
 #define trials_is_better ph_private_trials_is_better
 #define trials_moved ph_private_trials_moved
+#define trials_postpone ph_private_trials_postpone
 #define trip_loss_delay ph_private_trip_loss_delay
 #define trip_sample ph_private_trip_sample
 #define trip_timeout ph_private_trip_timeout

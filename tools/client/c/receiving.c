@@ -220,7 +220,7 @@ void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t came_at, 
     }
     if ((now > came_at + kLate || !same_id(&frame->to, &core->id)) &&
         (frame->flags & EXTENDED) != 0 && !is_answer(frame->performative) &&
-        may_have_lapsed(core, now)) {
+        pace_may_have_lapsed(&core->registration.pace, now)) {
         /* Its sender may take this agent for gone, and give it to another one. */
         arrival.frame.flags |= REPEATED;
     }

@@ -1,9 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads the errors with which a router answers a register or a heartbeat. */
+/* Reads what a router answers to a register or a heartbeat. */
 #include "internal.h"
 
 static bool begins(const uint8_t* text, size_t bytes, const char* with) {
     return text != NULL && bytes > strlen(with) && memcmp(text + 1, with, strlen(with)) == 0;
+}
+
+bool time_in(const struct frame* frame, uint8_t type, uint64_t* time) {
+    size_t bytes = 0;
+    const uint8_t* const value = tlv_find(frame->data, frame->bytes, type, &bytes);
+    const bool found = value != NULL && bytes == 4;
+    *time = found ? read32(value) * MS : 0;
+    return found;
 }
 
 void tell_reason(const ph_core* core, ph_error what, const struct frame* frame) {

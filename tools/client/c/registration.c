@@ -5,31 +5,27 @@
 #include "internal.h"
 
 enum {
-    TRIES = 4,        /* datagrams without an answer until another router is tried */
-    HELD_TRIES = 10,  /* of a register that may wait 1.5 s, while the id's holder is asked */
     COOKIES_MAX = 12, /* for one request; each repetition may get one */
     DELAYS_MAX = 4,   /* refusals for a while in a row; then the next router is asked */
     NARROW_BYTES = DATAGRAM_MIN - HEADER, /* of a payload that fits any path */
 };
 
-static const uint64_t kHeartbeat = 1000 * MS; /* so that a restarted router is noticed soon */
-static const uint64_t kRefused = 500 * MS;
 /* Until the next round, after all routers have refused a running agent. */
 static const uint64_t kAllRefused = 2000 * MS;
-/* The wait doubles each time that all routers are silent. */
-static const uint64_t kTry = REGISTER_TRY_MS * MS, kTryMax = 1000 * MS;
 static const uint64_t kSettle = 2500 * MS; /* after a router's start, until its agents are back */
-/* After a router has said that it shuts down, for so long it is asked more often. */
-static const uint64_t kRestart = 10000 * MS, kRestartTry = 100 * MS;
-/* At least, between two conflicts that get a heartbeat, and two that the program is told of. */
-static const uint64_t kConflictHeartbeat = 100 * MS, kConflictNotice = 1000 * MS;
 
 static bool may_be_held(const ph_core* core) {
     return core->registration.asked == TYPE_REGISTER && has_cookie(&core->identity);
 }
 
-static uint64_t pause_of(const ph_core* core, uint64_t pause, uint64_t now) {
-    return now < core->registration.restarts_until ? kRestartTry : pause;
+static bool may_beat(const struct registration* r) {
+    return r->state == PH_REGISTERED && !(r->booking.waits && r->returning);
+}
+
+/* Whether another router would serve an agent better than the wait for this one. */
+static bool needs_router(const struct registration* r, uint64_t now) {
+    return r->routers > 1 && !may_beat(r) &&
+           (r->state != PH_REGISTERED || !pace_is_idle(&r->pace, now));
 }
 
 /* A longer wait does not keep the agent from its other routers for long. */
@@ -39,21 +35,9 @@ static unsigned tries_max(const ph_core* core) {
         return r->asked == TYPE_HELLO ? 1 : TRIES;
     }
     if (may_be_held(core)) {
-        return HELD_TRIES;
+        return pace_held_tries(core);
     }
-    return r->silent < r->routers || r->asked == TYPE_DEREGISTER ? TRIES : TRIES / 2;
-}
-
-uint64_t offered_time(const ph_core* core, uint64_t now) {
-    const struct registration* const r = &core->registration;
-    const bool changing = r->state != PH_REGISTERED || r->returning || r->asked == TYPE_REGISTER ||
-                          r->asked == TYPE_DEREGISTER;
-    return changing ? 0 : now - r->registered_at;
-}
-
-bool may_have_lapsed(const ph_core* core, uint64_t now) {
-    const struct registration* const r = &core->registration;
-    return r->lease != 0 && now > r->renewed_at + r->lease / 10 * 7;
+    return r->pace.silent < r->routers || r->asked == TYPE_DEREGISTER ? TRIES : TRIES / 2;
 }
 
 bool is_unsettled(const ph_core* core, uint64_t now) {
@@ -66,7 +50,8 @@ static void changed(ph_core* core, ph_state state, ph_error error) {
     const bool ends = state >= PH_REFUSED && r->state < PH_REFUSED;
     if (state >= PH_REFUSED) {
         r->asked = 0;
-        r->next_at = NEVER;
+        r->booking.waits = false;
+        r->next_at = r->pace.rests_from = NEVER;
     }
     if (r->state == state && state != PH_LOST) {
         return;
@@ -96,16 +81,14 @@ static void send_request(ph_core* core) {
 static void try_again(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     send_request(core);
-    ++r->tries;
-    const uint64_t backed_off = earlier(kTry << earlier(r->silent / r->routers, 8), kTryMax);
-    const uint64_t wait = may_be_held(core) ? kTry : pause_of(core, backed_off, now);
-    r->next_at = now + latest(jitter(core, wait), r->round_trip * 3 / 2);
+    r->booking.waits &= r->asked == TYPE_HEARTBEAT;
+    r->next_at = pace_plan_try(core, ++r->tries, may_be_held(core), now);
 }
 
 /* Makes the payload of the request, for a new message id. */
 static void encode_request(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
-    r->asked_at = now;
+    r->pace.asked_at = now;
     ++r->number;
     const struct frame frame = {.from = core->id,
                                 .conversation = r->conversation,
@@ -159,8 +142,13 @@ static void end_trial(struct registration* r) {
 void registration_start(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     end_trial(r);
-    r->offered = 0;
-    ask_offers(core, write_settings(core, r->tlvs), now);
+    if (!booking_holds_back(&r->booking, r->router, now)) {
+        r->offered = 0;
+        ask_offers(core, write_settings(core, r->tlvs), now);
+    } else if (r->asked == TYPE_REGISTER || !may_beat(r)) {
+        r->asked = 0;
+        r->next_at = r->booking.at;
+    }
 }
 
 static void heartbeat(ph_core* core, uint64_t now) {
@@ -170,7 +158,7 @@ static void heartbeat(ph_core* core, uint64_t now) {
 
 void registration_check(ph_core* core, uint64_t now) {
     const struct registration* const r = &core->registration;
-    if (r->state == PH_REGISTERED && (r->asked == 0 || r->asked == TYPE_HELLO)) {
+    if (may_beat(r) && (r->asked == 0 || r->asked == TYPE_HELLO)) {
         heartbeat(core, now);
     }
 }
@@ -178,7 +166,7 @@ void registration_check(ph_core* core, uint64_t now) {
 /* The router lacks routes. The ack of a heartbeat tells whether it is cut off. */
 void registration_doubt(ph_core* core, uint64_t now) {
     const struct registration* const r = &core->registration;
-    if (r->routers > 1 && r->asked == 0 && now >= later(r->renewed_at, kTry)) {
+    if (r->routers > 1 && r->asked == 0 && now >= later(r->pace.renewed_at, TRY_MS * MS)) {
         registration_check(core, now);
     }
 }
@@ -199,7 +187,7 @@ void ph_core_end(ph_core* core, uint64_t now) {
         r->router = r->joined;
         r->moving = false;
     }
-    r->tlv_bytes = 0;
+    r->tlv_bytes = r->delays = 0;
     ask(core, TYPE_DEREGISTER, now);
 }
 
@@ -220,7 +208,8 @@ static void ask_next(ph_core* core, uint64_t pause, uint64_t now) {
 }
 
 static void next_router(ph_core* core, uint64_t now) {
-    ++core->registration.silent;
+    ++core->registration.pace.silent;
+    booking_cancel(&core->registration.booking, core->registration.router);
     core->registration.refusals = 0;
     core->registration.narrow |= core->registration.request_bytes > NARROW_BYTES;
     if (core->registration.state == PH_REGISTERED) {
@@ -232,8 +221,7 @@ static void next_router(ph_core* core, uint64_t now) {
 static void look_around(ph_core* core, enum condition condition, bool urgent, uint64_t now) {
     struct registration* const r = &core->registration;
     const unsigned router = trials_choose(core, condition, urgent, now);
-    if (router != r->joined && !core->offers.draining) {
-        r->heartbeat_at = r->next_at;
+    if (router != r->joined && !core->offers.draining && !r->booking.waits) {
         r->router = router;
         r->on_trial = r->moving = true;
         ++r->moves;
@@ -241,29 +229,29 @@ static void look_around(ph_core* core, enum condition condition, bool urgent, ui
     }
 }
 
-static void give_up_trial(ph_core* core, uint64_t now) {
+static void give_up_trial(ph_core* core, uint64_t retry_at, uint64_t now) {
     struct registration* const r = &core->registration;
-    if (r->returning) { /* it has sent a register */
+    if (retry_at != 0) {
+        trials_postpone(&r->trials, r->router, retry_at);
+    } else if (r->returning) { /* it has sent a register */
         trials_failed(&r->trials, now);
-        registration_start(core, now);
+    }
+    if (r->returning && (retry_at == 0 || r->tries > 1)) {
+        registration_start(core, now); /* the other router may have taken a copy */
         return;
     }
+    r->epoch -= r->returning;
+    r->returning = false;
     end_trial(r);
     r->asked = 0;
-    r->next_at = r->trials.left != 0 ? now : r->heartbeat_at;
-}
-
-static enum condition condition_in(const struct frame* frame, enum condition otherwise) {
-    size_t bytes = 0;
-    const uint8_t* const value = tlv_find(frame->data, frame->bytes, TLV_CONDITION, &bytes);
-    return bytes != 1 ? otherwise : (enum condition)earlier(value[0], CONDITION_UNKNOWN);
+    r->next_at = r->trials.left != 0 ? now : pace_next_beat(core, now);
 }
 
 static void hello_answered(ph_core* core, const struct frame* frame, uint64_t now) {
     struct registration* const r = &core->registration;
     if (frame->type != TYPE_COOKIE ||
         !trials_is_better(&r->trials, condition_in(frame, CONDITION_UNKNOWN))) {
-        give_up_trial(core, now);
+        give_up_trial(core, retry_at_of(core, frame, now), now);
         return;
     }
     ++r->epoch;
@@ -276,21 +264,25 @@ static void hello_answered(ph_core* core, const struct frame* frame, uint64_t no
 /* The router shuts down. It forwards messages until another one has taken the agent. */
 static void leave_router(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
-    r->restarts_until = now + kRestart;
+    r->next_at = pace_plan_restart(core, now);
     if (r->routers > 1) {
         ask_next(core, 0, now);
-    } else {
-        r->next_at = now + kRestartTry;
     }
 }
 
 uint64_t registration_due(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
+    if (r->pace.stirred) {
+        r->next_at = earlier(r->next_at, pace_note_work(&r->pace, now));
+    }
+    if (r->booking.waits && needs_router(r, now) && booking_begins_tour(&r->booking, now)) {
+        ask_next(core, 0, now);
+    }
     if (now < r->next_at) {
         return r->next_at;
     }
     if (r->asked == 0) {
-        if (r->state == PH_REGISTERED) {
+        if (may_beat(r) && !(r->booking.waits && now >= r->booking.at)) {
             heartbeat(core, now);
         } else {
             registration_start(core, now);
@@ -300,7 +292,7 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
     } else if (r->asked == TYPE_DEREGISTER) {
         changed(core, PH_ENDED, PH_OK);
     } else if (r->on_trial) {
-        give_up_trial(core, now);
+        give_up_trial(core, 0, now);
     } else {
         next_router(core, now);
     }
@@ -313,13 +305,11 @@ void registration_conflict(ph_core* core, const struct frame* frame, uint64_t no
     if (r->state != PH_REGISTERED) {
         return;
     }
-    if (now >= r->conflict_heartbeat_at && r->asked != TYPE_REGISTER &&
-        r->asked != TYPE_DEREGISTER) {
-        r->conflict_heartbeat_at = now + kConflictHeartbeat;
+    if (may_beat(r) && r->asked != TYPE_REGISTER && r->asked != TYPE_DEREGISTER &&
+        pace_answers_conflict(&r->pace, now)) {
         heartbeat(core, now);
     }
-    if (now >= r->conflict_notice_at) {
-        r->conflict_notice_at = now + kConflictNotice;
+    if (pace_tells_conflict(&r->pace, now)) {
         tell_reason(core, PH_CONFLICT, frame);
     }
 }
@@ -353,22 +343,49 @@ static void tell_lost(ph_core* core, const struct frame* frame, ph_error error) 
     }
 }
 
+static void repeat_at(struct registration* r, uint8_t asked, uint64_t at) {
+    r->asked = asked;
+    r->tries = r->cookies = 0;
+    r->next_at = at;
+}
+
+/* Closing does not wait long for a full router. The lease ends the registration then. */
+static void deregistered(ph_core* core, uint64_t retry_at, uint64_t now) {
+    if (retry_at != 0 && !is_long(retry_at, now) && ++core->registration.delays < DELAYS_MAX) {
+        repeat_at(&core->registration, TYPE_DEREGISTER, retry_at);
+    } else {
+        changed(core, PH_ENDED, PH_OK);
+    }
+}
+
+/* The router is full, and has named a time for the register. That is no failure. */
+static void booked(ph_core* core, const struct frame* frame, uint64_t at, uint64_t now) {
+    struct registration* const r = &core->registration;
+    const bool adds = r->tlv_bytes != 0 && r->tlvs[0] == TLV_ADDS;
+    r->refusals = 0;
+    if (!booking_take(&r->booking, r->router, at, frame->performative, now)) {
+        ask_next(core, 0, now);
+    } else if (may_beat(r) && is_long(at, now) && !adds) {
+        heartbeat(core, now); /* the router has the agent, so heartbeats go on meanwhile */
+    } else {
+        repeat_at(r, TYPE_REGISTER, at);
+    }
+}
+
 static void delayed(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
     const bool drains = frame->performative == DRAINING;
     /* A change of offers may wait while the router has the agent. */
     const bool has_agent = asked == TYPE_REGISTER && r->state == PH_REGISTERED && !r->returning &&
-                           !may_have_lapsed(core, now);
+                           !pace_may_have_lapsed(&r->pace, now);
     ++r->delays;
     if (drains && ++r->refusals % r->routers != 0) {
         ask_next(core, 0, now); /* until all have refused: then a pause */
     } else if (r->delays >= DELAYS_MAX && !has_agent && !drains) {
         tell_lost(core, frame, frame->performative);
-        ask_next(core, r->routers == 1 ? kRefused : 0, now);
+        ask_next(core, r->routers == 1 ? REFUSED_MS * MS : 0, now);
     } else {
-        r->asked = asked; /* the same again */
-        r->tries = r->cookies = 0;
-        r->next_at = now + jitter(core, pause_of(core, kRefused, now));
+        repeat_at(r, asked, pace_plan_refused(core, now));
     }
 }
 
@@ -403,16 +420,9 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
     }
 }
 
-/* The id gives the phase, so that agents which have registered together do not stay together. */
-static uint64_t next_heartbeat_at(const ph_core* core, uint64_t now) {
-    const uint64_t granted = core->registration.interval;
-    const uint64_t interval = granted != 0 ? granted : kHeartbeat;
-    return now + interval - (now + read32(core->id.bytes + 12)) % (interval / 2);
-}
-
 static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
-    r->renewed_at = now - earlier(now, r->last_round_trip);
+    pace_renewed(&r->pace, now);
     size_t bytes = 0;
     const uint8_t* const state = tlv_find(frame->data, frame->bytes, TLV_STATE, &bytes);
     const bool leaves = asked == TYPE_HEARTBEAT && bytes == 1 && state[0] == STATE_DRAINING;
@@ -431,12 +441,7 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         r->joined = r->router;
         ++r->joins;
         r->moving = r->on_trial = false;
-        const uint8_t* const lease = tlv_find(frame->data, frame->bytes, 33, &bytes);
-        if (lease != NULL && bytes == 4) {
-            r->lease = read32(lease) * MS;
-            const uint64_t third = r->lease / 3;
-            r->interval = third != 0 && third < kHeartbeat ? third : kHeartbeat;
-        }
+        pace_take_lease(&r->pace, frame);
         if (r->offered < core->offers.wanted.count) {
             r->tlvs[0] = TLV_ADDS;
             r->tlvs[1] = 0;
@@ -448,9 +453,13 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         r->returning = false;
         r->refusals = 0;
         r->refusal = PH_OK;
+        r->booking = (struct booking){0};
         offers_settled(core, PH_OK);
+    } else {
+        pace_take_interval(&r->pace, frame);
     }
-    r->next_at = next_heartbeat_at(core, now);
+    r->next_at = earlier(pace_plan_beat(core, asked == TYPE_HEARTBEAT, now),
+                         r->booking.waits ? r->booking.at : NEVER);
     changed(core, PH_REGISTERED, PH_OK);
     if (may_try) {
         look_around(core, condition, leaves, now);
@@ -466,25 +475,22 @@ void registration_answer(ph_core* core, const struct frame* frame, uint64_t now)
         hello_answered(core, frame, now);
         return;
     }
-    r->silent = 0;
-    if (r->asked_at <= now &&
-        (frame->type == TYPE_COOKIE || !may_be_held(core) || r->last_round_trip == NEVER)) {
-        r->round_trip = earlier(now - r->asked_at, r->last_round_trip);
-        r->last_round_trip = now - r->asked_at;
-    }
-    r->asked_at = NEVER;
+    pace_answered(&r->pace, frame->type != TYPE_COOKIE && may_be_held(core), now);
     if (frame->type == TYPE_COOKIE) {
         return_cookie(core, frame, now);
         return;
     }
     const uint8_t asked = r->asked;
     r->asked = 0;
+    const uint64_t retry_at = asked == TYPE_HEARTBEAT ? 0 : retry_at_of(core, frame, now);
     if (asked == TYPE_DEREGISTER) {
-        changed(core, PH_ENDED, PH_OK);
+        deregistered(core, retry_at, now);
     } else if (frame->type == TYPE_ACK) {
         acknowledged(core, frame, asked, now);
     } else if (r->on_trial) {
-        give_up_trial(core, now);
+        give_up_trial(core, retry_at, now);
+    } else if (retry_at != 0) {
+        booked(core, frame, retry_at, now);
     } else if (is_for_a_while(frame->performative)) {
         delayed(core, frame, asked, now);
     } else {

@@ -108,7 +108,7 @@ static void absent(ph_core* core,
     const bool stopped = code == PH_NO_PROVIDER && delivery->held;
     if (stopped || (!extended && delivery->count == 1) ||
         (path->scout == delivery &&
-         delivery->again_at + core->registration.round_trip > path->denied_at + kGrace)) {
+         delivery->again_at + core->registration.pace.round_trip > path->denied_at + kGrace)) {
         verdict(core, path, code, stopped || (extended && !path->lapsed), now);
     }
 }

@@ -205,8 +205,7 @@ static uint64_t start_when_ready(ph_agent* agent, bool looking, uint64_t now) {
     if (count != 0 && (!looking || now >= all->start_at)) {
         agent->core->registration.routers = count;
         agent->core->registration.may_try = true;
-        agent->core->registration.next_at =
-            now + REGISTER_TRY_MS * MS; /* the first one leaves now */
+        agent->core->registration.next_at = now + TRY_MS * MS; /* the first one leaves now */
         all->started = true;
     } else if (!looking) {
         agent->state = PH_REFUSED;

@@ -240,7 +240,7 @@ void searches_due(ph_core* core, uint64_t now) {
         const uint64_t first_at = search->delivery->first_at;
         const uint64_t slack = first_at < core->registration.joined_at
                                    ? kNews
-                                   : kSlack + core->registration.round_trip;
+                                   : kSlack + core->registration.pace.round_trip;
         struct link* const sharing = query_for_searches(core,
                                                         &search->delivery->to,
                                                         search->flags,

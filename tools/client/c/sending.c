@@ -160,7 +160,7 @@ void launch(ph_core* core, struct delivery* delivery, const ph_id* holder, uint6
     }
     delivery->held = holder != NULL;
     join_path(delivery, path);
-    path->named |= holder == NULL && core->registration.round_trip > kNameAtOnce;
+    path->named |= holder == NULL && core->registration.pace.round_trip > kNameAtOnce;
     if (delivery->careful && (holder == NULL || path->incarnation == 0)) {
         struct delivery* const probe = probe_new(core, MEETS, delivery, holder, 0);
         if (probe != NULL) {

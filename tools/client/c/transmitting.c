@@ -50,7 +50,7 @@ static bool may_repeat(const struct delivery* delivery) {
 /* --- the window --- */
 
 uint64_t path_timeout(const ph_core* core, const struct path* path) {
-    return trip_timeout(&path->trip, core->registration.round_trip);
+    return trip_timeout(&path->trip, core->registration.pace.round_trip);
 }
 
 static uint64_t backed_off(const ph_core* core, const struct path* path) {

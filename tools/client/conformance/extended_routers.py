@@ -1,16 +1,20 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Scenarios in which the client's router is far away, or shuts down."""
+"""Scenarios in which the client's router is far away, shuts down, is crowded or full."""
 from __future__ import annotations
 
 import statistics
+import struct
+import time
 
 from extended_errors import unanswered_heartbeat
 from extended_providers import WITH_UNAVAILABLE, query_flags
-from fields import QUERY, attempt_of, name_of
-from frames import Frame
-from harness import ACK, HEARTBEAT, REGISTER, ROUTER
+from fields import EXTENDED, OVERLOADED, QUERY, UNAUTHORISED, attempt_of, name_of
+from frames import Frame, read_tlvs
+from harness import ACK, ERROR, HEARTBEAT, REGISTER, ROUTER
 from registry import extended, with_one_router
 from stage import BOB, OTHER_NAME, Stage
+
+TLV_SESSION, TLV_HEARTBEAT, TLV_RETRY = 41, 50, 51
 
 
 def shut_down(stage: Stage) -> Frame:
@@ -60,3 +64,39 @@ def router_that_shuts_down_alone_is_asked_every_100_ms(stage: Stage) -> None:
     waits = [round(later - earlier, 3) for earlier, later in zip(times, times[1:])]
     # A slow machine makes some waits longer. Without this rule, the least is 0.25 s less a quarter.
     assert statistics.median(waits) > 0.07 and sorted(waits)[3] < 0.16, waits
+
+
+@extended
+@with_one_router
+def crowded_router_gets_few_heartbeats_until_there_is_work(stage: Stage) -> None:
+    stage.lease_ms, stage.told = 600_000, struct.pack("!BBI", TLV_HEARTBEAT, 4, 15_000)
+    stage.offer()
+    until = time.monotonic() + 45
+    while time.time() < stage.time_of(stage.history[-1]) + 1.5:
+        assert time.monotonic() < until, "the idle client sends a heartbeat every second"
+        stage.read(0.1)
+    stage.frames.clear()
+    stage.call()
+    for _ in range(3):  # the told interval is longer than the stage's patience
+        stage.expect("a heartbeat while a request is open", lambda frame: frame.type == HEARTBEAT)
+
+
+@extended
+@with_one_router
+def full_router_is_asked_again_at_its_time(stage: Stage) -> None:
+    """A slow suite answers too late, which is silence. So the client gets several tries."""
+    stage.error(unanswered_heartbeat(stage), UNAUTHORISED)
+    register = stage.expect("a register", lambda frame: frame.type == REGISTER)
+    waits = []
+    for _ in range(5):
+        named_at = time.time()
+        stage.send(Frame(ERROR, OVERLOADED, 0, EXTENDED, register.source, ROUTER, *register.ids,
+                         data=struct.pack("!BBBBBI", 5, 1, OVERLOADED, TLV_RETRY, 4, 1_500)))
+        stage.forget()
+        before, register = register, stage.expect("the next one", lambda frame: (
+            frame.type == REGISTER))
+        waits.append(round(stage.time_of(register) - named_at, 3))
+        epochs = {dict(read_tlvs(each.data)).get(TLV_SESSION) for each in (before, register)}
+        if waits[-1] >= 1.5 and len(epochs) == 1:
+            return
+    raise AssertionError(f"it comes before its time, or with another epoch: {waits}")

@@ -103,11 +103,11 @@ class Bench:
     def send(self, frame: Frame) -> None:
         self.router.sendto(frame.encode(), self.client)
 
-    def acknowledge(self, request: Frame, lease_ms: int = 3_000) -> None:
-        """As a router answers a request."""
-        lease = struct.pack("!BBI", 33, 4, lease_ms) if request.type == REGISTER else b""
+    def acknowledge(self, request: Frame, lease_ms: int = 3_000, told: bytes = b"") -> None:
+        """As a router answers a request. `told`: the TLVs for any but a register."""
+        data = struct.pack("!BBI", 33, 4, lease_ms) if request.type == REGISTER else told
         self.send(Frame(ACK, request.type, destination=request.source, source=ROUTER,
-                        conversation=request.conversation, message=request.message, data=lease))
+                        conversation=request.conversation, message=request.message, data=data))
 
     def refuse(self, frame: Frame, code: int, reason: str = "") -> None:
         text = bytes((code,)) + reason.encode()

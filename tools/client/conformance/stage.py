@@ -58,6 +58,7 @@ class Stage:
         self.lines: list[str] = []
         self.arrivals: dict[int, tuple[float, int]] = {}  # time and router, by the frame's id()
         self.silent = False  # the routers answer no register and no heartbeat
+        self.lease_ms, self.told = 3_000, b""  # in the acks of registers, and of heartbeats
         self.message = 5_000
 
     def start(self) -> None:
@@ -89,7 +90,7 @@ class Stage:
         self.arrivals[id(frame)] = seconds + nanoseconds / 1e9, self.bench.sockets.index(router)
         self.bench.router, self.bench.client, self.bench.agent = router, client, frame.source
         if frame.type in (REGISTER, HEARTBEAT) and not self.silent:
-            self.bench.acknowledge(frame)
+            self.bench.acknowledge(frame, self.lease_ms, self.told)
         if frame.type == MESSAGE and frame.flags & REPORT and not basic:
             self.reports += read_states(frame)
         else:

@@ -186,17 +186,17 @@ class Base:
         if self.state in ENDED:
             raise self._ended()
         with self.line as (core, now):
-            registration = core.registration
+            registration, settings = core.registration, core.registration.settings
             if registration.state == "closing":
                 raise Closed("the agent is closing")
             registration.identity = self._identity
             registration.on_conflict = functools.partial(self._call, self._conflict)
             registration.on_offers_refused = self._offers_refused
-            registration.name = self.name
-            registration.lease_ms = None if self.lease is None else round(self.lease * 1000)
-            registration.capabilities = [each.text for each in offers if each.pattern is None]
-            registration.patterns = [each.text for each in offers if each.pattern is not None]
-            registration.draining = self._draining = draining
+            settings.name = self.name
+            settings.lease_ms = None if self.lease is None else round(self.lease * 1000)
+            settings.capabilities = [each.text for each in offers if each.pattern is None]
+            settings.patterns = [each.text for each in offers if each.pattern is not None]
+            settings.draining = self._draining = draining
             registration.load = self._load if offers else None
             if done is not None:
                 registration.acknowledged.append(done)
@@ -252,7 +252,7 @@ class Base:
     def _give_up_opening(self) -> PosthasteError:
         """Hangs up, since no router has taken the agent in time. Returns the error to raise."""
         with self.line as (core, _):
-            refusal = core.registration.refusal
+            refusal = core.registration.booking.refusal or core.registration.refusal
         self._hang_up()
         if refusal is not None and refusal.code not in FOR_A_WHILE:
             return refusal

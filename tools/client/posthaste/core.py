@@ -79,6 +79,8 @@ class Core:
         self.answers = Answers(self.deliveries, self.jobs, incarnation)
         self.arrivals = Arrivals(agent, incarnation, emit, self.jobs,
                                  Inbox(self.reports, self.answers, accept, refusal))
+        self.pace = self.registration.pace
+        self.pace.has_work = self._has_work
         self.own = random()  # the conversation of messages to agents that name none
         self.message_frames = 0  # that have come
         self.ended = ""  # why nothing can be sent any more
@@ -92,6 +94,13 @@ class Core:
             for job in [*self.jobs.values()]:
                 job.cancel()
         self.changed(state, error)
+
+    def _has_work(self) -> bool:
+        """Whether messages are coming in, or are being handled."""
+        load, now = self.registration.load, self.deliveries.now
+        return bool(self.arrivals.transfers or self.arrivals.orders.holding or
+                    load is not None and any(load())) or \
+            any(job.is_wanted(now) for job in self.jobs.values())
 
     def check(self, data: bytes) -> None:
         """Raises Closed or TooLarge if the message cannot be sent."""
@@ -181,6 +190,7 @@ class Core:
         long as its receiver reports; watch() gives its Done. It is told whether the message would
         fit one frame on a path of full size; the program expects no word of those."""
         self.check(data)
+        self.pace.stirred = True
         deliveries, trace = self.deliveries, trace_tlv(traceparent)
         sizes = deliveries.transmitter.sizes
         path = None
@@ -256,6 +266,7 @@ class Core:
         self.deliveries.now = now
         if frame.type == MESSAGE:
             self.message_frames += 1
+            self.pace.stirred = True
             flags, peer = frame.flags, self.deliveries.paths[frame.source]
             if flags & EXTENDED:
                 peer.basic, peer.unpacks, peer.gone = False, True, False
@@ -265,7 +276,7 @@ class Core:
                     peer.unpacks = True
             if flags & REPORT:
                 self.reports.frame(frame, peer, now)
-            elif self.registration.may_have_lapsed(now) and flags & EXTENDED and \
+            elif self.pace.may_have_lapsed(now) and flags & EXTENDED and \
                     flags & ACKNOWLEDGE and frame.performative not in ANSWERS and \
                     (waited > LATE_SECONDS or frame.destination != self.agent):
                 # Its sender may take this agent for gone, and give it to another one.
@@ -285,6 +296,8 @@ class Core:
     def due(self, now: float) -> float | None:
         """Does what is due. Returns when to call it next, None: after the next event."""
         self.deliveries.now = now
+        if self.deliveries.open or self.queries.open:
+            self.pace.stirred = True
         first = self.registration.due(now) or NEVER
         if self.packs.waiting:
             first = min(first, self.packs.due(now))

@@ -99,7 +99,7 @@ class Line:
         self._routers, self._mtu, self._disowned = routers, mtu, disowned
         self._core = Core(agent, mtu - ip_udp_bytes(self.router), len(self.addresses), changed,
                           self._move, accept, refusal)
-        self._core.registration.phase = PHASE + os.getpid() * 0.618
+        self._core.registration.pace.phase = PHASE + os.getpid() * 0.618
         if routers.named:
             self._core.registration.searching = self._renew_addresses
         self._lock = threading.RLock()

@@ -18,7 +18,7 @@ from .frame import (
     DATAGRAM_MIN, EXTENDED, NUMBERS, TOO_LARGE, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE,
     UNSETTLED, WORD, Frame)
 from .refusals import reason_of
-from .registration import TRY_SECONDS, TRY_SECONDS_MAX
+from .pace import TRY_SECONDS, TRY_SECONDS_MAX
 from .timers import NEVER, Random, jitter
 
 PAGE_BYTES = 1_024  # a reply is no longer than its query

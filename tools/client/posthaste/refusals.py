@@ -12,13 +12,23 @@ FOR_A_WHILE = {DRAINING, RATE_LIMITED, OVERLOADED}  # refusals that end by thems
 TAKEN_REASONS = ("another host has registered", "registered at another router", "id in use")
 
 
+def told_in(frame: Frame) -> dict[int, bytes]:
+    """The TLVs of an error; none if they are malformed."""
+    try:
+        return dict(decode_tlvs(bytes(frame.payload)))
+    except Malformed:
+        return {}
+
+
+def seconds_in(told: dict[int, bytes], kind: int) -> float | None:
+    """Of a TLV with milliseconds. None: it is missing."""
+    value = told.get(kind, b"")
+    return int.from_bytes(value, "big") / 1000 if len(value) == 4 else None
+
+
 def reason_of(frame: Frame) -> str:
     """The text of an error."""
-    try:
-        text = dict(decode_tlvs(bytes(frame.payload))).get(TLV_ERROR, b"")
-    except Malformed:
-        return ""
-    return text[1:].decode(errors="replace")
+    return told_in(frame).get(TLV_ERROR, b"")[1:].decode(errors="replace")
 
 
 def error_in(frame: Frame) -> Refused:

@@ -2,36 +2,27 @@
 """An agent's registration: made, kept while the agent lives, and made again after a loss."""
 from __future__ import annotations
 
-import struct
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 
 from posthaste_client import (
     ACK, COOKIE, DEREGISTER, ERROR, ERROR_NAMES, HEADER_BYTES, HEARTBEAT, HELLO, LOAD, REASON_ROOM,
-    REGISTER, REGISTER_BYTES_MAX, ROUTER_ID, STATES, TLV_ADDS, TLV_LEASE, TLV_LOAD, TLV_NAME,
-    TLV_SESSION, TLV_STATE, decode_tlvs, encode_offer, encode_pattern, encode_tlvs, split_tlvs)
+    REGISTER, REGISTER_BYTES_MAX, ROUTER_ID, STATES, TLV_LEASE, TLV_LOAD, TLV_STATE, decode_tlvs,
+    encode_tlvs)
 
+from .booking import Booking, is_long, retry_at_of
 from .errors import Closed, IdInUse, NoAnswer, PosthasteError, Refused
 from .frame import DATAGRAM_MIN, DRAINING, EXTENDED, SUPERSEDED, TAG_ROOM, TOO_LARGE, Frame
 from .identity import PROOF_ROOM, Identity, Session
+from .pace import REFUSED_SECONDS, TRIES, TRY_SECONDS, Pace
 from .refusals import FOR_A_WHILE, error_in, is_holder_down, reason_of
+from .settings import ADDS, Settings
 from .timers import NEVER, Random, jitter
-from .trials import CUT_OFF, TLV_CONDITION, WELL, Trials
+from .trials import CUT_OFF, WELL, Trials, condition_in
 
 ROUTER = ROUTER_ID.bytes
-HEARTBEAT_SECONDS = 1.0  # so that a restarted router is noticed soon; a third of a short lease
-BEATS = 2  # times within an interval at which heartbeats leave; together they take half the CPU
-TRIES = 4  # datagrams without an answer until another router is tried
-TRY_SECONDS, TRY_SECONDS_MAX = 0.25, 1.0  # the wait doubles each time that all routers are silent
 SETTLE_SECONDS = 2.5  # after a router's start, until its agents have registered again
-HELD_TRIES = 10  # of a register that the router may hold for 1.5 s, while it asks the id's holder
 COOKIES_MAX = 12  # for one request; each repetition may get one
-CONFLICT_HEARTBEAT_SECONDS = 0.1  # at least, between two heartbeats that answer conflicts
-CONFLICT_NOTICE_SECONDS = 1.0  # at least, between two conflicts that the program is told of
-# A router that has said that it shuts down may be back soon, so it is asked more often for a while.
-RESTART_SECONDS = 10.0
-RESTART_TRY_SECONDS = 0.1
-REFUSED_SECONDS = 0.5  # until a request is repeated that was refused for a while
-DELAYS_MAX = 4  # such refusals in a row; then the next router is asked
+DELAYS_MAX = 4  # refusals for a while in a row; then the next router is asked
 ALL_REFUSED_SECONDS = 2.0  # until the next round, after all routers have refused a running agent
 NARROW_BYTES = DATAGRAM_MIN - HEADER_BYTES  # of a payload that fits any path
 CONFLICT = ERROR_NAMES.index("conflict")
@@ -61,11 +52,7 @@ class Registration:
         self.router = 0
         self.joined = 0  # the router that messages go to
         self.state = "new"
-        self.name = ""
-        self.capabilities: Sequence[str] = ()
-        self.patterns: Sequence[str] = ()
-        self.lease_ms: int | None = None
-        self.draining = False
+        self.settings = Settings()
         self.identity: Identity | None = None  # None: the agent has no key
         self.on_conflict: Callable[[str], None] = lambda text: None
         # Called with the reason and the new offers if the router refuses these. The others stay.
@@ -74,7 +61,6 @@ class Registration:
         self.session: Session | None = None  # at the router that messages go to
         self.offered: Session | None = None  # by the cookie in the request
         self.cookies = 0  # that came for the request
-        self.conflict_heartbeat_at = self.conflict_notice_at = 0.0  # not before
         self.epoch = 0
         self.load: Callable[[], tuple[int, int]] | None = None  # per mille, and queue depth
         # Called once when all that was registered is acknowledged, or refused.
@@ -92,17 +78,9 @@ class Registration:
         self.refusal: Refused | None = None  # the last one since the agent was registered
         self.trials = Trials(random)
         self.on_trial = False  # `router` is asked although `joined` still has the agent
-        self.heartbeat_at = 0.0  # the next one, during a trial
         self.next_at: float | None = None
-        self.interval = HEARTBEAT_SECONDS
-        self.lease = NEVER  # seconds, as granted
-        self.renewed_at = NEVER  # when the router last renewed it, at the earliest
-        self.phase = 0.0  # of the heartbeats; the same for the agents of a process
-        self.restarts_until = 0.0  # a router shuts down, and may be back before this time
-        self.silent = 0  # routers that have not answered, in a row
-        self.asked_at = NEVER  # of the first copy of the request, until its first answer
-        self.round_trip = 0.0  # to the router; the lesser of the last two, since frames get lost
-        self.last_round_trip = NEVER
+        self.booking = Booking()
+        self.pace = Pace(agent, self.booking, random)
         self.registered_at = 0.0  # of the last ack of a register
         self.joined_at = -NEVER  # of the last one after a router had lost the agent, or a move
         self.returning = False  # the next one is such
@@ -120,12 +98,9 @@ class Registration:
 
     def offered_seconds(self, now: float) -> float:
         """For how long the router has had the agent's offers without a change."""
-        changing = self.state != "registered" or self.returning or \
+        changing = self.state != "registered" or self.returning or self.booking.waits or \
             self.request and self.kind == REGISTER
         return 0.0 if changing else now - self.registered_at
-
-    def may_have_lapsed(self, now: float) -> bool:
-        return now > self.renewed_at + 0.7 * self.lease
 
     def is_unsettled(self, now: float) -> bool:
         """Whether the router may just have started. Newer routers say so themselves."""
@@ -136,19 +111,12 @@ class Registration:
     def start(self, now: float) -> None:
         """Registers, or registers anew with what has changed."""
         self._end_trial()
-        tlvs: list[tuple[int, bytes]] = [(TLV_NAME, self.name.encode())] if self.name else []
-        if self.lease_ms is not None:
-            tlvs.append((TLV_LEASE, struct.pack("!I", self.lease_ms)))
-        if self.draining:
-            tlvs.append((TLV_STATE, bytes((STATES["draining"],))))
-        if self.epoch:
-            tlvs.append((TLV_SESSION, struct.pack("!I?", self.epoch, False)))
-        tlvs += [encode_offer(text) for text in self.capabilities]
-        tlvs += [encode_pattern("glob", text) for text in self.patterns]
-        room = NARROW_BYTES - 2 if self.narrow else REGISTER_BYTES_MAX  # 2 for TLV_ADDS
-        first, *others = split_tlvs(tlvs, room - PROOF_ROOM)
-        self.parts = [encode_tlvs([(TLV_ADDS, b"")]) + part for part in others]
-        self._ask(REGISTER, first, now)
+        if not self.booking.holds_back(self.router, now):
+            room = NARROW_BYTES - len(ADDS) if self.narrow else REGISTER_BYTES_MAX
+            first, *self.parts = self.settings.registers(self.epoch, room - PROOF_ROOM)
+            self._ask(REGISTER, first, now)
+        elif self.kind != HEARTBEAT or not self._may_beat():
+            self.request, self.next_at = b"", self.booking.at
 
     def _ask(self, kind: int, tlvs: bytes, now: float) -> None:
         self.kind, self.tlvs = kind, tlvs
@@ -160,7 +128,7 @@ class Registration:
     def _encode(self, now: float) -> None:
         """Makes the datagram of the request, with a new message id."""
         self.message += 1
-        self.asked_at = now
+        self.pace.asked_at = now
         payload = self.tlvs
         if self.identity is not None and self.kind not in (HEARTBEAT, HELLO):
             payload = self.identity.key_tlv + payload if self.offered is None else \
@@ -176,39 +144,39 @@ class Registration:
 
     def _may_be_held(self) -> bool:
         return self.kind == REGISTER and (self.offered is not None or
-                                          self.identity is None and self.silent < self.routers)
+                                          self.identity is None and self.pace.silent < self.routers)
 
     def _try(self, now: float) -> None:
         self.tries += 1
-        wait = self._pause(TRY_SECONDS, now)
-        if self.kind != HEARTBEAT or self.tries > 1:
-            wait = jitter(TRY_SECONDS if self._may_be_held() else
-                          self._pause(self._backed_off(), now), self.random)
-        self.next_at = now + max(wait, 1.5 * self.round_trip)
+        self.booking.waits &= self.kind == HEARTBEAT
+        self.next_at = self.pace.plan_try(self.tries, self._may_be_held(), self.routers, now,
+                                          self.kind == HEARTBEAT and self.tries == 1)
         self.emit(self.request)
-
-    def _backed_off(self) -> float:
-        return min(TRY_SECONDS_MAX, TRY_SECONDS * 2.0**min(self.silent // self.routers, 8))
 
     def _tries_max(self) -> int:
         """A longer wait does not keep the agent from its other routers for long."""
         if self.on_trial:
             return 1 if self.kind == HELLO else TRIES
         if self._may_be_held():
-            return HELD_TRIES
-        return TRIES if self.silent < self.routers or self.state == "closing" else TRIES // 2
+            return self.pace.held_tries()
+        return TRIES if self.pace.silent < self.routers or self.state == "closing" else TRIES // 2
 
-    def _pause(self, seconds: float, now: float) -> float:
-        return RESTART_TRY_SECONDS if now < self.restarts_until else seconds
+    def _may_beat(self) -> bool:
+        return self.state == "registered" and not (self.booking.waits and self.returning)
+
+    def _needs_router(self, now: float) -> bool:
+        """Whether another router would serve an agent better than the wait for this one."""
+        return self.routers > 1 and not self._may_beat() and \
+            (self.state != "registered" or not self.pace.is_idle(now))
 
     def check(self, now: float) -> None:
         """Asks the router at once whether the agent is still registered."""
-        if self.state == "registered" and (not self.request or self.kind == HELLO):
+        if self._may_beat() and (not self.request or self.kind == HELLO):
             self._heartbeat(now)
 
     def doubt(self, now: float) -> None:
         """The router lacks routes. The ack of a heartbeat tells whether it is cut off."""
-        if self.routers > 1 and not self.request and now >= self.renewed_at + TRY_SECONDS:
+        if self.routers > 1 and not self.request and now >= self.pace.renewed_at + TRY_SECONDS:
             self.check(now)
 
     def _heartbeat(self, now: float) -> None:
@@ -221,7 +189,7 @@ class Registration:
         if self.state in ENDED:
             self._close("closed", None)
         else:
-            self.state = "closing"
+            self.state, self.delays = "closing", 0
             self._end_trial()
             self._ask(DEREGISTER, b"", now)
 
@@ -232,10 +200,14 @@ class Registration:
 
     def due(self, now: float) -> float | None:
         """Sends what is due. Returns when to call it next."""
+        if self.pace.stirred and self.next_at is not None:
+            self.next_at = min(self.next_at, self.pace.note_work(now))
+        if self.booking.waits and self._needs_router(now) and self.booking.begins_tour(now):
+            self._ask_next(now)
         if self.next_at is None or now < self.next_at:
             return self.next_at
         if not self.request:
-            if self.state == "registered":
+            if self._may_beat() and not (self.booking.waits and now >= self.booking.at):
                 self._heartbeat(now)
             else:
                 self.start(now)
@@ -246,7 +218,8 @@ class Registration:
         elif self.on_trial:
             self._give_up_trial(now)
         else:
-            self.silent += 1
+            self.pace.silent += 1
+            self.booking.cancel(self.router)
             self.refusals = 0
             self.narrow |= len(self.request) > DATAGRAM_MIN
             self._lose(NoAnswer("the router does not answer"))
@@ -280,25 +253,23 @@ class Registration:
 
     def _leave(self, now: float) -> None:
         """The router shuts down. It forwards messages until another one has taken the agent."""
-        self.restarts_until = now + RESTART_SECONDS
+        self.next_at = self.pace.plan_restart(now)
         if self.routers > 1:
             self._ask_next(now)
-        else:
-            self.next_at = now + RESTART_TRY_SECONDS
 
     # Trials.
 
     def _look_around(self, condition: int, urgent: bool, now: float) -> None:
-        router = self.trials.choose(condition, urgent, self.joined, self.routers, now)
-        if router is not None and not self.draining:
-            self.heartbeat_at = self.next_at or now
+        router = self.trials.choose(condition, urgent, self.joined, self.routers, self.pace.told,
+                                    now)
+        if router is not None and not self.settings.draining and not self.booking.waits:
             self.router, self.on_trial = router, True
             self._ask(HELLO, b"", now)
 
     def _hello_answered(self, frame: Frame, now: float) -> None:
         told = dict(decode_tlvs(bytes(frame.payload))) if frame.type == COOKIE else {}
         if not self.trials.is_better(condition_in(told)):
-            self._give_up_trial(now)
+            self._give_up_trial(now, retry_at_of(frame, self.random, now))
             return
         self.epoch += 1
         self.on_trial, self.returning = False, True
@@ -310,14 +281,19 @@ class Registration:
             self.on_trial, self.router = False, self.joined
             self.epoch += self.kind == REGISTER  # the other router may have taken it
 
-    def _give_up_trial(self, now: float) -> None:
-        if self.kind == REGISTER:
+    def _give_up_trial(self, now: float, retry_at: float = 0.0) -> None:
+        if retry_at:
+            self.trials.postpone(self.router, retry_at)
+        elif self.kind == REGISTER:
             self.trials.failed(now)
-            self.start(now)
-            return
+        if self.kind == REGISTER:
+            if not retry_at or self.tries > 1 or self.tlvs.startswith(ADDS):
+                self.start(now)  # the other router may have taken a copy, or a part
+                return
+            self.kind, self.returning, self.epoch = HELLO, False, self.epoch - 1
         self._end_trial()
         self.request = b""
-        self.next_at = now if self.trials.left else self.heartbeat_at
+        self.next_at = now if self.trials.left else self.pace.next_beat(now)
 
     # Answers.
 
@@ -334,22 +310,20 @@ class Registration:
         if self.kind == HELLO:
             self._hello_answered(frame, now)
             return True
-        self.silent = 0
-        if self.asked_at <= now and (frame.type == COOKIE or not self._may_be_held() or
-                                     self.last_round_trip == NEVER):
-            self.round_trip = min(now - self.asked_at, self.last_round_trip)
-            self.last_round_trip = now - self.asked_at
-        self.asked_at = NEVER
+        self.pace.answered(frame.type != COOKIE and self._may_be_held(), now)
         if frame.type == COOKIE:
             self._cookie(frame, now)
             return True
         request, self.request = self.request, b""
-        if frame.type == ACK:
+        retry_at = 0.0 if self.kind == HEARTBEAT else retry_at_of(frame, self.random, now)
+        if self.kind == DEREGISTER:
+            self._deregistered(request, retry_at, now)
+        elif frame.type == ACK:
             self._acknowledged(frame, now)
-        elif self.kind == DEREGISTER:
-            self._close("closed", None)
         elif self.on_trial:
-            self._give_up_trial(now)
+            self._give_up_trial(now, retry_at)
+        elif retry_at:
+            self._booked(frame, request, retry_at, now)
         elif frame.performative in FOR_A_WHILE:
             self._delayed(frame, request, now)
         else:
@@ -374,19 +348,15 @@ class Registration:
         """Another endpoint claims the id. A new heartbeat shows that this agent lives."""
         if self.state != "registered":
             return
-        if now >= self.conflict_heartbeat_at and (not self.request or self.kind != REGISTER):
-            self.conflict_heartbeat_at = now + CONFLICT_HEARTBEAT_SECONDS
+        if self._may_beat() and (not self.request or self.kind != REGISTER) and \
+                self.pace.answers_conflict(now):
             self._heartbeat(now)
-        if now >= self.conflict_notice_at:
-            self.conflict_notice_at = now + CONFLICT_NOTICE_SECONDS
+        if self.pace.tells_conflict(now):
             # Text from the network must not forge lines of a log.
             self.on_conflict("".join(each if each.isprintable() else "?" for each in text))
 
     def _acknowledged(self, frame: Frame, now: float) -> None:
-        if self.kind == DEREGISTER:
-            self._close("closed", None)
-            return
-        self.renewed_at = now - min(self.last_round_trip, self.lease)
+        self.pace.renewed(now)
         told = dict(decode_tlvs(bytes(frame.payload))) if frame.payload else {}
         self.delays = 0
         # Without a key, an agent cannot be sure that another router takes it.
@@ -399,8 +369,7 @@ class Registration:
         if self.kind == REGISTER:
             lease = told.get(TLV_LEASE)
             if lease is not None:
-                self.lease = int.from_bytes(lease, "big") / 1000 or NEVER
-                self.interval = min(HEARTBEAT_SECONDS, self.lease / 3)
+                self.pace.lease = int.from_bytes(lease, "big") / 1000 or NEVER
             if self.joined == self.router or not self.parts:
                 self.session = self.offered
             if self.parts:
@@ -408,7 +377,8 @@ class Registration:
                 return
             self.registered_at = now
             self.refusals, self.refusal, self.on_trial = 0, None, False
-            self.accepted = {*self.capabilities, *self.patterns}
+            self.accepted = self.settings.offers()
+            self.booking.end()
             if self.returning:
                 self.joined_at, self.returning = now, False
             self._tell(None)
@@ -416,8 +386,11 @@ class Registration:
                 self.trials.moved(self.router < self.joined, now)
                 self.joined = self.router
                 self.moved(self.router)
-        self.next_at = now + self.interval
-        self.next_at -= (self.next_at - self.phase) % (self.interval / BEATS)
+        else:
+            self.pace.take_interval(told)
+        self.next_at = self.pace.plan_beat(self.kind == HEARTBEAT, now)
+        if self.booking.waits:
+            self.next_at = min(self.next_at, self.booking.at)
         if self.state != "registered":
             self.state = "registered"
             self.changed("registered", None)
@@ -429,6 +402,28 @@ class Registration:
         for callback in acknowledged:
             callback(error)
 
+    def _repeat_at(self, request: bytes, at: float) -> None:
+        self.request, self.next_at = request, at
+        self.tries = self.cookies = 0
+
+    def _deregistered(self, request: bytes, retry_at: float, now: float) -> None:
+        """Closing does not wait long for a full router. The lease ends the registration then."""
+        self.delays += 1
+        if retry_at and not is_long(retry_at, now) and self.delays < DELAYS_MAX:
+            self._repeat_at(request, retry_at)
+        else:
+            self._close("closed", None)
+
+    def _booked(self, frame: Frame, request: bytes, at: float, now: float) -> None:
+        """The router is full, and has named a time for the register. That is no failure."""
+        self.refusals = 0
+        if not self.booking.take(self.router, at, error_in(frame), now):
+            self._ask_next(now)
+        elif self._may_beat() and is_long(at, now) and not self.tlvs.startswith(ADDS):
+            self._heartbeat(now)  # the router has the agent, so heartbeats go on meanwhile
+        else:
+            self._repeat_at(request, at)
+
     def _delayed(self, frame: Frame, request: bytes, now: float) -> None:
         """For a refusal that ends by itself."""
         self.delays += 1
@@ -436,21 +431,19 @@ class Registration:
             self.refusals += 1
         # A change of offers may wait while the router has the agent.
         has_agent = self.kind == REGISTER and self.state == "registered" and \
-            not self.returning and not self.may_have_lapsed(now)
+            not self.returning and not self.pace.may_have_lapsed(now)
         if frame.performative == DRAINING and self.refusals % self.routers:
             self._ask_next(now)  # until all have refused: then a pause
         elif self.delays >= DELAYS_MAX and not has_agent and frame.performative != DRAINING:
             self._lose(error_in(frame))
             self._ask_next(now, REFUSED_SECONDS if self.routers == 1 else 0.0)
         else:
-            self.request = request
-            self.tries = self.cookies = 0
-            self.next_at = now + jitter(self._pause(REFUSED_SECONDS, now), self.random)
+            self._repeat_at(request, self.pace.plan_refused(now))
 
     def _refused(self, frame: Frame, now: float) -> None:
         error = error_in(frame)
         taken = isinstance(error, IdInUse)
-        new_offers = {*self.capabilities, *self.patterns} - self.accepted
+        new_offers = self.settings.offers() - self.accepted
         if self.kind == HEARTBEAT and (error.code == SUPERSEDED or taken):
             self._close("taken", Closed(error.detail))
         elif self.kind == HEARTBEAT:
@@ -462,8 +455,7 @@ class Registration:
         elif taken and (self.state == "new" or not is_holder_down(frame)):
             self._close("refused", error)
         elif new_offers and self.state != "new":  # the previous offers may still be welcome
-            self.capabilities = [text for text in self.capabilities if text in self.accepted]
-            self.patterns = [text for text in self.patterns if text in self.accepted]
+            self.settings.keep_only(self.accepted)
             self.on_offers_refused(error, new_offers)
             self.start(now)
         else:
@@ -481,12 +473,8 @@ class Registration:
 
     def _close(self, state: str, error: PosthasteError | None) -> None:
         self.state = state
+        self.booking.waits = False
         self.request = b""
         self.next_at = None
         self.changed(state, error)
         self._tell(error or Closed("the agent was closed"))
-
-
-def condition_in(told: dict[int, bytes]) -> int | None:
-    value = told.get(TLV_CONDITION, b"")
-    return value[0] if len(value) == 1 else None

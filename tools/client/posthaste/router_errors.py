@@ -101,7 +101,7 @@ class RouterErrors:
             return
         path.denied_at = min(path.denied_at, now)
         stopped = code == NO_PROVIDER and bool(delivery.holder)
-        next_error_at = path.scout.again_at + self.deliveries.registration.round_trip
+        next_error_at = path.scout.again_at + self.deliveries.registration.pace.round_trip
         if stopped or not extended and delivery.count == 1 or \
                 path.scout is delivery and next_error_at > path.denied_at + GRACE_SECONDS:
             self._verdict(path, code, stopped or extended and not path.lapsed, now)

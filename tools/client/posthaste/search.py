@@ -146,7 +146,7 @@ class Searches:
         registration = self.deliveries.registration
         first_at = min(each.delivery.first_at for each in searches)
         query.since = first_at - (NEWS_SECONDS if first_at < registration.joined_at else
-                                  SINCE_SLACK + registration.round_trip)
+                                  SINCE_SLACK + registration.pace.round_trip)
         self.queries.start(query)
 
     def _listed(self, key: tuple[str, int], query: Query, searches: list[Search],

@@ -122,7 +122,7 @@ class Deliveries:
         delivery.holder = holder
         path = delivery.path = self.paths[holder or delivery.destination]
         path.deliveries[delivery] = None
-        if not holder and self.registration.round_trip > NAME_AT_ONCE:
+        if not holder and self.registration.pace.round_trip > NAME_AT_ONCE:
             path.named = True
         if delivery.careful and not (holder and path.incarnation):
             delivery.probe = self.probe(

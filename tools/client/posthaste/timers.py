@@ -58,3 +58,8 @@ class Timers(Generic[Item]):
 def jitter(seconds: float, random: Random) -> float:
     """Three quarters of the time, up to all of it. Agents that failed together drift apart."""
     return seconds * (0.75 + random() % 256 / 1_024)
+
+
+def share_of(seconds: float, random: Random) -> float:
+    """Any part of the time."""
+    return seconds * (random() % 1_024) / 1_024

@@ -343,7 +343,7 @@ class Transmitter:
             flight.popleft()
 
     def timeout(self, path: Path) -> float:
-        return path.trip.timeout(self.registration.round_trip)
+        return path.trip.timeout(self.registration.pace.round_trip)
 
     def _timeout_at(self, path: Path) -> float:
         first = self.timeout(path)
