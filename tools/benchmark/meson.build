@@ -70,3 +70,4 @@ executable(
   dependencies: [client, threads],
 )
 executable('path-relay', 'path_relay.cpp')
+subdir('crowd')

@@ -1,0 +1,23 @@
+# Without DPDK's devices and without a clock, so that a test can run it beside the client library.
+crowd_agents = declare_dependency(
+  link_with: static_library(
+    'crowd_agents',
+    ['agents.cpp', 'curve.cpp', 'datagrams.cpp', 'keys.cpp', 'roster.cpp'],
+    dependencies: [crypto, routing],
+    override_options: lcore_optimization,
+  ),
+  dependencies: [crypto, routing],
+)
+crowd_on_link = static_library(
+  'crowd_on_link',
+  ['crowd.cpp', 'hosts.cpp', 'memif_link.cpp'],
+  dependencies: crowd_agents,
+  override_options: lcore_optimization,
+)
+executable(
+  'posthaste-crowd',
+  ['main.cpp', '../eal.cpp'],
+  link_with: crowd_on_link,
+  dependencies: [cli11, crowd_agents, threads],
+  override_options: control_optimization,
+)

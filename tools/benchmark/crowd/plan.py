@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Sizes and durations of a run, and the settings of its routers."""
+import configparser
+import dataclasses
+import math
+from typing import Any
+
+from lab.laboratory import ROOT
+
+PLANNED_AGENTS = 1_000_000  # by production.ini
+HOSTS_MAX, AGENTS_OF_HOST = 50_000, 20  # as in hosts.cpp
+TABLE_MIN = 1_024
+Settings = dict[str, dict[str, Any]]
+
+
+def production(agents: int) -> Settings:
+    """The rings of production.ini, and its tables scaled to so many agents."""
+    file = configparser.ConfigParser()
+    file.read(ROOT / "configs/production.ini", encoding="utf-8")
+    hosts = min(HOSTS_MAX, math.ceil(agents / AGENTS_OF_HOST))
+    settings: Settings = {
+        "dataplane": {key: int(value) for key, value in file["dataplane"].items()
+                      if key != "workers"}}
+    for section in ("agents", "capabilities", "neighbours", "cluster"):
+        scale = hosts / HOSTS_MAX if section == "neighbours" else agents / PLANNED_AGENTS
+        settings[section] = {key: max(TABLE_MIN, round(int(value) * scale))
+                             for key, value in file[section].items() if key.endswith("_max")}
+    return settings
+
+
+@dataclasses.dataclass(frozen=True)
+class Plan:
+    build: str
+    agents: int
+    cores: tuple[int, int]  # of the control thread and of the worker
+    seconds: float  # of the rows that measure a steady state
+    patience: float  # seconds that one wait may take
+    changes: tuple[tuple[str, str, str], ...] = ()  # section, key and value
+
+    def settings(self) -> Settings:
+        """All that differs from the defaults, but for names, addresses and paths."""
+        settings = production(self.agents)
+        settings["eal"] = {"hugepages": "no", "share_cores": "yes", "cores": list(self.cores)}
+        settings["dataplane"]["idle_sleep_us"] = 250
+        for section, key, value in self.changes:
+            settings.setdefault(section, {})[key] = value
+        return settings
+
+    def with_agents(self, agents: int) -> "Plan":
+        return dataclasses.replace(self, agents=agents)
