@@ -77,6 +77,7 @@ controlplane_lib = static_library(
     'command/command_tree.cpp',
     'command/drop_choice.cpp',
     'command/event_log.cpp',
+    'command/sliced_reply.cpp',
     'config/config.cpp',
     'config/config_bonds.cpp',
     'config/config_checks.cpp',

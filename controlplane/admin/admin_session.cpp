@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 #include <vector>
 
 namespace posthaste::controlplane {
@@ -145,16 +146,19 @@ void AdminSession::end_of_input() {
     input_ended_ = true;
 }
 
-void AdminSession::work(unsigned budget) {
+void AdminSession::work(unsigned budget, const std::function<bool()>& has_time) {
     go_on(budget);
-    for (; budget > 0 && has_work(); --budget) {
+    for (bool first = true; budget > 0 && has_work() && (std::exchange(first, false) || has_time());
+         --budget) {
         answer(std::string_view(input_).substr(input_start_, line_end_ - input_start_));
         input_start_ = line_end_ + 1;
         scanned_ = input_start_;
         line_end_ = std::string::npos;
         find_line();
     }
-    go_on(budget);
+    if (!is_busy()) {  // such a reply has had its slice
+        go_on(budget);
+    }
 }
 
 bool AdminSession::has_work() const noexcept {

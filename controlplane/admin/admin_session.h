@@ -40,13 +40,19 @@ class AdminSession {
     // last line without a newline.
     void end_of_input();
 
-    // Answers at most `budget` requests.
-    void work(unsigned budget);
+    // Answers at most `budget` requests. After the first it goes on only while `has_time` says so.
+    void work(
+        unsigned budget, const std::function<bool()>& has_time = [] { return true; });
     // True: work() has requests to serve.
     [[nodiscard]] bool has_work() const noexcept;
 
     // True: a StreamingReply is under way, and work() must be called every turn.
     [[nodiscard]] bool is_waiting() const noexcept { return ongoing_ != nullptr; }
+
+    // True: that reply waits for nothing but its next turn.
+    [[nodiscard]] bool is_busy() const {
+        return ongoing_ != nullptr && ongoing_->has_work() && output().size() < kOutputHighBytes;
+    }
 
     [[nodiscard]] std::string_view output() const noexcept {
         return std::string_view(output_).substr(output_start_);

@@ -11,6 +11,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <ctime>
 #include <utility>
 
 namespace posthaste::controlplane {
@@ -44,6 +45,12 @@ Descriptor new_socket() {
 bool connect_to(int fd, const std::string& path) {
     const sockaddr_un address = address_of(path);
     return ::connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0;
+}
+
+std::uint64_t admin_thread_us() {
+    timespec time{};
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    return static_cast<std::uint64_t>(time.tv_sec * 1'000'000 + time.tv_nsec / 1'000);
 }
 
 // The process at the other end. Its user is not looked up by name, since that may block.
@@ -99,15 +106,11 @@ void AdminSocket::poll(std::uint64_t now_ms) {
         if (key != kListenerKey && (events[static_cast<std::size_t>(i)].events & kHungUp) != 0) {
             hang_up(key);
         }
-        if (key != kListenerKey) {
-            serve(key, now_ms);
+        if (key < slots_.size() && slots_[key]) {
+            slots_[key]->ready = true;
         }
     }
-    for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
-        if (slots_[slot] && slots_[slot]->session.is_waiting()) {
-            serve(slot, now_ms);
-        }
-    }
+    serve_in_turn(now_ms);
     for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
         // The last answer may have filled the buffer of the socket exactly.
         const auto waits = [](const AdminSession& session) {
@@ -222,7 +225,8 @@ void AdminSocket::make_room() {
     std::size_t idle = slots_.size();
     for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
         const AdminSession& session = slots_[slot]->session;
-        if (!session.is_waiting() && !session.has_work() && session.output().empty() &&
+        if (!slots_[slot]->put_off && !session.is_waiting() && !session.has_work() &&
+            session.output().empty() &&
             (idle == slots_.size() || slots_[slot]->progress_ms < slots_[idle]->progress_ms)) {
             idle = slot;
         }
@@ -270,10 +274,36 @@ void AdminSocket::hang_up(std::size_t slot) {
     }
 }
 
-void AdminSocket::serve(std::size_t slot, std::uint64_t now_ms) {
-    if (slot >= slots_.size() || !slots_[slot]) {
-        return;
+// Connections that get no time come first in the next call. epoll reports them again.
+void AdminSocket::serve_in_turn(std::uint64_t now_ms) {
+    std::uint64_t until_us = 0;  // 0: nobody was served yet
+    const std::function<bool()> has_time = [&until_us] { return admin_thread_us() < until_us; };
+    const std::size_t first = first_slot_;
+    bool late = false;
+    for (std::size_t i = 0; i < slots_.size(); ++i) {
+        const std::size_t slot = (first + i) % slots_.size();
+        const bool ready = slots_[slot] && std::exchange(slots_[slot]->ready, false);
+        if (!ready && !(slots_[slot] && slots_[slot]->session.is_waiting())) {
+            continue;
+        }
+        if (until_us == 0) {
+            until_us = admin_thread_us() + options_.turn_us;
+        } else if (!late && !has_time()) {
+            late = true;
+            first_slot_ = slot;
+        }
+        slots_[slot]->put_off = late;
+        if (!late) {
+            serve(slot, now_ms, has_time);
+        } else if (ready) {
+            slots_[slot]->progress_ms = now_ms;  // the delay is not the peer's
+        }
     }
+}
+
+void AdminSocket::serve(std::size_t slot,
+                        std::uint64_t now_ms,
+                        const std::function<bool()>& has_time) {
     Connection& connection = *slots_[slot];
     if (!receive(connection)) {
         close(slot);
@@ -282,7 +312,7 @@ void AdminSocket::serve(std::size_t slot, std::uint64_t now_ms) {
     if (connection.session.output().empty()) {
         connection.progress_ms = now_ms;
     }
-    connection.session.work(kRequestsPerTurn);
+    connection.session.work(kRequestsPerTurn, has_time);
     if (!send(connection, now_ms) || connection.session.finished()) {
         close(slot);
         return;
@@ -322,14 +352,16 @@ bool AdminSocket::send(Connection& connection, std::uint64_t now_ms) {
     return true;
 }
 
-// While requests are left, EPOLLOUT is watched: a socket with free buffer space is ready at
-// once, so the next turn goes on.
+// While requests or slices are left, EPOLLOUT is watched: a socket with free buffer space is ready
+// at once, so the next turn goes on.
 void AdminSocket::watch(std::size_t slot) {
     Connection& connection = *slots_[slot];
     const AdminSession& session = connection.session;
     epoll_event event{};
     event.events = (session.room() > 0 ? std::uint32_t{EPOLLIN} : 0U) |
-                   (!session.output().empty() || session.has_work() ? std::uint32_t{EPOLLOUT} : 0U);
+                   (!session.output().empty() || session.has_work() || session.is_busy()
+                        ? std::uint32_t{EPOLLOUT}
+                        : 0U);
     event.data.u64 = slot;
     if (event.events != connection.interest) {
         connection.interest = event.events;

@@ -2,7 +2,7 @@
 // AdminSocket: the Unix socket for operators and programs. Control thread; never blocks.
 //
 // The owner's event loop watches epoll_fd() for EPOLLIN, level-triggered, and then calls poll().
-// The number of connections, the requests served in one call and the buffers of a connection are
+// The number of connections, the time of one call and the buffers of a connection are
 // bounded (controlplane/admin/admin_session.h). A peer that does not read its answers for
 // stall_ms is disconnected. If there are too many connections, the one that has been idle for the
 // longest time is closed; if all are busy, the new one gets an error.
@@ -11,6 +11,7 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <tl/expected.hpp>
@@ -26,6 +27,8 @@ struct AdminSocketOptions {
     unsigned connections_max = 16;
     std::uint32_t stall_ms = 5'000;
     mode_t mode = 0660;
+    // Processor time after which poll() begins no further request.
+    std::uint32_t turn_us = 1'000;
 };
 
 class AdminSocket {
@@ -57,6 +60,8 @@ class AdminSocket {
         Descriptor socket;
         AdminSession session;
         std::uint64_t progress_ms = 0;  // when output last moved, or began to wait
+        bool ready = false;             // epoll has reported it in this call
+        bool put_off = false;           // it got no time, so a request may be unread
         std::uint32_t interest = 0;     // epoll events it is registered for
     };
 
@@ -67,7 +72,8 @@ class AdminSocket {
     void make_room();
     void admit(Descriptor socket, std::uint64_t now_ms);
     void hang_up(std::size_t slot);
-    void serve(std::size_t slot, std::uint64_t now_ms);
+    void serve_in_turn(std::uint64_t now_ms);
+    void serve(std::size_t slot, std::uint64_t now_ms, const std::function<bool()>& has_time);
     [[nodiscard]] bool receive(Connection& connection);
     [[nodiscard]] bool send(Connection& connection, std::uint64_t now_ms);
     void watch(std::size_t slot);
@@ -83,6 +89,7 @@ class AdminSocket {
     bool listening_ = false;
     std::uint64_t resume_ms_ = 0;  // when to accept again, after descriptors ran out
     unsigned count_ = 0;
+    std::size_t first_slot_ = 0;  // of the next call
     std::vector<std::unique_ptr<Connection>> slots_;
 };
 

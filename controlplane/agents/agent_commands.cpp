@@ -72,12 +72,22 @@ Reply begin_agent_remove(AgentCommands& agents, const Arguments& arguments) {
     if (arguments.has("agent") == arguments.has("port")) {
         return {refuse(code::usage, "'agent remove' needs AGENT or --port PORT, and not both")};
     }
-    return arguments.has("agent") ? agents.remove_agent(arguments.agent("agent"))
-                                  : agents.remove_agents(arguments.text("port"));
+    return arguments.has("agent")
+               ? agents.remove_agent(arguments.agent("agent"))
+               : agents.remove_agents(arguments.text("port"), arguments.caller.answer_within_ms());
 }
 
 // A search reads the name of every agent, so it examines fewer buckets in one call.
 constexpr std::size_t kBucketsPerSearch = 4'096;
+
+Reply begin_show_agents(AgentCommands& agents, const Arguments& arguments) {
+    return page_in_slices(
+        page_of(arguments),
+        "agents",
+        [&agents, secret = arguments.text("secret"), name = arguments.text("name")](
+            const Page& part) { return agents.show_agents(part, secret, name); },
+        arguments.text("name").empty() ? kBucketsPerPage : kBucketsPerSearch);
+}
 
 // Ignores the case of ASCII letters.
 bool name_contains(std::string_view name, std::string_view part) {
@@ -162,7 +172,7 @@ constexpr std::array kAgentCommands{
             kAgentListOptions,
             "List the agents attached to this router.",
             call<AgentCommands>([](AgentCommands& agents, const Arguments& a) {
-                return agents.show_agents(page_of(a), a.text("secret"), a.text("name"));
+                return begin_show_agents(agents, a);
             })},
 };
 
@@ -233,8 +243,7 @@ Outcome AgentCommands::show_agents(const Page& page,
             rows.back()["capability_count"] = record.offers.size();
         }
     };
-    const std::size_t buckets_max = name.empty() ? kBucketsPerPage : kBucketsPerSearch;
-    Outcome found = page_of(parts_.rib.agents(), page, "agents", add_row, buckets_max);
+    Outcome found = page_of(parts_.rib.agents(), page, "agents", add_row);
     if (found && only != kNoPort) {
         (*found)["total"] = parts_.rib.agents_on_port(only);
     }
@@ -358,12 +367,13 @@ Reply AgentCommands::remove_agent(const AgentId& agent) {
                                             {"outcome", "removed"}});
 }
 
-Reply AgentCommands::remove_agents(const std::string& port) {
+Reply AgentCommands::remove_agents(const std::string& port, std::uint64_t wait_ms) {
     if (!parts_.store.refusal().empty()) {
         return {
             refuse(code::refused, std::string(parts_.store.refusal()) + "; nothing was changed")};
     }
-    return {.ongoing = std::make_unique<PortRemoval>(parts_, port_index(parts_.config, port))};
+    return {.ongoing =
+                std::make_unique<PortRemoval>(parts_, port_index(parts_.config, port), wait_ms)};
 }
 
 Reply AgentCommands::set_state(const AgentId& agent, routing::AgentState state) {

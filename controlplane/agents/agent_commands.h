@@ -83,8 +83,8 @@ class AgentCommands final : public Module {
     // the ini file configures the agent.
     [[nodiscard]] Reply remove_agent(const routing::AgentId& agent);
     // {agent: null, port, removed: count, left: agents on the port, outcome: "removed"|"unfinished"
-    // (there was too little time; repeat the command)}. Agents that the ini file configures stay.
-    [[nodiscard]] Reply remove_agents(const std::string& port);
+    // (`wait_ms` was too short; repeat the command)}. Agents that the ini file configures stay.
+    [[nodiscard]] Reply remove_agents(const std::string& port, std::uint64_t wait_ms);
     // {agent, outcome: the new state}. An agent that registered in band may change it again.
     [[nodiscard]] Reply set_state(const routing::AgentId& agent, routing::AgentState state);
 

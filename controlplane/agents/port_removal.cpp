@@ -5,14 +5,13 @@
 #include <utility>
 #include <vector>
 
+#include "controlplane/command/sliced_reply.h"
 #include "controlplane/process/log.h"
 
 namespace posthaste::controlplane {
 
 namespace {
 
-// Limits for each turn.
-constexpr std::size_t kBucketsPerTurn = 4'096;
 constexpr std::size_t kAgentsPerTurn = 256;
 
 }  // namespace
@@ -40,7 +39,7 @@ void PortRemoval::remove_some() {
         bucket_ = 0;  // new agents have made the table larger
     }
     std::vector<routing::AgentId> found;
-    const std::size_t end = std::min(buckets_, bucket_ + kBucketsPerTurn);
+    const std::size_t end = std::min(buckets_, bucket_ + kBucketsPerSlice);
     for (; bucket_ < end && found.size() < kAgentsPerTurn; ++bucket_) {
         for (auto at = agents.begin(bucket_); at != agents.end(bucket_); ++at) {
             const routing::Registration& agent = at->second.registration;

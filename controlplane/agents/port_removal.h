@@ -15,15 +15,18 @@ namespace posthaste::controlplane {
 
 class PortRemoval final : public StreamingReply {
   public:
-    static constexpr std::uint64_t kTimeMaxMs = 4'000;  // clients wait 5 s, unless told otherwise
-
-    PortRemoval(const AgentCommands::Parts& parts, std::uint16_t port)
-        : parts_(parts), port_(port), until_ms_(parts.clock.now_ms() + kTimeMaxMs) {}
+    // It ends after `wait_ms` at the latest.
+    PortRemoval(const AgentCommands::Parts& parts, std::uint16_t port, std::uint64_t wait_ms)
+        : parts_(parts), port_(port), until_ms_(parts.clock.now_ms() + wait_ms) {}
 
     // The answer of AgentCommands::remove_agents().
     [[nodiscard]] std::optional<Answer> next() override;
 
     [[nodiscard]] bool is_endless() const override { return false; }
+
+    [[nodiscard]] bool has_work() const override {
+        return !looked_at_all_ && parts_.store.refusal().empty();
+    }
 
   private:
     void remove_some();

@@ -31,6 +31,9 @@ class StreamingReply {
     // itself within kOngoingMsMax, or before the patience of the caller ends.
     [[nodiscard]] virtual bool is_endless() const = 0;
 
+    // True: next() waits for nothing, so the next turn should follow at once.
+    [[nodiscard]] virtual bool has_work() const { return false; }
+
     // True: a client that does not read keeps its connection. The reply tells it what it missed.
     [[nodiscard]] virtual bool waits_for_reader() const { return false; }
 };

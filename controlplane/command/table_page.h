@@ -7,12 +7,11 @@
 #include <cstddef>
 #include <string>
 #include <tl/expected.hpp>
+#include <utility>
 
-#include "controlplane/command/outcome.h"
+#include "controlplane/command/sliced_reply.h"
 
 namespace posthaste::controlplane {
-
-inline constexpr std::size_t kBucketsPerPage = 100'000;  // the most buckets examined in one call
 
 // A position in a hash table: "BUCKETS:BUCKET". A page has whole buckets, so an element that
 // stays appears exactly once. A different number of buckets means that the table was rehashed.
@@ -42,20 +41,20 @@ tl::expected<Cursor, OperationError> read_cursor(const std::string& after, const
     return cursor;
 }
 
-// Returns rows of whole buckets up to the limit. One bucket may exceed it.
+// Returns rows of whole buckets up to the limit. One bucket may exceed it. This is one slice, for
+// page_in_slices().
 template <typename Table, typename Row>
 tl::expected<Json, OperationError> page_of(const Table& table,
                                            const Page& page,
                                            const char* name,
-                                           const Row& row,
-                                           std::size_t buckets_max = kBucketsPerPage) {
+                                           const Row& row) {
     const auto cursor = read_cursor(page.after, table);
     if (!cursor.has_value()) {
         return tl::unexpected(cursor.error());
     }
     Json rows = Json::array();
     std::size_t bucket = cursor->next;
-    const std::size_t last = std::min(cursor->buckets, bucket + buckets_max);
+    const std::size_t last = std::min(cursor->buckets, bucket + kBucketsPerSlice);
     for (; bucket < last; ++bucket) {
         if (!rows.empty() && rows.size() + table.bucket_size(bucket) > page.limit) {
             break;
@@ -65,7 +64,7 @@ tl::expected<Json, OperationError> page_of(const Table& table,
         }
     }
     const bool more = bucket < cursor->buckets;
-    return Json{{name, rows},
+    return Json{{name, std::move(rows)},
                 {"total", table.size()},
                 {"next",
                  more ? Json(std::to_string(cursor->buckets) + ":" + std::to_string(bucket))

@@ -29,16 +29,40 @@ HttpService::HttpService(const HttpConfig& config,
             return calls_.call([&monitoring, answer] { return (monitoring.*answer)(); });
         };
     };
-    backend_.snapshot = question(&MonitoringModule::snapshot);
+    backend_.snapshot = [this, &monitoring] {
+        return call_in_slices([&monitoring] { return monitoring.snapshot(); });
+    };
     backend_.liveness = question(&MonitoringModule::liveness);
     backend_.readiness = question(&MonitoringModule::readiness);
     backend_.command = [this, &admin](const auto& words, const auto& named) {
-        return calls_.call([&admin, words, named] {
-            return admin.execute(words, named, {.read_only = true}).outcome;
-        });
+        return call_in_slices(
+            [&admin, words, named] { return admin.execute(words, named, {.read_only = true}); });
     };
     backend_.metrics = monitoring.metrics();
     backend_.on_loopback = address_ && is_loopback_address(ip_of(*address_));
+}
+
+std::optional<Outcome> HttpService::call_in_slices(std::function<Reply()> begin) {
+    // A call that has timed out may still run, so it shares the flag.
+    const auto done = std::make_shared<bool>(true);
+    std::optional<Outcome> outcome = calls_.call([this, done, begin = std::move(begin)] {
+        Reply reply = begin();
+        *done = reply.ongoing == nullptr || !reply.ongoing->has_work();
+        sliced_ = *done ? nullptr : std::move(reply.ongoing);
+        return std::move(reply.outcome);
+    });
+    while (outcome.has_value() && !*done) {
+        outcome = calls_.call([this, done]() -> Outcome {
+            std::optional<StreamingReply::Answer> answer = sliced_->next();
+            if (!answer.has_value()) {
+                return Json();
+            }
+            *done = true;
+            sliced_.reset();
+            return std::move(answer->outcome);
+        });
+    }
+    return outcome;
 }
 
 void HttpService::turn(std::uint64_t now_ms) {

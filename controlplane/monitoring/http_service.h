@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -33,17 +34,20 @@ class HttpService {
     HttpService(const HttpService&) = delete;
     HttpService& operator=(const HttpService&) = delete;
 
-    // Serves one request at most.
+    // Serves one request at most, or one slice of it.
     void turn(std::uint64_t now_ms);
 
     [[nodiscard]] bool has_request() const noexcept { return calls_.is_pending(); }
 
   private:
     void listen(const SocketAddress& address);
+    // The server's thread: runs `begin` on the control thread, and then each slice of its reply.
+    [[nodiscard]] std::optional<Outcome> call_in_slices(std::function<Reply()> begin);
 
     const std::optional<SocketAddress> address_;
     const bool is_default_;
     ControlCalls calls_;
+    std::unique_ptr<StreamingReply> sliced_;  // of the latest request
     HttpBackend backend_;
     std::uint64_t next_try_ms_ = 0;
     bool failed_before_ = false;

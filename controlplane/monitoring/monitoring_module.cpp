@@ -2,14 +2,20 @@
 #include "controlplane/monitoring/monitoring_module.h"
 
 #include <array>
+#include <utility>
 
 #include "controlplane/monitoring/health.h"
 #include "controlplane/monitoring/open_metrics.h"
 #include "controlplane/process/version.h"
+#include "controlplane/routes/route_commands.h"
 
 namespace posthaste::controlplane {
 
 namespace {
+
+constexpr std::size_t kMetricBytesPerSlice = 64 * 1'024;
+// A JSON object that outgrows its room copies all its values.
+constexpr std::size_t kSnapshotKeysReserved = 64;
 
 constexpr FindingKind kShuttingDown{"shutting_down", Severity::warning, Fails::readiness};
 constexpr std::array kDrainFindings{kShuttingDown};
@@ -62,21 +68,65 @@ void MonitoringModule::report(Json& snapshot) {
     router["draining"] = draining_;
 }
 
-Outcome MonitoringModule::show_metrics() {
-    return Json{{"text", to_open_metrics(metrics(), *snapshot())}};
+Reply MonitoringModule::show_metrics() {
+    return in_slices([take = judged_reports(),
+                      all = std::optional<Outcome>(),
+                      left = metrics(),
+                      text = std::string()]() mutable -> std::optional<Outcome> {
+        if (!all.has_value()) {
+            all = take();
+        }
+        if (!all.has_value()) {
+            return std::nullopt;
+        }
+        for (const std::size_t end = text.size() + kMetricBytesPerSlice; !left.empty();
+             left = left.subspan(1)) {
+            if (text.size() >= end) {
+                return std::nullopt;
+            }
+            text += open_metrics_family(left.front(), **all);
+        }
+        return Json{{"text", std::move(text.append(kOpenMetricsEnd))}};
+    });
 }
 
-Outcome MonitoringModule::check_health() {
-    const Json all = reports();
-    return check_answer(judge(all), all);
+Reply MonitoringModule::check_health() {
+    return in_slices([this, take = full_reports()]() -> std::optional<Outcome> {
+        const std::optional<Outcome> all = take();
+        if (!all.has_value()) {
+            return std::nullopt;
+        }
+        return check_answer(judge(**all), **all);
+    });
 }
 
-Outcome MonitoringModule::snapshot() {
-    Json all = reports();
-    const HealthFindings found = judge(all);
-    all["router"]["ready"] = readiness_of(found).has_value();
-    all["findings"] = findings_by_code(parts_.catalog.finding_kinds(), found);
-    return all;
+Reply MonitoringModule::snapshot() {
+    return in_slices(judged_reports());
+}
+
+Slice MonitoringModule::full_reports() const {
+    return [this, take = parts_.modules.find<RouteCommands>()->report_all()] {
+        std::optional<Outcome> outcome = take();
+        if (outcome.has_value()) {
+            Json all = reports();
+            all["routers"] = std::move(**outcome);
+            outcome = std::move(all);
+        }
+        return outcome;
+    };
+}
+
+Slice MonitoringModule::judged_reports() const {
+    return [this, take = full_reports()] {
+        std::optional<Outcome> outcome = take();
+        if (outcome.has_value()) {
+            Json& all = **outcome;
+            const HealthFindings found = judge(all);
+            all["router"]["ready"] = readiness_of(found).has_value();
+            all["findings"] = findings_by_code(parts_.catalog.finding_kinds(), found);
+        }
+        return outcome;
+    };
 }
 
 Outcome MonitoringModule::readiness() {
@@ -84,7 +134,8 @@ Outcome MonitoringModule::readiness() {
 }
 
 Json MonitoringModule::reports() const {
-    Json all;
+    Json all = Json::object();
+    all.get_ref<Json::object_t&>().reserve(kSnapshotKeysReserved);
     for (const auto& module : parts_.modules.all()) {
         module->report(all);
     }

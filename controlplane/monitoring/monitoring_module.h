@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <span>
 
+#include "controlplane/command/sliced_reply.h"
 #include "controlplane/core/catalog.h"
 #include "controlplane/core/control_clock.h"
 #include "controlplane/core/module.h"
@@ -35,18 +36,20 @@ class MonitoringModule final : public Module {
     }
 
     // {text: all metrics as OpenMetrics}
-    [[nodiscard]] Outcome show_metrics();
+    [[nodiscard]] Reply show_metrics();
 
     // {status: "ok"|"warning"|"critical", summary, ready: as /readyz says,
     // findings: [{status, code, text}], the worst first,
     // values: {agents, received_per_second, transmitted_per_second, dropped_per_second}}
-    [[nodiscard]] Outcome check_health();
+    [[nodiscard]] Reply check_health();
 
+    // At once. It judges at most RouteCommands::kReportedMax of the other routers that have
+    // trouble.
     [[nodiscard]] HealthFindings findings() const { return judge(reports()); }
 
     // For HTTP: the values of all metrics, and why the router is not live or not ready. Their keys
     // are no contract.
-    [[nodiscard]] Outcome snapshot();
+    [[nodiscard]] Reply snapshot();
 
     [[nodiscard]] Outcome liveness() { return parts_.workers.liveness(); }
 
@@ -54,6 +57,10 @@ class MonitoringModule final : public Module {
 
   private:
     [[nodiscard]] Json reports() const;
+    // The reports with a row for each other router.
+    [[nodiscard]] Slice full_reports() const;
+    // The same with the results of the health checks.
+    [[nodiscard]] Slice judged_reports() const;
     [[nodiscard]] HealthFindings judge(const Json& reports) const;
 
     Parts parts_;

@@ -92,7 +92,11 @@ std::string families_text(std::span<const Metric> table,
 }  // namespace
 
 std::string to_open_metrics(std::span<const Metric> table, const Json& snapshot) {
-    return families_text(table, snapshot, family_name) + "# EOF\n";
+    return families_text(table, snapshot, family_name).append(kOpenMetricsEnd);
+}
+
+std::string open_metrics_family(const Metric& metric, const Json& snapshot) {
+    return families_text({&metric, 1}, snapshot, family_name);
 }
 
 std::string to_prometheus_text(std::span<const Metric> table, const Json& snapshot) {

@@ -4,11 +4,17 @@
 
 #include <span>
 #include <string>
+#include <string_view>
 
 #include "controlplane/command/protocol.h"
 #include "controlplane/core/metric.h"
 
 namespace posthaste::controlplane {
+
+inline constexpr std::string_view kOpenMetricsEnd = "# EOF\n";
+
+// The lines of one metric. to_open_metrics() has those of all, and then kOpenMetricsEnd.
+[[nodiscard]] std::string open_metrics_family(const Metric& metric, const Json& snapshot);
 
 [[nodiscard]] std::string to_open_metrics(std::span<const Metric> table, const Json& snapshot);
 [[nodiscard]] std::string to_prometheus_text(std::span<const Metric> table, const Json& snapshot);

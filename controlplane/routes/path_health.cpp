@@ -18,9 +18,6 @@ constexpr FindingKind kPathNarrow{"path_narrow", Severity::warning};
 constexpr FindingKind kPathKinds[] = {
     kRouterUnreachable, kPathDown, kPathPartial, kPathUntested, kPathNarrow, kRouterWithdrawn};
 
-// Clients of 0.1.0 send datagrams of at least 1 232 bytes.
-constexpr unsigned kNarrowBelow = 1'260;
-
 std::string cause_of_silence(const Json& router) {
     const auto port = router.at("port").get<std::string>();
     if (router.contains("up_by_path") && router.at("up_by_path").size() > 1) {

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "controlplane/command/list_cursor.h"
 #include "controlplane/command/parameters.h"
@@ -33,6 +35,77 @@ bool is_port_up(const RouteCommands::Parts& parts, std::uint16_t port) {
 
 PathReport report_of_paths(const RouteCommands::Parts& parts) {
     return {parts.config, parts.path_tests, parts.mtu_probes};
+}
+
+// A row of `show routers`.
+Json router_row(const RouteCommands::Parts& parts, std::uint16_t index) {
+    const RouterSlot& slot = parts.router_table.routers()[index];
+    const dataplane::Adjacency& adjacency = parts.neighbours.adjacencies()[slot.adjacency];
+    // The nulls keep the order of the columns. PathReport sets their values.
+    Json row = {
+        {"router", slot.config.name},
+        {"address", slot.config.address.to_text()},
+        {"port", parts.config.ports[slot.port].name},
+        {"udp_port", adjacency.udp_port},
+        {"next_hop", slot.paths.all().front().to.next_hop().to_text()},
+        {"mac", adjacency.resolved ? Json(adjacency.mac.to_text()) : Json(nullptr)},
+        {"resolved", adjacency.resolved},
+        {"withdrawn", slot.withdrawn},
+        {"out", slot.out},
+        {"path", nullptr},
+        {"second_address",
+         slot.config.second_address ? Json(slot.config.second_address->to_text()) : Json(nullptr)},
+        {"second_path", nullptr},
+        {"on_second_path", nullptr},
+        {"reached", slot.is_reached()},
+        {"detour",
+         slot.detour ? Json(parts.router_table.routers()[slot.detour->via].config.name)
+                     : Json(nullptr)},
+        {"path_mtu", nullptr},
+        {"member", slot.member.has_value()},
+        {"routes", parts.rib.routes_to(index) + parts.fib_writer.claims_to(index)}};
+    report_of_paths(parts).add_summary(slot, row);
+    return row;
+}
+
+// Early releases answer no tests, but every router answers ARP and neighbour discovery.
+bool owes_answer(const RouteCommands::Parts& parts, const RouterSlot& slot) {
+    const bool is_tested = slot.member && slot.member->answers_path_tests &&
+                           parts.config.ports[slot.port].path_timeout_ms != 0;
+    return !slot.paths.is_any_up() &&
+           (is_tested || !parts.neighbours.adjacencies()[slot.adjacency].resolved);
+}
+
+// A row of the snapshot.
+Json router_report(const RouteCommands::Parts& parts, std::uint16_t index) {
+    const RouterSlot& slot = parts.router_table.routers()[index];
+    Json row = router_row(parts, index);
+    row["by_detour"] = slot.detour.has_value();
+    report_of_paths(parts).add_to_snapshot(slot, row);
+    row["port_up"] = is_port_up(parts, slot.port);
+    row["answer_due"] = row["path"] == "untested" && owes_answer(parts, slot);
+    return row;
+}
+
+// False: judge_paths() finds nothing in the row of this router, which must be reached.
+bool may_have_finding(const RouteCommands::Parts& parts, const RouterSlot& slot) {
+    const auto has_trouble = [&](const RouterPath& path) {
+        return slot.paths.is_missed(path, slot.configured) || path.facts.working_port != 0 ||
+               parts.mtu_probes.mtu_of(path.adjacency).value_or(kNarrowBelow) < kNarrowBelow;
+    };
+    return slot.withdrawn || slot.detour || owes_answer(parts, slot) ||
+           std::ranges::any_of(slot.paths.all(), has_trouble);
+}
+
+// `add` appends the rows of one router.
+template <typename Add>
+Slice rows_of_routers(const RouterTable& table, Add add) {
+    return rows_in_slices([&table, add](std::size_t index, Json& rows) {
+        if (index < table.routers().size() && table.routers()[index].used) {
+            add(static_cast<std::uint16_t>(index), rows);
+        }
+        return index < table.routers().size();
+    });
 }
 
 struct RouteRow {
@@ -108,14 +181,17 @@ void add_claimed_routes(const RouteCommands::Parts& parts,
                         Json& page) {
     const routing::Fib& fib = parts.fib;
     const std::size_t end = std::min<std::size_t>(fib.entry_count(), slot + kBucketsPerPage);
-    for (; slot < end && page["routes"].size() < limit; ++slot) {
+    Json& rows = page["routes"];
+    for (std::size_t read = 0; slot < end && rows.size() < limit && read < kBucketsPerSlice;
+         ++slot) {
         const auto number = static_cast<std::uint32_t>(slot);
         if (!parts.fib_writer.is_claimed(number)) {
             continue;
         }
+        ++read;
         const routing::FibEntry& entry = *fib.entry_of_slot(number);
         if (filter.selects(entry.router)) {
-            page["routes"].push_back(to_json(
+            rows.push_back(to_json(
                 parts, {.agent = entry.agent, .router = entry.router, .origin = "claimed"}));
         }
     }
@@ -203,7 +279,9 @@ constexpr std::array kRouteCommands{
             kRoutePageOptions,
             "List the routes to agents at other routers.",
             call<RouteCommands>([](RouteCommands& routes, const Arguments& a) {
-                return routes.show_routes(page_of(a));
+                return page_in_slices(page_of(a), "routes", [&routes](const Page& part) {
+                    return routes.show_routes(part);
+                });
             })},
 };
 
@@ -242,20 +320,24 @@ const ModuleInterface RouteCommands::kInterface{.commands = kRouteCommands,
                                                 .findings = kPathFindings};
 
 void RouteCommands::report(Json& snapshot) {
-    snapshot["routers"] = *show_routers();
-    for (Json& router : snapshot["routers"]) {
-        router["by_detour"] = !router["detour"].is_null();
-        const RouterSlot& slot =
-            parts_.router_table
-                .routers()[*parts_.router_table.find_router(router["router"].get<std::string>())];
-        report_of_paths(parts_).add_to_snapshot(slot, router);
-        router["port_up"] = is_port_up(parts_, slot.port);
-        // Early releases answer no tests, but every router answers ARP and neighbour discovery.
-        const bool is_tested = slot.member && slot.member->answers_path_tests &&
-                               parts_.config.ports[slot.port].path_timeout_ms != 0;
-        router["answer_due"] = router["path"] == "untested" && !slot.paths.is_any_up() &&
-                               (is_tested || router["resolved"] == false);
+    Json rows = Json::array();
+    const std::vector<RouterSlot>& routers = parts_.router_table.routers();
+    for (const bool reached : {false, true}) {
+        for (std::size_t i = 0; i < routers.size() && rows.size() < kReportedMax; ++i) {
+            const RouterSlot& slot = routers[i];
+            if (slot.used && !slot.out && slot.is_reached() == reached &&
+                (!reached || may_have_finding(parts_, slot))) {
+                rows.push_back(router_report(parts_, static_cast<std::uint16_t>(i)));
+            }
+        }
     }
+    snapshot["routers"] = std::move(rows);
+}
+
+Slice RouteCommands::report_all() const {
+    return rows_of_routers(parts_.router_table, [this](std::uint16_t index, Json& rows) {
+        rows.push_back(router_report(parts_, index));
+    });
 }
 
 // First the routes of the configuration and of operators, then those to claimed agents.
@@ -292,51 +374,16 @@ Outcome RouteCommands::show_routes(const Page& page) {
     return found;
 }
 
-Outcome RouteCommands::show_routers() {
-    Json rows = Json::array();
-    for (std::size_t i = 0; i < parts_.router_table.routers().size(); ++i) {
-        const RouterSlot& slot = parts_.router_table.routers()[i];
-        if (!slot.used) {
-            continue;
-        }
-        const dataplane::Adjacency& adjacency = parts_.neighbours.adjacencies()[slot.adjacency];
-        // The nulls keep the order of the columns. PathReport sets their values.
-        rows.push_back(
-            {{"router", slot.config.name},
-             {"address", slot.config.address.to_text()},
-             {"port", parts_.config.ports[slot.port].name},
-             {"udp_port", adjacency.udp_port},
-             {"next_hop", slot.paths.all().front().to.next_hop().to_text()},
-             {"mac", adjacency.resolved ? Json(adjacency.mac.to_text()) : Json(nullptr)},
-             {"resolved", adjacency.resolved},
-             {"withdrawn", slot.withdrawn},
-             {"out", slot.out},
-             {"path", nullptr},
-             {"second_address",
-              slot.config.second_address ? Json(slot.config.second_address->to_text())
-                                         : Json(nullptr)},
-             {"second_path", nullptr},
-             {"on_second_path", nullptr},
-             {"reached", slot.is_reached()},
-             {"detour",
-              slot.detour ? Json(parts_.router_table.routers()[slot.detour->via].config.name)
-                          : Json(nullptr)},
-             {"path_mtu", nullptr},
-             {"member", slot.member.has_value()},
-             {"routes",
-              parts_.rib.routes_to(static_cast<std::uint16_t>(i)) +
-                  parts_.fib_writer.claims_to(static_cast<std::uint16_t>(i))}});
-        report_of_paths(parts_).add_summary(slot, rows.back());
-    }
-    return rows;
+Reply RouteCommands::show_routers() {
+    return in_slices(rows_of_routers(parts_.router_table, [this](std::uint16_t index, Json& rows) {
+        rows.push_back(router_row(parts_, index));
+    }));
 }
 
-Outcome RouteCommands::show_paths() {
-    Json rows = Json::array();
-    for (const RouterSlot& slot : parts_.router_table.routers()) {
-        report_of_paths(parts_).add_rows(slot, rows);
-    }
-    return rows;
+Reply RouteCommands::show_paths() {
+    return in_slices(rows_of_routers(parts_.router_table, [this](std::uint16_t index, Json& rows) {
+        report_of_paths(parts_).add_rows(parts_.router_table.routers()[index], rows);
+    }));
 }
 
 Outcome RouteCommands::withdraw_router(const std::string& router, bool withdrawn) {

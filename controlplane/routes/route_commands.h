@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "controlplane/command/sliced_reply.h"
 #include "controlplane/core/control_clock.h"
 #include "controlplane/core/module.h"
 #include "controlplane/core/publisher.h"
@@ -35,7 +36,13 @@ class RouteCommands final : public Module {
 
     explicit RouteCommands(const Parts& parts) : parts_(parts) {}
 
+    static constexpr std::size_t kReportedMax = 64;
+
+    // Has rows only for routers that may have a finding: at most kReportedMax, unreachable ones
+    // first.
     void report(Json& snapshot) override;
+    // The rows of all routers.
+    [[nodiscard]] Slice report_all() const;
 
     // {routes: [{agent, router, origin: "configured"|"operator"|"claimed", in_use, resolved: the
     // MAC address of the router is known, expires_in_ms: number|null (never)}], total, next}
@@ -54,12 +61,12 @@ class RouteCommands final : public Module {
     // routes: count, paths_in_use: count}]
     //
     // port, next_hop, mac and resolved are those of the first path.
-    [[nodiscard]] Outcome show_routers();
+    [[nodiscard]] Reply show_routers();
 
     // [{router, address, port, next_hop: the router or a gateway, state: "up"|"partial"|"down"|
     // "untested", in_use: it carries messages, missed: it is down but should work, mtu: bytes|null
     // while it is not up, tests, answers: counts since its port last came up}]
-    [[nodiscard]] Outcome show_paths();
+    [[nodiscard]] Reply show_paths();
 
     // {router, outcome: "withdrawn"|"restored"|"unchanged"}
     [[nodiscard]] Outcome withdraw_router(const std::string& router, bool withdrawn);

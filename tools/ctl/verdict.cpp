@@ -33,7 +33,10 @@ bool is_check(std::span<const std::string> words) {
 }
 
 int patience_ms(std::span<const std::string> words, int timeout_ms) {
-    if (!words.empty() && words[0] == "reload") {
+    // To remove the agents of a port takes some seconds for each million.
+    const bool clears_port = words.size() >= 3 && words[0] == "agent" && words[1] == "remove" &&
+                             words[2].starts_with("--port");
+    if (clears_port || (!words.empty() && words[0] == "reload")) {
         return std::max(timeout_ms, kReloadMs);
     }
     const bool asks = words.size() >= 2 && words[0] == "cluster";

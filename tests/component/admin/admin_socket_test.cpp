@@ -221,6 +221,25 @@ TEST(admin_socket, one_call_serves_a_bounded_share) {
     EXPECT_EQ(client.lines(), 100U);
 }
 
+TEST(admin_socket, a_call_without_time_serves_one_request_and_the_connections_take_turns) {
+    Socket box({.path = {}, .turn_us = 0});
+    Client first(box.path);
+    Client second(box.path);
+    box.settle();
+    first.send(kVersion + kVersion);
+    second.send(kVersion + kVersion);
+    for (unsigned turn = 1; turn <= 2; ++turn) {
+        box.socket->poll(box.now_ms);
+        EXPECT_EQ(box.commands.calls, turn);
+    }
+    first.read();
+    second.read();
+    EXPECT_EQ(first.lines(), 1U);
+    EXPECT_EQ(second.lines(), 1U);
+    box.settle();
+    EXPECT_EQ(box.commands.calls, 4U);
+}
+
 TEST(admin_socket, the_longest_idle_connection_makes_room_for_a_new_one) {
     Socket box;
     std::vector<std::unique_ptr<Client>> clients;

@@ -16,6 +16,7 @@ test(
       'cluster/fake_cluster.cpp',
       'command/drop_choice_test.cpp',
       'command/event_log_test.cpp',
+      'command/sliced_reply_test.cpp',
       'monitoring/health_test.cpp',
       'monitoring/open_metrics_test.cpp',
       'peers/peer_message_test.cpp',

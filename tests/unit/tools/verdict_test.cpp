@@ -30,6 +30,7 @@ TEST(verdict, reloads_and_commands_that_ask_the_cluster_are_waited_for_longer) {
     EXPECT_GT(patience_ms(Words{"cluster", "keys", "list"}, 5'000), 30'000);
     EXPECT_EQ(patience_ms(Words{"cluster", "check"}, 90'000), 90'000);
     EXPECT_GT(patience_ms(Words{"reload"}, 5'000), 60'000);
+    EXPECT_GT(patience_ms(Words{"agent", "remove", "--port", "edge0"}, 5'000), 60'000);
     EXPECT_TRUE(is_check(Words{"cluster", "check"}));
     EXPECT_FALSE(is_check(Words{"cluster", "leave"}));
 }
