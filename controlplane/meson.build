@@ -128,6 +128,7 @@ controlplane_lib = static_library(
     'neighbours/neighbours_entry.cpp',
     'neighbours/neighbours_receive.cpp',
     'neighbours/own_addresses.cpp',
+    'neighbours/own_link.cpp',
     'numa/cores.cpp',
     'numa/node_planner.cpp',
     'numa/placement.cpp',

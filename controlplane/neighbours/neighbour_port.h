@@ -31,6 +31,8 @@ struct NeighbourPort {
     // no other gateway counts.
     [[nodiscard]] std::vector<routing::IpAddress> next_hops(const routing::IpAddress& ip,
                                                             const routing::IpAddress& only) const;
+
+    friend bool operator==(const NeighbourPort&, const NeighbourPort&) = default;
 };
 
 }  // namespace posthaste::controlplane

@@ -42,6 +42,7 @@ Neighbours::Neighbours(const NeighboursConfig& limits, std::vector<NeighbourPort
     for (NeighbourPort& port : ports) {
         ports_.emplace_back().settings = std::move(port);
     }
+    set_limits(limits);
 }
 
 tl::expected<std::uint16_t, std::string> Neighbours::acquire(
@@ -53,7 +54,7 @@ tl::expected<std::uint16_t, std::string> Neighbours::acquire(
     if (port >= ports_.size()) {
         return tl::unexpected("there is no port " + std::to_string(port));
     }
-    if (!ip.is_unicast_host() || is_own(port, ip)) {
+    if (!ip.is_unicast_host() || ports_[port].is_own(ip)) {
         return tl::unexpected(ip.to_text() + " is not the address of another host");
     }
     const Wanted wanted{port, udp_port, ip, gateway.value_or(IpAddress{})};
@@ -61,7 +62,8 @@ tl::expected<std::uint16_t, std::string> Neighbours::acquire(
         ++slots_[known->second].users;
         return known->second;
     }
-    if (!gateway && slot_of_.size() - by_gateway_ >= limits_.neighbours_max) {
+    if (!gateway && next_hops() >= limits_.neighbours_max) {
+        ++counters_.next_hops_refused;
         return tl::unexpected("neighbours_max (" + std::to_string(limits_.neighbours_max) +
                               ") next hops are in use");
     }
@@ -140,7 +142,7 @@ void Neighbours::learn(std::uint16_t port,
                        const Mac& mac,
                        std::uint64_t now_ms) {
     if (port >= ports_.size() || mac.is_group() || mac.is_zero() || !ip.is_unicast_host() ||
-        is_own(port, ip) || !ports_[port].settings.is_on_link(ip)) {
+        ports_[port].is_own(ip) || !ports_[port].settings.is_on_link(ip)) {
         return;
     }
     const Key key{port, ip};
@@ -154,6 +156,7 @@ void Neighbours::learn(std::uint16_t port,
     } else if (!at->second.adjacencies.empty()) {
         return;  // only ARP and ND set the MAC of a next hop; a registration cannot redirect it
     }
+    at->second.link_changes = ports_[port].link_changes;
     set_mac(at, mac, now_ms);
     confirm(at, now_ms);
 }
@@ -169,22 +172,49 @@ void Neighbours::set_port_up(std::uint16_t port, bool up, std::uint64_t now_ms) 
         probe_own_addresses(port);
         announce(port, now_ms);
     }
-    for (auto at = table_.lower_bound({port, {}}); at != table_.end() && at->first.port == port;) {
-        Entry& entry = at->second;
-        if (!up) {
-            // The neighbour may have another MAC when the link returns.
-            holds_.drop(entry.id, Drop::port_down, output_.dropped);
-            entry.mac.reset();
-            update_adjacencies(entry);
+    ++ports_[port].link_changes;
+    ports_[port].sweep_from = IpAddress{};
+    sweep(port, now_ms);
+}
+
+void Neighbours::sweep(std::uint16_t port, std::uint64_t now_ms) {
+    auto at = table_.lower_bound({port, *std::exchange(ports_[port].sweep_from, std::nullopt)});
+    for (unsigned count = 0; at != table_.end() && at->first.port == port; ++count) {
+        if (count == kEntriesPerCall) {
+            ports_[port].sweep_from = at->first.ip;
+            return;
         }
-        if (entry.adjacencies.empty()) {
-            at = forget(at);
-            continue;
+        const auto entry = at++;
+        if (entry->second.adjacencies.empty() &&
+            !ports_[port].settings.is_on_link(entry->first.ip)) {
+            forget(entry);
+        } else {
+            follow_link(entry, now_ms);
         }
+    }
+}
+
+bool Neighbours::follow_link(Place at, std::uint64_t now_ms) {
+    Entry& entry = at->second;
+    const Port& port = ports_[at->first.port];
+    const std::uint32_t missed =
+        port.link_changes - std::exchange(entry.link_changes, port.link_changes);
+    if (missed == 0) {
+        return false;
+    }
+    if (!port.up || missed > 1) {
+        // The neighbour may have another MAC when the link returns.
+        holds_.drop(entry.id, Drop::port_down, output_.dropped);
+        entry.mac.reset();
+        update_adjacencies(entry);
+    }
+    if (entry.adjacencies.empty()) {
+        forget(at);
+    } else {
         entry.failures = 0;
         start_resolving(at, now_ms);  // if the port is down, this only stops the timer
-        ++at;
     }
+    return true;
 }
 
 void Neighbours::set_mtu(std::uint16_t port, std::uint16_t mtu) {
@@ -192,8 +222,8 @@ void Neighbours::set_mtu(std::uint16_t port, std::uint16_t mtu) {
 }
 
 void Neighbours::set_port(std::uint16_t port, NeighbourPort next, std::uint64_t now_ms) {
-    if (port >= ports_.size()) {
-        return;
+    if (port >= ports_.size() || (!ports_[port].up && ports_[port].settings == next)) {
+        return;  // set_port_up() resolves them
     }
     std::vector<std::uint16_t> affected;
     for (const auto& [wanted, slot] : slot_of_) {
@@ -205,9 +235,8 @@ void Neighbours::set_port(std::uint16_t port, NeighbourPort next, std::uint64_t 
         detach(slot, Drop::neighbour_unresolved);
     }
     ports_[port].settings = std::move(next);
-    for (auto at = table_.lower_bound({port, {}}); at != table_.end() && at->first.port == port;) {
-        at = ports_[port].settings.is_on_link(at->first.ip) ? std::next(at) : forget(at);
-    }
+    ports_[port].sweep_from = IpAddress{};
+    sweep(port, now_ms);
     if (ports_[port].up) {
         ports_[port].announcements_left = kAnnouncements;
         announce(port, now_ms);
@@ -231,13 +260,20 @@ void Neighbours::set_served_address(std::uint16_t port,
 void Neighbours::set_limits(const NeighboursConfig& limits) {
     limits_ = with_sane_intervals(limits);
     holds_.set_limits(hold_limits(limits));
+    for (Port& port : ports_) {
+        port.replies.set_rate(reply_rate());
+    }
 }
 
-void Neighbours::advance(std::uint64_t now_ms) {
+bool Neighbours::advance(std::uint64_t now_ms) {
     holds_.expire(now_ms, output_.dropped);
-    // This loop ends: each timer that fires is set to a later time, or its entry is removed.
-    while (!timers_.empty() && timers_.begin()->first <= now_ms) {
-        on_timer(table_.find(timers_.begin()->second), now_ms);
+    const auto is_due = [&] {
+        return timers_.first() != nullptr && timers_.first()->first <= now_ms;
+    };
+    for (unsigned count = 0; count < kEntriesPerCall && is_due(); ++count) {
+        if (const auto at = table_.find(timers_.first()->second); !follow_link(at, now_ms)) {
+            on_timer(at, now_ms);
+        }
     }
     for (const std::uint16_t slot : std::exchange(stranded_, {})) {
         if (adjacencies_[slot].has_other_gateways) {
@@ -254,15 +290,24 @@ void Neighbours::advance(std::uint64_t now_ms) {
             report_groups(port, now_ms);
         }
     }
+    const auto swept =
+        std::ranges::find_if(ports_, [](const Port& port) { return port.sweep_from.has_value(); });
+    if (swept != ports_.end()) {
+        sweep(static_cast<std::uint16_t>(swept - ports_.begin()), now_ms);
+    }
+    return swept != ports_.end() || is_due();
 }
 
 std::optional<std::uint64_t> Neighbours::next_deadline_ms() const {
     std::optional<std::uint64_t> next = holds_.next_deadline_ms();
     const auto sooner = [&next](std::uint64_t at) { next = std::min(next.value_or(at), at); };
-    if (!timers_.empty()) {
-        sooner(timers_.begin()->first);
+    if (timers_.first() != nullptr) {
+        sooner(timers_.first()->first);
     }
     for (const Port& port : ports_) {
+        if (port.sweep_from) {
+            sooner(0);
+        }
         if (port.announcements_left > 0) {
             sooner(port.announce_at_ms);
         }
@@ -281,10 +326,10 @@ NeighbourOutput Neighbours::take_output() {
     return std::exchange(output_, {});
 }
 
-std::vector<NeighbourRow> Neighbours::rows() const {
+std::vector<NeighbourRow> Neighbours::rows(const NeighbourKey& from, std::size_t most) const {
     std::vector<NeighbourRow> rows;
-    rows.reserve(table_.size());
-    for (const auto& [key, entry] : table_) {
+    for (auto at = table_.lower_bound(from); at != table_.end() && rows.size() < most; ++at) {
+        const auto& [key, entry] = *at;
         rows.push_back({.port = key.port,
                         .ip = key.ip,
                         .mac = entry.mac,
@@ -302,7 +347,7 @@ void Neighbours::attach(std::uint16_t adjacency, std::uint64_t now_ms) {
     const auto hops = ports_[wanted.port].settings.next_hops(wanted.ip, wanted.gateway);
     output_.adjacencies_changed |= std::exchange(adjacencies_[adjacency].has_other_gateways,
                                                  hops.size() > 1) != (hops.size() > 1);
-    if (hops.empty() || is_own(wanted.port, wanted.ip)) {
+    if (hops.empty() || ports_[wanted.port].is_own(wanted.ip)) {
         update_adjacency(adjacency, std::nullopt);
         return;
     }
@@ -315,7 +360,9 @@ void Neighbours::attach(std::uint16_t adjacency, std::uint64_t now_ms) {
         at = add(key);
     }
     Entry& entry = at->second;
+    slot.place = entry.adjacencies.size();
     entry.adjacencies.push_back(adjacency);
+    set_timer(at, entry.deadline_ms);  // now as that of a next hop
     if (!known || entry.state == NeighbourState::failed) {
         start_resolving(at, now_ms);
     } else if (entry.state == NeighbourState::stale) {
@@ -331,10 +378,14 @@ void Neighbours::detach(std::uint16_t adjacency, Drop why) {
     const auto at = table_.find(*slots_[adjacency].next_hop);
     slots_[adjacency].next_hop.reset();
     holds_.drop_adjacency(at->second.id, adjacency, why, output_.dropped);
-    std::erase(at->second.adjacencies, adjacency);
-    if (!at->second.adjacencies.empty()) {
+    std::vector<std::uint16_t>& users = at->second.adjacencies;
+    users[slots_[adjacency].place] = users.back();
+    slots_[users.back()].place = slots_[adjacency].place;
+    users.pop_back();
+    if (!users.empty()) {
         return;
     }
+    set_timer(at, at->second.deadline_ms);  // now as that of a learnt host
     if (!at->second.mac) {
         forget(at);
     } else if (at->second.state != NeighbourState::reachable) {
@@ -358,44 +409,15 @@ void Neighbours::update_adjacency(std::uint16_t adjacency, const std::optional<M
     output_.adjacencies_changed = true;
 }
 
-bool Neighbours::is_served(std::uint16_t port, const IpAddress& ip) const {
-    const auto& served = ports_[port].served[ip.family == Family::ipv6 ? 1 : 0];
-    return served && served->ip == ip;
-}
-
-bool Neighbours::is_own(std::uint16_t port, const IpAddress& ip) const {
-    return is_served(port, ip) ||
-           std::ranges::any_of(ports_[port].settings.addresses,
-                               [&ip](const auto& own) { return own.address == ip; });
-}
-
-LinkSide Neighbours::link_of(std::uint16_t port, const IpAddress& own) const {
-    const Port& at = ports_[port];
-    if (is_served(port, own)) {
-        return {at.served[own.family == Family::ipv6 ? 1 : 0]->mac, at.settings.vlan, true};
-    }
-    return {at.settings.mac, at.settings.vlan};
-}
-
 void Neighbours::send(std::uint16_t port, FrameBytes bytes) {
     output_.frames.push_back({port, std::move(bytes)});
 }
 
 void Neighbours::announce(std::uint16_t port, std::uint64_t now_ms) {
     report_groups(port, now_ms);  // first, so that switches forward the answers to the announcement
-    const auto announce_one = [this, port](const IpAddress& own) {
-        send(port, make_announcement(link_of(port, own), own));
+    for (FrameBytes& announcement : ports_[port].announcements()) {
+        send(port, std::move(announcement));
         ++counters_.announcements;
-    };
-    for (const auto& served : ports_[port].served) {
-        if (served) {
-            announce_one(served->ip);
-        }
-    }
-    for (const routing::Prefix& own : ports_[port].settings.addresses) {
-        if (!is_served(port, own.address) && !ports_[port].settings.is_service(own.address)) {
-            announce_one(own.address);
-        }
     }
     ports_[port].announcements_left -= ports_[port].announcements_left > 0 ? 1 : 0;
     ports_[port].announce_at_ms = now_ms + kAnnounceIntervalMs;

@@ -11,12 +11,12 @@
 // The caller must publish changed adjacencies() before it resubmits frames.
 #pragma once
 
-#include <array>
+#include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <limits>
 #include <map>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <tl/expected.hpp>
@@ -26,6 +26,8 @@
 #include "controlplane/neighbours/hold_queue.h"
 #include "controlplane/neighbours/neighbour_frames.h"
 #include "controlplane/neighbours/neighbour_port.h"
+#include "controlplane/neighbours/neighbour_timers.h"
+#include "controlplane/neighbours/own_link.h"
 #include "dataplane/burst/forwarding_state.h"
 #include "routing/base/address.h"
 #include "routing/base/token_bucket.h"
@@ -33,12 +35,6 @@
 #include "routing/frame/message.h"
 
 namespace posthaste::controlplane {
-
-// An address that the port shares with other routers, while this router serves it.
-struct ServedAddress {
-    routing::IpAddress ip;
-    routing::Mac mac;  // of the virtual router
-};
 
 enum class NeighbourState : std::uint8_t {
     incomplete,  // requested, no answer yet
@@ -63,7 +59,8 @@ struct NeighbourRow {  // for show neighbours
 struct NeighbourCounters {
     std::uint64_t replies = 0;  // ARP and ND
     std::uint64_t echo_replies = 0;
-    std::uint64_t replies_suppressed = 0;  // by the rate limit
+    std::uint64_t replies_suppressed = 0;  // by the rate limits
+    std::uint64_t echoes_suppressed = 0;   // of these
     std::uint64_t requests = 0;            // broadcast, multicast and unicast
     std::uint64_t announcements = 0;
     std::uint64_t resolved = 0;  // incomplete or failed -> MAC known
@@ -73,10 +70,11 @@ struct NeighbourCounters {
     std::uint64_t strangers = 0;            // frames about an address that is not in the table
     std::uint64_t conflicts = 0;            // another host claims an address of ours
     std::uint64_t malformed = 0;
-    std::uint64_t unreachable = 0;    // "port unreachable" messages from agents' hosts
-    std::uint64_t ignored = 0;        // RS, RA, redirects, other ICMP, not addressed to us
-    std::uint64_t forgotten = 0;      // expired, or removed to make room
-    std::uint64_t learn_refused = 0;  // the table was full
+    std::uint64_t unreachable = 0;        // "port unreachable" messages from agents' hosts
+    std::uint64_t ignored = 0;            // RS, RA, redirects, other ICMP, not addressed to us
+    std::uint64_t forgotten = 0;          // expired, or removed to make room
+    std::uint64_t learn_refused = 0;      // the table was full
+    std::uint64_t next_hops_refused = 0;  // by neighbours_max
     std::uint64_t held = 0;
     std::uint64_t hold_refused = 0;
 };
@@ -130,7 +128,10 @@ class Neighbours {
     // A released slot is not reused for this time, until no lcore reads the old ForwardingState
     // or Fib.
     static constexpr std::uint32_t kSlotRestMs = 1'000;
-    // Replies per second and port. ARP and ND share one limit, echo has another.
+    // Entries that one call deals with, when timers are due or a port has changed.
+    static constexpr unsigned kEntriesPerCall = 256;
+    // Echo replies per second and port. ARP and ND share another limit: neighbours_max, and at
+    // least this. So all hosts of a full table can ask within a second.
     static constexpr std::uint32_t kReplyRate = 1'000;
     static constexpr std::uint32_t kAnnouncements = 2;  // RFC 5227
     static constexpr std::uint32_t kAnnounceIntervalMs = 2'000;
@@ -195,7 +196,8 @@ class Neighbours {
                             routing::Family family = routing::Family::ipv4);
     void set_limits(const NeighboursConfig& limits);
     // Runs the timers that are due. Call it at next_deadline_ms(); earlier calls do no harm.
-    void advance(std::uint64_t now_ms);
+    // True: more is due.
+    bool advance(std::uint64_t now_ms);
     [[nodiscard]] std::optional<std::uint64_t> next_deadline_ms() const;
     // Returns every held frame as dropped, for the shutdown.
     void drop_held(routing::Drop why);
@@ -203,7 +205,18 @@ class Neighbours {
     [[nodiscard]] NeighbourOutput take_output();
 
     // --- for operators ---
-    [[nodiscard]] std::vector<NeighbourRow> rows() const;
+    // In the order of their keys.
+    [[nodiscard]] std::vector<NeighbourRow> rows(
+        const NeighbourKey& from = {},
+        std::size_t most = std::numeric_limits<std::size_t>::max()) const;
+
+    // Those that count against neighbours_max. Learnt hosts give way to them.
+    [[nodiscard]] std::size_t next_hops() const noexcept { return slot_of_.size() - by_gateway_; }
+
+    // ARP and ND replies per second and port.
+    [[nodiscard]] std::uint32_t reply_rate() const noexcept {
+        return std::max(kReplyRate, limits_.neighbours_max);
+    }
 
     [[nodiscard]] std::size_t count() const noexcept { return table_.size(); }
 
@@ -212,16 +225,13 @@ class Neighbours {
     [[nodiscard]] const NeighbourCounters& counters() const noexcept { return counters_; }
 
   private:
-    struct Key {
-        std::uint16_t port = 0;
-        routing::IpAddress ip;
-        friend auto operator<=>(const Key&, const Key&) = default;
-    };
+    using Key = NeighbourKey;
 
     struct Entry {
         std::uint64_t id = 0;
         NeighbourState state = NeighbourState::incomplete;
         std::optional<routing::Mac> mac;
+        std::uint32_t link_changes = 0;  // of its port, as far as the entry has followed them
         std::uint32_t attempts = 0;
         std::uint32_t failures = 0;     // in a row
         std::uint64_t deadline_ms = 0;  // 0: no timer
@@ -234,10 +244,10 @@ class Neighbours {
     using Table = std::map<Key, Entry>;
     using Place = Table::iterator;
 
-    struct Port {
-        NeighbourPort settings;
-        std::array<std::optional<ServedAddress>, 2> served;  // IPv4, IPv6
+    struct Port : OwnLink {
         bool up = false;
+        std::uint32_t link_changes = 0;
+        std::optional<routing::IpAddress> sweep_from;  // entries from here on await sweep()
         std::uint32_t announcements_left = 0;
         std::uint64_t announce_at_ms = 0;
         std::uint64_t report_at_ms = 0;  // next MLD report; 0: no IPv6 addresses
@@ -259,6 +269,7 @@ class Neighbours {
         std::uint32_t users = 0;
         Wanted wanted{};
         std::optional<Key> next_hop{};  // none: off-link without a gateway
+        std::size_t place = 0;          // in Entry::adjacencies
         std::size_t turn = 0;           // selects one of several gateways
     };
 
@@ -291,8 +302,13 @@ class Neighbours {
     void fail(Place at, std::uint64_t now_ms);
     void on_timer(Place at, std::uint64_t now_ms);
     void rest_stale(Place at);
-    Place forget(Place at);
+    void forget(Place at);
     void set_timer(Place at, std::uint64_t deadline_ms);
+
+    // Brings some entries of the port up to date with its link and its prefixes.
+    void sweep(std::uint16_t port, std::uint64_t now_ms);
+    // False: the entry was up to date, and nothing has changed. Otherwise it may be removed.
+    bool follow_link(Place at, std::uint64_t now_ms);
 
     Place add(const Key& key);
     void make_room();
@@ -301,11 +317,6 @@ class Neighbours {
     void update_adjacencies(const Entry& entry);
     void update_adjacency(std::uint16_t adjacency, const std::optional<routing::Mac>& mac);
 
-    [[nodiscard]] bool is_own(std::uint16_t port, const routing::IpAddress& ip) const;
-    [[nodiscard]] bool is_served(std::uint16_t port, const routing::IpAddress& ip) const;
-    [[nodiscard]] bool is_own_mac(std::uint16_t port, const routing::Mac& mac) const;
-    // Our end of the link, as hosts know it that use this address of ours.
-    [[nodiscard]] LinkSide link_of(std::uint16_t port, const routing::IpAddress& own) const;
     void send(std::uint16_t port, FrameBytes bytes);
     void report_groups(std::uint16_t port, std::uint64_t now_ms);
     void probe_own_addresses(std::uint16_t port);
@@ -313,7 +324,7 @@ class Neighbours {
     NeighboursConfig limits_;
     std::vector<Port> ports_;
     Table table_;
-    std::set<std::pair<std::uint64_t, Key>> timers_;
+    NeighbourTimers timers_;
     std::vector<dataplane::Adjacency> adjacencies_;
     std::vector<Slot> slots_;  // parallel to adjacencies_
     std::map<Wanted, std::uint16_t> slot_of_;

@@ -6,6 +6,7 @@
 //   incomplete, probe --no answer--> failed --doubling interval--> incomplete
 //   stale --stale_ms since the last confirmation--> removed
 #include <algorithm>
+#include <utility>
 
 #include "controlplane/neighbours/neighbours.h"
 
@@ -103,7 +104,8 @@ void Neighbours::request(Place at, bool unicast) {
     Entry& entry = at->second;
     const auto& [port, ip] = at->first;
     const auto source = ports_[port].settings.source_for(ip);
-    send(port, make_request(link_of(port, *source), *source, ip, unicast ? &*entry.mac : nullptr));
+    send(port,
+         make_request(ports_[port].side_of(*source), *source, ip, unicast ? &*entry.mac : nullptr));
     ++entry.attempts;
     ++counters_.requests;
 }
@@ -111,7 +113,7 @@ void Neighbours::request(Place at, bool unicast) {
 void Neighbours::ask_host(std::uint16_t port, const routing::IpAddress& ip, const Mac& mac) {
     if (const auto source = ports_[port].settings.source_for(ip);
         source && ports_[port].up && ports_[port].settings.is_on_link(ip)) {
-        send(port, make_request(link_of(port, *source), *source, ip, &mac));
+        send(port, make_request(ports_[port].side_of(*source), *source, ip, &mac));
         ++counters_.requests;
     }
 }
@@ -177,41 +179,32 @@ void Neighbours::rest_stale(Place at) {
     set_timer(at, entry.adjacencies.empty() ? entry.confirmed_at_ms + limits_.stale_ms : 0);
 }
 
-Neighbours::Place Neighbours::forget(Place at) {
+void Neighbours::forget(Place at) {
     set_timer(at, 0);
     holds_.drop(at->second.id, Drop::neighbour_unresolved, output_.dropped);
-    return table_.erase(at);
+    table_.erase(at);
 }
 
 void Neighbours::set_timer(Place at, std::uint64_t deadline_ms) {
     Entry& entry = at->second;
-    if (entry.deadline_ms != 0) {
-        timers_.erase({entry.deadline_ms, at->first});
-    }
-    entry.deadline_ms = deadline_ms;
-    if (deadline_ms != 0) {
-        timers_.emplace(deadline_ms, at->first);
-    }
+    timers_.move(at->first,
+                 std::exchange(entry.deadline_ms, deadline_ms),
+                 deadline_ms,
+                 entry.adjacencies.empty());
 }
 
 Neighbours::Place Neighbours::add(const Key& key) {
     const auto at = table_.emplace(key, Entry{}).first;
     at->second.id = ++ids_;
+    at->second.link_changes = ports_[key.port].link_changes;
     return at;
 }
 
 // Removes the learnt entry that would expire first. Next hops are kept.
 void Neighbours::make_room() {
-    if (table_.size() < limits_.neighbours_max) {
-        return;
-    }
-    for (const auto& [deadline_ms, key] : timers_) {
-        const auto at = table_.find(key);
-        if (at->second.adjacencies.empty()) {
-            ++counters_.forgotten;
-            forget(at);
-            return;
-        }
+    if (table_.size() >= limits_.neighbours_max && timers_.first_learnt() != nullptr) {
+        ++counters_.forgotten;
+        forget(table_.find(timers_.first_learnt()->second));
     }
 }
 

@@ -4,11 +4,16 @@
 #include <array>
 #include <charconv>
 #include <cstddef>
+#include <optional>
+#include <string_view>
+#include <utility>
 
 #include "controlplane/command/parameters.h"
+#include "controlplane/command/sliced_reply.h"
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/core/punted_frame.h"
+#include "controlplane/core/table_watch.h"
 #include "controlplane/process/log.h"
 
 namespace posthaste::controlplane {
@@ -29,6 +34,21 @@ std::vector<NeighbourPort> neighbour_ports(const Ports& ports) {
     return links;
 }
 
+// A cursor is "PORT/ADDRESS" of the next row, with the index of the port.
+std::optional<NeighbourKey> key_of_cursor(std::string_view cursor) {
+    NeighbourKey key;
+    if (cursor.empty()) {
+        return key;
+    }
+    const char* const end = cursor.data() + cursor.size();
+    const auto port = std::from_chars(cursor.data(), end, key.port);
+    if (port.ec != std::errc{} || port.ptr == end || *port.ptr != '/') {
+        return std::nullopt;
+    }
+    const auto ip = routing::IpAddress::from_text(std::string(port.ptr + 1, end));
+    return ip ? std::optional(NeighbourKey{key.port, *ip}) : std::nullopt;
+}
+
 constexpr std::array kNeighbourCommands{
     Command{"show neighbours",
             Access::monitor,
@@ -36,7 +56,9 @@ constexpr std::array kNeighbourCommands{
             kPortPageOptions,
             "List the neighbour table (ARP and ND).",
             call<NeighboursModule>([](NeighboursModule& module, const Arguments& a) {
-                return module.show_neighbours(page_of(a));
+                return page_in_slices(page_of(a), "neighbours", [&module](const Page& part) {
+                    return module.show_neighbours(part);
+                });
             })},
 };
 
@@ -95,7 +117,16 @@ tl::expected<void, std::string> NeighboursModule::configure(const Config& config
 bool NeighboursModule::poll(Phase phase, std::uint64_t now_ms) {
     switch (phase) {
         case Phase::timers:
-            neighbours_.advance(now_ms);
+            return neighbours_.advance(now_ms);
+        case Phase::upkeep:
+            watch_table(alarm_,
+                        {.name = "table of next hops",
+                         .used = neighbours_.next_hops(),
+                         .capacity = parts_.config.neighbours.neighbours_max,
+                         .key = "[neighbours] neighbours_max",
+                         .when_full = "further routers, their further paths, and agents without a "
+                                      "MAC address are left out",
+                         .advice = "raise neighbours_max and reload"});
             break;
         case Phase::next_hops:
             serve_neighbour_output(now_ms);
@@ -206,23 +237,26 @@ void NeighboursModule::serve_neighbour_output(std::uint64_t now_ms) {
 
 Outcome NeighboursModule::show_neighbours(const Page& page) {
     const std::uint64_t now_ms = parts_.clock.now_ms();
-    const std::vector<NeighbourRow> all = neighbours_.rows();
-    std::size_t first = 0;
-    if (!page.after.empty() &&
-        std::from_chars(page.after.data(), page.after.data() + page.after.size(), first).ec !=
-            std::errc{}) {
+    std::optional<NeighbourKey> from = key_of_cursor(page.after);
+    if (!from) {
         return refuse(code::usage, "after: " + page.after + " is not a cursor of this router");
     }
+    const std::uint16_t only = page.port.empty() ? kNoPort : port_index(parts_.config, page.port);
+    if (!page.port.empty() && from->port < only) {
+        from = NeighbourKey{only, {}};
+    }
     Json rows = Json::array();
-    std::size_t i = first;
-    for (; i < all.size() && rows.size() < page.limit; ++i) {
-        const NeighbourRow& neighbour = all[i];
-        const std::string& port = parts_.config.ports[neighbour.port].name;
-        if (!page.port.empty() && page.port != port) {
-            continue;
+    Json next = nullptr;
+    for (const NeighbourRow& neighbour : neighbours_.rows(*from, page.limit + 1)) {
+        if (!page.port.empty() && neighbour.port != only) {
+            break;
+        }
+        if (rows.size() == page.limit) {
+            next = std::to_string(neighbour.port) + "/" + neighbour.ip.to_text();
+            break;
         }
         rows.push_back(
-            {{"port", port},
+            {{"port", parts_.config.ports[neighbour.port].name},
              {"address", neighbour.ip.to_text()},
              {"mac", neighbour.mac.has_value() ? Json(neighbour.mac->to_text()) : Json(nullptr)},
              {"state", name_of(neighbour.state)},
@@ -231,9 +265,7 @@ Outcome NeighboursModule::show_neighbours(const Page& page) {
               neighbour.confirmed_at_ms == 0 ? Json(nullptr)
                                              : Json(now_ms - neighbour.confirmed_at_ms)}});
     }
-    return Json{{"neighbours", rows},
-                {"total", all.size()},
-                {"next", i < all.size() ? Json(std::to_string(i)) : Json(nullptr)}};
+    return Json{{"neighbours", std::move(rows)}, {"total", neighbours_.count()}, {"next", next}};
 }
 
 }  // namespace posthaste::controlplane

@@ -14,6 +14,7 @@
 #include "controlplane/core/frame_io.h"
 #include "controlplane/core/module.h"
 #include "controlplane/core/publisher.h"
+#include "controlplane/memory/table_alarm.h"
 #include "controlplane/neighbours/neighbours.h"
 #include "controlplane/ports/ports.h"
 
@@ -77,6 +78,7 @@ class NeighboursModule final : public Module {
 
     Parts parts_;
     Neighbours neighbours_;
+    TableAlarm alarm_;  // of the next hops
     Unreachable unreachable_ = [](const ClosedPort&, std::uint64_t) {};
     TooBigReported too_big_ = [](const TooBig&, std::uint64_t) {};
     std::vector<Answered> answered_;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Neighbours: what received frames change.
-#include <algorithm>
 #include <cstring>
 
 #include "controlplane/neighbours/neighbours.h"
@@ -33,12 +32,6 @@ void add_report(NeighbourOutput& output, std::uint16_t port, const NeighbourMess
 
 }  // namespace
 
-bool Neighbours::is_own_mac(std::uint16_t port, const Mac& mac) const {
-    return mac == ports_[port].settings.mac ||
-           std::ranges::any_of(ports_[port].served,
-                               [&mac](const auto& served) { return served && served->mac == mac; });
-}
-
 Drop Neighbours::receive(std::uint16_t port,
                          std::span<const std::uint8_t> frame,
                          std::uint64_t now_ms) {
@@ -50,10 +43,11 @@ Drop Neighbours::receive(std::uint16_t port,
         ++counters_.malformed;
         return parsed.error();
     }
-    if (!parsed->frame_destination.is_group() && !is_own_mac(port, parsed->frame_destination)) {
+    if (!parsed->frame_destination.is_group() &&
+        !ports_[port].is_own_mac(parsed->frame_destination)) {
         return Drop::wrong_mac;
     }
-    if (is_own_mac(port, parsed->frame_source) || !ports_[port].up) {
+    if (ports_[port].is_own_mac(parsed->frame_source) || !ports_[port].up) {
         // Our own frame came back, another router serves the same address, or the port is down.
         ++counters_.ignored;
         return Drop::none;
@@ -90,7 +84,7 @@ void Neighbours::receive_arp(std::uint16_t port,
         return;
     }
     const bool asks_us =
-        message.kind == NeighbourMessageKind::arp_request && is_own(port, message.target);
+        message.kind == NeighbourMessageKind::arp_request && ports_[port].is_own(message.target);
     // A request for our address adds no entry, but updates the MAC of a known neighbour.
     if (message.source.is_unicast_host() && (!asks_us || table_.contains({port, message.source}))) {
         const bool solicited = message.kind == NeighbourMessageKind::arp_reply &&
@@ -111,7 +105,7 @@ void Neighbours::receive_solicitation(std::uint16_t port,
     if (refuse_conflict(port, message.source, message.frame_source, now_ms)) {
         return;
     }
-    if (!is_own(port, message.target) ||
+    if (!ports_[port].is_own(message.target) ||
         (message.destination != message.target &&
          message.destination != solicited_node_address(message.target))) {
         ++counters_.ignored;
@@ -141,7 +135,7 @@ void Neighbours::receive_advertisement(std::uint16_t port,
         return;
     }
     const Entry& entry = at->second;
-    const bool solicited = message.solicited && is_own(port, message.destination);
+    const bool solicited = message.solicited && ports_[port].is_own(message.destination);
     if (!message.link_address) {
         // Without the option it can only confirm the known MAC.
         if (entry.mac && solicited) {
@@ -162,17 +156,18 @@ void Neighbours::receive_echo(std::uint16_t port,
                               const NeighbourMessage& message,
                               std::uint64_t now_ms) {
     const std::size_t ip_bytes = message.family == Family::ipv4 ? 20 : 40;
-    if (message.frame_destination.is_group() || !is_own(port, message.target) ||
-        is_own(port, message.source) ||
+    if (message.frame_destination.is_group() || !ports_[port].is_own(message.target) ||
+        ports_[port].is_own(message.source) ||
         message.icmp.size() + ip_bytes > ports_[port].settings.mtu) {
         ++counters_.ignored;
         return;
     }
     if (!ports_[port].echoes.take(static_cast<std::uint32_t>(now_ms))) {
         ++counters_.replies_suppressed;
+        ++counters_.echoes_suppressed;
         return;
     }
-    send(port, make_echo_reply(link_of(port, message.target), message));
+    send(port, make_echo_reply(ports_[port].side_of(message.target), message));
     ++counters_.echo_replies;
 }
 
@@ -180,8 +175,8 @@ void Neighbours::receive_echo(std::uint16_t port,
 // the host itself; any router on the way may report a smaller MTU.
 void Neighbours::receive_error(std::uint16_t port, const NeighbourMessage& message) {
     const bool is_closed = message.kind == NeighbourMessageKind::port_unreachable;
-    if ((is_closed && message.source != message.target) || !is_own(port, message.refused_source) ||
-        !is_own(port, message.destination)) {
+    if ((is_closed && message.source != message.target) ||
+        !ports_[port].is_own(message.refused_source) || !ports_[port].is_own(message.destination)) {
         ++counters_.ignored;
         return;
     }
@@ -195,7 +190,7 @@ bool Neighbours::refuse_conflict(std::uint16_t port,
                                  const IpAddress& ip,
                                  const Mac& other,
                                  std::uint64_t now_ms) {
-    if (!is_own(port, ip)) {
+    if (!ports_[port].is_own(ip)) {
         return false;
     }
     if (ports_[port].settings.is_service(ip)) {
@@ -206,10 +201,10 @@ bool Neighbours::refuse_conflict(std::uint16_t port,
     if (!state.defended || now_ms >= state.defended_at_ms + kDefendIntervalMs) {
         state.defended = true;
         state.defended_at_ms = now_ms;
-        send(port, make_announcement(link_of(port, ip), ip));
+        send(port, make_announcement(ports_[port].side_of(ip), ip));
         ++counters_.announcements;
         // VRRP settles which router serves a shared address.
-        if (!is_served(port, ip)) {
+        if (!ports_[port].is_served(ip)) {
             output_.conflicts.push_back({port, ip, other});
         }
     }
@@ -224,7 +219,7 @@ void Neighbours::answer(std::uint16_t port,
         ++counters_.replies_suppressed;
         return;
     }
-    send(port, make_reply(link_of(port, own), own, request));
+    send(port, make_reply(ports_[port].side_of(own), own, request));
     ++counters_.replies;
 }
 

@@ -50,6 +50,7 @@ test(
       'identity/stray_heartbeats_test.cpp',
       'neighbours/hold_queue_test.cpp',
       'neighbours/neighbour_frames_test.cpp',
+      'neighbours/neighbours_crowd_test.cpp',
       'neighbours/neighbours_hold_test.cpp',
       'neighbours/neighbours_test.cpp',
       'routes/detours_test.cpp',
