@@ -113,6 +113,7 @@ const ModuleInterface LookupModule::kInterface{.commands = kLookupCommands,
 
 LookupModule::LookupModule(const Parts& parts)
     : parts_(parts), fib_maintenance_(parts.fib, {}, discovery_options(parts.config)) {
+    fib_maintenance_.rekeying().use_threads();
     parts.io.receive(
         dataplane::PuntClass::hold,
         [this](unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms) {

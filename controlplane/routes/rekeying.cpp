@@ -2,6 +2,8 @@
 #include "controlplane/routes/rekeying.h"
 
 #include <array>
+#include <chrono>
+#include <utility>
 
 #include "controlplane/process/log.h"
 
@@ -14,6 +16,11 @@ namespace {
 constexpr double kTimesChance = 8;
 constexpr std::uint32_t kSpilledAnyway = 64;
 
+template <typename Result>
+bool is_at_work(const std::future<Result>& job) {
+    return job.valid() && job.wait_for(std::chrono::seconds(0)) == std::future_status::timeout;
+}
+
 }  // namespace
 
 std::string_view name_of(Rekeying::State state) noexcept {
@@ -21,15 +28,36 @@ std::string_view name_of(Rekeying::State state) noexcept {
     return kNames[static_cast<std::size_t>(state)];
 }
 
+// The threads have the priority of the control thread, unlike the Builder: a port that reconnects
+// may have to wait for the heap's lock. If no thread can be made, the job is deferred.
+void Rekeying::use_threads() {
+    launch_ = std::launch::async | std::launch::deferred;
+    fib_.dispose_indexes_by([this](std::unique_ptr<routing::FibIndex> index) {
+        freeing_ = std::async(launch_, [unused = std::move(index)]() mutable { unused.reset(); });
+    });
+}
+
+bool Rekeying::holds_heap() const {
+    return is_at_work(making_) || is_at_work(freeing_);
+}
+
 tl::expected<void, std::string> Rekeying::start(std::string_view reason, std::uint64_t now_ms) {
     if (state_ == State::running) {
         return tl::unexpected(
             std::string("the hash key of the route table is already being replaced"));
     }
-    if (!fib_.rekey_start(routing::KeyHash::random_key())) {
-        return tl::unexpected(std::string(
-            "no memory for the copy of the route table, or the previous copy is still in use"));
+    if (!fib_.may_rekey()) {
+        return tl::unexpected(std::string("the previous copy of the route table is still in use"));
     }
+    // The memory plan has room for two indexes.
+    making_ = std::async(
+        launch_,
+        [make = fib_.index_maker(routing::KeyHash::random_key()), freed = freeing_.share()] {
+            if (freed.valid()) {
+                freed.wait();
+            }
+            return make();
+        });
     state_ = State::running;
     reason_ = reason;
     started_at_ms_ = now_ms;
@@ -43,6 +71,10 @@ bool Rekeying::step(std::uint64_t now_ms) {
         watch(now_ms);
         return false;
     }
+    if (is_at_work(making_)) {
+        return false;
+    }
+    const bool has_memory = !making_.valid() || fib_.rekey_with(making_.get());
     if (!fib_.rekey_step(kEntriesPerStep)) {
         return false;
     }
@@ -52,7 +84,9 @@ bool Rekeying::step(std::uint64_t now_ms) {
         log_notice("the hash key of the route table was replaced in " +
                    std::to_string(ended_at_ms_ - started_at_ms_) + " ms");
     } else {
-        log_warning("the new hash key of the route table was discarded: not all agents fit");
+        log_warning(
+            std::string("the new hash key of the route table was discarded: ") +
+            (has_memory ? "not all agents fit" : "there is no memory for a copy of the table"));
     }
     return true;
 }

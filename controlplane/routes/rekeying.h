@@ -2,7 +2,8 @@
 // Rekeying: changes the hash key of the Fib. Control thread only; time is an argument.
 //
 // One change runs at a time and moves kEntriesPerStep entries in a cycle, beside lookups and
-// changes. Its start allocates and clears a second index.
+// changes. It needs a second index. To allocate one and to free one takes up to 0.4 s for a million
+// agents, so a thread of its own can do that.
 //
 // The operator can start it. It also starts by itself if far more ids than chance explains do
 // not fit into the table. An attacker then probably knows the key. This happens at most once in
@@ -10,6 +11,8 @@
 #pragma once
 
 #include <cstdint>
+#include <future>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,10 +32,19 @@ class Rekeying {
 
     explicit Rekeying(routing::Fib& fib) : fib_(fib) {}
 
+    // Waits for its threads.
+    ~Rekeying() { fib_.dispose_indexes_by(nullptr); }
+
     Rekeying(const Rekeying&) = delete;
     Rekeying& operator=(const Rekeying&) = delete;
 
-    // The error is one sentence: a change is already running, or there is no memory.
+    // From now on other threads allocate and free the indexes.
+    void use_threads();
+    // Whether such a thread runs. It may hold the lock of DPDK's heap for all that time.
+    [[nodiscard]] bool holds_heap() const;
+
+    // The error is one sentence: the last change has not ended. Without memory the change is given
+    // up.
     [[nodiscard]] tl::expected<void, std::string> start(std::string_view reason,
                                                         std::uint64_t now_ms);
     // Call it once per cycle. True: a change of the key has just ended.
@@ -54,6 +66,9 @@ class Rekeying {
     void watch(std::uint64_t now_ms);
 
     routing::Fib& fib_;
+    std::launch launch_ = std::launch::deferred;
+    std::future<std::unique_ptr<routing::FibIndex>> making_;
+    std::future<void> freeing_;
     State state_ = State::never;
     std::string_view reason_;
     std::uint64_t started_at_ms_ = 0;

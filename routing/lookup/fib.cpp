@@ -91,7 +91,7 @@ tl::expected<std::unique_ptr<Fib>, std::string> Fib::create(const FibOptions& op
     const std::size_t before = heap_allocated();
     std::unique_ptr<Fib> fib(new Fib(options, qsbr));
     if (fib->allocate()) {
-        fib->owned_index_ = fib->make_index(options.key);
+        fib->owned_index_ = fib->index_maker(options.key)();
     }
     if (fib->owned_index_ == nullptr) {
         return tl::unexpected(what + "no memory for " + std::to_string(options.capacity) +
@@ -145,7 +145,7 @@ std::uint32_t* Fib::allocate_slots() {
                                                           options_.socket));
 }
 
-std::unique_ptr<FibIndex> Fib::make_index(const KeyHash::Key& key) {
+Fib::IndexMaker Fib::index_maker(const KeyHash::Key& key) {
     FibIndexOptions options;
     options.name = options_.name;
     options.capacity = capacity_;
@@ -154,7 +154,9 @@ std::unique_ptr<FibIndex> Fib::make_index(const KeyHash::Key& key) {
     options.socket = options_.socket;
     options.version = ++indexes_made_;
     options.key = key;
-    return FibIndex::create(options, entries_, qsbr_);
+    return [options, entries = entries_, qsbr = &qsbr_] {
+        return FibIndex::create(options, entries, *qsbr);
+    };
 }
 
 Fib::~Fib() {
@@ -269,15 +271,22 @@ void Fib::reclaim() {
         next_->reclaim();
     }
     if (old_index_ != nullptr && qsbr_.elapsed(old_token_)) {
-        old_index_.reset();
+        std::unique_ptr<FibIndex> unused = std::move(old_index_);
+        if (dispose_) {
+            dispose_(std::move(unused));
+        }
     }
 }
 
 bool Fib::rekey_start(const KeyHash::Key& key) {
-    if (next_ != nullptr || old_index_ != nullptr) {
+    return may_rekey() && rekey_with(index_maker(key)());
+}
+
+bool Fib::rekey_with(std::unique_ptr<FibIndex> index) {
+    if (!may_rekey()) {
         return false;
     }
-    next_ = make_index(key);
+    next_ = std::move(index);
     next_done_ = 0;
     return next_ != nullptr;
 }

@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <cstring>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -190,6 +191,23 @@ class Fib {
     // the new key, `budget` entries per rekey_step(), and then replaces the first with one pointer
     // store. False if there is no memory for it, or if a change is under way already.
     [[nodiscard]] bool rekey_start(const KeyHash::Key& key);
+
+    // The same in two steps, because an index takes long to allocate. Any thread may call the
+    // IndexMaker while the Fib exists. It returns null if there is no memory.
+    using IndexMaker = std::function<std::unique_ptr<FibIndex>()>;
+    [[nodiscard]] IndexMaker index_maker(const KeyHash::Key& key);
+    [[nodiscard]] bool rekey_with(std::unique_ptr<FibIndex> index);
+
+    [[nodiscard]] bool may_rekey() const noexcept {
+        return next_ == nullptr && old_index_ == nullptr;
+    }
+
+    // An index takes long to free, too. reclaim() passes one that no reader uses to `dispose`. Any
+    // thread may then destroy it, before the Fib. Null: reclaim() destroys it.
+    using IndexDisposal = std::function<void(std::unique_ptr<FibIndex>)>;
+
+    void dispose_indexes_by(IndexDisposal dispose) noexcept { dispose_ = std::move(dispose); }
+
     // True when done or nothing to do. If not all entries fit under the new key, the change is
     // abandoned.
     bool rekey_step(std::uint32_t budget);
@@ -376,7 +394,6 @@ class Fib {
     }
 
     [[nodiscard]] bool allocate();
-    [[nodiscard]] std::unique_ptr<FibIndex> make_index(const KeyHash::Key& key);
     [[nodiscard]] std::uint32_t* allocate_slots();
     void seed_slot(std::uint32_t agent_slot, std::uint32_t last_heard_ms, bool keep_later) noexcept;
     void retire(const FibEntry& entry, std::uint32_t agent_slot);
@@ -418,6 +435,7 @@ class Fib {
     std::uint64_t old_token_ = 0;
     std::uint64_t rekeyed_ = 0;
     std::uint64_t indexes_made_ = 0;  // source of the indexes' version numbers
+    IndexDisposal dispose_;
 };
 
 }  // namespace posthaste::routing
