@@ -20,6 +20,7 @@
 #include "controlplane/core/workers.h"
 #include "controlplane/identity/identity_module.h"
 #include "controlplane/monitoring/cycles_module.h"
+#include "controlplane/monitoring/limits_module.h"
 #include "controlplane/monitoring/memory_module.h"
 #include "controlplane/monitoring/monitoring_module.h"
 #include "controlplane/neighbours/neighbours_module.h"
@@ -90,6 +91,7 @@ using AllModules = ModuleKinds<Tables,
                                MonitoringModule,
                                CyclesModule,
                                MemoryModule,
+                               LimitsModule,
                                PeersModule>;
 
 }  // namespace
@@ -352,12 +354,13 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
                        workers,
                        get<NeighboursModule>().neighbours(),
                        policy.policies(),
-                       routes.router_table(),
+                       get<LookupModule>().fib_maintenance().rekeying(),
                        routes.fib_writer(),
                        routes.table_alarm(),
                        agents.capabilities(),
                        agents.patterns(),
                        cluster == nullptr ? nullptr : &cluster->commands()});
+    add<LimitsModule>({config_, modules_});
     add<PeersModule>({clock_,
                       tables.rib(),
                       routes.router_table(),

@@ -103,10 +103,8 @@ class ClusterCommands {
     // The configured port of membership.
     [[nodiscard]] std::uint16_t port() const { return source_.port(); }
 
-    // For the report of their memory.
-    [[nodiscard]] const gossip::claims::ClaimTable& claims() const {
-        return source_.routes().store().table();
-    }
+    // For the reports of memory and limits.
+    [[nodiscard]] ClusterSource& source() const noexcept { return source_; }
 
     [[nodiscard]] std::size_t questions() const noexcept { return questions_.size(); }
 

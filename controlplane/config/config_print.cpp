@@ -2,7 +2,10 @@
 // A configuration as an ini text: print_defaults() and print_config().
 //
 // Lines that begin with '#' explain; lines that begin with ';' are settings that are not set.
+#include "controlplane/config/config_print.h"
+
 #include <algorithm>
+#include <limits>
 
 #include "controlplane/config/config_table.h"
 
@@ -134,39 +137,37 @@ std::string print_defaults() {
     return text;
 }
 
+bool ConfigPrinter::print_some(const Config& config, std::size_t count) {
+    if (text_.empty()) {
+        text_ = single_texts(config);
+    }
+    std::size_t before = 0;  // sections of the kinds that came earlier
+    const auto print = [&](SectionKind kind, const auto& sections, const auto& argument) {
+        for (; count > 0 && printed_ < before + sections.size(); --count, ++printed_) {
+            const auto& section = sections[printed_ - before];
+            text_ += section_text(kind, argument(section), &section, printed_ == before, "");
+        }
+        before += sections.size();
+    };
+    const auto name = [](const auto& section) { return section.name; };
+    const auto id = [](const auto& section) { return section.agent.to_text(); };
+    print(SectionKind::port, config.ports, name);
+    print(SectionKind::router, config.routers, name);
+    print(SectionKind::route, config.routes, id);
+    print(SectionKind::agent, config.static_agents, id);
+    print(SectionKind::policy, config.content_policies, name);
+    print(SectionKind::tenant, config.tenants, name);
+    if (printed_ < before) {
+        return false;
+    }
+    text_.pop_back();
+    return true;
+}
+
 std::string print_config(const Config& config) {
-    std::string text = single_texts(config);
-    bool first = true;
-    for (const PortConfig& port : config.ports) {
-        text += section_text(SectionKind::port, port.name, &port, std::exchange(first, false), "");
-    }
-    first = true;
-    for (const RouterConfig& router : config.routers) {
-        text += section_text(
-            SectionKind::router, router.name, &router, std::exchange(first, false), "");
-    }
-    first = true;
-    for (const RouteConfig& route : config.routes) {
-        text += section_text(
-            SectionKind::route, route.agent.to_text(), &route, std::exchange(first, false), "");
-    }
-    first = true;
-    for (const AgentConfig& agent : config.static_agents) {
-        text += section_text(
-            SectionKind::agent, agent.agent.to_text(), &agent, std::exchange(first, false), "");
-    }
-    first = true;
-    for (const PolicyConfig& policy : config.content_policies) {
-        text += section_text(
-            SectionKind::policy, policy.name, &policy, std::exchange(first, false), "");
-    }
-    first = true;
-    for (const TenantConfig& tenant : config.tenants) {
-        text += section_text(
-            SectionKind::tenant, tenant.name, &tenant, std::exchange(first, false), "");
-    }
-    text.pop_back();
-    return text;
+    ConfigPrinter printer;
+    static_cast<void>(printer.print_some(config, std::numeric_limits<std::size_t>::max()));
+    return printer.take_text();
 }
 
 }  // namespace posthaste::controlplane

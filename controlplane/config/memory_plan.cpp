@@ -148,6 +148,12 @@ std::uint64_t claims_bytes(const ClusterConfig& cluster) {
     return (2 * most + kChunk) * kClaimBytes + cluster.routers_max * kKeyspace;
 }
 
+// An agent with a list of its own takes two records of claims_max.
+std::uint64_t capability_lists_bytes(const Config& config) {
+    const std::uint32_t lists = std::min(config.agents.agents_max, config.cluster.claims_max / 2);
+    return config.cluster.address ? lists * kCapabilityListBytes : 0;
+}
+
 // Adds the size of the tables for route caches of plan.cache_lines, and updates the sums.
 void add_tables(const Config& config, MemoryPlan& plan) {
     // Assume that all agents are local, since these take most memory. Those of the file may have
@@ -164,10 +170,12 @@ void add_tables(const Config& config, MemoryPlan& plan) {
     plan.rekey = estimate.rekey;
     plan.route_caches = estimate.caches;
     plan.claims = claims_bytes(config.cluster);
+    plan.capability_lists = capability_lists_bytes(config);
     plan.conversations = config.dataplane.workers *
                          routing::FlowCache::planned_bytes(config.capabilities.conversations);
     plan.names_said = config.dataplane.workers * dataplane::NameCheck::memory_bytes();
-    plan.heap = estimate.heap_bytes() + plan.claims + plan.conversations + plan.names_said;
+    plan.heap = estimate.heap_bytes() + plan.claims + plan.capability_lists + plan.conversations +
+                plan.names_said;
     plan.reserve = 0;
     plan.reserve = reserve_beside(plan.total_bytes());
 }

@@ -17,6 +17,8 @@ namespace posthaste::controlplane {
 
 // A line of the table and a place in a bucket.
 inline constexpr std::uint64_t kClaimBytes = sizeof(gossip::claims::Slot) + sizeof(std::uint32_t);
+// A list of four capabilities in a cluster, with its places in the indexes.
+inline constexpr std::uint64_t kCapabilityListBytes = 200;
 
 struct MemoryPlan {
     // mbufs of the frame pool, one addend each
@@ -50,6 +52,8 @@ struct MemoryPlan {
     std::uint64_t names_said = 0;
     // Part of the heap: the full table of claims; 0: no cluster.
     std::uint64_t claims = 0;
+    // Part of the heap: a different list of capabilities for each agent; 0: no cluster.
+    std::uint64_t capability_lists = 0;
 
     std::uint32_t cache_lines = 0;  // of each worker's route cache
     std::uint32_t stripes = 0;      // FibOptions::stripes

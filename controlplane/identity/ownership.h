@@ -125,6 +125,8 @@ class Ownership {
 
     [[nodiscard]] std::size_t contests() const noexcept { return contests_.size(); }
 
+    [[nodiscard]] std::size_t released() const noexcept { return released_.size(); }
+
     [[nodiscard]] std::uint64_t conflicts() const noexcept { return conflicts_; }
 
   private:

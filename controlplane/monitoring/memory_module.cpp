@@ -11,10 +11,9 @@
 #include <utility>
 
 #include "controlplane/core/module_interface.h"
-#include "controlplane/memory/process_memory.h"
+#include "controlplane/core/table_watch.h"
 #include "controlplane/process/log.h"
 #include "dataplane/ports/pool.h"
-#include "routing/base/malloc_bytes.h"
 #include "routing/memory_estimate.h"
 
 namespace posthaste::controlplane {
@@ -96,9 +95,9 @@ Json ring_rows(const MemoryModule::Parts& parts) {
 }
 
 // DPDK's memory on each NUMA node.
-Json node_rows(const NodePlan& plan) {
+Json node_rows(const NodePlan& plan, const std::map<int, EalMemory>& heaps) {
     Json rows = Json::array();
-    for (const auto& [node, heap] : eal_memory_by_node()) {
+    for (const auto& [node, heap] : heaps) {
         const auto share = plan.shares.find(node);
         rows.push_back({{"node", node},
                         {"bytes", heap.taken},
@@ -149,8 +148,27 @@ Json conversations_row(const MemoryModule::Parts& parts) {
     return with_use(table_row("conversations", parts.plan.conversations, bytes), held, room);
 }
 
+// Null: this router is in no cluster.
+const gossip::claims::ClaimStore* claims_of(const MemoryModule::Parts& parts) {
+    return parts.cluster == nullptr ? nullptr : &parts.cluster->source().routes().store();
+}
+
+void add_claim_rows(const gossip::claims::ClaimStore& store, Json& rows) {
+    constexpr std::uint64_t kChunk = gossip::claims::Chunked<gossip::claims::Slot>::kChunk;
+    const std::uint64_t chunks = (store.table().used() + kChunk - 1) / kChunk;
+    const gossip::claims::StoreLimits& limits = store.options().limits;
+    rows.push_back(
+        with_use(table_row("claims", chunks * kChunk * kClaimBytes, store.table().bytes()),
+                 store.counted(),
+                 limits.records_max));
+    rows.push_back(with_use(
+        table_row("capability lists", store.sets().count() * kCapabilityListBytes, nullptr),
+        store.sets().count(),
+        limits.sets.sets_max));
+}
+
 Json table_rows(const MemoryModule::Parts& parts, std::uint64_t empty_heap) {
-    const auto* const claims = parts.cluster == nullptr ? nullptr : &parts.cluster->claims();
+    const auto* const claims = claims_of(parts);
     const MemoryPlan& plan = parts.plan;
     const auto local = static_cast<std::uint32_t>(parts.tables.rib().agents().size());
     const auto remote = static_cast<std::uint32_t>(parts.tables.rib().routes().size());
@@ -167,10 +185,11 @@ Json table_rows(const MemoryModule::Parts& parts, std::uint64_t empty_heap) {
         policies == nullptr
             ? 0
             : policies->database_bytes() + (parts.workers.size() + 1) * policies->scratch_bytes();
-    const std::uint64_t claimed = claims == nullptr ? 0 : claims->bytes();
-    const std::uint64_t before = empty_heap + parts.capabilities.sets().allocated_bytes() +
-                                 routing::malloc_bytes(parts.router_table.file_routes_bytes()) +
-                                 patterns + rules + claimed;
+    const std::uint64_t claimed =
+        claims == nullptr ? 0
+                          : claims->table().bytes() + claims->sets().count() * kCapabilityListBytes;
+    const std::uint64_t before =
+        empty_heap + parts.capabilities.sets().allocated_bytes() + patterns + rules + claimed;
     const std::uint64_t grown = heap > before ? heap - before : 0;
     Json rows = Json::array();
     rows.push_back(with_use(table_row("fib", plan.fib, parts.tables.fib_bytes()),
@@ -199,17 +218,13 @@ Json table_rows(const MemoryModule::Parts& parts, std::uint64_t empty_heap) {
                             policies == nullptr ? 0 : policies->rule_count(),
                             routing::kPolicyRulesMax));
     rows.push_back(with_use(table_row("neighbours", nullptr, nullptr),
-                            parts.neighbours.count(),
+                            parts.neighbours.next_hops(),
                             parts.config.neighbours.neighbours_max));
     rows.push_back(with_use(table_row("held frames", nullptr, nullptr),
                             parts.neighbours.held_count(),
                             parts.config.neighbours.held_max));
     if (claims != nullptr) {
-        constexpr std::uint64_t kChunk = gossip::claims::Chunked<gossip::claims::Slot>::kChunk;
-        const std::uint64_t chunks = (claims->used() + kChunk - 1) / kChunk;
-        rows.push_back(with_use(table_row("claims", chunks * kChunk * kClaimBytes, claims->bytes()),
-                                claims->used(),
-                                claims->slots_max()));
+        add_claim_rows(*claims, rows);
     }
     return rows;
 }
@@ -235,8 +250,8 @@ Json share_rows(const MemoryModule::Parts& parts) {
 
 // The tables that refuse entries when they are full. Caches are full all the time.
 Json limited_tables(const Json& memory) {
-    constexpr std::array<std::string_view, 5> kLimited = {
-        "providers", "capability names", "patterns", "neighbours", "claims"};
+    constexpr std::array<std::string_view, 6> kLimited = {
+        "providers", "capability names", "patterns", "neighbours", "claims", "capability lists"};
     Json rows = Json::array({memory["routes"]});
     rows[0]["table"] = "routes";
     for (const Json& table : memory["tables"]) {
@@ -318,6 +333,7 @@ MemoryModule::MemoryModule(const Parts& parts)
 bool MemoryModule::poll(Phase phase, std::uint64_t /*now_ms*/) {
     if (phase == Phase::upkeep) {
         watch_memory();
+        watch_lists();
     }
     return false;
 }
@@ -342,8 +358,23 @@ void MemoryModule::watch_memory() {
     }
 }
 
+void MemoryModule::watch_lists() {
+    if (const auto* const store = claims_of(parts_)) {
+        watch_table(lists_alarm_,
+                    {.name = "table of capability lists",
+                     .used = store->sets().count(),
+                     .capacity = store->options().limits.sets.sets_max,
+                     .key = "follows from [cluster] claims_max",
+                     .when_full = "agents with a list that no other agent has are refused",
+                     .advice = "raise claims_max at all routers and restart them one by one"});
+    }
+}
+
 Outcome MemoryModule::show_memory() {
-    const EalMemory eal = eal_memory();
+    if (!parts_.rekeying.holds_heap()) {
+        eal_ = eal_memory();
+        eal_by_node_ = eal_memory_by_node();
+    }
     const HeapMemory heap = heap_memory();
     Json pools = Json::array();
     for (const PoolUse& use : parts_.pools.uses) {
@@ -362,12 +393,12 @@ Outcome MemoryModule::show_memory() {
                 {"shares", share_rows(parts_)},
                 {"pools", pools},
                 {"rings", ring_rows(parts_)},
-                {"nodes", node_rows(parts_.plan.nodes)},
+                {"nodes", node_rows(parts_.plan.nodes, eal_by_node_)},
                 {"process",
                  {{"resident_bytes", resident_bytes()},
                   {"eal_planned_bytes", parts_.plan.total_bytes()},
-                  {"eal_bytes", eal.taken},
-                  {"eal_total_bytes", eal.total},
+                  {"eal_bytes", eal_.taken},
+                  {"eal_total_bytes", eal_.total},
                   {"hugepages", parts_.config.eal.hugepages},
                   {"heap_planned_bytes", parts_.plan.heap},
                   {"heap_allocated_bytes", heap.allocated},

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 
 #include "controlplane/agents/capabilities.h"
 #include "controlplane/agents/patterns.h"
@@ -14,10 +15,11 @@
 #include "controlplane/core/tables.h"
 #include "controlplane/core/workers.h"
 #include "controlplane/memory/memory_guard.h"
+#include "controlplane/memory/process_memory.h"
 #include "controlplane/memory/table_alarm.h"
 #include "controlplane/neighbours/neighbours.h"
 #include "controlplane/policy/policies.h"
-#include "controlplane/routes/router_table.h"
+#include "controlplane/routes/rekeying.h"
 #include "routing/rib/fib_writer.h"
 
 namespace posthaste::controlplane {
@@ -33,7 +35,7 @@ class MemoryModule final : public Module {
         const Workers& workers;
         const Neighbours& neighbours;
         const Policies& policies;
-        const RouterTable& router_table;
+        const Rekeying& rekeying;
         const routing::FibWriter& fib_writer;
         const TableAlarm& table_alarm;  // of the route table
         const Capabilities& capabilities;
@@ -71,13 +73,19 @@ class MemoryModule final : public Module {
     // the agents and routes that exist. Its bytes are all that the control plane has allocated
     // since the start, and null while that is too little to measure. Table "providers" is the
     // index from which lcores choose. Small sets take more bytes for each provider than planned.
+    // Table "neighbours" counts the next hops; hosts that are only learnt give way to them.
     [[nodiscard]] Outcome show_memory();
 
   private:
     void watch_memory();
+    void watch_lists();
 
     Parts parts_;
-    std::uint64_t empty_heap_;   // bytes of the control plane without agents
+    std::uint64_t empty_heap_;  // bytes of the control plane without agents
+    // As last read. The heap cannot be read while Rekeying holds its lock.
+    EalMemory eal_ = eal_memory();
+    std::map<int, EalMemory> eal_by_node_ = eal_memory_by_node();
+    TableAlarm lists_alarm_;
     bool memory_alarm_ = false;  // the log has reported that memory runs out
 };
 

@@ -10,6 +10,8 @@ namespace posthaste::controlplane {
 
 namespace {
 
+constexpr std::size_t kSectionsFreedAtOnce = 1'024;
+
 OperationError errors_in(const std::string& path, const std::string& text) {
     return {
         std::string(code::bad_config), path + " has errors; nothing was changed", lines_of(text)};
@@ -50,37 +52,50 @@ Reload::Result Reload::begin(const std::string& path) {
 }
 
 void Reload::read_file() {
-    submit([this, path = path_, result = result_]() -> Builder::Completion {
-        auto next = std::make_shared<const tl::expected<Config, ConfigError>>(
-            load_config(path).and_then(with_secrets));
-        return [this, next, result] {
-            building_ = false;
-            if (result != result_) {
-                read_file();
-            } else if (!next->has_value()) {
-                finish(tl::unexpected(errors_in(path_, next->error().text)));
-            } else if (auto why = steps_.refusal(**next); why.has_value()) {
-                finish(tl::unexpected(std::move(*why)));
-            } else {
-                compile(std::shared_ptr<const Config>(next, &**next));
+    submit(
+        [this, path = path_, running = steps_.running, result = result_]() -> Builder::Completion {
+            auto next = std::make_shared<NextConfig>();
+            auto loaded = load_config(path).and_then(with_secrets);
+            const auto errors =
+                loaded.has_value() ? std::nullopt : std::optional(loaded.error().text);
+            if (loaded.has_value()) {
+                next->config = std::move(*loaded);
+                if (running != nullptr) {
+                    next->difference = compare_configs(*running, next->config);
+                    next->statics = static_changes(*running, next->config);
+                }
             }
-        };
-    });
+            return [this, next, errors, result] {
+                building_ = false;
+                if (result != result_) {
+                    read_file();
+                } else if (errors.has_value()) {
+                    finish(tl::unexpected(errors_in(path_, *errors)));
+                } else if (auto why = steps_.refusal(*next); why.has_value()) {
+                    finish(tl::unexpected(std::move(*why)));
+                } else {
+                    compile(next);
+                    return;
+                }
+                discard(*next);
+            };
+        });
 }
 
-void Reload::compile(std::shared_ptr<const Config> next) {
+void Reload::compile(const std::shared_ptr<NextConfig>& next) {
     submit([this,
-            next = std::move(next),
+            next,
             try_start = steps_.try_start,
             running = steps_.policies(),
             result = result_]() -> Builder::Completion {
-        const auto starts = try_start(*next);
+        const auto starts = try_start(next->config);
         auto built = std::make_shared<const tl::expected<BuiltPolicies, ConfigError>>(
-            build_policies(policy_source(*next), running));
+            build_policies(policy_source(next->config), running));
         return [this, next, starts, built, result] {
             building_ = false;
             if (result != result_) {
                 read_file();
+                discard(*next);
                 return;
             }
             policy_errors_ = built->has_value() ? "" : built->error().text;
@@ -93,8 +108,19 @@ void Reload::compile(std::shared_ptr<const Config> next) {
             } else {
                 finish(steps_.apply(*next, **built));
             }
+            discard(*next);
         };
     });
+}
+
+// Thousands of sections take milliseconds to free, so the builder thread does it.
+void Reload::discard(NextConfig& next) {
+    if (next.config.static_agents.size() + next.config.routes.size() > kSectionsFreedAtOnce) {
+        static_cast<void>(builder_.submit([old = std::make_shared<NextConfig>(std::move(next))] {
+            *old = {};
+            return Builder::Completion{};
+        }));
+    }
 }
 
 void Reload::submit(Builder::Job job) {

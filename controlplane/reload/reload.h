@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reload: reads the configuration file again, and compiles its policies, on the builder thread.
-// Control thread only.
+// Reload: reads the configuration file again, compares it and compiles its policies, on the builder
+// thread. Control thread only.
 //
 // Everything is applied in one step, when the policies are compiled. What is refused changes
 // nothing. One reload runs at a time, and a later one replaces it.
@@ -17,8 +17,16 @@
 #include "controlplane/config/config.h"
 #include "controlplane/policy/policy_rules.h"
 #include "controlplane/process/builder.h"
+#include "controlplane/routes/static_changes.h"
 
 namespace posthaste::controlplane {
+
+// A configuration, and how it differs from the running one.
+struct NextConfig {
+    Config config;
+    ConfigDifference difference{};
+    StaticChanges statics{};
+};
 
 class Reload {
   public:
@@ -26,13 +34,16 @@ class Reload {
     struct Steps {
         std::function<BuiltPolicies()> policies;  // those that run
         // The reason why it cannot be applied; nullopt: it can.
-        std::function<std::optional<OperationError>(const Config&)> refusal;
-        // Applies all of it, or nothing and returns the reason.
-        std::function<Outcome(const Config&, const BuiltPolicies&)> apply;
+        std::function<std::optional<OperationError>(const NextConfig&)> refusal;
+        // Applies all of it, or nothing and returns the reason. It may take the contents.
+        std::function<Outcome(NextConfig&, const BuiltPolicies&)> apply;
         // Whether a router could start with it. Runs on the builder thread.
         tl::expected<void, std::string> (*try_start)(const Config&) = [](const Config&) {
             return tl::expected<void, std::string>{};
         };
+        // The builder thread compares the file with it. Only `apply` may change it; no job of a
+        // reload runs then. Null: nothing is compared.
+        const Config* running = nullptr;
     };
 
     // No completion of `builder` may run after this object is destroyed.
@@ -57,7 +68,8 @@ class Reload {
 
   private:
     void read_file();
-    void compile(std::shared_ptr<const Config> next);
+    void compile(const std::shared_ptr<NextConfig>& next);
+    void discard(NextConfig& next);
     void submit(Builder::Job job);
     void finish(Outcome outcome);
 

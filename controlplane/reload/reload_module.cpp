@@ -9,7 +9,10 @@
 #include <utility>
 #include <vector>
 
+#include "controlplane/command/sliced_reply.h"
+#include "controlplane/config/config_print.h"
 #include "controlplane/core/module_interface.h"
+#include "controlplane/routes/routes_module.h"
 #include "controlplane/routes/static_entries.h"
 
 namespace posthaste::controlplane {
@@ -37,6 +40,22 @@ std::vector<std::string> changed_rule_files(const BuiltPolicies& running,
         }
     }
     return changes;
+}
+
+// Swaps two configurations. The long lists change places. All else is assigned, so that the
+// sections of `running` keep their addresses.
+void exchange_configs(Config& running, Config& other) {
+    auto agents = std::exchange(running.static_agents, {});
+    auto routes = std::exchange(running.routes, {});
+    auto other_agents = std::exchange(other.static_agents, {});
+    auto other_routes = std::exchange(other.routes, {});
+    Config before = running;
+    running = other;
+    running.static_agents = std::move(other_agents);
+    running.routes = std::move(other_routes);
+    other = std::move(before);
+    other.static_agents = std::move(agents);
+    other.routes = std::move(routes);
 }
 
 // A restart would fail, so an upgrade must wait.
@@ -94,12 +113,13 @@ ReloadModule::ReloadModule(const Parts& parts)
     : parts_(parts),
       reload_(parts.builder,
               {.policies = [this] { return parts_.policy.policies().running(); },
-               .refusal = [this](const Config& next) { return refusal(next); },
+               .refusal = [this](const NextConfig& next) { return refusal(next); },
                .apply =
-                   [this](const Config& next, const BuiltPolicies& policies) {
+                   [this](NextConfig& next, const BuiltPolicies& policies) {
                        return replace_config(next, policies);
                    },
-               .try_start = try_static_entries}) {
+               .try_start = try_static_entries,
+               .running = &parts.config}) {
     parts.policy.follow([this] {
         return PolicyModule::Compilation{reload_.is_running(), reload_.policy_errors()};
     });
@@ -119,8 +139,13 @@ void ReloadModule::report(Json& snapshot) {
 
 tl::expected<void, std::string> ReloadModule::apply(const Config& next,
                                                     const BuiltPolicies& policies) {
-    const std::uint64_t now_ms = parts_.clock.now_ms();
     parts_.config = next;
+    return configure_all(policies);
+}
+
+tl::expected<void, std::string> ReloadModule::configure_all(const BuiltPolicies& policies) {
+    const std::uint64_t now_ms = parts_.clock.now_ms();
+    ++replacements_;
     for (const auto& module : parts_.modules.all()) {
         if (auto done = module->configure(parts_.config, now_ms); !done.has_value()) {
             return done;
@@ -136,39 +161,54 @@ Reply ReloadModule::reload(std::uint64_t wait_ms) {
                 reload_.begin(path), path, wait_ms, [this] { return parts_.clock.now_ms(); })};
 }
 
-Outcome ReloadModule::show_config() {
-    return Json{{"path", parts_.config.path}, {"text", print_config(parts_.config)}};
+Reply ReloadModule::show_config() {
+    return in_slices([this,
+                      printer = ConfigPrinter(),
+                      seen = replacements_]() mutable -> std::optional<Outcome> {
+        if (std::exchange(seen, replacements_) != replacements_) {
+            printer = {};
+        }
+        if (!printer.print_some(parts_.config, kRowsPerSlice)) {
+            return std::nullopt;
+        }
+        return Json{{"path", parts_.config.path}, {"text", printer.take_text()}};
+    });
 }
 
-std::optional<OperationError> ReloadModule::refusal(const Config& next) const {
-    ConfigDifference difference = compare_configs(parts_.config, next);
-    if (!difference.refused.empty()) {
+std::optional<OperationError> ReloadModule::refusal(const NextConfig& next) const {
+    if (!next.difference.refused.empty()) {
         return OperationError{std::string(code::refused),
                               "these changes need a restart; nothing was changed",
-                              std::move(difference.refused)};
+                              next.difference.refused};
     }
     for (const auto& module : parts_.modules.all()) {
-        if (auto why = module->check(next); why.has_value()) {
+        if (auto why = module->check(next.config); why.has_value()) {
             return why;
         }
     }
-    return std::nullopt;
+    return parts_.modules.find<RoutesModule>()->check_room(next.config, next.statics);
 }
 
-Outcome ReloadModule::replace_config(const Config& next, const BuiltPolicies& policies) {
-    const Config before = parts_.config;
+Outcome ReloadModule::replace_config(NextConfig& next, const BuiltPolicies& policies) {
+    RoutesModule& routes = *parts_.modules.find<RoutesModule>();
     const BuiltPolicies running = parts_.policy.policies().running();
-    std::vector<std::string> changes = compare_configs(before, next).changes;
-    if (const auto applied = apply(next, policies); !applied.has_value()) {
-        if (const auto undone = apply(before, running); !undone.has_value()) {
+    exchange_configs(parts_.config, next.config);
+    routes.expect(std::move(next.statics));
+    if (const auto applied = configure_all(policies); !applied.has_value()) {
+        routes.expect(static_changes(parts_.config, next.config));
+        exchange_configs(parts_.config, next.config);
+        if (const auto undone = configure_all(running); !undone.has_value()) {
             log_error("reload: cannot return to the running configuration: " + undone.error());
         }
         parts_.publisher.publish(parts_.clock.now_ms());
         return refuse(code::full, applied.error() + "; nothing was changed");
     }
-    std::ranges::move(changed_rule_files(running, policies, next), std::back_inserter(changes));
+    std::vector<std::string> changes = std::move(next.difference.changes);
+    std::ranges::move(changed_rule_files(running, policies, parts_.config),
+                      std::back_inserter(changes));
     parts_.publisher.publish(parts_.clock.now_ms());
-    return Json{{"path", next.path}, {"changes", std::move(changes)}, {"result", "applied"}};
+    return Json{
+        {"path", parts_.config.path}, {"changes", std::move(changes)}, {"result", "applied"}};
 }
 
 }  // namespace posthaste::controlplane

@@ -54,15 +54,18 @@ class ReloadModule final : public Module {
     void reload() { reload_.begin(parts_.config.path); }
 
     // {path, text: the running configuration as ini, with every key}
-    [[nodiscard]] Outcome show_config();
+    [[nodiscard]] Reply show_config();
 
   private:
-    [[nodiscard]] std::optional<OperationError> refusal(const Config& next) const;
-    // Applies the configuration and the policies, or changes nothing.
-    [[nodiscard]] Outcome replace_config(const Config& next, const BuiltPolicies& policies);
+    [[nodiscard]] std::optional<OperationError> refusal(const NextConfig& next) const;
+    // Applies the configuration and the policies, or changes nothing. `next` gets the
+    // configuration that does not run afterwards.
+    [[nodiscard]] Outcome replace_config(NextConfig& next, const BuiltPolicies& policies);
+    [[nodiscard]] tl::expected<void, std::string> configure_all(const BuiltPolicies& policies);
 
     Parts parts_;
     Reload reload_;
+    std::uint64_t replacements_ = 0;  // of the running configuration
 };
 
 }  // namespace posthaste::controlplane

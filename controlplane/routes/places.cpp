@@ -1,48 +1,39 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/routes/places.h"
 
-#include <unordered_set>
+#include <optional>
+#include <unordered_map>
 
 namespace posthaste::controlplane {
 
-namespace {
-
-using routing::AgentId;
-using routing::Origin;
-
-using AgentSet = std::unordered_set<AgentId, routing::AgentIdHash>;
-
-AgentSet named_in(const Config& config) {
-    AgentSet named;
-    named.reserve(config.static_agents.size() + config.routes.size());
-    for (const AgentConfig& agent : config.static_agents) {
-        named.insert(agent.agent);
-    }
-    for (const RouteConfig& route : config.routes) {
-        named.insert(route.agent);
-    }
-    return named;
-}
-
-}  // namespace
-
-std::size_t places_after(const routing::Rib& rib, const Config& next) {
-    const AgentSet named = named_in(next);
-    // Agents and routes that neither file names stay: others added them.
-    const auto stays = [&named](const routing::AgentRecord& agent) {
-        return agent.registration.origin != Origin::configured &&
-               !named.contains(agent.registration.agent);
+std::size_t places_after(const routing::Rib& rib,
+                         const Config& next,
+                         const StaticChanges& changes) {
+    // Whether an id will have an agent and a route; nullopt: as now.
+    struct Future {
+        std::optional<bool> agent;
+        std::optional<bool> route;
     };
-    std::size_t count = named.size();
-    for (const auto& [id, agent] : rib.agents()) {
-        count += stays(agent) ? 1 : 0;
+
+    std::unordered_map<routing::AgentId, Future, routing::AgentIdHash> touched;
+    for (const routing::AgentId& id : changes.agents.gone) {
+        touched[id].agent = false;
     }
-    for (const auto& [id, route] : rib.routes()) {
-        if (route.origin != Origin::operator_set || named.contains(id)) {
-            continue;
-        }
-        const routing::AgentRecord* const agent = rib.find_agent(id);
-        count += agent == nullptr || !stays(*agent) ? 1 : 0;
+    for (const routing::AgentId& id : changes.routes.gone) {
+        touched[id].route = false;
+    }
+    for (const std::size_t index : changes.agents.set) {
+        touched[next.static_agents[index].agent].agent = true;
+    }
+    for (const std::size_t index : changes.routes.set) {
+        touched[next.routes[index].agent].route = true;
+    }
+    std::size_t count = rib.route_count();
+    for (const auto& [id, future] : touched) {
+        const bool agent = rib.find_agent(id) != nullptr;
+        const bool route = rib.find_route(id) != nullptr;
+        count += future.agent.value_or(agent) || future.route.value_or(route) ? 1 : 0;
+        count -= agent || route ? 1 : 0;
     }
     return count;
 }

@@ -2,6 +2,7 @@
 #include "controlplane/routes/router_table.h"
 
 #include <algorithm>
+#include <string_view>
 #include <unordered_set>
 #include <utility>
 
@@ -13,8 +14,6 @@ namespace {
 
 using routing::AgentId;
 using routing::Origin;
-
-using AgentSet = std::unordered_set<AgentId, routing::AgentIdHash>;
 
 std::uint16_t index_of_port(const Config& config, const std::string& name) {
     const auto at = std::ranges::find(config.ports, name, &PortConfig::name);
@@ -41,17 +40,14 @@ routing::Registration registration_of(const Config& config, const AgentConfig& a
 }  // namespace
 
 std::optional<std::uint16_t> RouterTable::find_router(const std::string& name) const {
-    for (std::size_t i = 0; i < routers_.size(); ++i) {
-        if (routers_[i].used && routers_[i].config.name == name) {
-            return static_cast<std::uint16_t>(i);
-        }
-    }
-    return std::nullopt;
+    const auto found = slot_of_name_.find(name);
+    return found == slot_of_name_.end() ? std::nullopt : std::optional(found->second);
 }
 
 tl::expected<routing::RegisterOutcome, routing::RibError> RouterTable::add_agent(
     routing::Registration registration, std::uint64_t now_ms) {
     const AgentId agent = registration.agent;
+    const bool by_operator = registration.origin == Origin::operator_set;
     routing::Endpoint& endpoint = registration.endpoint;
     std::optional<std::uint16_t> acquired;
     if (endpoint.mac.is_zero()) {
@@ -69,12 +65,10 @@ tl::expected<routing::RegisterOutcome, routing::RibError> RouterTable::add_agent
         }
         return outcome;
     }
-    if (const auto old = agent_adjacency_.find(agent); old != agent_adjacency_.end()) {
-        neighbours_.release(old->second, now_ms);
-        agent_adjacency_.erase(old);
-    }
+    release_next_hop(agent, now_ms);
     if (acquired.has_value()) {
-        agent_adjacency_.emplace(agent, *acquired);
+        agent_hops_.emplace(agent, AgentHop{*acquired, by_operator});
+        operator_next_hops_ += by_operator ? 1 : 0;
     }
     return outcome;
 }
@@ -83,12 +77,17 @@ tl::expected<void, routing::RibError> RouterTable::remove_agent(const AgentId& a
                                                                 std::uint64_t now_ms) {
     auto removed = rib_.deregister_agent(agent, nullptr);
     if (removed.has_value()) {
-        if (const auto old = agent_adjacency_.find(agent); old != agent_adjacency_.end()) {
-            neighbours_.release(old->second, now_ms);
-            agent_adjacency_.erase(old);
-        }
+        release_next_hop(agent, now_ms);
     }
     return removed;
+}
+
+void RouterTable::release_next_hop(const AgentId& agent, std::uint64_t now_ms) {
+    if (const auto old = agent_hops_.find(agent); old != agent_hops_.end()) {
+        neighbours_.release(old->second.adjacency, now_ms);
+        operator_next_hops_ -= old->second.by_operator ? 1 : 0;
+        agent_hops_.erase(old);
+    }
 }
 
 tl::expected<void, routing::RibError> RouterTable::add_route(
@@ -133,57 +132,52 @@ void RouterTable::set_withdrawn(std::uint16_t router, bool withdrawn) {
     show_mask(router);
 }
 
-tl::expected<void, std::string> RouterTable::apply(const Config& next, std::uint64_t now_ms) {
-    remove_vanished(next, now_ms);
+tl::expected<void, std::string> RouterTable::apply(const Config& next,
+                                                   const StaticChanges& changes,
+                                                   std::uint64_t now_ms) {
+    remove_vanished(changes, now_ms);
     for (RouterSlot& slot : routers_) {
         slot.paths.forget_outages();
     }
-    if (auto done = apply_routers(next, now_ms); !done.has_value()) {
-        return done;
-    }
-    if (auto done = apply_agents(next, now_ms); !done.has_value()) {
-        return done;
-    }
-    return apply_routes(next, now_ms);
-}
-
-void RouterTable::remove_vanished(const Config& next, std::uint64_t now_ms) {
-    AgentSet agents;
-    for (const AgentConfig& agent : next.static_agents) {
-        agents.insert(agent.agent);
-    }
-    AgentSet routes;
-    for (const RouteConfig& route : next.routes) {
-        routes.insert(route.agent);
-    }
-    std::vector<AgentId> gone;
-    for (const auto& [id, record] : rib_.agents()) {
-        if (record.registration.origin == Origin::configured && !agents.contains(id)) {
-            gone.push_back(id);
+    if (changes.routers) {
+        remove_vanished_routers(next, now_ms);
+        if (auto done = apply_routers(next, now_ms); !done.has_value()) {
+            return done;
         }
     }
-    for (const AgentId& id : gone) {
-        static_cast<void>(remove_agent(id, now_ms));
+    if (auto done = apply_agents(next, changes.agents.set, now_ms); !done.has_value()) {
+        return done;
     }
-    for (const AgentId& id : file_routes_) {
+    return apply_routes(next, changes.routes.set, now_ms);
+}
+
+// A reload that is undone names sections that were never applied. Others may hold their ids.
+void RouterTable::remove_vanished(const StaticChanges& changes, std::uint64_t now_ms) {
+    for (const AgentId& id : changes.agents.gone) {
+        const routing::AgentRecord* const agent = rib_.find_agent(id);
+        if (agent != nullptr && agent->registration.origin == Origin::configured) {
+            static_cast<void>(remove_agent(id, now_ms));
+        }
+    }
+    for (const AgentId& id : changes.routes.gone) {
         const routing::RouteRecord* const route = rib_.find_route(id);
-        if (route != nullptr && route->origin == Origin::configured && !routes.contains(id)) {
+        if (route != nullptr && route->origin == Origin::configured) {
             static_cast<void>(rib_.remove_route(id));
         }
     }
-    file_routes_.assign(routes.begin(), routes.end());
-    remove_vanished_routers(next, now_ms);
 }
 
 // Removes all routes to these routers first, from any origin, because no route may point to a
 // free slot. A member of the cluster keeps its slot; apply_routers() then takes its address from
 // the cluster.
 void RouterTable::remove_vanished_routers(const Config& next, std::uint64_t now_ms) {
+    std::unordered_set<std::string_view> named;
+    for (const RouterConfig& router : next.routers) {
+        named.insert(router.name);
+    }
     for (std::size_t i = 0; i < routers_.size(); ++i) {
         RouterSlot& slot = routers_[i];
-        if (!slot.used || !slot.configured ||
-            std::ranges::find(next.routers, slot.config.name, &RouterConfig::name) !=
-                next.routers.end()) {
+        if (!slot.used || !slot.configured || named.contains(slot.config.name)) {
             continue;
         }
         slot.configured = false;
@@ -225,8 +219,10 @@ tl::expected<void, std::string> RouterTable::apply_routers(const Config& next,
 }
 
 tl::expected<void, std::string> RouterTable::apply_agents(const Config& next,
+                                                          std::span<const std::size_t> indices,
                                                           std::uint64_t now_ms) {
-    for (const AgentConfig& agent : next.static_agents) {
+    for (const std::size_t index : indices) {
+        const AgentConfig& agent = next.static_agents[index];
         routing::Registration registration = registration_of(next, agent);
         const routing::AgentRecord* const held = rib_.find_agent(agent.agent);
         if (held != nullptr && held->registration.origin == Origin::configured) {
@@ -241,8 +237,10 @@ tl::expected<void, std::string> RouterTable::apply_agents(const Config& next,
 }
 
 tl::expected<void, std::string> RouterTable::apply_routes(const Config& next,
+                                                          std::span<const std::size_t> indices,
                                                           std::uint64_t now_ms) {
-    for (const RouteConfig& route : next.routes) {
+    for (const std::size_t index : indices) {
+        const RouteConfig& route = next.routes[index];
         const auto router = find_router(route.router);
         if (!router.has_value()) {
             return tl::unexpected("[route " + route.agent.to_text() + "]: no router " +

@@ -24,6 +24,7 @@
 #include "controlplane/routes/detours.h"
 #include "controlplane/routes/path_set.h"
 #include "controlplane/routes/path_tests.h"
+#include "controlplane/routes/static_changes.h"
 #include "routing/lookup/router_mask.h"
 #include "routing/rib/fib_writer.h"
 #include "routing/rib/rib.h"
@@ -81,7 +82,14 @@ class RouterTable {
     // Applies the routers, routes and static agents of `next`, and removes those that it no
     // longer has. The caller has checked the limits with check_room(), so the only possible
     // error is a full neighbour table. The error names the section.
-    [[nodiscard]] tl::expected<void, std::string> apply(const Config& next, std::uint64_t now_ms);
+    [[nodiscard]] tl::expected<void, std::string> apply(const Config& next,
+                                                        const StaticChanges& changes,
+                                                        std::uint64_t now_ms);
+
+    // The same for the start: it sets every section.
+    [[nodiscard]] tl::expected<void, std::string> apply(const Config& next, std::uint64_t now_ms) {
+        return apply(next, static_changes(rib_, next), now_ms);
+    }
 
     // Adds an agent with a fixed endpoint, from the ini file or the operator.
     [[nodiscard]] tl::expected<routing::RegisterOutcome, routing::RibError> add_agent(
@@ -153,20 +161,27 @@ class RouterTable {
 
     [[nodiscard]] std::optional<std::uint16_t> find_router(const std::string& name) const;
 
-    // Memory for the list of routes from the file, without their records in the Rib.
-    [[nodiscard]] std::uint64_t file_routes_bytes() const noexcept {
-        return file_routes_.capacity() * sizeof(routing::AgentId);
-    }
+    // Agents that an operator has added without a MAC address. Each needs a next hop.
+    [[nodiscard]] std::size_t operator_next_hops() const noexcept { return operator_next_hops_; }
 
   private:
     [[nodiscard]] tl::expected<void, std::string> apply_routers(const Config& next,
                                                                 std::uint64_t now_ms);
-    void remove_vanished(const Config& next, std::uint64_t now_ms);
+    void remove_vanished(const StaticChanges& changes, std::uint64_t now_ms);
     void remove_vanished_routers(const Config& next, std::uint64_t now_ms);
     [[nodiscard]] tl::expected<void, std::string> apply_agents(const Config& next,
+                                                               std::span<const std::size_t> indices,
                                                                std::uint64_t now_ms);
     [[nodiscard]] tl::expected<void, std::string> apply_routes(const Config& next,
+                                                               std::span<const std::size_t> indices,
                                                                std::uint64_t now_ms);
+    void release_next_hop(const routing::AgentId& agent, std::uint64_t now_ms);
+
+    // The adjacency that resolves the MAC address of a static agent.
+    struct AgentHop {
+        std::uint16_t adjacency = routing::kNoAdjacency;
+        bool by_operator = false;
+    };
 
     // The paths to a router, with its references to their adjacencies. There is at least one.
     using Hop = std::vector<RouterPath>;
@@ -196,13 +211,13 @@ class RouterTable {
     routing::RouterMask& mask_;
     routing::RouterMask& avoid_;
     std::vector<RouterSlot> routers_;
+    std::unordered_map<std::string, std::uint16_t> slot_of_name_;  // of the slots in use
     std::deque<Move> moves_;
     std::uint64_t changes_ = 0;
     std::uint64_t changes_noted_ = 0;
-    std::uint32_t generation_ = 0;               // of the paths that came into use last
-    std::vector<routing::AgentId> file_routes_;  // from the configuration applied last
-    // Static agents without a configured MAC address, and the adjacency that resolves it.
-    std::unordered_map<routing::AgentId, std::uint16_t, routing::AgentIdHash> agent_adjacency_;
+    std::uint32_t generation_ = 0;  // of the paths that came into use last
+    std::unordered_map<routing::AgentId, AgentHop, routing::AgentIdHash> agent_hops_;
+    std::size_t operator_next_hops_ = 0;  // of these
 };
 
 }  // namespace posthaste::controlplane

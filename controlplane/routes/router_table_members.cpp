@@ -70,6 +70,7 @@ void RouterTable::put(std::uint16_t router,
         release(slot.paths.all().subspan(1), now_ms);
     }
     slot.config = config;
+    slot_of_name_[config.name] = router;
     slot.port = hop.front().to.port;
     slot.adjacency = hop.front().adjacency;
     slot.paths.replace(hop);
@@ -87,6 +88,7 @@ void RouterTable::free_slot(std::uint16_t router, std::uint64_t now_ms) {
         return move.router == router;
     });
     release(routers_[router].paths.all(), now_ms);
+    slot_of_name_.erase(routers_[router].config.name);
     routers_[router] = RouterSlot{};
     show_mask(router);
 }

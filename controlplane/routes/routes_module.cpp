@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/routes/routes_module.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <utility>
 
@@ -14,29 +13,24 @@ namespace posthaste::controlplane {
 namespace {
 
 // The most next hops that need ARP or ND: routers, and agents without a MAC address.
-std::size_t next_hops_after(const routing::Rib& rib, const RouterTable& table, const Config& next) {
-    const auto lacks_mac = [](const AgentConfig& agent) { return !agent.mac.has_value(); };
-    std::size_t count =
-        next.routers.size() + table.members_alone() +
-        static_cast<std::size_t>(std::ranges::count_if(next.static_agents, lacks_mac));
-    for (const auto& [id, record] : rib.agents()) {
-        count += record.registration.origin == routing::Origin::operator_set &&
-                         record.registration.endpoint.adjacency != routing::kNoAdjacency
-                     ? 1U
-                     : 0U;
-    }
-    return count;
+std::size_t next_hops_after(const RouterTable& table,
+                            const Config& next,
+                            const StaticChanges& changes) {
+    return next.routers.size() + table.members_alone() + changes.agents_without_mac +
+           table.operator_next_hops();
 }
 
 // The table that is too small for the next configuration; nullopt: everything fits.
 std::optional<std::string> lack_of_room(const routing::Rib& rib,
                                         const RouterTable& table,
-                                        const Config& next) {
-    if (const std::size_t wanted = places_after(rib, next); wanted > next.agents.agents_max) {
+                                        const Config& next,
+                                        const StaticChanges& changes) {
+    if (const std::size_t wanted = places_after(rib, next, changes);
+        wanted > next.agents.agents_max) {
         return "[agents] agents_max is " + std::to_string(next.agents.agents_max) + ", but " +
                std::to_string(wanted) + " agents and routes are needed; nothing was changed";
     }
-    if (const std::size_t wanted = next_hops_after(rib, table, next);
+    if (const std::size_t wanted = next_hops_after(table, next, changes);
         wanted > next.neighbours.neighbours_max) {
         return "[neighbours] neighbours_max is " + std::to_string(next.neighbours.neighbours_max) +
                ", but " + std::to_string(wanted) + " next hops are needed; nothing was changed";
@@ -57,8 +51,9 @@ RoutesModule::RoutesModule(const Parts& parts)
       router_table_(
           parts.rib, parts.neighbours, parts.fib.routers(), parts.fib.routers_to_avoid()) {}
 
-std::optional<OperationError> RoutesModule::check(const Config& next) const {
-    if (auto lack = lack_of_room(parts_.rib, router_table_, next); lack.has_value()) {
+std::optional<OperationError> RoutesModule::check_room(const Config& next,
+                                                       const StaticChanges& changes) const {
+    if (auto lack = lack_of_room(parts_.rib, router_table_, next, changes); lack.has_value()) {
         return OperationError{std::string(code::full), std::move(*lack), {}};
     }
     return std::nullopt;
@@ -66,7 +61,9 @@ std::optional<OperationError> RoutesModule::check(const Config& next) const {
 
 tl::expected<void, std::string> RoutesModule::configure(const Config& config,
                                                         std::uint64_t now_ms) {
-    return router_table_.apply(config, now_ms);
+    const std::optional<StaticChanges> changes = std::exchange(expected_, std::nullopt);
+    return changes ? router_table_.apply(config, *changes, now_ms)
+                   : router_table_.apply(config, now_ms);
 }
 
 bool RoutesModule::poll(Phase phase, std::uint64_t now_ms) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <tl/expected.hpp>
+#include <utility>
 #include <vector>
 
 #include "controlplane/command/event_log.h"
@@ -35,7 +36,13 @@ class RoutesModule final : public Module {
 
     explicit RoutesModule(const Parts& parts);
 
-    [[nodiscard]] std::optional<OperationError> check(const Config& next) const override;
+    // Why the tables have no room for a reload; nullopt: they have.
+    [[nodiscard]] std::optional<OperationError> check_room(const Config& next,
+                                                           const StaticChanges& changes) const;
+
+    // The next configure() applies only these.
+    void expect(StaticChanges changes) { expected_ = std::move(changes); }
+
     [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
                                                             std::uint64_t now_ms) override;
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
@@ -59,6 +66,7 @@ class RoutesModule final : public Module {
     routing::FibWriter fib_writer_;
     RouterTable router_table_;
     TableAlarm table_alarm_;
+    std::optional<StaticChanges> expected_;
 };
 
 }  // namespace posthaste::controlplane

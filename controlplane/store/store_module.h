@@ -64,6 +64,11 @@ class StoreModule final : public Module {
         return store_ != nullptr ? store_->generation_counter() : 1;
     }
 
+    // Changes for which the store has no room yet.
+    [[nodiscard]] std::uint64_t waiting_changes() const {
+        return saved_ == nullptr ? 0 : saved_->counts().pending;
+    }
+
     // Why the store accepts no changes now; empty: it does.
     [[nodiscard]] std::string_view refusal() const {
         return saved_ == nullptr ? std::string_view() : saved_->refusal();

@@ -50,6 +50,8 @@ class Tracing {
     // For streams. Each takes one of kOwnMax places, and starts one recording.
     [[nodiscard]] const TraceHost& host() const noexcept { return *host_; }
 
+    [[nodiscard]] unsigned own() const noexcept { return own_; }
+
     [[nodiscard]] bool has_place() const noexcept { return own_ < kOwnMax; }
 
     void take_place() noexcept { ++own_; }

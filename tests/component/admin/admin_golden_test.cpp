@@ -69,6 +69,7 @@ constexpr const char* kInCluster[] = {
     "show drops --all",
     "show fast-path",
     "show lcores",
+    "show limits",
     "show lookup",
     "show memory",
     "show neighbours",

@@ -45,10 +45,10 @@ class reload : public ::testing::Test {
     Builder builder;
     Reload all{builder,
                {.policies = [] { return BuiltPolicies{}; },
-                .refusal = [this](const Config&) { return refusal; },
-                .apply = [this](const Config& next, const BuiltPolicies& built) -> Outcome {
+                .refusal = [this](const NextConfig&) { return refusal; },
+                .apply = [this](const NextConfig& next, const BuiltPolicies& built) -> Outcome {
                     applied.push_back(built.set == nullptr ? 0 : built.set->rule_count());
-                    return Json{{"path", next.path}, {"changes", Json::array()}};
+                    return Json{{"path", next.config.path}, {"changes", Json::array()}};
                 }}};
 };
 

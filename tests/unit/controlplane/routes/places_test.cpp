@@ -40,6 +40,24 @@ Config config_of(std::initializer_list<std::uint32_t> agents,
     return config;
 }
 
+std::size_t places_after(const Rib& rib, const Config& next) {
+    return controlplane::places_after(rib, next, static_changes(rib, next));
+}
+
+TEST(places, of_sections_that_stay_are_not_looked_up) {
+    Rib rib({.routes_max = 100});
+    add_agent(rib, 1, Origin::configured);
+    add_agent(rib, 2, Origin::configured);
+    add_route(rib, 2, Origin::configured);
+    const Config next = config_of({1, 3}, {2});
+    const StaticChanges changes = static_changes(config_of({1, 2}, {2}), next);
+    EXPECT_EQ(changes.agents.gone, std::vector{numbered_id(2)});
+    EXPECT_EQ(changes.agents.set, std::vector<std::size_t>{1});
+    EXPECT_TRUE(changes.routes.set.empty());
+    EXPECT_FALSE(changes.routers);
+    EXPECT_EQ(controlplane::places_after(rib, next, changes), 3U) << "the route of 2 stays";
+}
+
 TEST(places, after_a_reload_are_what_the_file_names_and_what_others_added) {
     Rib rib({.routes_max = 100});
     add_agent(rib, 1, Origin::configured);

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// StaticChanges: what a configuration changes of the static routers, agents and routes. A reload
+// finds it on the builder thread, so that the control thread touches only these entries.
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+#include "controlplane/config/config.h"
+#include "routing/rib/rib.h"
+
+namespace posthaste::controlplane {
+
+struct StaticChanges {
+    struct Sections {
+        std::vector<routing::AgentId> gone;
+        std::vector<std::size_t> set;  // new and changed ones, by index in the next configuration
+    };
+
+    Sections agents;
+    Sections routes;
+    bool routers = true;                 // the paths to routers may differ
+    std::size_t agents_without_mac = 0;  // all of the next configuration
+};
+
+// From tables that have `running`. Any thread.
+[[nodiscard]] StaticChanges static_changes(const Config& running, const Config& next);
+// From tables with any content: every section is set. It walks the whole Rib, so it is for the
+// start.
+[[nodiscard]] StaticChanges static_changes(const routing::Rib& rib, const Config& next);
+
+}  // namespace posthaste::controlplane
