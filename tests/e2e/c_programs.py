@@ -60,8 +60,12 @@ class MockRouter(suite.Bench):
         self.close()
 
     def serve(self):
-        while self.runs:
+        """Until the router is left, and has read all that came before."""
+        while True:
+            runs = self.runs
             if (frame := self.receive(0.05)) is None:
+                if not runs:
+                    return
                 continue
             self.frames.append(frame)
             if frame.type in (suite.REGISTER, suite.DEREGISTER):

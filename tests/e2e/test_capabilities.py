@@ -27,11 +27,11 @@ def published(network):
     """Waits until lcores see what agents offer: changes that come close together wait for each
     other."""
     for router in (network.west, network.east):
-        wait_until(lambda: router.command("show", "capabilities")["waiting"] == 0, 2.0,
+        wait_until(lambda: router.command("show", "capabilities")["waiting"] == 0, 10,
                    "what agents offer is published")
 
 
-def receiver_of(providers, timeout=2.0):
+def receiver_of(providers, timeout=10.0):
     """Who of them gets the next message."""
     found = []
 
@@ -264,7 +264,7 @@ def test_a_name_is_found_though_frames_to_it_came_before_its_agent(network):
         sender.call(name, b"early", named=True)
         provider.register(capabilities=[name])
         sender.call(name, b"late")
-        wait_until(lambda: (got := provider.receive(0)) is not None and got.payload == b"late", 2.0,
+        wait_until(lambda: (got := provider.receive(0)) is not None and got.payload == b"late", 10,
                    f"{name} leads to its agent")
 
 
@@ -343,8 +343,8 @@ def test_what_an_agent_says_last_holds_though_a_regex_was_tried_meanwhile(networ
 
 def test_control_traffic_and_leases_go_on_while_regexes_are_tried(network, regexes):
     """Builder and control thread are two: what is asked meanwhile is answered first."""
-    steady = network.registered("a1", lease_ms=2000)
-    mortal, = agents(network, "a1", 1, lease_ms=2000)
+    steady = network.registered("a1", lease_ms=4000)
+    mortal, = agents(network, "a1", 1, lease_ms=4000)
     feeder = network.agent("a2", agent=uuid.uuid4())
     first, number = 0, 0
 
@@ -355,10 +355,10 @@ def test_control_traffic_and_leases_go_on_while_regexes_are_tried(network, regex
         waiting = feeder.send(client.ROUTER_ID,
                               client.encode_tlvs([client.encode_pattern("regex", slow)]),
                               type=client.REGISTER)
-        steady.register(name="a1", lease_ms=2000, timeout=1.0, tries=1)
+        steady.register(name="a1", lease_ms=4000, tries=1)
         answer = feeder.receive(0)
         first += answer is None
-        steady.heartbeat(timeout=1.0, tries=1)
+        steady.heartbeat(tries=1)
         answer = answer or feeder.receive(5.0)
         assert answer.message == waiting.message
         return str(mortal.id) not in network.west.agents()

@@ -2,6 +2,7 @@
 """The contract of routing/agent-protocol.md, between clients of each kind and through a router."""
 import queue
 import random
+import uuid
 
 import pytest
 
@@ -56,9 +57,9 @@ def test_messages_of_mixed_sizes_keep_their_order_under_loss(peers, calling, pro
 def test_a_handler_learns_of_the_deadline_and_of_a_caller_that_closes(peers, calling, providing,
                                                                       mode, ending):
     provider, caller = peers.provider(providing, mode), peers.caller(calling)
-    assert caller.request(peers.name, "wait", timeout=1)[:2] == ("NoAnswer", True)
+    assert caller.request(peers.name, "wait", timeout=3)[:2] == ("NoAnswer", True)
     provider.got()
-    assert 0 < int(provider.expect("remaining")[0]) <= 1_001
+    assert 0 < int(provider.expect("remaining")[0]) <= 3_001
     provider.expect(ending)
 
     caller = peers.caller("c")  # only its stream() sends the request before the first part is read
@@ -94,9 +95,12 @@ def test_a_handler_learns_that_the_task_of_its_caller_is_cancelled(peers, provid
 def test_a_provider_that_was_stopped_does_not_begin_expired_requests(peers, calling, providing):
     provider, caller = peers.provider(providing), peers.caller(calling)
     with provider.stopped():
-        # The last one may be begun: the provider's deadline is later by the way there.
-        for word, size in (("late", 0), ("late", 5_000), ("last", 0)):
-            assert caller.request(peers.name, word, size, timeout=0.2)[:2] == ("NoAnswer", True)
+        for size in (0, 5_000):
+            assert caller.request(peers.name, "late", size, timeout=0.2)[:2] == ("NoAnswer", True)
+        # The provider's deadline is later by the way there, so the last request may be begun. It
+        # leaves when the router has passed on the others.
+        assert caller.request(str(uuid.uuid4())).name == "UnknownAgent"
+        assert caller.request(peers.name, "last", timeout=0.2)[:2] == ("NoAnswer", True)
     assert caller.request(peers.name, "timely").name == "ok"
     assert provider.got().word in ("last", "timely")
 

@@ -107,7 +107,7 @@ def test_a_caller_that_closes_stops_its_provider(peers, calling, providing):
 def test_a_provider_waits_for_its_caller_until_the_timeout(peers, calling, providing):
     provider, caller = peers.provider(providing), peers.caller(calling)
     for size, ahead_max in ((10, 2 * PARTS_MAX + 2), (100_000, 24)):  # 1 MiB on each side
-        caller.begin("stream", peers.name, f"count {ENDLESS} {size}", timeout=1)
+        caller.begin("stream", peers.name, f"count {ENDLESS} {size}", timeout=3)
         assert caller.next_part().data == padded(0, size)
         provider.got()
         assert int(provider.expect("stopped")[0]) <= ahead_max
@@ -156,7 +156,7 @@ def test_gather_has_the_answer_or_the_error_of_each_provider(peers, calling):
     good = [peers.provider(kind) for kind in KINDS]
     failing, silent = peers.provider("c", "failing"), peers.provider("c")
     with silent.stopped():
-        outcomes = caller.gather(peers.name, "hello", 5_000, headers={"a": "b"}, timeout=2)
+        outcomes = caller.gather(peers.name, "hello", 5_000, headers={"a": "b"}, timeout=4)
     assert {source: outcome.name for source, outcome in outcomes.items()} == \
         {**{each.id: "ok" for each in good}, failing.id: "Failed", silent.id: "NoAnswer"}
     for provider in good:

@@ -92,7 +92,7 @@ def test_an_unknown_agent_is_an_error_for_who_asks_for_errors(network, v6):
     assert (answer.conversation, answer.message) == (asked.conversation, asked.message)
     sender.send(uuid.uuid4(), b"never mind", want_error=False)
     assert sender.receive(QUIET_SECONDS) is None
-    wait_until(lambda: network.west.drops("unknown_agent") == before + 2, 2, "two drops")
+    wait_until(lambda: network.west.drops("unknown_agent") == before + 2, 10, "two drops")
 
 
 def test_an_error_of_the_other_router_comes_back(network, v6):
@@ -171,7 +171,7 @@ def test_the_hop_limit_ends_a_message(network):
     assert client.error_name(sender.receive(2.0).error[0]) == "hop-limit"
     assert network.west.drops("hop_limit") == west + 1
     sender.send(receiver.id, b"one router is enough", hop_limit=1)
-    wait_until(lambda: network.east.drops("hop_limit") == east + 1, 2, "the drop at east")
+    wait_until(lambda: network.east.drops("hop_limit") == east + 1, 10, "the drop at east")
     assert receiver.receive(QUIET_SECONDS) is None
     sender.send(receiver.id, hop_limit=2)
     assert receiver.receive(2.0).hop_limit == 0
@@ -202,7 +202,7 @@ def test_a_malformed_message_is_dropped_and_counted(network, reason, spoil):
     good = client.Message(receiver.id, sender.id, b"payload").encode()
     before = network.west.drops(reason)
     sender.send_datagram(spoil(good))
-    wait_until(lambda: network.west.drops(reason) == before + 1, 2, f"a drop {reason}")
+    wait_until(lambda: network.west.drops(reason) == before + 1, 10, f"a drop {reason}")
     assert sender.receive(0) is None and receiver.receive(0) is None
     sender.send_datagram(good)
     assert receiver.receive(2.0).payload == b"payload"

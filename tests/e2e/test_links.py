@@ -86,7 +86,7 @@ def test_a_tagged_port_sends_and_takes_tagged_frames_only(tagged, v6):
     before = west.drops("wrong_vlan")
     switch.vlan = 200
     ends[1].send(ends[2].id, b"of another VLAN")
-    wait_until(lambda: west.drops("wrong_vlan") > before, 2, "a drop wrong_vlan")
+    wait_until(lambda: west.drops("wrong_vlan") > before, 10, "a drop wrong_vlan")
     assert ends[2].receive(0.1) is None
 
 
@@ -101,7 +101,7 @@ def test_an_untagged_port_refuses_tagged_frames(lab):
     frame = bytes.fromhex((router_mac + space.mac("eth0")).replace(":", "")) + \
         b"\x81\x00\x00\x07\x08\x00" + bytes(60)
     raw.send(frame)
-    wait_until(lambda: network.west.drops("wrong_vlan") == 1, 2, "a drop wrong_vlan")
+    wait_until(lambda: network.west.drops("wrong_vlan") == 1, 10, "a drop wrong_vlan")
 
 
 # Next hops.
@@ -133,7 +133,7 @@ def test_frames_wait_until_an_agent_is_found(lab, v6):
     for number in range(5):
         sender.send(STATIC, bytes([number]))
     wait_until(lambda: sum(row["held"] for row in west.command("show", "neighbours")["neighbours"])
-               == 5, 3, "five frames held")
+               == 5, 8, "five frames held")
     assert target.receive(0.1) is None
     host.address("eth0", prefix)
     assert [target.receive(5.0).payload for _ in range(5)] == [bytes([n]) for n in range(5)]

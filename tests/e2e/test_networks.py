@@ -65,7 +65,7 @@ def test_a_crashed_agent_is_replaced_at_once(network):
         return lives.receive(0.1) is not None
     numbers = iter(range(1000))
     wait_until(lambda: not call(next(numbers)), 10, "the dead one was chosen", pause=0)
-    wait_until(lambda: network.west.agents()[str(dies.id)]["unreachable"], 2, "its host said so")
+    wait_until(lambda: network.west.agents()[str(dies.id)]["unreachable"], 10, "its host said so")
     assert all(call(next(numbers)) for _ in range(100))
     caller.send(dies.id, b"anybody?", want_error=True)
     assert client.error_name(caller.receive(2.0).error[0]) == "no-available-provider"

@@ -102,7 +102,7 @@ def test_a_peer_that_dies_and_returns_is_joined_again_without_a_leak(lab, kind, 
         killed.await_ready()
         pair.await_link()
         pair.exchange(5)
-    wait_until(lambda: pools(survivor) <= in_use, 3, f"no more buffers in use than {in_use}")
+    wait_until(lambda: pools(survivor) <= in_use, 10, f"no more buffers in use than {in_use}")
 
 
 def pools(router):

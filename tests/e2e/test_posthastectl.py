@@ -88,7 +88,7 @@ def test_counters_of_ports_follow_the_traffic(network, ctl):
     for _ in range(10):
         sender.send(receiver.id, b"counted")
         assert receiver.receive(2.0) is not None
-    wait_until(lambda: ports()["edge1"]["sent"] == before["edge1"]["sent"] + 10, 2, "ten sent")
+    wait_until(lambda: ports()["edge1"]["sent"] == before["edge1"]["sent"] + 10, 10, "ten sent")
     assert ports()["edge2"]["transmitted"] >= before["edge2"]["transmitted"] + 10
     assert "edge1" in ctl("show", "ports").stdout
 

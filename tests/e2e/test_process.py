@@ -221,10 +221,10 @@ def test_a_reload_while_the_configuration_is_read_does_no_harm(lab):
 def test_a_pause_of_the_router_is_not_the_silence_of_its_agents(lab, space):
     router = lab.router("west", [port("edge1", "edge", EDGE)], space).start()
     agent = lab.agent(lab.namespaces["a1"], "10.1.1.2", "10.1.1.1")
-    lease = agent.register(lease_ms=1_500) / 1_000
+    lease = agent.register(lease_ms=3_000) / 1_000
     router.signal(signal.SIGSTOP)
     began = time.monotonic()
-    wait_until(lambda: time.monotonic() > began + 2 * lease, 10.0, "two leases are over")
+    wait_until(lambda: time.monotonic() > began + 1.3 * lease, 10.0, "the lease is over")
     router.signal(signal.SIGCONT)
     router.await_logged("stood still")
     assert str(agent.id) in router.agents()

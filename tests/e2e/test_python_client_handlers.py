@@ -72,7 +72,7 @@ def test_running_handlers_count_against_the_memory_limit(hosts: TwoHosts) -> Non
     ("def handle(message): input()", False), ("def handle(message): input()", True)],
     ids=["async", "plain", "blocking"])
 def test_handlers_of_all_kinds_count_as_load(hosts: TwoHosts, handler: str, blocking: bool) -> None:
-    Provider(hosts, handler, blocking, "lease=1.5")
+    Provider(hosts, handler, blocking)
     assert with_agent(hosts, True, """
         for _ in range(5):
             agent.send("job", b"", acknowledge=True)

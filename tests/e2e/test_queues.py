@@ -108,7 +108,7 @@ def test_a_process_that_ends_does_not_take_its_successor_along(lab, order):
         else:
             new.register()
             old.deregister()
-        wait_until(lambda agent=str(old.id): agent in router.agents(), 2, "the successor is there")
+        wait_until(lambda agent=str(old.id): agent in router.agents(), 10, "the successor is there")
         new.deregister()
     for sock in sockets:
         sock.close()

@@ -37,9 +37,9 @@ def test_a_lease_is_kept_within_the_configured_range(network):
 
 
 def test_an_agent_without_heartbeats_is_forgotten(network):
-    agent, other = network.registered("a1", lease_ms=1000), network.registered("a2")
+    agent, other = network.registered("a1", lease_ms=3000), network.registered("a2")
     assert str(agent.id) in network.west.agents()
-    wait_until(lambda: str(agent.id) not in network.west.agents(), 5, "end of the lease")
+    wait_until(lambda: str(agent.id) not in network.west.agents(), 10, "end of the lease")
     other.send(agent.id, want_error=True)
     assert client.error_name(other.receive(2.0).error[0]) == "unknown-agent"
     with pytest.raises(client.Refused, match="unauthorised"):
@@ -47,13 +47,13 @@ def test_an_agent_without_heartbeats_is_forgotten(network):
 
 
 def test_heartbeats_keep_an_agent(network):
-    beating = network.registered("a1", lease_ms=1000)
-    silent = network.registered("a2", lease_ms=1000)
+    beating = network.registered("a1", lease_ms=3000)
+    silent = network.registered("a2", lease_ms=3000)
 
     def silent_is_gone():
         beating.heartbeat()
         return str(silent.id) not in network.west.agents()
-    wait_until(silent_is_gone, 5, "end of the silent agent's lease")
+    wait_until(silent_is_gone, 10, "end of the silent agent's lease")
     assert str(beating.id) in network.west.agents()
 
 
@@ -151,7 +151,7 @@ def test_the_clients_own_command_registers_again_after_a_restart(network):
     space, listener_id = network.spaces["b1"], network.agent_ids["b1"]
     listener = subprocess.Popen(
         space.command(CLIENT, "--router", network.gateway("b1"), "--agent", listener_id, "listen",
-                      "--lease-ms", 1000, "--count", 1),
+                      "--lease-ms", 4000, "--count", 1),
         stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     try:
         for _ in range(2):

@@ -267,7 +267,7 @@ def test_each_refusal_has_its_cause_and_a_flood_leaves_one_line(lab):
     assert {"cause": "no_token", "count": 300} in shown["causes"]
     assert {row["cause"] for row in shown["latest"]} == {row["cause"] for row in shown["causes"]}
     assert 'posthaste_refusals_total{cause="no_token"} 300\n' in west.http("/metrics")[1]
-    assert 1 <= west.log_text().count("no_token") <= 3
+    assert wait_until(lambda: west.log_text().count("no_token")) <= 3
 
 
 def test_a_tenant_with_ids_admits_key_files_unless_it_lists_keys(hosts, tmp_path):

@@ -35,7 +35,8 @@ class PatientAgent(client.Agent):
 
     def request(self, kind, payload, timeout=2.0, tries=3):
         patience = self.PATIENCE if timeout >= 2.0 else 1
-        return super().request(kind, payload, timeout * patience, tries * patience)
+        return super().request(kind, payload, timeout * patience,
+                               tries * patience if tries > 1 else 1)
 
     def register_once_taken(self, seconds=10.0, **options):
         """Registers as soon as the router, which refuses it now, has room again."""

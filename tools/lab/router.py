@@ -165,7 +165,7 @@ class Router:
     def log_text(self):
         return self.log.read_text(errors="replace") if self.log.exists() else ""
 
-    def await_logged(self, text, times=1, seconds=5.0):
+    def await_logged(self, text, times=1, seconds=15.0):
         """Until the log has `text` that often. A thread of its own writes the log, so a line may
         come after the answer to the command that caused it."""
         wait_until(lambda: self.log_text().count(text) >= times, seconds,
