@@ -246,6 +246,17 @@ def test_a_caller_that_stands_still_takes_no_lapsed_provider_for_gone(scenes, se
     assert (call.outcome, call.delivered, len(call.begun)) == ("NoAnswer", None, 1)
 
 
+def test_a_caller_that_stands_still_learns_that_its_unrepeatable_request_is_gone(scenes):
+    scene = scenes()
+    call = scene.ask(work=9, repeat="never")
+    provider = scene.await_begun(call)
+    scene.caller.stall(2)
+    provider.kill()
+    del scene.cluster.sessions[provider.id]
+    scene.settle(2.5)
+    assert call.outcome == "Gone"
+
+
 def test_what_waited_in_the_socket_beyond_the_lease_is_not_begun_twice(scenes):
     scene = scenes(2)
     scene.providers[0].stall(5)

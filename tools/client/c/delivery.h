@@ -392,6 +392,8 @@ struct delivery* probe_new(ph_core* core,
 void met(ph_core* core, struct delivery* probe, struct path* peer, ph_error error, uint64_t now);
 /* Its frames go to this provider from now on. */
 void pin(ph_core* core, struct delivery* delivery, struct path* peer, uint64_t now);
+/* Whether it may go to another provider if this one is gone. */
+bool is_repeatable(const struct delivery* delivery);
 /* Sends the picked messages anew: to the same agent, or else to their capabilities. With a message
  * of a sequence, all its open ones must be picked, in their order. */
 void redirect(

@@ -69,6 +69,7 @@
 #define is_holder_down ph_private_is_holder_down
 #define is_name ph_private_is_name
 #define is_received ph_private_is_received
+#define is_repeatable ph_private_is_repeatable
 #define is_taken ph_private_is_taken
 #define is_unsettled ph_private_is_unsettled
 #define jitter ph_private_jitter

@@ -98,7 +98,7 @@ static void reset(ph_core* core, struct delivery* delivery, uint64_t now) {
     undivide(delivery);
 }
 
-static bool is_repeatable(const struct delivery* delivery) {
+bool is_repeatable(const struct delivery* delivery) {
     return !may_have_arrived(delivery) ||
            (delivery->repeat != PH_NEVER && (delivery->stream == NULL || !delivery->stream->begun));
 }

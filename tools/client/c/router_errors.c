@@ -69,6 +69,20 @@ static void verdict(ph_core* core, struct path* path, ph_error code, bool sure, 
     }
 }
 
+/* A sender that has stood still cannot tell. It assumes so if a second provider could otherwise get
+ * a message. */
+static bool was_silent(const ph_core* core, const struct path* path, uint64_t now) {
+    bool silent = path->timeouts >= SILENT_TIMEOUTS;
+    for (const struct link* at = path->deliveries.next;
+         !silent && at != &path->deliveries && has_stalled(core, now);
+         at = at->next) {
+        const struct delivery* const each = OWNER(at, struct delivery, in_path);
+        silent = each->role == ASKS ||
+                 (is_for_any(each) && may_have_arrived(each) && is_repeatable(each));
+    }
+    return silent;
+}
+
 /* The router does not find the destination. One message tries again for all. */
 static void absent(ph_core* core,
                    struct delivery* delivery,
@@ -95,8 +109,7 @@ static void absent(ph_core* core,
         resend(core, delivery, true);
     }
     if (path->code == PH_OK) {
-        path->lapsed =
-            delivery->held && (path->timeouts >= SILENT_TIMEOUTS || has_stalled(core, now));
+        path->lapsed = delivery->held && was_silent(core, path, now);
     }
     path->code = code;
     path->unreachable = (frame->flags & UNREACHABLE) != 0;

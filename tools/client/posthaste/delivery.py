@@ -109,6 +109,11 @@ class Delivery:
         """Whether a copy may have reached the program where it is sent to now."""
         return self.whole and self.open != 0
 
+    def is_repeatable(self) -> bool:
+        """Whether it may go to another provider if this one is gone."""
+        return not self.may_have_arrived() or \
+            self.repeat != REPEAT_NEVER and (self.parts is None or not self.parts.begun)
+
     def delivered(self) -> bool | None:
         """As PosthasteError.delivered."""
         return None if self.doubt or self.may_have_arrived() else False

@@ -86,8 +86,7 @@ class RouterErrors:
         if path.scout is None:
             path.scout, path.denied_at, path.scout_wait = delivery, NEVER, 0.0
         if not path.code:
-            path.lapsed = bool(delivery.holder) and (path.timeouts >= SILENT_TIMEOUTS or
-                                                     self.deliveries.has_stalled(now))
+            path.lapsed = bool(delivery.holder) and self._was_silent(path, now)
         if path.scout is delivery:
             delivery.wait = path.scout_wait
             self.transmitter.rest(delivery, now, CALLING)
@@ -105,6 +104,13 @@ class RouterErrors:
         if stopped or not extended and delivery.count == 1 or \
                 path.scout is delivery and next_error_at > path.denied_at + GRACE_SECONDS:
             self._verdict(path, code, stopped or extended and not path.lapsed, now)
+
+    def _was_silent(self, path: Path, now: float) -> bool:
+        """A sender that has stood still cannot tell. It assumes so if a second provider could
+        otherwise get a message."""
+        return path.timeouts >= SILENT_TIMEOUTS or self.deliveries.has_stalled(now) and any(
+            each.asks or each.addressing != AGENT and each.may_have_arrived() and
+            each.is_repeatable() for each in path.deliveries)
 
     def _verdict(self, path: Path, code: int, sure: bool, now: float) -> None:
         """The destination does not exist. Not `sure`: it may only have lost its lease, or the

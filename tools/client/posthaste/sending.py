@@ -9,8 +9,8 @@ from typing import Any
 from posthaste_client import AGENT, error_name
 
 from .delivery import (
-    CALLING, EARLY, ENDED, IN_HAND, REPEAT_IF_SILENT, REPEAT_NEVER, RESTING, WAITING, Delivery,
-    Done, Sequence, ignore)
+    CALLING, EARLY, ENDED, IN_HAND, REPEAT_IF_SILENT, RESTING, WAITING, Delivery, Done, Sequence,
+    ignore)
 from .errors import Gone, NoAnswer, PosthasteError, Refused, Unsupported, refusal, with_delivery
 from .frame import (
     ACKNOWLEDGE, EXTENDED, HEADERS, INFORM, NO_PROVIDER, NUMBERS, PROBE, UNKNOWN_AGENT,
@@ -225,8 +225,7 @@ class Deliveries:
             sequence = delivery.sequence
             if sequence is not None:
                 moved.setdefault(sequence, [])
-            if begun and (delivery.repeat == REPEAT_NEVER or
-                          delivery.parts is not None and delivery.parts.begun):
+            if not delivery.is_repeatable():
                 failed.append(delivery)
                 self.unbind(delivery)
                 continue
