@@ -36,19 +36,23 @@ class FairShares {
             limits.places >= kSmallest * limits.users) {
             part_ = 1;
         }
+        in_parts_ = 0;
+        for (std::size_t user = 0; user < taken_.size(); ++user) {
+            in_parts_ += in_part(user);
+        }
     }
 
     void add(std::size_t user, std::uint64_t count = 1) {
         if (user >= taken_.size()) {
             taken_.resize(user + 1);
         }
-        taken_[user] += count;
+        set_taken(user, taken_[user] + count);
     }
 
     // The user has taken at least that many.
     void remove(std::size_t user, std::uint64_t count = 1) noexcept {
         if (count > 0) {
-            taken_[user] -= count;
+            set_taken(user, taken_[user] - count);
         }
     }
 
@@ -62,12 +66,10 @@ class FairShares {
     // The places that the user may still take.
     [[nodiscard]] std::uint64_t room_for(std::size_t user, std::uint64_t all) const noexcept {
         const std::uint64_t free = places_ - std::min(places_, all);
-        std::uint64_t owed = part_ * others_;
-        for (std::size_t i = 0; i < taken_.size() && owed > 0; ++i) {
-            owed -= i == user ? 0 : std::min({taken_[i], part_, owed});
-        }
+        const std::uint64_t parts = part_ * others_;
+        const std::uint64_t owed = parts - std::min(parts, in_parts_ - in_part(user));
         // Places that nobody's share limits may have been taken out of the reserve.
-        const std::uint64_t own = part_ - std::min(part_, taken_by(user));
+        const std::uint64_t own = part_ - in_part(user);
         return std::max(free - std::min(free, owed), std::min(free, own));
     }
 
@@ -83,9 +85,21 @@ class FairShares {
   private:
     static constexpr std::uint64_t kSmallest = 8;  // places for each user
 
+    // The places of its part that the user has taken.
+    [[nodiscard]] std::uint64_t in_part(std::size_t user) const noexcept {
+        return std::min(part_, taken_by(user));
+    }
+
+    void set_taken(std::size_t user, std::uint64_t count) noexcept {
+        in_parts_ -= in_part(user);
+        taken_[user] = count;
+        in_parts_ += in_part(user);
+    }
+
     std::uint64_t places_ = 0;
     std::uint64_t part_ = 0;
     std::uint64_t others_ = 0;
+    std::uint64_t in_parts_ = 0;  // the sum of in_part()
     std::vector<std::uint64_t> taken_;
 };
 
