@@ -327,6 +327,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
 
     parse(burst_, port);
     answer_path_tests(burst_, tx_);
+    note_path_replies(burst_, forwarding);
     pass_detours(burst_, forwarding, fib_.routers(), tx_);
     prefetch_lookups(burst_, port, lookups_, flows_, *resolver_, tables);
     timer.lap(Stage::parse, frames);

@@ -252,9 +252,9 @@ MemoryPlan plan_memory(const Config& config) {
     MemoryPlan plan;
     count_ports(config, plan);
     plan.backlogs = workers * config.ports.size() * dataplane.tx_backlog;
-    // Path replies are not counted: they answer the few tests of this router.
+    // Path replies and VRRP advertisements are not counted: they are few, and are served first.
     plan.exchange =
-        workers * ((dataplane::kPuntClassCount - 1) * ring_capacity(dataplane.punt_ring) +
+        workers * ((dataplane::kPuntClassCount - 2) * ring_capacity(dataplane.punt_ring) +
                    ring_capacity(dataplane.inject_ring));
     plan.held = config.neighbours.held_max;
     plan.caches = (workers + 1) * kCacheFrames;

@@ -19,6 +19,8 @@ using dataplane::Punted;
 using routing::Drop;
 
 constexpr unsigned kPuntsPerClassAndCycle = 64;
+// 1 000 routers send 6 650 path replies a second.
+constexpr unsigned kPathReplyBatches = 4;
 
 }  // namespace
 
@@ -67,11 +69,15 @@ unsigned FrameIo::serve_punts(std::uint64_t now_ms) {
     std::array<Punted, kPuntsPerClassAndCycle> batch;
     for (unsigned c = 0; c < dataplane::kPuntClassCount; ++c) {
         for (std::size_t w = 0; w < parts_.workers.size(); ++w) {
-            const unsigned count = parts_.workers[w].punts(static_cast<PuntClass>(c)).pop(batch);
-            for (unsigned i = 0; i < count; ++i) {
-                serve(static_cast<unsigned>(w), batch[i], now_ms);
+            const auto of = static_cast<PuntClass>(c);
+            for (unsigned left = of == PuntClass::path_reply ? kPathReplyBatches : 1; left > 0;) {
+                const unsigned count = parts_.workers[w].punts(of).pop(batch);
+                for (unsigned i = 0; i < count; ++i) {
+                    serve(static_cast<unsigned>(w), batch[i], now_ms);
+                }
+                served += count;
+                left = count == batch.size() ? left - 1 : 0;
             }
-            served += count;
         }
     }
     return served;
@@ -162,10 +168,21 @@ bool FrameIo::try_originate(unsigned worker,
     return false;
 }
 
-void FrameIo::originate(std::uint16_t port, std::span<const std::uint8_t> bytes) {
-    if (!try_originate(0, port, bytes)) {
-        ++counters_[port].originate_failed;
-    }
+bool FrameIo::originate(std::uint16_t port, std::span<const std::uint8_t> bytes) {
+    const bool sent = try_originate(0, port, bytes);
+    counters_[port].originate_failed += sent ? 0 : 1;
+    return sent;
+}
+
+std::size_t FrameIo::room_to_originate() const {
+    const auto& ring = parts_.workers[0].inject();
+    return (ring.capacity() - ring.size() + 1) / 2;
+}
+
+bool FrameIo::is_sender_still() {
+    dataplane::Worker& sender = parts_.workers[0];
+    const std::uint64_t loops = sender.counters().loops.read();
+    return std::exchange(sender_loops_, loops) == loops && sender.inject().size() > 0;
 }
 
 void FrameIo::send_answer(unsigned worker, rte_mbuf* frame, std::uint16_t port, std::size_t bytes) {

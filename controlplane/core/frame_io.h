@@ -91,7 +91,11 @@ class FrameIo final : public Module {
                                      std::uint16_t port,
                                      std::span<const std::uint8_t> bytes);
     // The same through the first worker. A failure is counted.
-    void originate(std::uint16_t port, std::span<const std::uint8_t> bytes);
+    bool originate(std::uint16_t port, std::span<const std::uint8_t> bytes);
+    // How many frames a module may originate in this cycle, so that others still find room.
+    [[nodiscard]] std::size_t room_to_originate() const;
+    // Whether the first worker stands still with frames to send, since the last call.
+    [[nodiscard]] bool is_sender_still();
     // Sends the first `bytes` of a punted frame; 0: frees it.
     void send_answer(unsigned worker, rte_mbuf* frame, std::uint16_t port, std::size_t bytes);
     // Counts a drop, and shows it to traces and captures.
@@ -139,6 +143,7 @@ class FrameIo final : public Module {
     std::vector<ControlPortCounters> counters_;
     routing::FairShares held_;  // frames that wait, by ingress port
     std::uint64_t held_count_ = 0;
+    std::uint64_t sender_loops_ = 0;
 };
 
 }  // namespace posthaste::controlplane

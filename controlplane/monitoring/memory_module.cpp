@@ -71,8 +71,9 @@ Json ring_rows(const MemoryModule::Parts& parts) {
     using dataplane::PuntClass;
     using dataplane::Worker;
     Json rows = Json::array();
-    constexpr std::array<std::pair<const char*, PuntClass>, 5> punts = {{
+    constexpr std::array<std::pair<const char*, PuntClass>, 6> punts = {{
         {"punted path replies", PuntClass::path_reply},
+        {"punted advertisements", PuntClass::vrrp},
         {"punted to neighbours", PuntClass::neighbour},
         {"punted registrations", PuntClass::registration},
         {"punted to be held", PuntClass::hold},

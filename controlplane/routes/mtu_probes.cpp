@@ -58,14 +58,14 @@ std::vector<std::uint16_t> MtuProbes::sizes_of_round(const State& path) {
     return sizes;
 }
 
-std::vector<MtuProbes::Probe> MtuProbes::take_due(std::uint64_t now_ms) {
+std::vector<MtuProbes::Probe> MtuProbes::take_due(std::uint64_t now_ms, std::size_t room) {
     std::vector<Probe> due;
     if (now_ms < next_due_ms_) {
         return due;
     }
     next_due_ms_ = std::numeric_limits<std::uint64_t>::max();
     for (auto& [adjacency, path] : paths_) {
-        if (path.due_ms <= now_ms) {
+        if (path.due_ms <= now_ms && due.size() < room) {
             ++path.round;
             path.sizes = sizes_of_round(path);
             path.longest_answered = 0;

@@ -46,7 +46,8 @@ class MtuProbes {
     // Replaces the list of paths. What is known of the remaining ones is kept. True: mtu_of()
     // may have changed.
     bool set_paths(std::span<const Path> paths, std::uint64_t now_ms);
-    [[nodiscard]] std::vector<Probe> take_due(std::uint64_t now_ms);
+    // Whole rounds, as long as fewer than `room` probes are taken. The other rounds stay due.
+    [[nodiscard]] std::vector<Probe> take_due(std::uint64_t now_ms, std::size_t room = SIZE_MAX);
     void take_answer(const Probe& probe, std::uint64_t now_ms);
     // Brings the next round forward, since the MTU may have changed.
     void check_soon(std::uint16_t adjacency);

@@ -30,10 +30,25 @@ void PathNotes::add_event(NotedKind kind, const std::string& router, const std::
 }
 
 void PathNotes::note(const PathTests::Change& change) {
+    // A new router's path that works is as expected.
+    if (change.before != PathState::untested || change.now != PathState::up) {
+        waiting_.push_back(change);
+    }
+}
+
+void PathNotes::note_waiting() {
+    constexpr unsigned kChangesPerCycle = 32;
+    for (unsigned i = 0; i < kChangesPerCycle && !waiting_.empty(); ++i) {
+        tell(waiting_.front());
+        waiting_.pop_front();
+    }
+}
+
+void PathNotes::tell(const PathTests::Change& change) {
     const bool up = change.now == PathState::up;
     const RouterSlot* const slot = router_at(parts_.router_table.routers(), change.adjacency);
-    if (slot == nullptr || (change.before == PathState::untested && up)) {
-        return;  // a new router's path works, as expected
+    if (slot == nullptr) {
+        return;
     }
     const std::string path = path_text(*slot, change.adjacency);
     if (change.is_partial) {

@@ -11,8 +11,7 @@ namespace posthaste::controlplane {
 
 namespace {
 
-// The number in a frame has the adjacency in its upper bits.
-constexpr unsigned kAdjacencyShift = 48;
+constexpr unsigned kAdjacencyShift = dataplane::PathReplies::kAdjacencyShift;
 constexpr std::uint64_t kNumberMask = (std::uint64_t{1} << kAdjacencyShift) - 1;
 
 // With the default timeout of 700 ms, a test is repeated after 50 ms, and an answered one is
@@ -85,29 +84,63 @@ void PathTests::judge(State& path, std::uint64_t now_ms) {
     }
 }
 
-std::vector<PathTests::Test> PathTests::take_due(std::uint64_t now_ms) {
-    std::vector<Test> due;
+void PathTests::take_noted(const State& path, std::uint64_t now_ms) {
+    if (const auto reply = replies_->take(path.path.adjacency)) {
+        take_answer(session_, reply->number, now_ms, reply->knows_detours);
+    }
+}
+
+void PathTests::plan(State& path, std::uint64_t due_ms, std::uint64_t now_ms) {
+    const std::uint64_t end_ms = path.heard_ms + path.path.timeout_ms;
+    path.due_ms = end_ms > now_ms ? std::min(due_ms, end_ms) : due_ms;
+    next_due_ms_ = std::min(next_due_ms_, path.due_ms);
+}
+
+std::vector<PathTests::Test> PathTests::take_due(std::uint64_t now_ms, std::size_t room) {
     if (now_ms < next_due_ms_) {
-        return due;
+        return {};
     }
     next_due_ms_ = std::numeric_limits<std::uint64_t>::max();
+    std::vector<State*> due;
     for (auto& [adjacency, path] : paths_) {
-        if (path.due_ms <= now_ms) {
-            judge(path, now_ms);
-            const std::uint64_t interval = interval_ms(path);
-            if (path.sent != 0 && now_ms < path.sent_ms + interval) {
-                path.due_ms = path.sent_ms + interval;
-            } else {
-                due.push_back(next_test(path, now_ms));
-            }
-            if (const std::uint64_t end_ms = path.heard_ms + path.path.timeout_ms;
-                end_ms > now_ms) {
-                path.due_ms = std::min(path.due_ms, end_ms);
-            }
+        if (path.due_ms > now_ms) {
+            next_due_ms_ = std::min(next_due_ms_, path.due_ms);
+            continue;
         }
-        next_due_ms_ = std::min(next_due_ms_, path.due_ms);
+        take_noted(path, now_ms);
+        judge(path, now_ms);
+        const std::uint64_t next_ms = path.sent_ms + interval_ms(path);
+        if (path.sent != 0 && now_ms < next_ms) {
+            plan(path, next_ms, now_ms);
+        } else {
+            due.push_back(&path);
+        }
     }
-    return due;
+    is_behind_ = due.size() > room;
+    if (is_behind_) {
+        const auto turn = [](const State* path) {
+            const bool may_fail = path->state == PathState::up && path->answered != path->sent;
+            return std::pair(!may_fail, path->sent_ms);
+        };
+        std::ranges::nth_element(due, due.begin() + static_cast<std::ptrdiff_t>(room), {}, turn);
+        due.resize(room);
+        next_due_ms_ = now_ms;
+    }
+    std::vector<Test> tests;
+    tests.reserve(due.size());
+    for (State* const path : due) {
+        tests.push_back(next_test(*path, now_ms));
+    }
+    return tests;
+}
+
+void PathTests::take_back(const Test& test) {
+    State& path = paths_.at(test.adjacency);
+    --path.sent;
+    path.sent_ms = 0;
+    path.due_ms = 0;
+    next_due_ms_ = 0;
+    is_behind_ = true;
 }
 
 PathTests::Test PathTests::next_test(State& path, std::uint64_t now_ms) {
@@ -120,7 +153,7 @@ PathTests::Test PathTests::next_test(State& path, std::uint64_t now_ms) {
                                    ? path.sweep.next_port(path.sent, unanswered, wants_answer)
                                    : std::uint16_t{0};
     path.sent_ms = now_ms;
-    path.due_ms = now_ms + repeat_ms(path.path);  // to see whether it was answered
+    plan(path, now_ms + repeat_ms(path.path), now_ms);  // to see whether it was answered
     const std::uint16_t adjacency = path.path.adjacency;
     return {adjacency, std::uint64_t{adjacency} << kAdjacencyShift | path.sent, port};
 }

@@ -11,19 +11,23 @@
 // The interval between answered tests varies by a quarter, so that routers do not fall into step
 // (RFC 5880, section 6.8.7). PortSweep chooses the source ports.
 //
-// A pause of this thread is no silence of the others: only tests that were sent count.
+// The load of this router is no silence of the others. Only tests that were sent count, and a reply
+// counts as soon as a worker has received it (dataplane/burst/path_replies.h).
 #pragma once
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
 
 #include "controlplane/routes/port_sweep.h"
+#include "dataplane/burst/path_replies.h"
 
 namespace posthaste::controlplane {
 
@@ -74,7 +78,8 @@ class PathTests {
     static constexpr std::uint32_t kSeldomMs = 1'000;
 
     // `session`: random. Answers to an earlier process of this router are ignored.
-    explicit PathTests(std::uint64_t session) : session_(session) {}
+    explicit PathTests(std::uint64_t session)
+        : session_(session), replies_(std::make_shared<dataplane::PathReplies>(session)) {}
 
     struct Test {
         std::uint16_t adjacency = 0;
@@ -99,8 +104,21 @@ class PathTests {
 
     // Replaces the list of paths. What is known of the remaining ones is kept.
     void set_paths(std::span<const Path> paths, std::uint64_t now_ms);
-    // The tests to send now. Take all answers that have arrived before this call.
-    [[nodiscard]] std::vector<Test> take_due(std::uint64_t now_ms);
+    // The tests to send now, at most `room`. The others stay due. Paths that may be failing come
+    // first, then those that have waited longest.
+    [[nodiscard]] std::vector<Test> take_due(
+        std::uint64_t now_ms, std::size_t room = std::numeric_limits<std::size_t>::max());
+    // A test of the last take_due() has not left this router. It is due again.
+    void take_back(const Test& test);
+
+    // Whether tests wait for room.
+    [[nodiscard]] bool is_behind() const noexcept { return is_behind_; }
+
+    // Where workers note the replies.
+    [[nodiscard]] const std::shared_ptr<dataplane::PathReplies>& replies() const noexcept {
+        return replies_;
+    }
+
     void take_answer(std::uint64_t session,
                      std::uint64_t number,
                      std::uint64_t now_ms,
@@ -144,13 +162,19 @@ class PathTests {
     // Time from the last test to the next.
     [[nodiscard]] std::uint64_t interval_ms(const State& path) const;
 
+    // Takes the reply that a worker has noted, if its frame has not come.
+    void take_noted(const State& path, std::uint64_t now_ms);
+    // When to look again at a path that is not due.
+    void plan(State& path, std::uint64_t due_ms, std::uint64_t now_ms);
     // Declares a path dead that has been silent for too long.
     void judge(State& path, std::uint64_t now_ms);
     [[nodiscard]] Test next_test(State& path, std::uint64_t now_ms);
     void set(State& path, PathState state, std::uint64_t now_ms);
 
     std::uint64_t session_;
+    std::shared_ptr<dataplane::PathReplies> replies_;
     std::uint64_t next_due_ms_ = 0;
+    bool is_behind_ = false;
     std::map<std::uint16_t, State> paths_;  // by adjacency
     std::vector<Change> changes_;
 };

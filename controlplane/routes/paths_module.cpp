@@ -15,10 +15,14 @@ namespace {
 
 constexpr std::uint32_t kChooseMs = Detours::kAskMs / 2;
 
+// In one cycle. The replies to all of them fit the punt ring.
+constexpr std::size_t kTestsPerCycle = 192;
+constexpr std::size_t kProbesPerCycle = 48;
+
 // The number of a test that is a probe or a question has one of these bits, and three values of 16
 // bits in the others. PathTests never counts so far.
 constexpr std::uint64_t kProbeBit = std::uint64_t{1} << 47;
-constexpr std::uint64_t kQuestionBit = std::uint64_t{1} << 46;
+constexpr std::uint64_t kQuestionBit = std::uint64_t{1} << dataplane::PathReplies::kCountBits;
 
 std::uint64_t number_of(std::uint64_t bit,
                         std::uint16_t high,
@@ -62,8 +66,13 @@ tl::expected<void, std::string> PathsModule::configure(const Config& /*config*/,
 
 bool PathsModule::poll(Phase phase, std::uint64_t now_ms) {
     if (phase == Phase::timers) {
-        test_paths(now_ms);
-        probe_mtus(now_ms);
+        // Tests that wait for a worker which stands still would count as unanswered.
+        const bool may_send = !parts_.io.is_sender_still();
+        const auto room = [&](std::size_t most) {
+            return may_send ? std::min(parts_.io.room_to_originate(), most) : 0;
+        };
+        test_paths(room(kTestsPerCycle), now_ms);
+        probe_mtus(room(kProbesPerCycle), now_ms);
         parts_.publisher.invalidate_if(rebalancing_.advance(now_ms));
     } else if (phase == Phase::every_second) {
         list_probed_paths(now_ms);  // the MTU of a port may have changed
@@ -111,6 +120,7 @@ void PathsModule::spread_over_paths(const RouterSlot& router,
 // Routes name the first adjacency of their router. It leads to the ways that are in use.
 void PathsModule::contribute(dataplane::ForwardingState& state) const {
     const std::vector<RouterSlot>& routers = parts_.router_table.routers();
+    state.path_replies = path_tests_.replies();
     state.path_generations = rebalancing_.buckets();
     state.detour_labels.assign(routers.size(), routing::kNoDetour);
     for (std::size_t i = 0; i < routers.size(); ++i) {
@@ -195,7 +205,7 @@ std::optional<routing::DetourOffer> PathsModule::offer_for(const routing::Detour
                                 static_cast<std::uint32_t>(*heard)};
 }
 
-void PathsModule::test_paths(std::uint64_t now_ms) {
+void PathsModule::test_paths(std::size_t room, std::uint64_t now_ms) {
     RouterTable& table = parts_.router_table;
     const std::uint32_t ports_up = parts_.ports.bits_of_ports_up();
     const PathBasis basis{table.changes(), ports_up};
@@ -203,13 +213,16 @@ void PathsModule::test_paths(std::uint64_t now_ms) {
     if (other_paths) {
         path_tests_.set_paths(table.paths(parts_.config, ports_up), now_ms);
     }
-    for (const PathTests::Test& test : path_tests_.take_due(now_ms)) {
-        send_test(test.adjacency, {.number = test.number}, test.udp_source);
+    for (const PathTests::Test& test : path_tests_.take_due(now_ms, room)) {
+        if (!send_test(test.adjacency, {.number = test.number}, test.udp_source)) {
+            path_tests_.take_back(test);
+        }
     }
     const auto changes = path_tests_.take_changes();
     for (const PathTests::Change& change : changes) {
         notes_.note(change);
     }
+    notes_.note_waiting();
     const bool has_changed = other_paths || !changes.empty();
     if (!has_changed && now_ms < choose_at_ms_) {
         return;
@@ -254,11 +267,15 @@ void PathsModule::list_probed_paths(std::uint64_t now_ms) {
     parts_.publisher.invalidate_if(mtu_probes_.set_paths(paths, now_ms));
 }
 
-void PathsModule::probe_mtus(std::uint64_t now_ms) {
-    for (const MtuProbes::Probe& probe : mtu_probes_.take_due(now_ms)) {
-        send_test(probe.adjacency,
-                  {.number = number_of(kProbeBit, probe.adjacency, probe.round, probe.bytes),
-                   .ip_bytes = std::min(probe.bytes, parts_.io.longest_packet())});
+void PathsModule::probe_mtus(std::size_t room, std::uint64_t now_ms) {
+    std::optional<std::uint16_t> broken;  // its round must not end: a probe was not sent
+    for (const MtuProbes::Probe& probe : mtu_probes_.take_due(now_ms, room)) {
+        if (broken != probe.adjacency &&
+            !send_test(probe.adjacency,
+                       {.number = number_of(kProbeBit, probe.adjacency, probe.round, probe.bytes),
+                        .ip_bytes = std::min(probe.bytes, parts_.io.longest_packet())})) {
+            broken = probe.adjacency;
+        }
     }
     for (const MtuProbes::Change& change : mtu_probes_.take_changes()) {
         parts_.publisher.invalidate();
@@ -289,8 +306,8 @@ void PathsModule::ask(const Detours::Question& question) {
               &about);
 }
 
-// A test that cannot be sent counts as unanswered: a message could not be sent either.
-void PathsModule::send_test(std::uint16_t adjacency,
+// A test without a next hop counts as unanswered: a message could not be sent either.
+bool PathsModule::send_test(std::uint16_t adjacency,
                             routing::PathTest test,
                             std::uint16_t udp_source,
                             const routing::DetourQuestion* question) {
@@ -298,7 +315,7 @@ void PathsModule::send_test(std::uint16_t adjacency,
     const dataplane::PortView& port = parts_.publisher.state().ports[to.port];
     const std::span own = port.rules.own_addresses(to.ip.family);
     if (!to.resolved || own.empty()) {
-        return;
+        return true;
     }
     routing::Hop hop;
     hop.source_mac = port.rules.mac;
@@ -311,9 +328,10 @@ void PathsModule::send_test(std::uint16_t adjacency,
     test.keeps_ports = hop.udp_source != 0;
     hop.udp_source = test.keeps_ports ? hop.udp_source : port.rules.udp_port;
     test.session = path_tests_.session();
-    parts_.io.originate(to.port,
-                        question == nullptr ? routing::write_path_test(hop, test)
-                                            : routing::write_detour_question(hop, test, *question));
+    return parts_.io.originate(to.port,
+                               question == nullptr
+                                   ? routing::write_path_test(hop, test)
+                                   : routing::write_detour_question(hop, test, *question));
 }
 
 }  // namespace posthaste::controlplane

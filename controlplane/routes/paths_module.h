@@ -48,6 +48,11 @@ class PathsModule final : public Module {
     [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
                                                             std::uint64_t now_ms) override;
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+
+    [[nodiscard]] bool is_work_pending() const override {
+        return path_tests_.is_behind() || notes_.has_waiting();
+    }
+
     void contribute(dataplane::ForwardingState& state) const override;
 
     void note_published() override { rebalancing_.note_published(parts_.clock.now_ms()); }
@@ -76,14 +81,15 @@ class PathsModule final : public Module {
                     std::uint64_t now_ms);
     [[nodiscard]] std::optional<routing::DetourOffer> offer_for(
         const routing::DetourQuestion& question, const routing::IpAddress& asker) const;
-    void test_paths(std::uint64_t now_ms);
+    void test_paths(std::size_t room, std::uint64_t now_ms);
     // True: a next hop has changed.
     bool choose_paths(std::uint32_t ports_up, std::uint64_t now_ms);
     void list_probed_paths(std::uint64_t now_ms);
-    void probe_mtus(std::uint64_t now_ms);
+    void probe_mtus(std::size_t room, std::uint64_t now_ms);
     void ask(const Detours::Question& question);
     // With a question, the test asks for a detour. `udp_source` 0: one that is known to work.
-    void send_test(std::uint16_t adjacency,
+    // False: this router had no room for the frame.
+    bool send_test(std::uint16_t adjacency,
                    routing::PathTest test,
                    std::uint16_t udp_source = 0,
                    const routing::DetourQuestion* question = nullptr);

@@ -85,10 +85,12 @@ SharedAddressModule::SharedAddressModule(const Parts& parts)
         follow_link(static_cast<std::uint16_t>(i), PortChange::link, parts.clock.now_ms());
     }
     parts.ports.observe(follow_link);
-    parts.io.receive(dataplane::PuntClass::neighbour,
-                     [this](unsigned, const dataplane::Punted& punted, std::uint64_t now_ms) {
-                         return receive(punted, now_ms);
-                     });
+    for (const auto of : {dataplane::PuntClass::vrrp, dataplane::PuntClass::neighbour}) {
+        parts.io.receive(of,
+                         [this](unsigned, const dataplane::Punted& punted, std::uint64_t now_ms) {
+                             return receive(punted, now_ms);
+                         });
+    }
 }
 
 bool SharedAddressModule::receive(const dataplane::Punted& punted, std::uint64_t now_ms) {
@@ -119,8 +121,30 @@ bool SharedAddressModule::poll(Phase phase, std::uint64_t now_ms) {
         for (SharedAddresses& addresses : families_) {
             serve(addresses, now_ms);
         }
+    } else if (phase == Phase::collect) {
+        // Before the answers to agents fill the ring again.
+        std::erase_if(unsent_, [this](const auto& entry) {
+            const std::uint16_t port = entry.first.first;
+            return !parts_.ports[port].up || parts_.io.try_originate(0, port, entry.second);
+        });
     }
     return false;
+}
+
+// Backups take a lost advertisement for silence, so it is sent as soon as there is room.
+void SharedAddressModule::send(const SharedAddressOrder& order, routing::Family family) {
+    if (order.state_changed || !order.advertisement.empty()) {
+        unsent_.erase({order.port, family});
+    }
+    if (!parts_.ports[order.port].up) {
+        return;
+    }
+    if (!order.advertisement.empty() && !parts_.io.originate(order.port, order.advertisement)) {
+        unsent_[{order.port, family}] = order.advertisement;
+    }
+    if (!order.poll.empty()) {
+        parts_.io.originate(order.port, order.poll);
+    }
 }
 
 void SharedAddressModule::contribute(dataplane::ForwardingState& state) const {
@@ -186,11 +210,7 @@ void SharedAddressModule::serve(SharedAddresses& addresses, std::uint64_t now_ms
             parts_.publisher.invalidate();
             parts_.publisher.publish_state();
         }
-        for (const FrameBytes* const frame : {&order.advertisement, &order.poll}) {
-            if (!frame->empty() && parts_.ports[order.port].up) {
-                parts_.io.originate(order.port, *frame);
-            }
-        }
+        send(order, addresses.family());
         const auto served = addresses.served(order.port);
         if (order.announce || !served) {
             parts_.neighbours.set_served_address(order.port, served, now_ms, addresses.family());

@@ -5,8 +5,10 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <tl/expected.hpp>
+#include <utility>
 
 #include "controlplane/command/event_log.h"
 #include "controlplane/core/control_clock.h"
@@ -40,6 +42,9 @@ class SharedAddressModule final : public Module {
     [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
                                                             std::uint64_t now_ms) override;
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
+
+    [[nodiscard]] bool is_work_pending() const override { return !unsent_.empty(); }
+
     void contribute(dataplane::ForwardingState& state) const override;
     void report(Json& snapshot) override;
 
@@ -58,12 +63,15 @@ class SharedAddressModule final : public Module {
   private:
     [[nodiscard]] bool receive(const dataplane::Punted& punted, std::uint64_t now_ms);
     void serve(SharedAddresses& addresses, std::uint64_t now_ms);
+    void send(const SharedAddressOrder& order, routing::Family family);
     void observe_ports(SharedAddresses& addresses) const;
     void note_shared_address(const SharedAddresses& addresses, std::uint16_t port);
     [[nodiscard]] Json row_of(const SharedAddresses& addresses, std::size_t port) const;
 
     Parts parts_;
     std::array<SharedAddresses, 2> families_;
+    // Advertisements for which the worker had no room, by port and family.
+    std::map<std::pair<std::uint16_t, routing::Family>, FrameBytes> unsent_;
 };
 
 }  // namespace posthaste::controlplane

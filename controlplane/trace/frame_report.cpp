@@ -17,6 +17,7 @@ constexpr std::array kVerdictWords = {"forwarded", "answered", "punted", "droppe
 constexpr std::array kOriginWords = {"received", "resubmitted", "copied"};
 constexpr std::array kAddressingWords = {"agent", "capability-any", "capability-all"};
 constexpr std::array kPuntWords = {"path reply",
+                                   "VRRP advertisement",
                                    "neighbour protocol",
                                    "request of an agent",
                                    "waits for a route or a MAC address",

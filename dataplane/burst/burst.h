@@ -25,6 +25,7 @@ namespace posthaste::dataplane {
 // control thread serves them in this order.
 enum class PuntClass : std::uint8_t {
     path_reply,
+    vrrp,
     neighbour,
     registration,
     hold,

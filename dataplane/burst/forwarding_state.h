@@ -25,6 +25,7 @@ class PolicySet;
 
 namespace posthaste::dataplane {
 
+class PathReplies;
 class Recording;
 
 enum class Role : std::uint8_t { edge, fabric };
@@ -119,6 +120,7 @@ struct ForwardingState {
     std::vector<SpreadPath> spread_paths;  // those of one router are sorted by generation
     // Null, unless conversations wait to move to a new path. Shared like `policies`.
     std::shared_ptr<PathGenerations> path_generations;
+    std::shared_ptr<PathReplies> path_replies;  // may be null; shared like `policies`
 
     [[nodiscard]] std::span<const SpreadPath> paths_of(const Adjacency& router) const noexcept {
         return std::span(spread_paths).subspan(router.first_path, router.path_count);

@@ -22,6 +22,15 @@ std::uint16_t bytes_max_from(const FrameView& view, const PortView& port) noexce
     return static_cast<std::uint16_t>(came >= kBytesMin && came + slack < of_port ? came : of_port);
 }
 
+// For a frame of FrameKind::neighbour. ARP has no family.
+PuntClass neighbour_class(const std::uint8_t* frame, const FrameView& view) noexcept {
+    constexpr std::uint8_t kProtocolVrrp = 112;
+    const std::size_t protocol = view.l3 + (view.family == routing::Family::ipv4 ? 9U : 6U);
+    return view.family != routing::Family::none && frame[protocol] == kProtocolVrrp
+               ? PuntClass::vrrp
+               : PuntClass::neighbour;
+}
+
 }  // namespace
 
 void parse(Burst& burst, const PortView& port) noexcept {
@@ -59,7 +68,7 @@ void parse(Burst& burst, const PortView& port) noexcept {
                 burst.punt(lane, PuntClass::registration);
                 break;
             case FrameKind::neighbour:
-                burst.punt(lane, PuntClass::neighbour);
+                burst.punt(lane, neighbour_class(first_segment(frame).data(), view));
                 break;
             case FrameKind::path_test:
                 burst.path_tests.set(lane);

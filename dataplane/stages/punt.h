@@ -7,6 +7,7 @@
 // drops the frame.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <utility>
@@ -36,10 +37,15 @@ static_assert(sizeof(Injected) == 16);
 // One ring for each PuntClass.
 using PuntRings = std::array<PuntRing, kPuntClassCount>;
 
-// Each ring holds at least `frames` frames of this number of ports.
+// Advertisements are few, so their ring is small.
+[[nodiscard]] constexpr std::uint32_t punt_ring_frames(PuntClass of, std::uint32_t frames) {
+    return of == PuntClass::vrrp ? std::min<std::uint32_t>(frames, 127) : frames;
+}
+
+// Each ring holds at least punt_ring_frames() frames of this number of ports.
 [[nodiscard]] inline PuntRings make_punt_rings(std::uint32_t frames, std::size_t ports = 1) {
     return [ frames, ports ]<std::size_t... of>(std::index_sequence<of...>) {
-        return PuntRings{(static_cast<void>(of), PuntRing(frames, ports))...};
+        return PuntRings{PuntRing(punt_ring_frames(static_cast<PuntClass>(of), frames), ports)...};
     }
     (std::make_index_sequence<kPuntClassCount>());
 }

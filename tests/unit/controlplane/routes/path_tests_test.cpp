@@ -166,5 +166,64 @@ TEST(path_tests, a_change_of_the_list_keeps_what_is_known) {
     EXPECT_EQ(path.state(), PathState::untested);
 }
 
+// A thousand paths of a router whose cycles take 40 ms, and that can send 200 tests in each. Only
+// its workers see the replies.
+TEST(path_tests, a_busy_router_keeps_healthy_paths_and_finds_a_dead_one_in_time) {
+    constexpr std::uint64_t kCycleMs = 40;
+    constexpr std::size_t kRoom = 200;
+    constexpr std::uint16_t kDead = 777;
+    std::vector<Path> paths;
+    for (std::uint16_t adjacency = 0; adjacency < 1'000; ++adjacency) {
+        paths.push_back({.adjacency = adjacency, .timeout_ms = 700, .answers = true});
+    }
+    PathTests tests(kSession);
+    tests.set_paths(paths, kStartMs);
+    const std::uint64_t broken_ms = kStartMs + 3'000;
+    std::optional<std::uint64_t> down_ms;
+    for (std::uint64_t now_ms = kStartMs; now_ms < broken_ms + 2'000; now_ms += kCycleMs) {
+        const auto due = tests.take_due(now_ms, kRoom);
+        ASSERT_LE(due.size(), kRoom);
+        for (const PathTests::Test& test : due) {
+            if (test.adjacency != kDead || now_ms < broken_ms) {
+                tests.replies()->note(kSession, {test.number, true});
+            }
+        }
+        for (const PathTests::Change& change : tests.take_changes()) {
+            if (change.now == PathState::down) {
+                ASSERT_EQ(change.adjacency, kDead);
+                down_ms = now_ms;
+            }
+        }
+    }
+    ASSERT_TRUE(down_ms);
+    EXPECT_LE(*down_ms - broken_ms, 700 + 3 * kCycleMs);
+    EXPECT_TRUE(tests.answer_for_detours(0));
+}
+
+TEST(path_tests, a_test_that_did_not_leave_is_no_silence) {
+    OnePath path;
+    static_cast<void>(path.pass(10, 0.0));
+    for (const std::uint64_t end_ms = path.now_ms + 5'000; path.now_ms < end_ms; ++path.now_ms) {
+        for (const PathTests::Test& test : path.tests.take_due(path.now_ms)) {
+            path.tests.take_back(test);
+        }
+    }
+    EXPECT_EQ(path.state(), PathState::up);
+    EXPECT_EQ(path.tests.silence_of(5, path.now_ms), Silence::none);
+    EXPECT_EQ(path.tests.counts_of(5).tests, 1U);
+    EXPECT_EQ(path.tests.take_due(path.now_ms).size(), 1U);
+}
+
+TEST(path_tests, workers_note_no_reply_of_another_session_or_to_a_probe) {
+    dataplane::PathReplies replies(kSession);
+    const std::uint64_t first = std::uint64_t{5} << dataplane::PathReplies::kAdjacencyShift | 1;
+    replies.note(kSession + 1, {first});
+    replies.note(kSession, {first | std::uint64_t{1} << dataplane::PathReplies::kCountBits});
+    EXPECT_FALSE(replies.take(5));
+    replies.note(kSession, {first});
+    EXPECT_EQ(replies.take(5).value().number, first);
+    EXPECT_FALSE(replies.take(5));
+}
+
 }  // namespace
 }  // namespace posthaste::controlplane
