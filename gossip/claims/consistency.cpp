@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <limits>
-#include <map>
 #include <tuple>
 #include <utility>
 
@@ -11,18 +10,35 @@ namespace posthaste::gossip::claims {
 
 namespace {
 
-// By router: our row and the peer's.
-using Pairs = std::map<std::uint64_t, std::pair<const DigestRow*, const DigestRow*>>;
+// Our row of a router and the peer's. One of them may be null.
+struct RowPair {
+    std::uint64_t router = 0;
+    std::pair<const DigestRow*, const DigestRow*> rows;
+};
 
-Pairs pairs(std::span<const DigestRow> local, std::span<const DigestRow> peer) {
-    Pairs pairs;
+// In the order of the routers. Of several rows for one router, the last counts.
+std::vector<RowPair> pairs(std::span<const DigestRow> local, std::span<const DigestRow> peer) {
+    std::vector<RowPair> all;
+    all.reserve(local.size() + peer.size());
     for (const DigestRow& row : local) {
-        pairs[number(row.router)].first = &row;
+        all.push_back({number(row.router), {&row, nullptr}});
     }
     for (const DigestRow& row : peer) {
-        pairs[number(row.router)].second = &row;
+        all.push_back({number(row.router), {nullptr, &row}});
     }
-    return pairs;
+    std::ranges::stable_sort(all, {}, &RowPair::router);
+    std::vector<RowPair> joined;
+    joined.reserve(all.size());
+    for (const RowPair& one : all) {
+        if (joined.empty() || joined.back().router != one.router) {
+            joined.push_back(one);
+        } else if (one.rows.first != nullptr) {
+            joined.back().rows.first = one.rows.first;
+        } else {
+            joined.back().rows.second = one.rows.second;
+        }
+    }
+    return joined;
 }
 
 // nullopt: the claim wins, and no other claim has the same rank.

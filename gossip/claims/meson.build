@@ -26,6 +26,7 @@ gossip_claims_lib = static_library(
     'session_questions.cpp',
     'session_ranges.cpp',
     'session_streams.cpp',
+    'set_text.cpp',
   ],
   include_directories: root,
   dependencies: [routing, xxhash],

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "gossip/claims/set_text.h"
 #include "routing/lookup/load_table.h"
 
 namespace posthaste::gossip::claims {
@@ -148,7 +149,7 @@ std::optional<Refusal> read_entry(OctetReader& in,
         read_body(in, context, head, entry.body, entry.load);
     } else {
         entry.set = in.text(in.u16());
-        if (in.good() && (entry.set.empty() || !offers_of(entry.set))) {
+        if (in.good() && (entry.set.empty() || !is_set_text(entry.set))) {
             return Refusal::bad_set;
         }
     }

@@ -5,6 +5,8 @@
 #include <limits>
 #include <tuple>
 
+#include "gossip/claims/set_text.h"
+
 namespace posthaste::gossip::claims {
 
 namespace {
@@ -30,20 +32,26 @@ tl::expected<AttachOutcome, Refusal> OwnClaims::refuse(Refusal why) {
 }
 
 std::optional<Refusal> OwnClaims::lack_of_room(const routing::AgentId& agent,
-                                               const Attachment& attachment,
-                                               const std::string& set) const {
+                                               const Attachment& attachment) const {
     if (!key_fits(RecordKind::claim, agent)) {
         return Refusal::bad_key;
     }
-    if (attachment.offers.size() > kSetOffersMax || !offers_of(set)) {
+    if (!make_a_set(attachment.offers)) {
         return Refusal::bad_set;
+    }
+    // With room for a new claim and a new set, it does not matter what the store has.
+    const std::uint32_t room = store_.room_for_own(agent, attachment.few_at_port);
+    if (room >= 2 &&
+        store_.has_room_for_own_set(set_text_bytes(attachment.offers), attachment.few_at_port)) {
+        return std::nullopt;
     }
     // An agent or set with a record, even a withdrawn one, needs no new record. So claims can be
     // updated even if the store is full.
+    const std::string set = set_text(attachment.offers);
     const std::uint64_t hash = store_.sets().hash_of(set);
     const std::uint32_t records = (store_.has_own_record(agent) ? 0 : 1) +
                                   (set.empty() || store_.has_own_record(set_key(hash)) ? 0 : 1);
-    if (store_.room_for_own(agent, attachment.few_at_port) < records) {
+    if (room < records) {
         return Refusal::store_full;
     }
     if (!set.empty() && store_.sets().find(hash) == CapabilitySets::kNone &&
@@ -73,7 +81,7 @@ bool OwnClaims::counts_as_move(const Winner& other, const Attachment& attachment
 std::optional<Refusal> OwnClaims::refusal_of(const routing::AgentId& agent,
                                              const Attachment& attachment,
                                              std::uint64_t now_ms) const {
-    if (const auto lack = lack_of_room(agent, attachment, set_text(attachment.offers))) {
+    if (const auto lack = lack_of_room(agent, attachment)) {
         return lack;
     }
     if (goes_on(agent, attachment, store_.own(agent), now_ms) || !moves_.refuses(agent, now_ms)) {
@@ -89,10 +97,10 @@ std::optional<Refusal> OwnClaims::refusal_of(const routing::AgentId& agent,
 tl::expected<AttachOutcome, Refusal> OwnClaims::attach(const routing::AgentId& agent,
                                                        const Attachment& attachment,
                                                        std::uint64_t now_ms) {
-    const std::string text = set_text(attachment.offers);
-    if (const auto lack = lack_of_room(agent, attachment, text)) {
+    if (const auto lack = lack_of_room(agent, attachment)) {
         return refuse(*lack);
     }
+    std::string text = set_text(attachment.offers);
     const std::optional<Entry> before = store_.own(agent);
     const std::uint64_t set = store_.sets().hash_of(text);
     auto body = make_body(agent, attachment, before, now_ms);
@@ -104,11 +112,11 @@ tl::expected<AttachOutcome, Refusal> OwnClaims::attach(const routing::AgentId& a
         ++counts_.refreshed;
         return AttachOutcome::refreshed;
     }
-    if (set != 0 && !store_.own(set_key(set))) {
+    if (set != 0 && store_.own_set_users(set) == 0 && !store_.own(set_key(set))) {
         Entry record;
         record.kind = RecordKind::capability_set;
         record.key = set_key(set);
-        record.set = text;
+        record.set = std::move(text);
         store_.write(std::move(record), now_ms);
     }
     Entry claim;

@@ -140,8 +140,7 @@ class OwnClaims {
     // Nor is a move of an agent with a key: of two processes with one key, the earlier one ends.
     [[nodiscard]] bool counts_as_move(const Winner& other, const Attachment& attachment) const;
     [[nodiscard]] std::optional<Refusal> lack_of_room(const routing::AgentId& agent,
-                                                      const Attachment& attachment,
-                                                      const std::string& set) const;
+                                                      const Attachment& attachment) const;
     void drop_unused_set(std::uint64_t hash, std::uint64_t now_ms);
     [[nodiscard]] tl::expected<ClaimBody, Refusal> make_body(const routing::AgentId& agent,
                                                              const Attachment& attachment,

@@ -36,7 +36,10 @@ struct PlaneOptions {
     std::uint64_t pull_idle_ms = 10'000;      // timeout of a range without progress
     std::uint64_t behind_ms = 1'000;          // how long a small lag is left to pushes
     std::uint64_t max_version_drift = 1'000;  // a greater lag is pulled at once
-    std::uint32_t push_peers_all = 128;  // with more peers, each push goes to a few random ones
+    // With more peers, they get their pushes in turn, push_peers_in_turn in each push_ms. Loads are
+    // then sent less often.
+    std::uint32_t push_peers_all = 128;
+    std::uint32_t push_peers_in_turn = 32;
     std::uint32_t push_entries_max = kEntriesMax;  // also limits a chunk
     std::uint32_t chunk_entries = 256;
     // In versions. A peer that is further behind gets a snapshot, which is read in slices. A delta
@@ -44,7 +47,7 @@ struct PlaneOptions {
     std::uint32_t delta_entries_max = 2'048;
     std::uint32_t pulls_max = 8;                   // per session
     std::uint32_t streams_max = 64;                // per session
-    std::uint64_t bytes_per_second = 32ULL << 20;  // per session, for ranges
+    std::uint64_t bytes_per_second = 96ULL << 20;  // per session, for ranges
     std::size_t out_low = 64 * 1'024;           // ranges and pushes pause while so many bytes wait
     std::size_t out_max = 8ULL << 20;           // the session ends if so many bytes wait
     std::uint32_t not_here_per_second = 100;    // messages sent per session; more would add nothing
@@ -154,14 +157,20 @@ struct PlaneState {
         return found == established.end() ? nullptr : found->second;
     }
 
-    // Call this when `compared` has changed.
-    void sum_up_drift() noexcept {
+    // Call this when the drift in `compared` has changed for one peer.
+    void note_drift(const Drift& before, const Drift& now) noexcept {
+        const bool may_fall = (before.max == counters.drift_max && now.max < before.max) ||
+                              (before.sum == counters.drift_sum && now.sum < before.sum);
+        if (!may_fall) {
+            counters.drift_max = std::max(counters.drift_max, now.max);
+            counters.drift_sum = std::max(counters.drift_sum, now.sum);
+            return;
+        }
         counters.drift_max = 0;
         counters.drift_sum = 0;
         for (const auto& [router, comparison] : compared) {
-            const Drift& drift = comparison.drift;
-            counters.drift_max = std::max(counters.drift_max, drift.max);
-            counters.drift_sum = std::max(counters.drift_sum, drift.sum);
+            counters.drift_max = std::max(counters.drift_max, comparison.drift.max);
+            counters.drift_sum = std::max(counters.drift_sum, comparison.drift.sum);
         }
     }
 
@@ -228,6 +237,11 @@ struct PlaneState {
     PlaneCounters counters;
     std::deque<Event> events;
     std::unordered_map<std::uint64_t, Session*> established;  // by router
+    std::vector<Session*> peers;                              // the same, in the order of their ids
+    std::uint64_t peer_changes = 0;
+    // Sessions that have new output, and those that have timers. They may have ended since.
+    std::vector<ConnectionId> senders;
+    std::vector<ConnectionId> timed;
     std::unordered_map<std::uint64_t, ConnectionId> pulling;  // by owner of the keyspace
     std::unordered_map<std::uint64_t, Behind> behind;         // by router
 

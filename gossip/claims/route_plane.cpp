@@ -2,7 +2,6 @@
 #include "gossip/claims/route_plane.h"
 
 #include <algorithm>
-#include <bit>
 #include <utility>
 
 #include "routing/base/check.h"
@@ -12,6 +11,7 @@ namespace posthaste::gossip::claims {
 namespace {
 
 constexpr std::size_t kLoadsPerFrame = 1'024;
+constexpr std::size_t kLoadsPerFrameMin = 256;
 constexpr std::size_t kUnnotedMax = 65'536;  // changed agents that OwnClaims has not seen yet
 
 }  // namespace
@@ -69,17 +69,13 @@ std::optional<Refusal> RoutePlane::closed(ConnectionId connection) const {
     return found == sessions_.end() ? std::nullopt : found->second->closed();
 }
 
-// Sorted, so that the order does not depend on the hash table.
-std::vector<Session*> RoutePlane::peers() {
-    std::vector<Session*> peers;
-    peers.reserve(state_.established.size());
-    for (const auto& [router, session] : state_.established) {
-        peers.push_back(session);
+std::vector<ConnectionId> RoutePlane::take_senders() {
+    for (const ConnectionId connection : state_.senders) {
+        if (const auto found = sessions_.find(connection); found != sessions_.end()) {
+            found->second->note_sender_taken();
+        }
     }
-    std::sort(peers.begin(), peers.end(), [](const Session* one, const Session* other) {
-        return number(one->peer()) < number(other->peer());
-    });
-    return peers;
+    return std::exchange(state_.senders, {});
 }
 
 void RoutePlane::set_options(const PlaneOptions& next) noexcept {
@@ -101,16 +97,17 @@ void RoutePlane::on_timer(std::uint64_t now_ms) {
         Session::finish(state_, check, now_ms);
     }
     settle_changes(now_ms);
-    for (const auto& [connection, session] : sessions_) {
-        session->on_timer(now_ms);
+    for (const ConnectionId connection : std::exchange(state_.timed, {})) {
+        if (const auto found = sessions_.find(connection); found != sessions_.end()) {
+            found->second->on_timer(now_ms);
+        }
     }
     if (now_ms >= next_push_ms_) {
         next_push_ms_ = now_ms + state_.options.push_ms;
         push_all();
     }
     if (now_ms >= next_load_ms_) {
-        next_load_ms_ = now_ms + state_.options.load_ms;
-        send_loads();
+        send_loads(now_ms);
     }
     if (now_ms >= next_digest_ms_) {
         next_digest_ms_ = now_ms + state_.options.digest_ms;
@@ -152,39 +149,46 @@ void RoutePlane::settle_changes(std::uint64_t now_ms) {
     }
 }
 
-// Pushes to all peers if they are few. Otherwise to some random ones; the others learn of the
-// changes by digests.
+// Pushes to all peers if they are few. Otherwise they take turns, so that the work of a round does
+// not grow with their number, and each peer's wait has a bound.
 void RoutePlane::push_all() {
-    std::vector<Session*> peers = this->peers();
-    if (peers.size() > state_.options.push_peers_all) {
-        const std::size_t few = std::bit_width(peers.size()) + 2;
-        for (std::size_t i = 0; i < few; ++i) {
-            std::swap(peers[i], peers[i + state_.draw() % (peers.size() - i)]);
-        }
-        peers.resize(few);
+    const std::vector<Session*>& peers = state_.peers;
+    const PushBasis basis{
+        state_.store.row(state_.store.self())->at, state_.floor_to_tell, state_.peer_changes};
+    if (std::exchange(push_basis_, basis) != basis) {
+        peers_done_ = 0;
     }
-    for (Session* const peer : peers) {
-        peer->push();
+    const bool in_turn = peers.size() > state_.options.push_peers_all;
+    std::size_t left = in_turn ? state_.options.push_peers_in_turn : peers.size();
+    for (std::size_t i = 0; i < peers.size() && left > 0 && peers_done_ < peers.size(); ++i) {
+        push_turn_ %= peers.size();
+        const Session::Pushed pushed = peers[push_turn_++]->push();
+        left -= pushed.sent ? 1 : 0;
+        peers_done_ = pushed.is_done ? peers_done_ + 1 : 0;
     }
 }
 
-void RoutePlane::send_loads() {
-    const auto loads = state_.own.take_loads(kLoadsPerFrame);
+// Each load goes to every peer. So with many peers, fewer are sent, and less often.
+void RoutePlane::send_loads(std::uint64_t now_ms) {
+    const std::size_t all = std::max<std::size_t>(state_.options.push_peers_all, 1);
+    const std::size_t rounds = std::max<std::size_t>((state_.peers.size() + all - 1) / all, 1);
+    next_load_ms_ = now_ms + rounds * state_.options.load_ms;
+    const auto loads = state_.own.take_loads(std::max(kLoadsPerFrame / rounds, kLoadsPerFrameMin));
     if (loads.empty()) {
         return;
     }
-    const LoadUpdate update{state_.store.row(state_.store.self())->at.generation, loads};
-    for (Session* const peer : peers()) {
+    const Message message = LoadUpdate{state_.store.row(state_.store.self())->at.generation, loads};
+    const auto frame = encode(message, state_.cluster);
+    for (Session* const peer : state_.peers) {
         if (peer->waiting() < state_.options.out_low) {
-            peer->send(update);
+            peer->send_frame(kind_of(message), frame);
         }
     }
 }
 
 void RoutePlane::send_digest() {
-    const std::vector<Session*> peers = this->peers();
-    if (!peers.empty()) {
-        peers[state_.draw() % peers.size()]->send_root();
+    if (!state_.peers.empty()) {
+        state_.peers[state_.draw() % state_.peers.size()]->send_root();
     }
 }
 
@@ -211,7 +215,7 @@ std::vector<HolderMessage> RoutePlane::take_holder_messages() {
 }
 
 void RoutePlane::compare_all() {
-    for (Session* const peer : peers()) {
+    for (Session* const peer : state_.peers) {
         peer->ask_rows();
     }
 }
@@ -223,8 +227,10 @@ const PeerComparison* RoutePlane::comparison_with(RouterId peer) const {
 
 void RoutePlane::discover(const routing::AgentId& agent) {
     state_.counters.questions_displaced += state_.asked.put(agent, {}, state_.now_ms) ? 0 : 1;
-    for (Session* const peer : peers()) {
-        peer->send(Discover{agent});
+    const Message question = Discover{agent};
+    const auto frame = encode(question, state_.cluster);
+    for (Session* const peer : state_.peers) {
+        peer->send_frame(kind_of(question), frame);
     }
 }
 

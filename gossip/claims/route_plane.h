@@ -49,6 +49,8 @@ class RoutePlane {
     [[nodiscard]] std::vector<std::uint8_t> take_output(ConnectionId connection,
                                                         std::size_t bytes_max,
                                                         std::uint64_t now_ms);
+    // Connections that have got new output since the last call. Some may have ended.
+    [[nodiscard]] std::vector<ConnectionId> take_senders();
     [[nodiscard]] std::optional<Refusal> closed(ConnectionId connection) const;
     void on_timer(std::uint64_t now_ms);
     [[nodiscard]] std::uint64_t next_due_ms() const noexcept;
@@ -64,6 +66,11 @@ class RoutePlane {
     // While `hold` is set, background work makes no further changes, because the consumer of
     // take_changes() is behind. Changes from other routers still arrive.
     void hold_work(bool hold) noexcept { work_held_ = hold; }
+
+    // The consumer is so far behind that the transport should read less.
+    void hold_input(bool hold) noexcept { input_held_ = hold; }
+
+    [[nodiscard]] bool is_input_held() const noexcept { return input_held_; }
 
     // For attaching and detaching agents, and for their loads.
     [[nodiscard]] OwnClaims& own() noexcept { return state_.own; }
@@ -121,22 +128,34 @@ class RoutePlane {
   private:
     friend class StoreDamage;
 
+    // What decides whether a peer has anything to get.
+    struct PushBasis {
+        Position at;
+        std::uint64_t floor = 0;
+        std::uint64_t peer_changes = 0;
+
+        friend bool operator==(const PushBasis&, const PushBasis&) = default;
+    };
+
     void push_all();
-    void send_loads();
+    void send_loads(std::uint64_t now_ms);
     void send_digest();
-    [[nodiscard]] std::vector<Session*> peers();
     void settle_changes(std::uint64_t now_ms);
 
     PlaneState state_;
     std::unordered_map<ConnectionId, std::unique_ptr<Session>> sessions_;
     std::vector<routing::AgentId> changes_;
     std::deque<routing::AgentId> unnoted_;  // changes that OwnClaims has not seen yet
+    PushBasis push_basis_;
+    std::size_t push_turn_ = 0;   // index of the next peer
+    std::size_t peers_done_ = 0;  // peers in a row that have all of `push_basis_`
     std::uint64_t next_push_ms_ = 0;
     std::uint64_t next_load_ms_ = 0;
     std::uint64_t next_digest_ms_ = 0;
     std::uint64_t next_floor_ms_ = 0;
     bool more_work_ = false;
     bool work_held_ = false;
+    bool input_held_ = false;
 };
 
 }  // namespace posthaste::gossip::claims

@@ -2,6 +2,7 @@
 #include "gossip/claims/session.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace posthaste::gossip::claims {
 
@@ -26,6 +27,13 @@ void Session::on_connect(std::uint64_t now_ms) {
     allowed_ms_ = now_ms;
     allowance_ = static_cast<std::int64_t>(state_.options.out_low);
     send(Hello{state_.store.self()});
+    want_timer();
+}
+
+void Session::want_timer() {
+    if (!std::exchange(is_timed_, true)) {
+        state_.timed.push_back(connection_);
+    }
 }
 
 void Session::on_bytes(std::span<const std::uint8_t> bytes, std::uint64_t now_ms) {
@@ -83,8 +91,11 @@ void Session::end_all() {
     }
     if (established_ && state_.session_of(peer_) == this) {
         state_.established.erase(number(peer_));
-        state_.compared.erase(number(peer_));
-        state_.sum_up_drift();
+        state_.peers.erase(std::ranges::lower_bound(state_.peers, peer_, {}, &Session::peer));
+        ++state_.peer_changes;
+        if (const auto compared = state_.compared.extract(number(peer_))) {
+            state_.note_drift(compared.mapped().drift, {});
+        }
     }
     established_ = false;
 }
@@ -97,6 +108,7 @@ void Session::close(Refusal why) {
 }
 
 void Session::on_timer(std::uint64_t now_ms) {
+    is_timed_ = false;
     if (closed_) {
         return;
     }
@@ -110,6 +122,9 @@ void Session::on_timer(std::uint64_t now_ms) {
         }
     }
     pump(now_ms);
+    if (!established_ || !pulls_.empty() || !streams_.empty()) {
+        want_timer();
+    }
 }
 
 void Session::send(const Message& message) {
@@ -131,6 +146,9 @@ void Session::send_frame(MessageKind kind, std::span<const std::uint8_t> frame) 
         return;
     }
     out_.insert(out_.end(), frame.begin(), frame.end());
+    if (!std::exchange(is_sender_, true)) {
+        state_.senders.push_back(connection_);
+    }
     ++state_.counters.sent[static_cast<std::size_t>(kind)];
     state_.counters.bytes_sent += frame.size();
 }
@@ -185,6 +203,8 @@ void Session::take(const Hello& hello, std::uint64_t now_ms) {
     }
     established_ = true;
     state_.established[number(peer_)] = this;
+    state_.peers.insert(std::ranges::lower_bound(state_.peers, peer_, {}, &Session::peer), this);
+    ++state_.peer_changes;
     // Older changes are exchanged by digests.
     pushed_ = state_.store.row(state_.store.self())->at;
     state_.note({.kind = EventKind::session_up, .router = peer_});

@@ -49,9 +49,18 @@ class Session {
     bool tell_not_here(const routing::AgentId& agent);
     // See RoutePlane::answer().
     void tell_providers(const routing::AgentId& key, std::span<const routing::AgentId> agents);
+
+    struct Pushed {
+        bool sent = false;
+        bool is_done = false;  // nothing is left to push
+    };
+
     // Pushes the changes of our keyspace since the last push, if the peer can take them. If there
     // are none, sends the new floor.
-    void push();
+    Pushed push();
+
+    // The plane has taken this session from PlaneState::senders.
+    void note_sender_taken() noexcept { is_sender_ = false; }
 
     // Handles a finished check. The session that started it may have ended.
     static void finish(PlaneState& state, const ClaimStore::Check& check, std::uint64_t now_ms);
@@ -100,6 +109,8 @@ class Session {
     // session.cpp
     void close(Refusal why);
     void end_all();
+    // on_timer() is called only for sessions that ask for it.
+    void want_timer();
     void dispatch(const Message& message, std::uint64_t now_ms);
     void take(const Hello& hello, std::uint64_t now_ms);
     [[nodiscard]] bool take_over(Session& other);
@@ -182,6 +193,8 @@ class Session {
     ConnectionId connection_;
     bool initiated_;
     bool established_ = false;
+    bool is_sender_ = false;   // it is in PlaneState::senders
+    bool is_timed_ = false;    // and in PlaneState::timed
     bool rows_urgent_ = true;  // pull even a small lag after the next rows
     std::optional<RouterId> expected_;
     std::optional<Refusal> closed_;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Compares digests with the peer, and pulls what is newer there.
 #include <algorithm>
-#include <unordered_set>
 #include <utility>
 
 #include "gossip/claims/session.h"
@@ -30,10 +29,10 @@ void Session::note_comparison(std::span<const DigestRow> ours,
     ++comparison.number;
     comparison.at_ms = now_ms;
     RowComparison rows = compare_rows(ours, theirs, kDifferencesKept);
-    comparison.drift = rows.drift;
+    const Drift before = std::exchange(comparison.drift, rows.drift);
     comparison.differences = std::move(rows.differences);
     comparison.inconsistencies = detect_route_inconsistencies(ours, theirs);
-    state_.sum_up_drift();
+    state_.note_drift(before, comparison.drift);
 }
 
 void Session::take(const DigestRoot& digest, std::uint64_t now_ms) {
@@ -49,7 +48,7 @@ void Session::take(const RowsAsk& /*request*/, std::uint64_t /*now_ms*/) {
 }
 
 void Session::take(const DigestRows& digest, std::uint64_t now_ms) {
-    const std::vector<DigestRow> ours = state_.store.rows();
+    const std::vector<DigestRow> ours = digest.all ? state_.store.rows() : std::vector<DigestRow>();
     // The first rows of a session show what was missed before it.
     bool urgent = std::exchange(rows_urgent_, false) || digest.answer;
     if (digest.all) {
@@ -61,9 +60,9 @@ void Session::take(const DigestRows& digest, std::uint64_t now_ms) {
         }
     }
     std::vector<DigestRow> newer;
-    std::unordered_set<std::uint64_t> told;
+    std::vector<RouterId> told;
     for (const DigestRow& row : digest.rows) {
-        told.insert(number(row.router));
+        told.push_back(row.router);
         if (consider(row, urgent, now_ms)) {
             newer.push_back(*state_.store.row(row.router));
         }
@@ -71,8 +70,9 @@ void Session::take(const DigestRows& digest, std::uint64_t now_ms) {
     if (digest.answer) {
         return;
     }
+    std::ranges::sort(told);
     for (const DigestRow& row : ours) {
-        if (digest.all && !told.contains(number(row.router))) {
+        if (!std::ranges::binary_search(told, row.router)) {
             newer.push_back(row);
         }
     }
@@ -167,6 +167,7 @@ void Session::pull(RouterId router,
     ++state_.counters.pulls;
     send(Pull{wanted.id, router, generation, wanted.from});
     pulls_.push_back(std::move(wanted));
+    want_timer();
 }
 
 void Session::heard_of(RouterId router, const Position& at, std::uint64_t now_ms) {

@@ -46,6 +46,7 @@ void Session::take(const Pull& pull, std::uint64_t now_ms) {
     streams_.push_back({.id = pull.id,
                         .router = pull.router,
                         .reader = state_.store.open_reader(pull.router, from)});
+    want_timer();
 }
 
 void Session::take(const RangeAbort& abort, std::uint64_t now_ms) {
@@ -125,12 +126,12 @@ bool Session::send_some(Stream& stream) {
 }
 
 // Peers at the same position get the same frame, which is encoded once.
-void Session::push() {
+Session::Pushed Session::push() {
     ClaimStore& store = state_.store;
     const RouterId self = store.self();
     const DigestRow row = *store.row(self);
     if (!established_ || closed_ || waiting() >= state_.options.out_low) {
-        return;
+        return {};
     }
     if (row.at == pushed_) {
         // Pushes and root hashes do not contain the floor. Without this message, peers would keep
@@ -138,15 +139,16 @@ void Session::push() {
         if (floor_told_ < state_.floor_to_tell) {
             floor_told_ = row.floor;
             send(DigestRows{.all = false, .answer = true, .rows = {row}});
+            return {.sent = true, .is_done = true};
         }
-        return;
+        return {.is_done = true};
     }
     const bool streaming =
         std::any_of(streams_.begin(), streams_.end(), [self](const Stream& stream) {
             return stream.router == self;
         });
     if (streaming) {
-        return;  // it continues up to our present position
+        return {};  // it continues up to our present position
     }
     PlaneState::PushFrame& made = state_.push_frame;
     if (made.from != pushed_ || made.to != row.at) {
@@ -159,6 +161,7 @@ void Session::push() {
     } else {
         send(DigestRows{.all = false, .answer = true, .rows = {row}});  // the peer will pull
     }
+    return {.sent = true, .is_done = floor_told_ >= state_.floor_to_tell};
 }
 
 // Leaves `made` without bytes if the changes cannot be pushed.

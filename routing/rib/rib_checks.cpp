@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "routing/rib/rib_checks.h"
 
-#include <set>
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -14,18 +14,19 @@ namespace {
 
 // The error of the n-th offer, counted from 1; empty if it is valid.
 std::string wrong_with(const Offer& offer, std::size_t n) {
-    const std::string what =
-        (offer.kind == OfferKind::name ? "capability " : "pattern ") + std::to_string(n);
+    const auto what = [&] {
+        return (offer.kind == OfferKind::name ? "capability " : "pattern ") + std::to_string(n);
+    };
     if (offer.kind == OfferKind::name && !is_capability_name(offer.text)) {
-        return what +
+        return what() +
                " is not 1 to 100 bytes of words of a-z 0-9, joined by - _ . or /, with an optional "
                ":version";
     }
     if (offer.priority > kProviderPriorityMax) {
-        return what + " has priority " + std::to_string(offer.priority) + ", at most 1000";
+        return what() + " has priority " + std::to_string(offer.priority) + ", at most 1000";
     }
     if (offer.weight < 1 || offer.weight > kProviderWeightMax) {
-        return what + " has weight " + std::to_string(offer.weight) + ", 1 to 1000";
+        return what() + " has weight " + std::to_string(offer.weight) + ", 1 to 1000";
     }
     return {};
 }
@@ -38,12 +39,13 @@ std::optional<RibError> check_offers(std::span<const Offer> offers, std::size_t 
                          std::to_string(offers.size()) + " capabilities, at most " +
                              std::to_string(count_max) + " are allowed");
     }
-    std::set<std::pair<OfferKind, std::string_view>> seen;
     for (std::size_t i = 0; i < offers.size(); ++i) {
         if (std::string wrong = wrong_with(offers[i], i + 1); !wrong.empty()) {
             return rib_error(ErrorCode::malformed, std::move(wrong));
         }
-        if (!seen.emplace(offers[i].kind, offers[i].text).second) {
+        if (std::ranges::any_of(offers.first(i), [&](const Offer& other) {
+                return other.kind == offers[i].kind && other.text == offers[i].text;
+            })) {
             return rib_error(ErrorCode::malformed,
                              "capability " + offers[i].text + " is named twice");
         }

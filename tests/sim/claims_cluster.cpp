@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include <algorithm>
+#include <map>
 
 #include "tests/support/hash_key.h"
 
@@ -64,14 +65,16 @@ auto ClaimsCluster::timed(PlaneCall kind, const Call& call) {
 }
 
 void ClaimsCluster::connect() {
-    std::erase_if(ways_, [this](const Way& way) {
-        const bool apart = routers_[way.from].side != routers_[way.to].side;
-        if (apart) {
-            timed(PlaneCall::disconnect,
-                  [&] { routers_[way.from].plane->disconnect(way.link, now_ms(way.from)); });
+    for (claims::ConnectionId number = 0; number < links_.size(); ++number) {
+        Link& link = links_[number];
+        if (link.is_open && routers_[link.ends[0]].side != routers_[link.ends[1]].side) {
+            link.is_open = false;
+            for (const unsigned end : link.ends) {
+                timed(PlaneCall::disconnect,
+                      [&] { routers_[end].plane->disconnect(number, now_ms(end)); });
+            }
         }
-        return apart;
-    });
+    }
     for (unsigned from = 0; from < size(); ++from) {
         for (unsigned to = from + 1; to < size(); ++to) {
             Router& one = routers_[from];
@@ -80,15 +83,14 @@ void ClaimsCluster::connect() {
                 one.plane->session_of(claims::RouterId{to + 1}) != nullptr) {
                 continue;
             }
-            const claims::ConnectionId link = ++links_made_;
+            const auto link = static_cast<claims::ConnectionId>(links_.size());
             static_cast<void>(timed(PlaneCall::connect, [&] {
                 return one.plane->connect(link, true, claims::RouterId{to + 1}, now_ms(from));
             }));
             static_cast<void>(timed(PlaneCall::connect, [&] {
                 return other.plane->connect(link, false, std::nullopt, now_ms(to));
             }));
-            ways_.push_back({from, to, link});
-            ways_.push_back({to, from, link});
+            links_.push_back({.ends = {from, to}});
         }
     }
 }
@@ -103,43 +105,58 @@ void ClaimsCluster::tick() {
         if (router.plane->next_due_ms() <= now_ms(i)) {
             timed(PlaneCall::timer, [&] { router.plane->on_timer(now_ms(i)); });
             static_cast<void>(router.plane->take_changes());
+            static_cast<void>(router.plane->take_events());
         }
     }
-    first_way_ = ways_.empty() ? 0 : (first_way_ + 1) % ways_.size();
-    for (std::size_t i = 0; i < ways_.size(); ++i) {
-        Way& way = ways_[(first_way_ + i) % ways_.size()];
-        Router& to = routers_[way.to];
-        while (!way.packets.empty() && way.packets.front().at_ms <= now_ms_) {
-            to.bytes_in += way.packets.front().bytes.size();
-            timed(PlaneCall::receive,
-                  [&] { to.plane->receive(way.link, way.packets.front().bytes, now_ms(way.to)); });
-            way.packets.pop_front();
+    for (; !packets_.empty() && packets_.front().at_ms <= now_ms_; packets_.pop_front()) {
+        const Packet& packet = packets_.front();
+        Router& to = routers_[packet.to];
+        to.bytes_in += packet.bytes.size();
+        timed(PlaneCall::receive,
+              [&] { to.plane->receive(packet.link, packet.bytes, now_ms(packet.to)); });
+    }
+    for (unsigned i = 0; i < size(); ++i) {
+        send(i);
+    }
+}
+
+// The links take turns, a piece each, while the router has bandwidth.
+void ClaimsCluster::send(unsigned from) {
+    Router& router = routers_[from];
+    const auto end_of = [from](const Link& link) { return link.ends[0] == from ? 0U : 1U; };
+    for (const claims::ConnectionId number : router.plane->take_senders()) {
+        if (Link& link = links_[number]; !std::exchange(link.is_queued[end_of(link)], true)) {
+            router.sending.push_back(number);
         }
-        Router& from = routers_[way.from];
-        for (std::uint64_t piece = std::min<std::uint64_t>(from.may_send, kPieceBytes); piece > 0;
-             piece = std::min<std::uint64_t>(from.may_send, kPieceBytes)) {
-            auto bytes = timed(PlaneCall::output, [&] {
-                return from.plane->take_output(way.link, piece, now_ms(way.from));
-            });
-            if (bytes.empty()) {
-                break;
-            }
-            from.may_send -= bytes.size();
-            way.packets.push_back({now_ms_ + options_.delay_ms, std::move(bytes)});
+    }
+    while (!router.sending.empty() && router.may_send > 0) {
+        const claims::ConnectionId number = router.sending.front();
+        router.sending.pop_front();
+        Link& link = links_[number];
+        const std::uint64_t piece = std::min<std::uint64_t>(router.may_send, kPieceBytes);
+        auto bytes = timed(PlaneCall::output,
+                           [&] { return router.plane->take_output(number, piece, now_ms(from)); });
+        router.may_send -= bytes.size();
+        if (bytes.size() == piece) {
+            router.sending.push_back(number);
+        } else {
+            link.is_queued[end_of(link)] = false;
+        }
+        if (!bytes.empty()) {
+            packets_.push_back({now_ms_ + options_.delay_ms,
+                                link.ends[1 - end_of(link)],
+                                number,
+                                std::move(bytes)});
         }
     }
 }
 
 bool ClaimsCluster::agree() const {
+    std::map<unsigned, std::uint64_t> roots;  // by side
     for (const Router& router : routers_) {
-        for (const Router& other : routers_) {
-            if (router.side != other.side) {
-                continue;
-            }
-            if (other.plane->store().root() != router.plane->store().root()) {
-                return false;
-            }
-            break;  // the first of the side speaks for it
+        const std::uint64_t root = router.plane->store().root();
+        if (roots.try_emplace(router.side, root).first->second != root) {
+            return false;
         }
     }
     return true;

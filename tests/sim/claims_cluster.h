@@ -76,20 +76,24 @@ class ClaimsCluster {
         std::uint64_t bytes_in = 0;
         std::uint64_t may_send = 0;
         unsigned side = 0;
+        std::deque<claims::ConnectionId> sending;  // links that may have output
     };
 
+    // Bytes on their way.
     struct Packet {
         std::uint64_t at_ms = 0;
+        unsigned to = 0;
+        claims::ConnectionId link = 0;
         std::vector<std::uint8_t> bytes;
     };
 
-    // One way of a connection.
-    struct Way {
-        unsigned from = 0;
-        unsigned to = 0;
-        claims::ConnectionId link = 0;
-        std::deque<Packet> packets{};
+    struct Link {
+        std::array<unsigned, 2> ends{};
+        std::array<bool, 2> is_queued{};  // in `sending` of that end
+        bool is_open = true;
     };
+
+    void send(unsigned from);
 
     template <typename Call>
     auto timed(PlaneCall kind, const Call& call);
@@ -97,10 +101,9 @@ class ClaimsCluster {
     ClusterOptions options_;
     LongestCalls longest_{};
     std::vector<Router> routers_;
-    std::vector<Way> ways_;
+    std::vector<Link> links_;     // by their number
+    std::deque<Packet> packets_;  // in the order of their arrival
     std::uint64_t now_ms_ = 1'000'000'000;
-    claims::ConnectionId links_made_ = 0;
-    std::size_t first_way_ = 0;  // of this tick: nobody is always the last
 };
 
 }  // namespace posthaste::sim

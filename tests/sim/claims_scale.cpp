@@ -2,9 +2,11 @@
 // Measures the route plane of a large cluster under virtual time, and fails where a goal is missed.
 //
 //   claims_scale [--routers N] [--agents PER_ROUTER] [--heal-agents PER_ROUTER] [--seconds N]
+//                [--pushes N] [--join-agents N]
 //
 // Virtual times and bytes are the same in every run; processor times are only told. The suite runs
 // a small size; the whole one is --agents 10000 --heal-agents 100000, and takes minutes and 8 GB.
+// A thousand routers are --routers 1000 --agents 2 --heal-agents 0 --pushes 5.
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -16,7 +18,7 @@
 #include <vector>
 
 #include "tests/sim/claims_cluster.h"
-#include "tests/sim/claims_world.h"
+#include "tests/sim/dice.h"
 #include "tests/support/numbered_id.h"
 #include "tests/support/store_damage.h"
 
@@ -30,7 +32,6 @@ constexpr double kPushGoalMs = 50;
 constexpr double kHealGoalMs = 3'000;
 constexpr double kSteadyGoal = 60'000;  // bytes a second into a router, at 1,000 changes a second
 constexpr unsigned kSteadyRouters = 100;
-constexpr unsigned kPushes = 20;
 constexpr unsigned kHealRouters = 5;
 constexpr unsigned kSets = 4;  // few, so that most agents of a router share theirs
 constexpr std::uint64_t kSettleMs = 60'000;
@@ -40,6 +41,8 @@ struct Arguments {
     unsigned agents = 20;
     unsigned heal_agents = 4'000;
     unsigned seconds = 1;
+    unsigned pushes = 20;
+    unsigned join_agents = 0;
 };
 
 double processor_s() {
@@ -118,11 +121,20 @@ bool known_everywhere(ClaimsCluster& cluster, unsigned agent, unsigned router) {
     return true;
 }
 
+// Where peers take turns, the last one waits for the rounds of all others.
+double push_goal_ms(const ClaimsCluster& cluster) {
+    const claims::PlaneOptions options;
+    const unsigned peers = cluster.size() - 1;
+    const std::uint64_t rounds =
+        peers > options.push_peers_all ? peers / options.push_peers_in_turn : 0;
+    return kPushGoalMs + static_cast<double>(rounds * options.push_ms);
+}
+
 // From the attach of one agent until all routers route to it; the slowest of some.
-bool measure_push(ClaimsCluster& cluster, unsigned first_agent) {
+bool measure_push(ClaimsCluster& cluster, unsigned first_agent, unsigned pushes) {
     const double before = processor_s();
     std::uint64_t slowest = 0;
-    for (unsigned i = 0; i < kPushes; ++i) {
+    for (unsigned i = 0; i < pushes; ++i) {
         const unsigned router = i * 7 % cluster.size();
         attach(cluster, router, first_agent + i);
         const std::uint64_t start = cluster.now_ms();
@@ -133,9 +145,9 @@ bool measure_push(ClaimsCluster& cluster, unsigned first_agent) {
         slowest = std::max(slowest, cluster.now_ms() - start);
         cluster.tick();  // another phase of the timers
     }
-    return told("an update known to all, slowest of 20",
+    return told("an update known to all, the slowest",
                 static_cast<double>(slowest),
-                kPushGoalMs,
+                push_goal_ms(cluster),
                 "ms",
                 processor_s() - before);
 }
@@ -260,6 +272,45 @@ bool measure_heal(unsigned agents) {
     return reached;
 }
 
+// Virtual and processor time until a new router has the agents of another. Each agent has `offers`
+// of a thousand capabilities.
+std::pair<double, double> join_times(unsigned agents, unsigned offers) {
+    constexpr unsigned kNames = 1'000;
+    ClaimsCluster cluster({.routers = 2, .records_max = 2 * agents + 1'000});
+    sim::Dice dice(1);
+    for (unsigned agent = 0; agent < agents; ++agent) {
+        claims::Attachment made;
+        for (unsigned i = 0; i < offers; ++i) {
+            const unsigned name = dice.below(kNames / offers) * offers + i;
+            made.offers.push_back(*routing::offer_from_text("tool/v" + std::to_string(name)));
+        }
+        must(cluster[0]
+                 .own()
+                 .attach(support::numbered_id(agent), made, cluster.now_ms(0))
+                 .has_value(),
+             "an agent was refused");
+    }
+    static_cast<void>(cluster[0].take_changes());
+    const double before = processor_s();
+    const std::uint64_t start = cluster.now_ms();
+    cluster.connect();
+    must(cluster.settle(kSettleMs), "it does not settle");
+    return {static_cast<double>(cluster.now_ms() - start), processor_s() - before};
+}
+
+void tell_join(unsigned agents) {
+    for (const unsigned offers : {0U, 4U}) {
+        const auto [virtual_ms, spent_s] = join_times(agents, offers);
+        std::printf(
+            "a router has joined %u agents with %u capabilities after %.0f ms (%.2f s of "
+            "processor)\n",
+            agents,
+            offers,
+            virtual_ms,
+            spent_s);
+    }
+}
+
 bool parse(int argc, char** argv, Arguments& arguments) {
     for (int i = 1; i + 1 < argc; i += 2) {
         const std::string word = argv[i];
@@ -272,6 +323,10 @@ bool parse(int argc, char** argv, Arguments& arguments) {
             arguments.heal_agents = value;
         } else if (word == "--seconds") {
             arguments.seconds = value;
+        } else if (word == "--pushes") {
+            arguments.pushes = value;
+        } else if (word == "--join-agents") {
+            arguments.join_agents = value;
         } else {
             return false;
         }
@@ -285,9 +340,14 @@ int main(int argc, char** argv) {
     Arguments arguments;
     if (!parse(argc, argv, arguments)) {
         std::fprintf(stderr,
-                     "usage: %s [--routers N] [--agents N] [--heal-agents N] [--seconds N]\n",
+                     "usage: %s [--routers N] [--agents N] [--heal-agents N] [--seconds N] "
+                     "[--pushes N] [--join-agents N]\n",
                      argv[0]);
         return 2;
+    }
+    if (arguments.join_agents > 0) {
+        tell_join(arguments.join_agents);
+        return 0;
     }
     bool good = arguments.heal_agents == 0 || measure_heal(arguments.heal_agents);
     const double before = processor_s();
@@ -308,7 +368,7 @@ int main(int argc, char** argv) {
         agents,
         static_cast<unsigned long long>(cluster.now_ms() - start),
         processor_s() - before);
-    good = measure_push(cluster, agents) && good;
+    good = measure_push(cluster, agents, arguments.pushes) && good;
     good = measure_steady(cluster, agents, arguments.seconds) && good;
     check(cluster);
     return good ? 0 : 1;

@@ -16,6 +16,14 @@ claims_scale = executable(
   dependencies: gossip_claims,
 )
 test('sim-claims-scale', claims_scale, suite: 'sim', timeout: 120)
+# More than 128 peers get their pushes in turn.
+test(
+  'sim-claims-in-turn',
+  claims_scale,
+  args: ['--routers', '135', '--agents', '2', '--heal-agents', '0', '--pushes', '5'],
+  suite: 'sim',
+  timeout: 180,
+)
 
 # Members, whole, on a simulated network. By hand: an hour of the slow one (--scenario slow
 # --seconds 3600), and a thousand with loss (--scenario lossy).

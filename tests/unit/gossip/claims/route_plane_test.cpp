@@ -20,6 +20,26 @@ bool has_event(const std::vector<Event>& events, EventKind kind) {
         events.begin(), events.end(), [kind](const Event& event) { return event.kind == kind; });
 }
 
+TEST(route_plane, many_peers_get_a_push_in_turn_and_none_is_left_out) {
+    PlaneOptions options = PlaneGroup::small_options();
+    options.digest_ms = 1'000'000;
+    options.push_peers_all = 4;
+    options.push_peers_in_turn = 3;
+    PlaneGroup group(13, options);
+    ASSERT_TRUE(group[1].own().attach(numbered_id(1), {}, group.now_ms));
+    group.connect_all();
+    group.pass(200);
+    ASSERT_TRUE(group[1].own().attach(numbered_id(2), {}, group.now_ms));
+    for (unsigned round = 1; round <= 4; ++round) {
+        group.pass(options.push_ms);
+        unsigned knowing = 0;
+        for (std::size_t peer = 2; peer <= 13; ++peer) {
+            knowing += group[peer].store().best(numbered_id(2)) ? 1 : 0;
+        }
+        EXPECT_EQ(knowing, 3 * round);
+    }
+}
+
 TEST(route_plane, what_is_attached_before_and_after_the_connection_is_known_everywhere) {
     PlaneGroup group(3);
     for (std::uint32_t agent = 1; agent <= 30; ++agent) {
