@@ -28,7 +28,8 @@ bool FibLoads::set_remote(const routing::AgentId& agent, routing::Load load) {
 bool FibLoads::take_moved(std::size_t agent_slots, std::vector<Moved>& moved) {
     const auto count = static_cast<std::uint32_t>(seen_.size());
     const auto end = static_cast<std::uint32_t>(std::min<std::size_t>(count, next_ + agent_slots));
-    for (; next_ < end; ++next_) {
+    for (const std::size_t most = moved.size() + kMovedMax; next_ < end && moved.size() < most;
+         ++next_) {
         const std::uint32_t rank = fib_.loads().rank(next_);
         if (rank == seen_[next_]) {
             continue;

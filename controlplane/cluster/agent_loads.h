@@ -39,6 +39,8 @@ class AgentLoads {
 // The loads in the agent slots of the Fib. Keeps 4 bytes for each agent slot.
 class FibLoads final : public AgentLoads {
   public:
+    static constexpr std::size_t kMovedMax = 512;  // take_moved() stops after so many
+
     // `fib` must outlive the object.
     explicit FibLoads(routing::Fib& fib) : fib_(fib), seen_(fib.entry_count()) {}
 

@@ -137,8 +137,8 @@ std::vector<gossip::claims::Event> Cluster::take_route_events() {
     return std::exchange(transport_->route_events, {});
 }
 
-std::vector<RouterMember> Cluster::take_router_changes() {
-    return transport_->routers.take_changes();
+std::vector<RouterMember> Cluster::take_router_changes(std::size_t most) {
+    return transport_->routers.take_changes(most);
 }
 
 DirectMessages Cluster::take_direct(char topic) {

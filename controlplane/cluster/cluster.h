@@ -77,8 +77,8 @@ class Cluster {
     [[nodiscard]] std::vector<gossip::membership::MemberEvent> take_member_events();
     [[nodiscard]] std::vector<gossip::claims::Event> take_route_events();
     // Routers that joined, left, moved or were removed since the last call; the last state of
-    // each.
-    [[nodiscard]] std::vector<RouterMember> take_router_changes();
+    // each. Those beyond `most` wait.
+    [[nodiscard]] std::vector<RouterMember> take_router_changes(std::size_t most = SIZE_MAX);
 
     // Sender and text of the direct messages that begin with `topic`, since the last call. Those of
     // a topic that nobody takes are dropped.

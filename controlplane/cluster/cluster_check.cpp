@@ -14,6 +14,12 @@ using gossip::claims::RowDifference;
 
 // A verdict runs all health checks of this router, so it is not sought in every cycle.
 constexpr std::uint64_t kVerdictMs = 50;
+// With each so many peers, rounds and verdicts come less often.
+constexpr std::size_t kPeersPerStep = 200;
+
+bool has_room(const Json& rows) {
+    return rows.size() < ClusterCheck::kRowsMax;
+}
 
 Json health_of(const std::optional<RouterFindings>& findings) {
     if (!findings) {
@@ -28,6 +34,9 @@ Json health_of(const std::optional<RouterFindings>& findings) {
 // True: one of them fails the check.
 bool add_findings(const std::string& router, const RouterFindings& findings, Json& rows) {
     for (const RouterFinding& finding : findings) {
+        if (!has_room(rows)) {
+            break;
+        }
         rows.push_back({{"router", router},
                         {"status", finding.is_critical ? "critical" : "warning"},
                         {"code", finding.code},
@@ -57,9 +66,14 @@ ClusterCheck::ClusterCheck(Parts parts, unsigned expected, std::uint64_t limit_m
 std::optional<StreamingReply::Answer> ClusterCheck::next() {
     const std::uint64_t now_ms = parts_.source.now_ms();
     const bool is_over = now_ms >= until_ms_;
+    if (!is_over && now_ms < next_look_ms_) {
+        return std::nullopt;
+    }
     if (now_ms >= next_round_ms_) {
         begin_round(now_ms);
     }
+    const std::uint64_t steps = peers_.size() / kPeersPerStep;
+    next_look_ms_ = now_ms + steps * kVerdictMs / 2;
     bool settled = true;
     for (auto& [name, peer] : peers_) {
         settled = follow(name, peer, now_ms) && settled;
@@ -67,7 +81,7 @@ std::optional<StreamingReply::Answer> ClusterCheck::next() {
     if (!is_over && (!settled || now_ms < next_verdict_ms_)) {
         return std::nullopt;
     }
-    next_verdict_ms_ = now_ms + kVerdictMs;
+    next_verdict_ms_ = now_ms + (steps + 1) * kVerdictMs;
     Json answer = result(now_ms);
     if (!is_over && answer["result"] != "equal") {
         return std::nullopt;
@@ -77,7 +91,6 @@ std::optional<StreamingReply::Answer> ClusterCheck::next() {
 
 // Routers may have come or gone since the last round.
 void ClusterCheck::begin_round(std::uint64_t now_ms) {
-    next_round_ms_ = now_ms + kRoundMs;
     gossip::claims::RoutePlane& routes = parts_.source.routes();
     std::map<std::string, Peer> alive;
     for (const RouterMember& router : parts_.source.routers()) {
@@ -94,6 +107,7 @@ void ClusterCheck::begin_round(std::uint64_t now_ms) {
         peer.tells_findings = parts_.health != nullptr && router.answers_peer_questions;
     }
     peers_ = std::move(alive);
+    next_round_ms_ = now_ms + (peers_.size() / kPeersPerStep + 1) * kRoundMs;
     if (!std::ranges::all_of(peers_, [](const auto& entry) { return entry.second.equal; })) {
         routes.compare_all();
     }
@@ -121,9 +135,12 @@ const PeerComparison* ClusterCheck::comparison_with(const Peer& peer) const {
 
 Json ClusterCheck::missing_members() const {
     Json sentences = Json::array();
-    for (const gossip::membership::MemberView& member : parts_.source.members()) {
-        if (member.status == gossip::membership::MemberStatus::failed) {
-            sentences.push_back(member.name + " has failed");
+    constexpr auto kFailed = gossip::membership::MemberStatus::failed;
+    if (parts_.source.member_counts().by_status[static_cast<std::size_t>(kFailed)] > 0) {
+        for (const gossip::membership::MemberView& member : parts_.source.members()) {
+            if (member.status == kFailed) {
+                sentences.push_back(member.name + " has failed");
+            }
         }
     }
     if (peers_.empty() && parts_.source.has_seeds()) {
@@ -148,6 +165,9 @@ void ClusterCheck::add_peer(const std::string& name, const Peer& peer, Json& ans
                                {"drift_sum", apart != nullptr ? apart->drift.sum : 0},
                                {"drift_max", apart != nullptr ? apart->drift.max : 0}});
     for (const RouterId router : peer.inconsistencies) {
+        if (!has_room(answer["inconsistencies"])) {
+            break;
+        }
         answer["inconsistencies"].push_back(
             {{"peer", name}, {"router", parts_.router_text(router)}});
     }
@@ -155,6 +175,9 @@ void ClusterCheck::add_peer(const std::string& name, const Peer& peer, Json& ans
         return;
     }
     for (const RowDifference& row : apart->differences) {
+        if (!has_room(answer["differences"])) {
+            break;
+        }
         answer["differences"].push_back({{"peer", name},
                                          {"router", parts_.router_text(row.router)},
                                          {"kind", kind_of_difference(row)},
@@ -182,6 +205,11 @@ Json ClusterCheck::result(std::uint64_t now_ms) const {
     for (const auto& [name, peer] : peers_) {
         add_peer(name, peer, answer);
         judge(name, peer.findings.value_or(RouterFindings{}));
+    }
+    for (const char* const list : {"findings", "differences", "inconsistencies"}) {
+        if (!has_room(answer[list])) {
+            answer["truncated"].push_back(list);
+        }
     }
     const auto is_silent = [](const Json& peer) { return peer.at("answer") == "none"; };
     if (!answer["differences"].empty()) {

@@ -21,6 +21,8 @@ namespace posthaste::controlplane {
 class ClusterCheck final : public StreamingReply {
   public:
     static constexpr std::uint64_t kRoundMs = 200;
+    // Of each list in the answer but `peers`. 1 000 routers can differ in 64 000 rows.
+    static constexpr std::size_t kRowsMax = 500;
     // Older findings of another router do not count.
     static constexpr std::uint64_t kFindingsAgeMs = 1'500;
 
@@ -65,6 +67,7 @@ class ClusterCheck final : public StreamingReply {
     std::uint64_t until_ms_;
     std::uint64_t next_round_ms_;
     std::uint64_t next_verdict_ms_;
+    std::uint64_t next_look_ms_ = 0;
     std::map<std::string, Peer> peers_;  // by name
 };
 

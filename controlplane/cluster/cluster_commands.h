@@ -94,7 +94,8 @@ class ClusterCommands {
     // versions with different claims, which means damage. inconsistencies lists all damage that
     // this check has seen, also if it was repaired meanwhile. incomplete: a member has failed, this
     // router is alone though it has seeds, fewer than `expected` routers are alive, or a finding
-    // fails the check.
+    // fails the check. If a list has reached ClusterCheck::kRowsMax, truncated: [its name] is
+    // added.
     [[nodiscard]] Reply check(unsigned expected = 0, std::uint64_t limit_ms = kCheckMs);
 
     // Gives check() the findings of all routers. `health` must outlive each check.
@@ -114,8 +115,10 @@ class ClusterCommands {
     [[nodiscard]] std::string router_text(gossip::claims::RouterId router) const;
     [[nodiscard]] Json peer_row(const gossip::membership::MemberView& member,
                                 const std::vector<RouterMember>& routers) const;
+    // A peer, and how its copy of a keyspace differs.
+    using Lag = std::pair<gossip::claims::RouterId, const gossip::claims::RowDifference*>;
     [[nodiscard]] Json version_row(const gossip::claims::DigestRow& row,
-                                   const std::vector<gossip::claims::RouterId>& peers) const;
+                                   std::span<const Lag> lags) const;
     [[nodiscard]] Json claim_row(const gossip::claims::Winner& claim,
                                  const std::vector<gossip::claims::Winner>& winners) const;
     [[nodiscard]] Json topology_rows() const;

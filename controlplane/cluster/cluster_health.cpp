@@ -12,8 +12,14 @@ constexpr FindingKind kMemberFailed{"member_failed", Severity::warning, Fails::c
 constexpr FindingKind kRouterAlone{"router_alone", Severity::warning, Fails::cluster_check};
 // `cluster check` has the result "unanswered" for it.
 constexpr FindingKind kNoRouteSession{"no_route_session", Severity::warning};
-constexpr FindingKind kClusterKinds[] = {
-    kNoFabricRoute, kMemberFailed, kRouterAlone, kNoRouteSession};
+constexpr FindingKind kClaimsRefused{"claims_refused", Severity::warning};
+constexpr FindingKind kCapabilitiesLeftOut{"capabilities_left_out", Severity::warning};
+constexpr FindingKind kClusterKinds[] = {kNoFabricRoute,
+                                         kMemberFailed,
+                                         kRouterAlone,
+                                         kNoRouteSession,
+                                         kClaimsRefused,
+                                         kCapabilitiesLeftOut};
 
 }  // namespace
 
@@ -42,6 +48,16 @@ void judge_cluster(const Json& snapshot, HealthFindings& found) {
         found.add(kRouterAlone,
                   "this router is alone, but has seeds; check the management network and the "
                   "keyring, and see show log");
+    }
+    if (cluster.value("refuses_claims", false)) {
+        found.add(kClaimsRefused, std::string(kClaimsRefusedText));
+    }
+    if (const auto left_out = cluster.find("without_offers"); left_out != cluster.end()) {
+        found.add(kCapabilitiesLeftOut,
+                  left_out->at("agents").dump() +
+                      " agents of other routers are not reachable by their capabilities, because "
+                      "they have used their share of " +
+                      left_out->at("key").get<std::string>() + "; raise that key");
     }
     for (const Json& router : cluster.at("without_session")) {
         found.add(kNoRouteSession,

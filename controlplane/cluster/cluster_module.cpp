@@ -8,12 +8,15 @@
 #include <utility>
 
 #include "controlplane/cluster/cluster_health.h"
+#include "controlplane/cluster/cluster_options.h"
 #include "controlplane/cluster/cluster_text.h"
 #include "controlplane/cluster/keyring_file.h"
+#include "controlplane/cluster/member_streams.h"
 #include "controlplane/command/parameters.h"
 #include "controlplane/config/endpoint_text.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/core/table_watch.h"
+#include "controlplane/process/log.h"
 
 namespace posthaste::controlplane {
 
@@ -22,6 +25,11 @@ namespace {
 using gossip::membership::KeyAction;
 
 constexpr std::size_t kClaimsPerCycle = 256;  // takes half a millisecond if all are new routes
+
+constexpr std::size_t kRoutersPerCycle = 32;
+
+// Refused claims are offered again with each digest. Their finding ends after so many digests.
+constexpr std::uint64_t kRefusalDigests = 10;
 
 // A route connection follows a join within this time, also after a first try has failed.
 constexpr std::uint64_t kSessionDueMs = 3'000;
@@ -35,6 +43,19 @@ std::optional<std::string> status_page_address(const Config& config) {
     const bool is_any = local->address.bytes == routing::IpAddress{}.bytes;
     return text_of(is_any ? *config.cluster.address : local->address,
                    local->port.value_or(HttpConfig::kPort));
+}
+
+// Two connections for each router while one replaces the other, and the streams of membership.
+void allow_connections(const ClusterConfig& config) {
+    constexpr std::uint64_t kOtherFiles = 1'024;
+    const std::uint64_t wanted =
+        2ULL * config.routers_max + MemberStreams::kStreamsMax + kOtherFiles;
+    if (const std::uint64_t allowed = allow_open_files(wanted); allowed < wanted) {
+        log_warning("this process may open " + std::to_string(allowed) +
+                    " files, but [cluster] routers_max = " + std::to_string(config.routers_max) +
+                    " can need " + std::to_string(wanted) +
+                    "; raise LimitNOFILE of the service, or ulimit -n");
+    }
 }
 
 Reply run_check(ClusterCommands& cluster, const Arguments& arguments) {
@@ -246,6 +267,7 @@ tl::expected<std::unique_ptr<ClusterModule>, std::string> ClusterModule::open(co
         }
         start.keys = std::move(*keys);
     }
+    allow_connections(config.cluster);
     auto opened = Cluster::open(config.cluster, cluster_node(config), start, parts.clock.now_ms());
     if (!opened) {
         return tl::unexpected(opened.error());
@@ -311,6 +333,7 @@ bool ClusterModule::poll(Phase phase, std::uint64_t now_ms) {
         case Phase::every_second:
             cluster_->follow_wall_clock(parts_.clock.wall_ahead_ms());
             note_sessions(now_ms);
+            note_refused_claims(now_ms);
             return false;
         default:
             return false;
@@ -338,6 +361,10 @@ void ClusterModule::report(Json& snapshot) {
                 {{"router", refused.member.name}, {"why", refused.why}});
         }
     }
+    cluster["refuses_claims"] = parts_.clock.now_ms() < refuses_until_ms_;
+    if (const std::uint64_t agents = cluster_routes_->counts().without_offers; agents > 0) {
+        cluster["without_offers"] = {{"agents", agents}, {"key", cluster_routes_->offers_limit()}};
+    }
     cluster["without_session"] = Json::array();
     for (const auto& [router, since_ms] : without_session_) {
         if (parts_.clock.now_ms() >= since_ms + kSessionDueMs) {
@@ -357,6 +384,22 @@ void ClusterModule::note_sessions(std::uint64_t now_ms) {
     without_session_ = std::move(without);
 }
 
+void ClusterModule::note_refused_claims(std::uint64_t now_ms) {
+    using gossip::claims::Refusal;
+    const auto& refused = cluster_->routes().counters().refused;
+    const std::uint64_t count = refused[static_cast<std::size_t>(Refusal::store_full)] +
+                                refused[static_cast<std::size_t>(Refusal::sets_full)];
+    if (std::exchange(claims_refused_, count) == count) {
+        return;
+    }
+    if (now_ms >= refuses_until_ms_) {
+        log_warning(kClaimsRefusedText);
+    }
+    const std::uint64_t digest_ms =
+        std::max<std::uint64_t>(plane_options(applied_).digest_ms, 1'000);
+    refuses_until_ms_ = now_ms + kRefusalDigests * digest_ms;
+}
+
 void ClusterModule::begin_drain(std::uint64_t now_ms) {
     cluster_->membership().announce_leave(now_ms);
 }
@@ -373,7 +416,7 @@ void ClusterModule::leave(std::uint64_t now_ms) {
 
 // Handles everything that the cluster has reported since the last cycle.
 bool ClusterModule::serve_cluster(std::uint64_t now_ms) {
-    const auto routers = cluster_->take_router_changes();
+    const auto routers = cluster_->take_router_changes(kRoutersPerCycle);
     const auto events = cluster_->take_route_events();
     const auto misrouted = parts_.fib_maintenance.take_misrouted();
     note_arrivals(events, now_ms);
@@ -389,7 +432,7 @@ bool ClusterModule::serve_cluster(std::uint64_t now_ms) {
     for (const gossip::claims::Event& event : events) {
         commands_.note(event);
     }
-    return done.more;
+    return done.more || routers.size() == kRoutersPerCycle;
 }
 
 // Routes wait while the ForwardingState is stale. So workers know that the router is unsettled

@@ -81,6 +81,7 @@ class ClusterModule final : public Module {
     [[nodiscard]] bool serve_sockets(std::uint64_t now_ms);
     void note_arrivals(std::span<const gossip::claims::Event> events, std::uint64_t now_ms);
     void note_sessions(std::uint64_t now_ms);
+    void note_refused_claims(std::uint64_t now_ms);
 
     Parts parts_;
     ClusterConfig applied_;  // the settings that cluster_ has
@@ -90,6 +91,8 @@ class ClusterModule final : public Module {
     LiveCluster source_;
     ClusterCommands commands_;
     TableAlarm claims_alarm_;
+    std::uint64_t claims_refused_ = 0;  // updates of other routers that had no room, as seen last
+    std::uint64_t refuses_until_ms_ = 0;
     std::uint64_t snapshots_ = 0;  // of other routers' claims, as seen last
     // Living routers that have no route connection with this one, and since when.
     std::map<std::string, std::uint64_t> without_session_;

@@ -38,6 +38,7 @@ std::uint64_t seed_of(const std::string& cluster) {
 }
 
 constexpr unsigned kOriginsMore = 64;
+constexpr std::uint32_t kMergeRows = 128;  // about a millisecond if all members are new
 constexpr std::size_t kWithdrawnMax = 65'536;
 constexpr std::size_t kWithdrawnOfOthers = 4;  // times as many as this router keeps itself
 
@@ -54,6 +55,7 @@ tl::expected<MembershipOptions, std::string> membership_options(
     options.label = config.label;
     options.tags = tags;
     options.timing = timing_of(config.profile);
+    options.limits.merge_rows = kMergeRows;
     options.reap_ms = config.forget_ms;
     for (const std::string& text : config.seeds) {
         const auto seed = seed_address(text, config.port);

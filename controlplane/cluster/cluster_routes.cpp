@@ -16,11 +16,13 @@ using Mark = claims::ClaimStore::Mark;
 namespace {
 
 // Above this number of changed agents the route plane pauses its own work, and above the second one
-// a turn exceeds its budget.
+// it reads less, and a turn has a greater budget.
 constexpr std::size_t kChangedHigh = 65'536;
 constexpr std::size_t kChangedMax = 1'048'576;
 
 constexpr std::size_t kMarkedPerTurn = 64;
+constexpr std::size_t kClosedPerTurn = 256;
+constexpr std::size_t kToCloseMax = 65'536;  // the plane reports further ones again
 
 }  // namespace
 
@@ -44,6 +46,7 @@ ClusterRoutes::Done ClusterRoutes::turn(const Input& input) {
         parts_.rib.set_other_routers(static_cast<unsigned>(peers_.size()));
     }
     serve_events(input);
+    close_sessions();
     follow_next_hops();
     claim_sessions();
     const auto changed = parts_.plane.take_changes();
@@ -51,6 +54,7 @@ ClusterRoutes::Done ClusterRoutes::turn(const Input& input) {
     const bool may_write = !input.next_hops_pending && !routers_changed_;
     const bool goes_on = may_write && write_routes(input.budget);
     parts_.plane.hold_work(changed_.size() > kChangedHigh);
+    parts_.plane.hold_input(changed_.size() > kChangedMax);
     tell_loads();
     discover();
     answer_questions();
@@ -61,9 +65,12 @@ ClusterRoutes::Done ClusterRoutes::turn(const Input& input) {
         refused_go_on_ = true;
         offers_go_on_ = true;
     }
+    retry_some_routers();
     retry_refused();
     const bool more = !changed_.empty() || !loads_due_.empty();
-    return {.more = (goes_on && more) || parts_.rib.unclaimed_count() > 0,
+    const bool has_queued =
+        !to_close_.empty() || !to_discover_.empty() || !routers_to_retry_.empty();
+    return {.more = (goes_on && more) || has_queued || parts_.rib.unclaimed_count() > 0,
             .routers_changed = routers_changed_};
 }
 
@@ -71,15 +78,23 @@ void ClusterRoutes::serve_events(const Input& input) {
     for (const claims::Event& event : input.events) {
         if (event.kind == EventKind::discovered) {
             take_answer(event);
-            continue;
+        } else if (event.kind == EventKind::close_session && to_close_.size() < kToCloseMax) {
+            to_close_.push_back(event.agent);
         }
-        if (event.kind != EventKind::close_session || !parts_.plane.own().is_over(event.agent)) {
+    }
+}
+
+void ClusterRoutes::close_sessions() {
+    for (std::size_t left = std::min(to_close_.size(), kClosedPerTurn); left > 0; --left) {
+        const AgentId agent = to_close_.front();
+        to_close_.pop_front();
+        if (!parts_.plane.own().is_over(agent)) {
             continue;  // the agent may have returned meanwhile
         }
-        const routing::AgentRecord* const record = parts_.rib.find_agent(event.agent);
+        const routing::AgentRecord* const record = parts_.rib.find_agent(agent);
         if (record != nullptr && record->registration.origin == Origin::registered) {
             ++counts_.sessions_closed;
-            static_cast<void>(parts_.rib.deregister_agent(event.agent, nullptr));
+            static_cast<void>(parts_.rib.deregister_agent(agent, nullptr));
         }
     }
 }
@@ -88,8 +103,8 @@ void ClusterRoutes::serve_events(const Input& input) {
 // has no free entry until a grace period ends.
 bool ClusterRoutes::write_routes(std::size_t budget) {
     take_loads(budget);  // of agents whose routes earlier turns have written
-    const std::size_t over = changed_.size() - std::min(changed_.size(), kChangedMax);
-    const std::size_t count = std::min(changed_.size(), std::max(budget, over));
+    const std::size_t count =
+        std::min(changed_.size(), changed_.size() > kChangedMax ? 4 * budget : budget);
     if (!parts_.fib.write_changes() || !parts_.fib.write_some(changed_, count)) {
         return false;
     }

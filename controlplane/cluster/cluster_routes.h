@@ -11,8 +11,10 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
@@ -141,6 +143,9 @@ class ClusterRoutes final : public ClusterAdmission,
 
     [[nodiscard]] ClusterRoutesCounts counts() const;
 
+    // The config key whose limit has last kept out the capabilities of a remote agent.
+    [[nodiscard]] std::string_view offers_limit() const noexcept { return offers_limit_; }
+
     // A member that has no next hop.
     struct RefusedRouter {
         RouterMember member;
@@ -156,7 +161,6 @@ class ClusterRoutes final : public ClusterAdmission,
   private:
     struct Peer {
         std::uint16_t slot = 0;
-        bool leaving = false;
         bool answers_holder_questions = false;
         bool judges_heartbeats = false;
         std::optional<std::uint64_t> down_since_ms{};
@@ -180,6 +184,7 @@ class ClusterRoutes final : public ClusterAdmission,
 
     // cluster_routes.cpp
     void serve_events(const Input& input);
+    void close_sessions();
     [[nodiscard]] bool write_routes(std::size_t budget);
     void retry_waiting();
     bool write(const routing::AgentId& agent);
@@ -201,6 +206,7 @@ class ClusterRoutes final : public ClusterAdmission,
     [[nodiscard]] bool will_leave(gossip::claims::RouterId router) const;
     [[nodiscard]] std::optional<std::uint16_t> slot_of(gossip::claims::RouterId router) const;
     [[nodiscard]] const std::vector<routing::Offer>& texts_of(std::uint32_t set);
+    void note_left_out(const routing::RibError& why, gossip::claims::RouterId router);
 
     // cluster_routes_asked.cpp
     void take_answer(const gossip::claims::Event& event);
@@ -215,6 +221,7 @@ class ClusterRoutes final : public ClusterAdmission,
     [[nodiscard]] tl::expected<std::uint16_t, std::string> place(const RouterMember& member);
     void drop_leaving(std::size_t budget);
     void retry_routers();
+    void retry_some_routers();
     void follow_next_hops();
     void compare_again(gossip::claims::RouterId router);
 
@@ -225,17 +232,23 @@ class ClusterRoutes final : public ClusterAdmission,
     std::unordered_map<std::uint64_t, Peer> peers_;                    // by router id
     std::vector<std::optional<gossip::claims::RouterId>> routers_at_;  // by slot
     std::unordered_map<std::uint64_t, RefusedRouter> refused_routers_;
+    std::vector<std::uint64_t> routers_to_retry_;  // ids of refused routers
+    std::set<std::uint64_t> leaving_;  // ids of forgotten routers that still have a slot
     bool routers_changed_ = false;
     std::vector<NextHop> next_hops_;  // by slot, as seen last
     std::uint64_t next_hop_changes_ = 0;
 
-    std::deque<routing::AgentId> changed_;  // agents whose claims have changed
+    std::deque<routing::AgentId> changed_;   // agents whose claims have changed
+    std::deque<routing::AgentId> to_close_;  // sessions that another router's claim has ended
+    std::deque<routing::AgentId> to_discover_;
     bool table_was_full_ = false;
     std::vector<gossip::claims::Winner> found_;  // claims of the agent that is being looked at
     std::vector<routing::Claim> ranked_;         // the same, and its session
     routing::Decision decision_;                 // about that agent
-    std::unordered_map<std::uint64_t, std::vector<routing::Offer>>
-        texts_;                  // by hash of the capability set
+    std::vector<routing::Offer> texts_;          // the capability set that was decoded last
+    std::uint64_t texts_hash_ = 0;
+    std::string_view offers_limit_;
+    std::uint64_t next_left_out_line_ms_ = 0;
     bool offers_go_on_ = false;  // some found room just now
 
     std::size_t claims_left_ = 0;  // sessions that may still be claimed in this turn

@@ -14,6 +14,7 @@ using routing::AgentId;
 namespace {
 
 constexpr std::size_t kQuestionsPerTurn = 16;
+constexpr std::size_t kAskedPerTurn = 4'096;  // questions times peers
 
 }  // namespace
 
@@ -26,9 +27,16 @@ void ClusterRoutes::take_answer(const claims::Event& event) {
     }
 }
 
+// Each question goes to every peer, so a turn asks fewer in a large cluster.
 void ClusterRoutes::discover() {
-    for (const AgentId& wanted : parts_.discovery.take_requests()) {
-        const std::size_t routers = parts_.plane.peer_count();
+    if (to_discover_.empty()) {
+        const std::vector<AgentId> requests = parts_.discovery.take_requests();
+        to_discover_.assign(requests.begin(), requests.end());
+    }
+    const std::size_t routers = parts_.plane.peer_count();
+    for (std::size_t work = 0; work < kAskedPerTurn && !to_discover_.empty(); work += routers + 4) {
+        const AgentId wanted = to_discover_.front();
+        to_discover_.pop_front();
         parts_.discovery.asked(wanted, routers);
         if (routers == 0) {
             ++counts_.not_discovered;

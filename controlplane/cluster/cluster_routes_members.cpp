@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // ClusterRoutes: routers of the cluster as next hops.
+#include <algorithm>
 #include <utility>
 
 #include "controlplane/cluster/cluster_routes.h"
@@ -13,6 +14,8 @@ using claims::Membership;
 using claims::RouterId;
 
 namespace {
+
+constexpr std::size_t kRoutersLookedAt = 32;  // in a turn, of those that are refused or leave
 
 RouterConfig next_hop_of(const RouterMember& member) {
     RouterConfig router;
@@ -48,7 +51,7 @@ void ClusterRoutes::serve_router(const RouterMember& member) {
     const bool waits = refused_routers_.erase(id) > 0;
     if (member.membership == Membership::forgotten) {
         if (known != peers_.end()) {
-            known->second.leaving = true;
+            leaving_.insert(id);
             parts_.router_table.set_out(known->second.slot, true);
         }
         return;
@@ -58,7 +61,7 @@ void ClusterRoutes::serve_router(const RouterMember& member) {
     if (known != peers_.end()) {
         // Mask the old address at once, also if the new one cannot be reached.
         parts_.router_table.set_out(known->second.slot, out || !slot);
-        known->second.leaving = false;
+        leaving_.erase(id);
         known->second.follow(member, now_ms_);
     }
     if (!slot) {
@@ -112,13 +115,16 @@ void ClusterRoutes::follow_next_hops() {
 
 // Frees the slot of a removed router after its claims are gone, which change the winners.
 void ClusterRoutes::drop_leaving(std::size_t budget) {
-    for (auto at = peers_.begin(); at != peers_.end();) {
-        const Peer peer = at->second;
-        if (peer.leaving && parts_.fib.claims_to(peer.slot) == 0 &&
-            parts_.router_table.leave(peer.slot, budget, now_ms_)) {
-            routers_at_[peer.slot].reset();
+    std::size_t left = kRoutersLookedAt;
+    for (auto at = leaving_.begin(); at != leaving_.end() && left > 0;) {
+        const std::uint16_t slot = peers_.at(*at).slot;
+        const bool has_claims = parts_.fib.claims_to(slot) > 0;
+        left -= has_claims ? 0 : 1;
+        if (!has_claims && parts_.router_table.leave(slot, budget, now_ms_)) {
+            routers_at_[slot].reset();
             routers_changed_ = true;
-            at = peers_.erase(at);
+            peers_.erase(*at);
+            at = leaving_.erase(at);
         } else {
             ++at;
         }
@@ -126,9 +132,21 @@ void ClusterRoutes::drop_leaving(std::size_t budget) {
 }
 
 void ClusterRoutes::retry_routers() {
-    const auto refused = refused_routers_;
-    for (const auto& [id, router] : refused) {
-        serve_router(router.member);
+    if (routers_to_retry_.empty()) {
+        for (const auto& [id, router] : refused_routers_) {
+            routers_to_retry_.push_back(id);
+        }
+    }
+}
+
+void ClusterRoutes::retry_some_routers() {
+    for (std::size_t left = std::min(routers_to_retry_.size(), kRoutersLookedAt); left > 0;
+         --left) {
+        const auto refused = refused_routers_.find(routers_to_retry_.back());
+        routers_to_retry_.pop_back();
+        if (refused != refused_routers_.end()) {
+            serve_router(RouterMember(refused->second.member));  // a copy: it erases the entry
+        }
     }
 }
 

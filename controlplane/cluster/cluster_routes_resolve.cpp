@@ -6,6 +6,7 @@
 
 #include "controlplane/cluster/cluster_routes.h"
 #include "controlplane/process/log.h"
+#include "gossip/claims/set_text.h"
 
 namespace posthaste::controlplane {
 
@@ -23,7 +24,7 @@ using Mark = claims::ClaimStore::Mark;
 
 namespace {
 
-constexpr std::size_t kTextsKept = 1'024;  // decoded capability sets that are cached
+constexpr std::uint64_t kLeftOutLineMs = 60'000;
 // An agent at a router that will leave counts as draining there: it is reached elsewhere, if it
 // can.
 constexpr std::uint8_t kAvailableAtLeaver = routing::availability_of(routing::AgentState::draining);
@@ -47,6 +48,24 @@ bool has_left(const routing::FibEntry* before,
     return before->router < routers.size() && std::ranges::none_of(found, [&](const Winner& claim) {
                return routers[before->router] == claim.router;
            });
+}
+
+// The config key behind a refusal of Rib::claimed_offers(); empty: it is no limit.
+std::string_view key_of_limit(const routing::RibError& why) {
+    if (why.code == routing::ErrorCode::too_large) {
+        return "[agents] capabilities_max";
+    }
+    if (why.code != routing::ErrorCode::overloaded) {
+        return {};
+    }
+    const auto names = [&why](routing::Shared table) {
+        return why.detail.find(name_of(table)) != std::string::npos;
+    };
+    if (names(routing::Shared::patterns)) {
+        return "[capabilities] patterns_max";
+    }
+    return names(routing::Shared::names) ? "[capabilities] names_max"
+                                         : "[capabilities] providers_max";
 }
 
 }  // namespace
@@ -78,7 +97,9 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     target.masked = ranked_[*decision_.claim].reach == Reach::out;
     target.left = target.masked && !claim.body.multi &&
                   has_left(parts_.fib.find(agent), target.router, found_, routers_at_);
-    if (claim.set != CapabilitySets::kNone) {
+    // A new route begins without load.
+    const bool has_load = claim.load.per_mille != 0 || claim.load.queue_depth != 0;
+    if (claim.set != CapabilitySets::kNone && (has_load || parts_.fib.find(agent) != nullptr)) {
         load_is_due(agent);
     }
     return target;
@@ -142,6 +163,7 @@ routing::OfferList ClusterRoutes::offers_of(const AgentId& agent, std::size_t be
             offers = std::move(*held);
         } else {
             full = held.error().code == routing::ErrorCode::overloaded;
+            note_left_out(held.error(), claim.router);
         }
     }
     const bool changed = parts_.plane.set_mark(Mark::no_capabilities, agent, full);
@@ -149,18 +171,28 @@ routing::OfferList ClusterRoutes::offers_of(const AgentId& agent, std::size_t be
     return offers;
 }
 
+void ClusterRoutes::note_left_out(const routing::RibError& why, RouterId router) {
+    const std::string_view key = key_of_limit(why);
+    if (why.code == routing::ErrorCode::overloaded) {
+        offers_limit_ = key;
+    }
+    if (now_ms_ < next_left_out_line_ms_) {
+        return;
+    }
+    next_left_out_line_ms_ = now_ms_ + kLeftOutLineMs;
+    log_warning("agents of router " + router_name(router) +
+                " are reachable by their ids, but not by their capabilities: " +
+                (key.empty()
+                     ? why.detail
+                     : "they exceed what " + std::string(key) + " allows them; raise that key"));
+}
+
 const std::vector<routing::Offer>& ClusterRoutes::texts_of(std::uint32_t set) {
-    static const std::vector<routing::Offer> kNothing;
     const CapabilitySets& sets = parts_.plane.store().sets();
-    const auto known = texts_.find(sets.hash(set));
-    if (known != texts_.end()) {
-        return known->second;
+    if (std::exchange(texts_hash_, sets.hash(set)) != sets.hash(set)) {
+        claims::read_offers(sets.text(set), texts_);
     }
-    if (texts_.size() >= kTextsKept) {
-        texts_.clear();
-    }
-    return texts_.emplace(sets.hash(set), claims::offers_of(sets.text(set)).value_or(kNothing))
-        .first->second;
+    return texts_;
 }
 
 void ClusterRoutes::must_wait(const AgentId& agent) {

@@ -2,6 +2,7 @@
 // ClusterCommands: members, counters, versions and the topology.
 #include <algorithm>
 #include <array>
+#include <unordered_map>
 
 #include "controlplane/cluster/cluster_commands.h"
 #include "controlplane/cluster/cluster_text.h"
@@ -180,10 +181,19 @@ Json feed_counters(const ClusterRoutesCounts& counts) {
             {"hints_strangers", counts.hints_strangers}};
 }
 
+// A page of `show versions` ends after the row with which it has so many lags.
+constexpr std::size_t kLagsPerPage = 1'000;
+
+std::vector<RouterMember> by_name(std::vector<RouterMember> routers) {
+    std::ranges::sort(routers, {}, &RouterMember::name);
+    return routers;
+}
+
+// `routers` is sorted by name.
 const RouterMember* router_named(const std::vector<RouterMember>& routers,
                                  const std::string& name) {
-    const auto found = std::ranges::find(routers, name, &RouterMember::name);
-    return found == routers.end() ? nullptr : &*found;
+    const auto found = std::ranges::lower_bound(routers, name, {}, &RouterMember::name);
+    return found == routers.end() || found->name != name ? nullptr : &*found;
 }
 
 }  // namespace
@@ -240,8 +250,10 @@ Outcome ClusterCommands::show_peers(const Page& page) const {
         return tl::unexpected(start.error());
     }
     std::vector<MemberView> members = source_.members();
-    std::ranges::sort(members, {}, &MemberView::name);
-    const std::vector<RouterMember> routers = source_.routers();
+    if (!std::ranges::is_sorted(members, {}, &MemberView::name)) {
+        std::ranges::sort(members, {}, &MemberView::name);
+    }
+    const std::vector<RouterMember> routers = by_name(source_.routers());
     Json rows = Json::array();
     std::size_t at = std::min(*start, members.size());
     for (; at < members.size() && rows.size() < page.limit; ++at) {
@@ -255,11 +267,15 @@ Outcome ClusterCommands::show_peers(const Page& page) const {
 Outcome ClusterCommands::show_gossip() const {
     const MembershipCounters& counters = source_.counters();
     const gossip::claims::RoutePlane& plane = source_.routes();
-    Json members{{"alive", 0}, {"suspect", 0}, {"leaving", 0}, {"left", 0}, {"failed", 0}};
-    for (const MemberView& member : source_.members()) {
-        Json& count = members[std::string(status_of(member))];
-        count = count.get<unsigned>() + 1;
-    }
+    const gossip::membership::MemberCounts counts = source_.member_counts();
+    const auto count_of = [&counts](MemberStatus status) {
+        return counts.by_status[static_cast<std::size_t>(status)];
+    };
+    Json members{{"alive", count_of(MemberStatus::alive)},
+                 {"suspect", counts.suspect},
+                 {"leaving", count_of(MemberStatus::leaving)},
+                 {"left", count_of(MemberStatus::left)},
+                 {"failed", count_of(MemberStatus::failed)}};
     Json messages = Json::array();
     add_messages(messages, "membership", kMemberMessages, counters.received, counters.sent);
     add_messages(messages, "serf", kSerfMessages, counters.serf_received, counters.serf_sent);
@@ -292,18 +308,14 @@ Outcome ClusterCommands::show_gossip() const {
                 {"routes", route_counters(plane.counters(), plane.own().counts(), plane.store())}};
 }
 
-Json ClusterCommands::version_row(const DigestRow& row, const std::vector<RouterId>& peers) const {
+Json ClusterCommands::version_row(const DigestRow& row, std::span<const Lag> lags) const {
     gossip::claims::RoutePlane& plane = source_.routes();
     Json behind = Json::array();
     Json ahead = Json::array();
-    for (const RouterId peer : peers) {
-        const std::vector<RowDifference>& rows = plane.comparison_with(peer)->differences;
-        const auto found = std::ranges::find(rows, row.router, &RowDifference::router);
-        if (found != rows.end() && found->local != found->peer) {
-            (found->peer < found->local ? behind : ahead)
-                .push_back({{"peer", router_text(peer)},
-                            {"changes", gossip::claims::lag(found->local, found->peer)}});
-        }
+    for (const auto& [peer, found] : lags) {
+        (found->peer < found->local ? behind : ahead)
+            .push_back({{"peer", router_text(peer)},
+                        {"changes", gossip::claims::lag(found->local, found->peer)}});
     }
     const gossip::claims::Keyspace* const keyspace = plane.store().keyspace(row.router);
     return {{"name", router_text(row.router)},
@@ -329,11 +341,15 @@ Outcome ClusterCommands::show_versions(const Page& page) const {
     gossip::claims::RoutePlane& plane = source_.routes();
     std::vector<DigestRow> rows = plane.store().rows();
     std::ranges::sort(rows, {}, &DigestRow::router);
-    std::vector<RouterId> peers;
+    std::unordered_map<RouterId, std::vector<Lag>> lags;  // by origin
     Json compared = Json::array();
     for (const RouterMember& router : source_.routers()) {
         if (const PeerComparison* const seen = plane.comparison_with(router.id)) {
-            peers.push_back(router.id);
+            for (const RowDifference& difference : seen->differences) {
+                if (difference.local != difference.peer) {
+                    lags[difference.router].emplace_back(router.id, &difference);
+                }
+            }
             compared.push_back({{"router", router.name},
                                 {"compared_ms", ago(source_.claims_ms(), seen->at_ms)},
                                 {"drift_sum", seen->drift.sum},
@@ -342,8 +358,12 @@ Outcome ClusterCommands::show_versions(const Page& page) const {
     }
     Json origins = Json::array();
     std::size_t at = std::min(*start, rows.size());
-    for (; at < rows.size() && origins.size() < page.limit; ++at) {
-        origins.push_back(version_row(rows[at], peers));
+    for (std::size_t told = 0;
+         at < rows.size() && origins.size() < page.limit && told < kLagsPerPage;
+         ++at) {
+        const std::vector<Lag>& of_row = lags[rows[at].router];
+        told += of_row.size();
+        origins.push_back(version_row(rows[at], of_row));
     }
     return Json{{"origins", std::move(origins)},
                 {"total", rows.size()},
@@ -355,10 +375,10 @@ Outcome ClusterCommands::show_versions(const Page& page) const {
 // This router first.
 Json ClusterCommands::topology_rows() const {
     const gossip::claims::ClaimStore& store = source_.routes().store();
-    const std::vector<RouterMember> routers = source_.routers();
+    const std::vector<RouterMember> routers = by_name(source_.routers());
     std::vector<MemberView> members = source_.members();
     std::ranges::sort(members, [](const MemberView& one, const MemberView& other) {
-        return std::make_pair(!one.self, one.name) < std::make_pair(!other.self, other.name);
+        return one.self != other.self ? one.self : one.name < other.name;
     });
     Json rows = Json::array();
     for (const MemberView& member : members) {
@@ -404,8 +424,8 @@ Outcome ClusterCommands::show_topology() const {
         text += "\n";
         links.push_back({{"from", source_.node()}, {"to", router}, {"up", up}});
     }
-    const std::size_t others =
-        source_.members().size() - std::min(source_.members().size(), rows.size());
+    const std::size_t members = source_.member_counts().total();
+    const std::size_t others = members - std::min(members, rows.size());
     text += std::to_string(others) + " members that are no routers\n";
     return Json{{"routers", std::move(rows)},
                 {"links", std::move(links)},

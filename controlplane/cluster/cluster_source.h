@@ -31,6 +31,15 @@ class ClusterSource {
 
     // All members, this router included, not sorted.
     [[nodiscard]] virtual std::vector<gossip::membership::MemberView> members() const = 0;
+
+    [[nodiscard]] virtual gossip::membership::MemberCounts member_counts() const {
+        gossip::membership::MemberCounts counts;
+        for (const gossip::membership::MemberView& member : members()) {
+            counts.add(member.status, member.suspect);
+        }
+        return counts;
+    }
+
     // Members that are routers. This router may be missing.
     [[nodiscard]] virtual std::vector<RouterMember> routers() const = 0;
     // Valid until the cluster changes; null: there is no such router.

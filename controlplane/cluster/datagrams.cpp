@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/cluster/datagrams.h"
 
+#include <linux/sock_diag.h>
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 
 #include <algorithm>
 #include <array>
@@ -27,7 +31,10 @@ struct Datagrams::Room {
 };
 
 Datagrams::Datagrams(Descriptor socket)
-    : socket_(std::move(socket)), room_(std::make_unique<Room>()) {}
+    : socket_(std::move(socket)), room_(std::make_unique<Room>()) {
+    timeval unused{};
+    ::ioctl(socket_.get(), SIOCGSTAMP, &unused);  // from now on the kernel notes arrival times
+}
 
 Datagrams::~Datagrams() = default;
 
@@ -36,6 +43,7 @@ bool Datagrams::watch(Watch& watch) {
 }
 
 bool Datagrams::receive(const TurnBudget& budget, const Take& take) {
+    has_unread_ = true;
     for (unsigned batch = 0; batch < kBatchesPerTurn; ++batch) {
         for (std::size_t i = 0; i < kBatch; ++i) {
             room_->parts[i] = {room_->bytes[i].data(), kDatagramBytesMax};
@@ -51,6 +59,7 @@ bool Datagrams::receive(const TurnBudget& budget, const Take& take) {
                  std::span(room_->bytes[i]).first(room_->headers[i].msg_len));
         }
         if (got < static_cast<int>(kBatch)) {
+            has_unread_ = false;
             return false;  // this also clears the error of an earlier send
         }
         if (budget.spent()) {
@@ -58,6 +67,26 @@ bool Datagrams::receive(const TurnBudget& budget, const Take& take) {
         }
     }
     return true;
+}
+
+// By the arrival of the last datagram that was read.
+std::uint64_t Datagrams::unread_ms() const {
+    timeval arrived{};
+    timeval now{};
+    if (!has_unread_ || ::ioctl(socket_.get(), SIOCGSTAMP, &arrived) != 0 ||
+        ::gettimeofday(&now, nullptr) != 0) {
+        return 0;
+    }
+    const std::int64_t waited_ms =
+        (now.tv_sec - arrived.tv_sec) * 1'000 + (now.tv_usec - arrived.tv_usec) / 1'000;
+    return static_cast<std::uint64_t>(std::max<std::int64_t>(waited_ms, 0)) + 1;
+}
+
+std::uint32_t Datagrams::lost() const {
+    std::array<std::uint32_t, SK_MEMINFO_VARS> values{};
+    socklen_t length = sizeof values;
+    ::getsockopt(socket_.get(), SOL_SOCKET, SO_MEMINFO, values.data(), &length);
+    return values[SK_MEMINFO_DROPS];
 }
 
 void Datagrams::send(gossip::membership::DatagramOut datagram) {

@@ -34,6 +34,11 @@ class Datagrams {
     // Sends until the budget of the turn ends.
     void flush(Watch& watch);
 
+    // How long the oldest datagram that receive() has left in the socket may have waited.
+    [[nodiscard]] std::uint64_t unread_ms() const;
+    // Datagrams that the kernel has lost because the socket was full. The count wraps.
+    [[nodiscard]] std::uint32_t lost() const;
+
     [[nodiscard]] std::uint64_t dropped() const noexcept { return dropped_; }
 
     // Datagrams that the kernel refused: no route, or the wrong address family.
@@ -46,6 +51,7 @@ class Datagrams {
     std::unique_ptr<Room> room_;
     std::deque<gossip::membership::DatagramOut> out_;
     bool writing_ = false;
+    bool has_unread_ = false;
     std::uint64_t dropped_ = 0;
     std::uint64_t refused_ = 0;
 };

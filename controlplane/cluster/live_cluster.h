@@ -32,6 +32,10 @@ class LiveCluster final : public ClusterSource {
         return parts_.cluster.membership().members();
     }
 
+    [[nodiscard]] gossip::membership::MemberCounts member_counts() const override {
+        return parts_.cluster.membership().member_counts();
+    }
+
     [[nodiscard]] std::vector<RouterMember> routers() const override {
         return parts_.cluster.routers();
     }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/cluster/member_streams.h"
 
+#include <poll.h>
+
 #include <algorithm>
 
 namespace posthaste::controlplane {
@@ -43,8 +45,41 @@ bool MemberStreams::accepts_from(const SocketAddress& caller) const {
     return streams_.size() < kStreamsMax && accepted < kAcceptedMax && of_it < kAcceptedOfOneMax;
 }
 
+bool MemberStreams::is_full() const {
+    const auto open = std::ranges::count_if(
+        streams_, [](const auto& entry) { return entry.second.caller && !entry.second.closing; });
+    return static_cast<std::size_t>(open) >= gossip::membership::MembershipLimits{}.accepted_max();
+}
+
+void MemberStreams::watch_listener(const Descriptor& listener) {
+    if (listens_ == is_full()) {
+        listens_ = !listens_;
+        watch_.change(listener, {Watched::member_listener}, listens_, false);
+    }
+}
+
+void MemberStreams::serve_own(const TurnBudget& budget, std::uint64_t now_ms) {
+    std::vector<StreamId> numbers;
+    std::vector<pollfd> sockets;
+    for (const auto& [number, stream] : streams_) {
+        if (!stream.caller) {
+            const short wanted = stream.tcp.connecting() ? POLLOUT : POLLIN;
+            numbers.push_back(number);
+            sockets.push_back({.fd = stream.tcp.fd(), .events = wanted, .revents = 0});
+        }
+    }
+    if (sockets.empty() || ::poll(sockets.data(), sockets.size(), 0) <= 0) {
+        return;
+    }
+    for (std::size_t i = 0; i < sockets.size(); ++i) {
+        if (sockets[i].revents != 0 && serve(numbers[i], budget, now_ms)) {
+            return;
+        }
+    }
+}
+
 void MemberStreams::accept(const Descriptor& listener, std::uint64_t now_ms) {
-    for (unsigned i = 0; i < kAcceptsPerTurn; ++i) {
+    for (unsigned i = 0; i < kAcceptsPerTurn && !is_full(); ++i) {
         auto accepted = accept_one(listener);
         if (!accepted) {
             return;

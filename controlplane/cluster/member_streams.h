@@ -29,7 +29,13 @@ class MemberStreams {
                   gossip::membership::Membership& membership,
                   const routing::IpAddress& local);
 
+    // While Membership takes no more streams, callers wait in the listener's backlog.
     void accept(const Descriptor& listener, std::uint64_t now_ms);
+    // Call it once a turn: the listener is watched only while there is room.
+    void watch_listener(const Descriptor& listener);
+    // Serves the ready streams that this router has opened, so that the answer to a ping does not
+    // wait behind the route connections.
+    void serve_own(const TurnBudget& budget, std::uint64_t now_ms);
     // Serves a ready socket. True: the budget of the turn ended before the work.
     bool serve(gossip::membership::StreamId number, const TurnBudget& budget, std::uint64_t now_ms);
     void apply(std::vector<gossip::membership::StreamOut> wanted, std::uint64_t now_ms);
@@ -50,6 +56,7 @@ class MemberStreams {
     using Streams = std::unordered_map<gossip::membership::StreamId, Stream>;
 
     [[nodiscard]] gossip::membership::StreamId next_number();
+    [[nodiscard]] bool is_full() const;
     [[nodiscard]] bool accepts_from(const SocketAddress& caller) const;
     void connect(const gossip::membership::StreamOut& wanted);
     void write(Streams::iterator stream, std::span<const std::uint8_t> bytes);
@@ -64,6 +71,7 @@ class MemberStreams {
     gossip::membership::StreamId next_ = gossip::membership::kAcceptedStreams;
     std::vector<std::uint8_t> room_;
     std::uint64_t refused_ = 0;
+    bool listens_ = true;
 };
 
 }  // namespace posthaste::controlplane

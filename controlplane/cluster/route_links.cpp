@@ -2,7 +2,7 @@
 #include "controlplane/cluster/route_links.h"
 
 #include <algorithm>
-#include <set>
+#include <utility>
 #include <variant>
 
 namespace posthaste::controlplane {
@@ -18,6 +18,7 @@ constexpr std::size_t kLinkReadBytes = 16 * 1'024;
 constexpr std::size_t kTakeBytes = 64 * 1'024;
 constexpr std::size_t kHelloBytes = gossip::claims::kHelloFrameBytes;
 constexpr std::uint64_t kCareMs = 10;
+constexpr unsigned kCallsAtOnce = 16;  // in each kCareMs
 
 // The router that the first message names; nullopt: it is not a hello of this cluster.
 std::optional<RouterId> who_says_hello(std::span<const std::uint8_t> first, std::uint32_t cluster) {
@@ -154,7 +155,18 @@ void RouteLinks::call(const RouterMember& router, std::uint64_t now_ms) {
         calls_[router.id].failed(now_ms, draw());
         return;
     }
-    link->router = router.id;
+    name_router(last_number_, *link, router.id);
+}
+
+void RouteLinks::name_router(ConnectionId number, Link& link, RouterId router) {
+    link.router = router;
+    by_router_.emplace(router, number);
+}
+
+void RouteLinks::queue_to_send(ConnectionId number, Link& link) {
+    if (!std::exchange(link.is_queued, true)) {
+        sending_.push_back(number);
+    }
 }
 
 bool RouteLinks::serve(ConnectionId number, const TurnBudget& budget, std::uint64_t now_ms) {
@@ -163,6 +175,7 @@ bool RouteLinks::serve(ConnectionId number, const TurnBudget& budget, std::uint6
         return false;
     }
     Link& link = found->second;
+    queue_to_send(number, link);  // its socket may take more now
     if (link.tcp.connecting()) {
         if (!link.tcp.finish_connect(watch_)) {
             end(number, End::lost, now_ms);
@@ -223,9 +236,9 @@ bool RouteLinks::take(ConnectionId number,
 }
 
 bool RouteLinks::introduce(ConnectionId number, Link& link, std::uint64_t now_ms) {
-    link.router = who_says_hello(link.first, cluster_);
-    if (link.router) {
-        const RouterMember* const router = routers_.find(*link.router);
+    if (const auto named = who_says_hello(link.first, cluster_)) {
+        name_router(number, link, *named);
+        const RouterMember* const router = routers_.find(*named);
         if (router == nullptr || router->management != link.from) {
             refuse(LinkRefusal::foreign_router);
             end(number, End::refused, now_ms);
@@ -249,17 +262,18 @@ void RouteLinks::maintain(std::uint64_t now_ms) {
     }
     maintained_ms_ = now_ms + kCareMs;
     end_overdue(now_ms);
-    std::set<RouterId> linked;
-    for (const auto& [number, link] : links_) {
-        if (link.router) {
-            linked.insert(*link.router);
-        }
-    }
+    // The routers take turns, so that those which fail at once do not keep the others waiting.
     const RouterId self = plane_.store().self();
-    for (const auto& [id, router] : routers_.all()) {
+    const auto& all = routers_.all();
+    auto next = all.upper_bound(called_);
+    for (std::size_t i = 0, calls = 0; i < all.size() && calls < kCallsAtOnce; ++i, ++next) {
+        next = next == all.end() ? all.begin() : next;
+        const auto& [id, router] = *next;
         if (self < id && router.membership == gossip::claims::Membership::alive &&
-            !linked.contains(id) && now_ms >= calls_[id].due_ms()) {
+            !by_router_.contains(id) && now_ms >= calls_[id].due_ms()) {
             call(router, now_ms);
+            called_ = id;
+            ++calls;
         }
     }
     if (calls_.size() > 2 * routers_.all().size()) {
@@ -286,24 +300,25 @@ void RouteLinks::end_overdue(std::uint64_t now_ms) {
 }
 
 bool RouteLinks::send(const TurnBudget& budget, std::uint64_t now_ms) {
-    bool more = false;
-    auto next = links_.upper_bound(served_);
-    for (std::size_t left = links_.size(); left > 0; --left) {
-        if (next == links_.end()) {
-            next = links_.begin();
-        }
-        const ConnectionId number = next->first;
-        more = send_some(number, next->second, budget, now_ms) || more;
-        next = links_.upper_bound(number);  // the link may have ended
-        served_ = number;
-        if (budget.spent()) {
-            return more || left > 1;
-        }
-        if (links_.empty()) {
-            return false;
+    for (const ConnectionId number : plane_.take_senders()) {
+        if (const auto found = links_.find(number); found != links_.end()) {
+            queue_to_send(number, found->second);
         }
     }
-    return more;
+    for (std::size_t left = sending_.size(); left > 0; --left) {
+        const ConnectionId number = sending_.front();
+        sending_.pop_front();
+        if (const auto found = links_.find(number); found != links_.end()) {
+            found->second.is_queued = false;
+            if (send_some(number, found->second, budget, now_ms)) {
+                queue_to_send(number, found->second);
+            }
+        }
+        if (budget.spent()) {
+            break;
+        }
+    }
+    return !sending_.empty();
 }
 
 bool RouteLinks::send_some(ConnectionId number,
@@ -336,14 +351,9 @@ bool RouteLinks::send_some(ConnectionId number,
 }
 
 void RouteLinks::hang_up(RouterId router, std::uint64_t now_ms) {
-    std::vector<ConnectionId> ended;
-    for (const auto& [number, link] : links_) {
-        if (link.router == router) {
-            ended.push_back(number);
-        }
-    }
-    for (const ConnectionId number : ended) {
-        end(number, End::lost, now_ms);
+    for (auto found = by_router_.find(router); found != by_router_.end();
+         found = by_router_.find(router)) {
+        end(found->second, End::lost, now_ms);
     }
 }
 
@@ -370,6 +380,11 @@ void RouteLinks::end(ConnectionId number, End how, std::uint64_t now_ms) {
             calls.failed(now_ms, draw());
         }
         counters_.dials_failed += was_up ? 0 : 1;
+    }
+    if (link.router) {
+        const auto [first, last] = by_router_.equal_range(*link.router);
+        by_router_.erase(std::find_if(
+            first, last, [number](const auto& entry) { return entry.second == number; }));
     }
     plane_.disconnect(number, now_ms);
     links_.erase(found);

@@ -10,6 +10,7 @@
 
 #include <array>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -75,7 +76,8 @@ class RouteLinks {
     // Ends connections that are overdue or that the plane has closed. Connects to routers that
     // are due.
     void maintain(std::uint64_t now_ms);
-    // Sends data of the plane. True: the budget of the turn ended before the work.
+    // Sends data of the plane, on the links that have some. True: the budget of the turn ended
+    // before the work.
     bool send(const TurnBudget& budget, std::uint64_t now_ms);
     // Ends the connection to a router that was removed from the cluster.
     void hang_up(gossip::claims::RouterId router, std::uint64_t now_ms);
@@ -94,6 +96,7 @@ class RouteLinks {
         routing::IpAddress from;  // source address of an incoming connection
         std::uint64_t begun_ms = 0;
         bool known_to_plane = false;
+        bool is_queued = false;     // it is in `sending_`
         gossip::seal::Bytes first;  // bytes received before the first message is complete
     };
 
@@ -109,6 +112,10 @@ class RouteLinks {
     [[nodiscard]] Link* add(Descriptor socket, bool initiated, std::uint64_t now_ms);
     void greet(Link& link);
     void call(const RouterMember& router, std::uint64_t now_ms);
+    void name_router(gossip::claims::ConnectionId number,
+                     Link& link,
+                     gossip::claims::RouterId router);
+    void queue_to_send(gossip::claims::ConnectionId number, Link& link);
     void end_overdue(std::uint64_t now_ms);
     // False: the link has ended.
     [[nodiscard]] bool take(gossip::claims::ConnectionId number,
@@ -136,7 +143,9 @@ class RouteLinks {
     std::unordered_map<gossip::claims::RouterId, Backoff> calls_;
     std::unordered_map<routing::IpAddress, routing::TokenBucket, routing::IpAddressHash> callers_;
     gossip::claims::ConnectionId last_number_ = 0;
-    gossip::claims::ConnectionId served_ = 0;  // the last link that send() served
+    std::unordered_multimap<gossip::claims::RouterId, gossip::claims::ConnectionId> by_router_;
+    std::deque<gossip::claims::ConnectionId> sending_;  // links that may have data to send
+    gossip::claims::RouterId called_{};                 // the last router that maintain() called
     std::uint64_t maintained_ms_ = 0;
     std::vector<std::uint8_t> room_;
     gossip::seal::Bytes plain_;

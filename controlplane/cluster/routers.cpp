@@ -240,13 +240,11 @@ std::size_t Routers::at(const routing::IpAddress& address) const {
         routers_, [&address](const auto& entry) { return entry.second.management == address; }));
 }
 
-std::vector<RouterMember> Routers::take_changes() {
+std::vector<RouterMember> Routers::take_changes(std::size_t most) {
     std::vector<RouterMember> changes;
-    changes.reserve(changes_.size());
-    for (auto& [id, router] : changes_) {
-        changes.push_back(std::move(router));
+    while (!changes_.empty() && changes.size() < most) {
+        changes.push_back(std::move(changes_.extract(changes_.begin()).mapped()));
     }
-    changes_.clear();
     return changes;
 }
 

@@ -70,8 +70,8 @@ class Routers {
         return routers_;
     }
 
-    // Routers that changed since the last call; the last state of each.
-    [[nodiscard]] std::vector<RouterMember> take_changes();
+    // Routers that changed since the last call; the last state of each. Those beyond `most` wait.
+    [[nodiscard]] std::vector<RouterMember> take_changes(std::size_t most = SIZE_MAX);
 
     [[nodiscard]] const MemberRefusalCounts& refused() const noexcept { return refused_; }
 

@@ -3,7 +3,9 @@
 
 #include <netinet/tcp.h>
 #include <sys/random.h>
+#include <sys/resource.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -18,7 +20,7 @@ namespace {
 using routing::Family;
 using routing::IpAddress;
 
-constexpr int kBacklog = 64;
+constexpr int kBacklog = 1'024;               // all other routers may call at once
 constexpr unsigned kUnsentMax = 256 * 1'024;  // EPOLLOUT waits until less than this is unsent
 constexpr int kDatagramBuffer = 4 << 20;
 
@@ -178,6 +180,15 @@ std::optional<std::pair<Descriptor, SocketAddress>> accept_one(const Descriptor&
     }
     tune_stream(socket.get());
     return std::pair(std::move(socket), socket_address(from.storage));
+}
+
+std::uint64_t allow_open_files(std::uint64_t wanted) {
+    rlimit limit{};
+    ::getrlimit(RLIMIT_NOFILE, &limit);
+    const rlimit raised{std::min<rlim_t>(wanted, limit.rlim_max), limit.rlim_max};
+    const bool is_raised =
+        raised.rlim_cur > limit.rlim_cur && ::setrlimit(RLIMIT_NOFILE, &raised) == 0;
+    return is_raised ? raised.rlim_cur : limit.rlim_cur;
 }
 
 void fill_random(std::span<std::uint8_t> bytes) {

@@ -47,4 +47,8 @@ inline constexpr unsigned kReadsPerTurn = 8;
 // Reads the kernel's random generator. Aborts the process if it fails.
 void fill_random(std::span<std::uint8_t> bytes);
 
+// Raises the limit of open files of this process to `wanted`, as far as its hard limit allows.
+// Returns the limit.
+std::uint64_t allow_open_files(std::uint64_t wanted);
+
 }  // namespace posthaste::controlplane

@@ -20,6 +20,8 @@ class TcpStream {
     // False: the socket cannot be added to epoll.
     [[nodiscard]] bool watch(Watch& watch);
 
+    [[nodiscard]] int fd() const noexcept { return socket_.get(); }
+
     [[nodiscard]] bool connecting() const noexcept { return connecting_; }
 
     // Call it when the socket of a pending connection is ready. False: the connection failed.

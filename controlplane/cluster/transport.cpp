@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 #include "controlplane/cluster/cluster_options.h"
@@ -17,6 +18,8 @@ using gossip::claims::EventKind;
 using gossip::membership::MemberEventKind;
 
 constexpr std::chrono::microseconds kTurn{1'000};
+constexpr std::chrono::microseconds kSending{500};  // beside kTurn, which reading may use up
+constexpr std::size_t kMembersPerTurn = 64;
 
 LinkLimits link_limits(const ClusterConfig& config) {
     return {.links_max = 2U * config.routers_max + 16U};
@@ -103,6 +106,7 @@ Cluster::Transport::Transport(Parts parts)
             *parts.config.address,
             link_limits(parts.config),
             routing::mix(parts.start.random_seed + 2)),
+      hearing_(parts.now_ms),
       keyring_path_(parts.config.keyring),
       keyring_writer_([this](std::span<const std::string> keys) {
           return write_keyring(keyring_path_, keys);
@@ -118,22 +122,24 @@ bool Cluster::Transport::turn(std::uint64_t now_ms) {
     const auto begun = std::chrono::steady_clock::now();
     const TurnBudget budget(kTurn);
     const std::uint64_t plane_ms = claims_ms(now_ms);
+    hearing_.note_turn(now_ms);
     bool more = serve(budget, now_ms);
     if (now_ms >= membership.next_due_ms()) {
-        membership.on_timer(now_ms);
+        membership.on_timer(now_ms, hearing_.heard_ms(datagrams.unread_ms(), datagrams.lost()));
         streams.end_lingering(now_ms);
     }
     note_members(now_ms);
     watch_trouble(now_ms);
     send_of_members(now_ms);
+    streams.watch_listener(member_listener);
     note_keyring(now_ms);
     if (plane_ms >= plane.next_due_ms()) {
         plane.on_timer(plane_ms);
     }
     links.maintain(plane_ms);
-    more = links.send(budget, plane_ms) || more;
+    more = links.send(TurnBudget(kSending), plane_ms) || more;
     note_routes();
-    more = more || plane.next_due_ms() == 0;
+    more = more || plane.next_due_ms() == 0 || !unnoted_.empty();
     const auto took = std::chrono::steady_clock::now() - begun;
     turn_us_max_ =
         std::max(turn_us_max_,
@@ -147,11 +153,15 @@ bool Cluster::Transport::serve(const TurnBudget& budget, std::uint64_t now_ms) {
     // Datagrams come first, so that busy connections cannot delay failure detection. The other
     // sockets still get their turn during a flood of datagrams.
     bool more = serve_one({Watched::datagrams}, budget, now_ms);
+    streams.serve_own(budget, now_ms);
     ready_.look(watch);
     more = ready_.full() || more;
+    // While the routes are far behind the claims, a turn reads once.
+    const TurnBudget none(std::chrono::microseconds{0});
+    const TurnBudget& left = plane.is_input_held() ? none : budget;
     while (const auto what = ready_.next()) {
-        more = serve_one(*what, budget, now_ms) || more;
-        if (budget.spent()) {
+        more = serve_one(*what, left, now_ms) || more;
+        if (left.spent()) {
             return true;
         }
     }
@@ -198,7 +208,14 @@ void Cluster::Transport::watch_trouble(std::uint64_t now_ms) {
 }
 
 void Cluster::Transport::note_members(std::uint64_t now_ms) {
-    auto events = membership.take_events();
+    // Membership keeps later events, within its own limit.
+    if (unnoted_.empty()) {
+        std::ranges::move(membership.take_events(), std::back_inserter(unnoted_));
+    }
+    const auto end =
+        unnoted_.begin() + static_cast<std::ptrdiff_t>(std::min(unnoted_.size(), kMembersPerTurn));
+    std::vector events(std::move_iterator(unnoted_.begin()), std::move_iterator(end));
+    unnoted_.erase(unnoted_.begin(), end);
     for (const auto& event : events) {
         if (event.kind == MemberEventKind::keys_changed && !keyring_path_.empty()) {
             keyring_writer_.keep(membership.keyring().keys());

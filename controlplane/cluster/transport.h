@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_alarm.h"
 #include "controlplane/cluster/datagrams.h"
+#include "controlplane/cluster/gossip_hearing.h"
 #include "controlplane/cluster/keyring_writer.h"
 #include "controlplane/cluster/member_streams.h"
 
@@ -72,6 +74,8 @@ class Cluster::Transport {
     void note_keyring(std::uint64_t now_ms);
 
     ClusterAlarm alarm_;
+    GossipHearing hearing_;
+    std::deque<gossip::membership::MemberEvent> unnoted_;
     ReadySockets ready_;
     const std::string keyring_path_;
     KeyringWriter keyring_writer_;

@@ -42,7 +42,11 @@ void Membership::on_end(StreamId stream) {
 }
 
 void Membership::on_timer(std::uint64_t now_ms) {
-    state_->on_timer(now_ms);
+    state_->on_timer(now_ms, now_ms);
+}
+
+void Membership::on_timer(std::uint64_t now_ms, std::uint64_t heard_ms) {
+    state_->on_timer(now_ms, heard_ms);
 }
 
 std::uint64_t Membership::next_due_ms() const {
@@ -115,6 +119,10 @@ std::vector<MemberView> Membership::members() const {
 
 std::optional<MemberView> Membership::member(std::string_view name) const {
     return state_->member(name);
+}
+
+MemberCounts Membership::member_counts() const {
+    return state_->member_counts();
 }
 
 std::size_t Membership::alive_count() const {

@@ -48,6 +48,9 @@ class Membership {
     // The stream was closed by the peer, broke, or could not be opened.
     void on_end(StreamId stream);
     void on_timer(std::uint64_t now_ms);
+    // The same for a transport that is behind: it has passed on only what arrived until `heard_ms`.
+    // Probes, suspicions and streams time out by that time.
+    void on_timer(std::uint64_t now_ms, std::uint64_t heard_ms);
     [[nodiscard]] std::uint64_t next_due_ms() const;
     // Datagrams to send, and streams to open, write and close, in order.
     [[nodiscard]] Output take_output();
@@ -90,6 +93,7 @@ class Membership {
 
     [[nodiscard]] std::vector<MemberView> members() const;
     [[nodiscard]] std::optional<MemberView> member(std::string_view name) const;
+    [[nodiscard]] MemberCounts member_counts() const;
     [[nodiscard]] std::size_t alive_count() const;
     [[nodiscard]] const seal::Keyring& keyring() const;
     [[nodiscard]] const MembershipCounters& counters() const;

@@ -62,11 +62,13 @@ bool MembershipState::chance(double part) {
     return static_cast<double>(draw() >> 11) * kScale < part;
 }
 
-void MembershipState::on_timer(std::uint64_t now_ms) {
+void MembershipState::on_timer(std::uint64_t now_ms, std::uint64_t heard_ms) {
+    heard_ms_ = heard_ms;
+    on_merge_timer(now_ms);
     end_suspicions(now_ms);
     on_probe_timer(now_ms);
     end_relays(now_ms);
-    end_streams(now_ms);
+    end_streams(heard_ms);
     layer_->on_timer(now_ms);
     if (gossip_due_ms_ <= now_ms) {
         ask_suspects(now_ms);
@@ -89,6 +91,7 @@ void MembershipState::on_timer(std::uint64_t now_ms) {
 std::uint64_t MembershipState::next_due_ms() const {
     std::uint64_t due = std::min({gossip_due_ms_,
                                   push_pull_due_ms_,
+                                  merge_due_ms_,
                                   reconnect_due_ms_,
                                   reap_due_ms_,
                                   layer_->next_due_ms(),
@@ -185,6 +188,16 @@ std::vector<MemberView> MembershipState::members() const {
     }
     std::ranges::sort(views, {}, &MemberView::name);
     return views;
+}
+
+MemberCounts MembershipState::member_counts() const {
+    MemberCounts counts;
+    for (const Member& member : table_.all()) {
+        if (member.used) {
+            counts.add(layer_->status(member.name), member.state == NodeState::suspect);
+        }
+    }
+    return counts;
 }
 
 std::optional<MemberView> MembershipState::member(std::string_view name) const {

@@ -78,7 +78,10 @@ class MembershipState final : public SerfHost {
     void on_connected(StreamId stream);
     void on_bytes(StreamId stream, std::span<const std::uint8_t> bytes, std::uint64_t now_ms);
     void on_end(StreamId stream);
-    void on_timer(std::uint64_t now_ms);
+    void on_timer(std::uint64_t now_ms, std::uint64_t heard_ms);
+
+    void on_timer(std::uint64_t now_ms) { on_timer(now_ms, now_ms); }
+
     [[nodiscard]] std::uint64_t next_due_ms() const;
     [[nodiscard]] Output take_output();
     [[nodiscard]] std::vector<MemberEvent> take_events();
@@ -97,6 +100,7 @@ class MembershipState final : public SerfHost {
 
     [[nodiscard]] tl::expected<void, std::string> set_tags(const Tags& tags);
     [[nodiscard]] std::vector<MemberView> members() const;
+    [[nodiscard]] MemberCounts member_counts() const;
     [[nodiscard]] std::optional<MemberView> member(std::string_view name) const;
 
     [[nodiscard]] unsigned health_score() const { return awareness_.score(); }
@@ -239,7 +243,7 @@ class MembershipState final : public SerfHost {
     [[nodiscard]] bool go_on(Probe& probe, std::uint64_t now_ms);
     [[nodiscard]] MemberSlot next_to_probe(std::uint64_t now_ms);
     void wrap_ring(std::uint64_t now_ms);
-    void ask_others(Probe& probe, std::uint64_t now_ms);
+    void ask_others(Probe& probe);
     void probe_answered(Probe& probe, std::uint64_t now_ms, bool direct);
     void probe_failed(const Probe& probe, std::uint64_t now_ms);
     void ask_suspects(std::uint64_t now_ms);
@@ -261,7 +265,22 @@ class MembershipState final : public SerfHost {
     void on_push_pull_timer(std::uint64_t now_ms);
     [[nodiscard]] std::uint64_t push_pull_period() const;
     [[nodiscard]] PushPull state_to_push(bool join) const;
-    void merge(const PushPull& remote, std::uint64_t now_ms);
+
+    // How far the state of another member has been merged.
+    struct MergeProgress {
+        bool then_joins = false;  // announce that this router has joined
+        std::size_t next = 0;
+        std::size_t fitting = 0;
+        std::size_t foreign = 0;
+    };
+
+    void merge(const PushPull& remote, bool then_joins, std::uint64_t now_ms);
+    // True: it is merged completely.
+    bool merge_rows(const PushPull& remote,
+                    MergeProgress& progress,
+                    std::size_t rows,
+                    std::uint64_t now_ms);
+    void on_merge_timer(std::uint64_t now_ms);
 
     // streams.cpp
     bool open_stream(Purpose purpose,
@@ -333,6 +352,9 @@ class MembershipState final : public SerfHost {
     std::uint64_t leave_due_ms_ = kNever;  // latest end of the stage
     Output output_;
     std::vector<MemberEvent> events_;
+    std::deque<std::pair<PushPull, MergeProgress>> merges_;
+    std::uint64_t merge_due_ms_ = UINT64_MAX;
+    std::uint64_t heard_ms_ = 0;              // see Membership::on_timer()
     std::vector<UnreadablePeer> unreadable_;  // each address once
 };
 

@@ -82,6 +82,8 @@ struct MembershipLimits {
     std::uint32_t members_max = 4'096;
     std::uint32_t streams_max = 128;
     std::size_t accepted_bytes_max = 64U << 20;  // buffered by all accepted streams together
+    // Rows of a push/pull that are merged at once. The others follow, as many each millisecond.
+    std::uint32_t merge_rows = UINT32_MAX;
     std::uint32_t broadcasts_max = 4'096;
     std::size_t user_state_max = 20U << 20;
     std::size_t decompressed_max = 40U << 20;

@@ -57,9 +57,9 @@ bool MembershipState::go_on(Probe& probe, std::uint64_t now_ms) {
         return false;
     }
     if (probe.stage == ProbeStage::direct) {
-        ask_others(probe, now_ms);
+        ask_others(probe);
     }
-    if (probe.due_ms > now_ms) {
+    if (probe.due_ms > heard_ms_) {
         return true;
     }
     probe_failed(probe, now_ms);
@@ -168,7 +168,7 @@ void MembershipState::ask_suspects_due(std::uint64_t before_ms,
     }
 }
 
-void MembershipState::ask_others(Probe& probe, std::uint64_t now_ms) {
+void MembershipState::ask_others(Probe& probe) {
     probe.stage = ProbeStage::indirect;
     probe.due_ms = probe.deadline_ms;
     const Member& target = table_.at(probe.target);
@@ -188,7 +188,7 @@ void MembershipState::ask_others(Probe& probe, std::uint64_t now_ms) {
                           .source_port = self().port,
                           .source_node = options_.name});
     }
-    if (protocol_max(target) >= kStreamPingVersion && now_ms < probe.deadline_ms) {
+    if (protocol_max(target) >= kStreamPingVersion && heard_ms_ < probe.deadline_ms) {
         open_stream(Purpose::ping, target.at, probe.deadline_ms, probe.sequence, probe.name);
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Push/pull: at intervals two members exchange everything they know, to repair what gossip has
 // missed. The interval grows with the number of members.
+#include <algorithm>
 #include <cmath>
 
 #include "gossip/membership/membership_state.h"
@@ -47,12 +48,40 @@ PushPull MembershipState::state_to_push(bool join) const {
     return state;
 }
 
+void MembershipState::merge(const PushPull& remote, bool then_joins, std::uint64_t now_ms) {
+    // With more waiting, the rows are merged at once. Most of them are known by then, and cheap.
+    constexpr std::size_t kMergesMax = 8;
+    MergeProgress progress{.then_joins = then_joins};
+    const std::size_t rows =
+        merges_.size() < kMergesMax ? options_.limits.merge_rows : remote.nodes.size();
+    if (!merge_rows(remote, progress, rows, now_ms)) {
+        merges_.emplace_back(remote, progress);
+        merge_due_ms_ = std::min(merge_due_ms_, now_ms + 1);
+    }
+}
+
+void MembershipState::on_merge_timer(std::uint64_t now_ms) {
+    if (merge_due_ms_ > now_ms) {
+        return;
+    }
+    auto& [remote, progress] = merges_.front();
+    if (merge_rows(remote, progress, options_.limits.merge_rows, now_ms)) {
+        merges_.pop_front();
+    }
+    merge_due_ms_ = merges_.empty() ? UINT64_MAX : now_ms + 1;
+}
+
 // Incompatible rows are left out one by one, so that a forged member cannot stop all exchanges. If
 // no row is compatible, the peer runs another protocol, and its user state is ignored.
-void MembershipState::merge(const PushPull& remote, std::uint64_t now_ms) {
-    std::size_t fitting = 0;
-    std::size_t foreign = 0;
-    for (const PushNode& row : remote.nodes) {
+bool MembershipState::merge_rows(const PushPull& remote,
+                                 MergeProgress& progress,
+                                 std::size_t rows,
+                                 std::uint64_t now_ms) {
+    for (; progress.next < remote.nodes.size(); --rows) {
+        if (rows == 0) {
+            return false;
+        }
+        const PushNode& row = remote.nodes[progress.next++];
         if (row.state == NodeState::alive) {
             const bool fits = alive({.incarnation = row.incarnation,
                                      .node = row.name,
@@ -61,7 +90,7 @@ void MembershipState::merge(const PushPull& remote, std::uint64_t now_ms) {
                                      .meta = row.meta,
                                      .versions = row.versions},
                                     now_ms);
-            ++(fits ? fitting : foreign);
+            ++(fits ? progress.fitting : progress.foreign);
         } else if (row.state == NodeState::left) {
             dead({.incarnation = row.incarnation, .node = row.name, .from = row.name}, now_ms);
         } else {
@@ -70,9 +99,13 @@ void MembershipState::merge(const PushPull& remote, std::uint64_t now_ms) {
                     now_ms);
         }
     }
-    if (!remote.user_state.empty() && (fitting > 0 || foreign == 0)) {
+    if (!remote.user_state.empty() && (progress.fitting > 0 || progress.foreign == 0)) {
         layer_->merge_user_state(remote.user_state, remote.join, now_ms);
     }
+    if (progress.then_joins && !leaving()) {
+        layer_->announce_join();
+    }
+    return true;
 }
 
 }  // namespace posthaste::gossip::membership

@@ -230,7 +230,7 @@ void MembershipState::dead(const Dead& message, std::uint64_t now_ms) {
 }
 
 void MembershipState::end_suspicions(std::uint64_t now_ms) {
-    while (!suspicions_.empty() && suspicions_.begin()->first <= now_ms) {
+    while (!suspicions_.empty() && suspicions_.begin()->first <= heard_ms_) {
         const Member& member = table_.at(suspicions_.begin()->second);
         dead({.incarnation = member.incarnation, .node = member.name, .from = options_.name},
              now_ms);

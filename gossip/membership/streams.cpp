@@ -179,7 +179,7 @@ void MembershipState::take_accepted(StreamId id,
         count_received(MessageType::push_pull);
         write_stream(id, state_to_push(remote->join), StreamPart::reply);
         close_stream(id);
-        merge(*remote, now_ms);
+        merge(*remote, false, now_ms);
     } else if (const auto* user = std::get_if<User>(&message)) {
         count_received(MessageType::user);
         close_stream(id);
@@ -202,10 +202,7 @@ void MembershipState::take_reply(StreamId id, const StreamMessage& message, std:
     } else if (purpose != Purpose::ping && remote != nullptr) {
         count_received(MessageType::push_pull);
         close_stream(id);
-        merge(*remote, now_ms);
-        if (purpose != Purpose::exchange && !leaving()) {
-            layer_->announce_join();
-        }
+        merge(*remote, purpose != Purpose::exchange, now_ms);
     } else {
         if (std::holds_alternative<ErrorResponse>(message)) {
             count_received(MessageType::error);

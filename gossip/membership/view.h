@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <numeric>
 #include <string>
 #include <vector>
 
@@ -38,6 +39,22 @@ enum class MemberStatus : std::uint8_t { alive, leaving, left, failed };
 // In the order of MemberStatus.
 inline constexpr std::array<std::string_view, 4> kStatusNames = {
     "alive", "leaving", "left", "failed"};
+
+// Members by their status.
+struct MemberCounts {
+    std::array<std::size_t, kStatusNames.size()> by_status{};  // `alive` without the suspected ones
+    std::size_t suspect = 0;
+
+    [[nodiscard]] std::size_t total() const {
+        return std::accumulate(by_status.begin(), by_status.end(), suspect);
+    }
+
+    void add(MemberStatus status, bool is_suspect) {
+        ++(status == MemberStatus::alive && is_suspect
+               ? suspect
+               : by_status[static_cast<std::size_t>(status)]);
+    }
+};
 
 struct MemberView {
     std::string name;

@@ -8,6 +8,7 @@
 #include <map>
 
 #include "controlplane/cluster/datagrams.h"
+#include "controlplane/cluster/kernel_address.h"
 #include "controlplane/cluster/keyring_file.h"
 #include "controlplane/process/log.h"
 #include "tests/support/eventually.h"
@@ -317,6 +318,36 @@ TEST(cluster, garbage_and_callers_without_end_do_not_keep_routers_apart) {
     EXPECT_TRUE(group.until([&] { return group.all_linked(); }));
     EXPECT_GE(refusals(one, gossip::membership::Refusal::plaintext), 190U);
     EXPECT_TRUE(router(two, one)->connected);
+}
+
+// The time is the test's own. The busy router stands still for 5 s after a ping.
+TEST(cluster, an_ack_that_waits_behind_other_datagrams_is_no_silence) {
+    Group group;
+    Cluster& busy = group.start("busy");
+    Cluster& other = group.start("other");
+    ASSERT_TRUE(group.until([&] { return group.all_linked(); }));
+    const auto& counters = busy.membership().counters();
+    std::uint64_t now_ms = steady_ms();
+    const auto begin_probe = [&] {
+        for (const std::uint64_t before = counters.probes; counters.probes == before;) {
+            static_cast<void>(other.turn(now_ms += 10));
+            static_cast<void>(busy.turn(now_ms));
+        }
+    };
+    begin_probe();
+    const std::uint64_t failed = counters.probes_failed;
+    auto flood = open_datagrams(socket_address(*routing::IpAddress::from_text("127.0.0.1"), 0));
+    const KernelAddress to = kernel_address(busy.address());
+    for (int i = 0; i < 200; ++i) {
+        ASSERT_EQ(::sendto(flood->get(), "?", 1, 0, to.get(), to.length), 1);
+    }
+    static_cast<void>(other.turn(now_ms));  // it answers
+    now_ms += 5'000;
+    for (int turn = 0; turn < 20; ++turn) {
+        static_cast<void>(busy.turn(now_ms += 10));
+    }
+    EXPECT_EQ(counters.probes_failed, failed);
+    EXPECT_EQ(busy.membership().member_counts().suspect, 0U);
 }
 
 TEST(cluster, a_port_in_use_is_an_error_in_one_sentence) {

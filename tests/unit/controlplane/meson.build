@@ -14,6 +14,7 @@ test(
       'cluster/cluster_commands_test.cpp',
       'cluster/cluster_text_test.cpp',
       'cluster/fake_cluster.cpp',
+      'cluster/gossip_hearing_test.cpp',
       'command/drop_choice_test.cpp',
       'command/event_log_test.cpp',
       'command/sliced_reply_test.cpp',

@@ -71,6 +71,9 @@ TEST(health, what_needs_attention_soon_is_a_warning) {
     EXPECT_EQ(verdict_with("/routers/0/path_mtu", 1'259), "warning path_narrow");
     EXPECT_EQ(verdict_with("/cluster/members/failed", 1), "warning member_failed");
     EXPECT_EQ(verdict_with("/cluster/alone", true), "warning router_alone");
+    EXPECT_EQ(verdict_with("/cluster/refuses_claims", true), "warning claims_refused");
+    EXPECT_EQ(verdict_with("/cluster/without_offers", {{"agents", 3}, {"key", "names_max"}}),
+              "warning capabilities_left_out");
     EXPECT_EQ(verdict_with("/rates/drops/0/reason", "tx_full"), "warning overloaded");
     EXPECT_EQ(verdict_with("/rates/ports/0/missed_per_second", 1), "warning frames_missed");
 }

@@ -48,6 +48,23 @@ TEST(push_pull, the_answer_is_all_that_we_know_in_the_same_shape) {
     EXPECT_EQ(world.node(0).layer->states.back(), "theirs");
 }
 
+TEST(push_pull, many_rows_are_merged_in_slices_and_the_user_state_after_them) {
+    MemberWorld world;
+    MembershipOptions options = MemberWorld::options_of(0);
+    options.limits.merge_rows = 10;
+    world.add(options);
+    PushPull theirs{.user_state = "theirs"};
+    for (MemberWorld::Number number = 1; number <= 500; ++number) {
+        theirs.nodes.push_back(row_of(number, 1, NodeState::alive));
+    }
+    ASSERT_TRUE(call(world, 0, theirs));
+    EXPECT_LT(world.at(0).member_counts().total(), 250U);
+    EXPECT_TRUE(world.node(0).layer->states.empty());
+    world.run(60);
+    EXPECT_EQ(world.at(0).member_counts().total(), 501U);
+    EXPECT_EQ(world.node(0).layer->states, std::vector<std::string>{"theirs"});
+}
+
 TEST(push_pull, an_empty_user_state_never_reaches_the_layer) {
     MemberWorld world;
     world.add_joined(1);
