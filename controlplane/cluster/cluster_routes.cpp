@@ -56,20 +56,19 @@ ClusterRoutes::Done ClusterRoutes::turn(const Input& input) {
     parts_.plane.hold_work(changed_.size() > kChangedHigh);
     parts_.plane.hold_input(changed_.size() > kChangedMax);
     tell_loads();
-    discover();
-    answer_questions();
+    questions_.discover();
+    questions_.answer_questions();
     tell_misrouted(input.misrouted);
+    retry_routers(now_ms_ >= next_retry_ms_);
     if (now_ms_ >= next_retry_ms_) {
         next_retry_ms_ = now_ms_ + options_.retry_ms;
-        retry_routers();
         refused_go_on_ = true;
         offers_go_on_ = true;
     }
-    retry_some_routers();
     retry_refused();
     const bool more = !changed_.empty() || !loads_due_.empty();
     const bool has_queued =
-        !to_close_.empty() || !to_discover_.empty() || !routers_to_retry_.empty();
+        !to_close_.empty() || questions_.has_more_to_ask() || !routers_to_retry_.empty();
     return {.more = (goes_on && more) || has_queued || parts_.rib.unclaimed_count() > 0,
             .routers_changed = routers_changed_};
 }
@@ -77,7 +76,7 @@ ClusterRoutes::Done ClusterRoutes::turn(const Input& input) {
 void ClusterRoutes::serve_events(const Input& input) {
     for (const claims::Event& event : input.events) {
         if (event.kind == EventKind::discovered) {
-            take_answer(event);
+            questions_.take_answer(event);
         } else if (event.kind == EventKind::close_session && to_close_.size() < kToCloseMax) {
             to_close_.push_back(event.agent);
         }

@@ -22,6 +22,7 @@
 #include "controlplane/agents/providers_here.h"
 #include "controlplane/cluster/agent_loads.h"
 #include "controlplane/cluster/agent_queue.h"
+#include "controlplane/cluster/route_questions.h"
 #include "controlplane/cluster/router_member.h"
 #include "controlplane/config/config.h"
 #include "controlplane/identity/remote_holders.h"
@@ -209,9 +210,6 @@ class ClusterRoutes final : public ClusterAdmission,
     void note_left_out(const routing::RibError& why, gossip::claims::RouterId router);
 
     // cluster_routes_asked.cpp
-    void take_answer(const gossip::claims::Event& event);
-    void discover();
-    void answer_questions();
     void tell_misrouted(std::span<const dataplane::Misrouted> frames);
     [[nodiscard]] std::optional<gossip::claims::RouterId> router_from(
         const routing::IpAddress& fabric) const;
@@ -220,14 +218,15 @@ class ClusterRoutes final : public ClusterAdmission,
     void serve_router(const RouterMember& member);
     [[nodiscard]] tl::expected<std::uint16_t, std::string> place(const RouterMember& member);
     void drop_leaving(std::size_t budget);
-    void retry_routers();
-    void retry_some_routers();
+    // `anew`: all refused routers are due again.
+    void retry_routers(bool anew);
     void follow_next_hops();
     void compare_again(gossip::claims::RouterId router);
 
     Parts parts_;
     Options options_;
     ClusterRoutesCounts counts_;
+    RouteQuestions questions_{{parts_.plane, parts_.discovery, parts_.providers, counts_}};
 
     std::unordered_map<std::uint64_t, Peer> peers_;                    // by router id
     std::vector<std::optional<gossip::claims::RouterId>> routers_at_;  // by slot
@@ -240,7 +239,6 @@ class ClusterRoutes final : public ClusterAdmission,
 
     std::deque<routing::AgentId> changed_;   // agents whose claims have changed
     std::deque<routing::AgentId> to_close_;  // sessions that another router's claim has ended
-    std::deque<routing::AgentId> to_discover_;
     bool table_was_full_ = false;
     std::vector<gossip::claims::Winner> found_;  // claims of the agent that is being looked at
     std::vector<routing::Claim> ranked_;         // the same, and its session

@@ -131,15 +131,12 @@ void ClusterRoutes::drop_leaving(std::size_t budget) {
     }
 }
 
-void ClusterRoutes::retry_routers() {
-    if (routers_to_retry_.empty()) {
+void ClusterRoutes::retry_routers(bool anew) {
+    if (anew && routers_to_retry_.empty()) {
         for (const auto& [id, router] : refused_routers_) {
             routers_to_retry_.push_back(id);
         }
     }
-}
-
-void ClusterRoutes::retry_some_routers() {
     for (std::size_t left = std::min(routers_to_retry_.size(), kRoutersLookedAt); left > 0;
          --left) {
         const auto refused = refused_routers_.find(routers_to_retry_.back());

@@ -68,6 +68,14 @@ std::string_view key_of_limit(const routing::RibError& why) {
                                          : "[capabilities] providers_max";
 }
 
+void log_left_out(const std::string& router, const routing::RibError& why) {
+    const std::string key(key_of_limit(why));
+    log_warning(
+        "agents of router " + router +
+        " are reachable by their ids, but not by their capabilities: " +
+        (key.empty() ? why.detail : "they exceed what " + key + " allows them; raise that key"));
+}
+
 }  // namespace
 
 AgentRoute ClusterRoutes::resolve(const AgentId& agent,
@@ -172,19 +180,14 @@ routing::OfferList ClusterRoutes::offers_of(const AgentId& agent, std::size_t be
 }
 
 void ClusterRoutes::note_left_out(const routing::RibError& why, RouterId router) {
-    const std::string_view key = key_of_limit(why);
     if (why.code == routing::ErrorCode::overloaded) {
-        offers_limit_ = key;
+        offers_limit_ = key_of_limit(why);
     }
     if (now_ms_ < next_left_out_line_ms_) {
         return;
     }
     next_left_out_line_ms_ = now_ms_ + kLeftOutLineMs;
-    log_warning("agents of router " + router_name(router) +
-                " are reachable by their ids, but not by their capabilities: " +
-                (key.empty()
-                     ? why.detail
-                     : "they exceed what " + std::string(key) + " allows them; raise that key"));
+    log_left_out(router_name(router), why);
 }
 
 const std::vector<routing::Offer>& ClusterRoutes::texts_of(std::uint32_t set) {

@@ -5,10 +5,10 @@
 // note them here, and the control thread looks here before it takes a path for silent.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <optional>
-#include <vector>
 
 namespace posthaste::dataplane {
 
@@ -24,8 +24,7 @@ class PathReplies {
         bool knows_detours = false;
     };
 
-    explicit PathReplies(std::uint64_t session)
-        : session_(session), last_(std::size_t{1} << (64 - kAdjacencyShift)) {}
+    explicit PathReplies(std::uint64_t session) : session_(session) {}
 
     // Any worker.
     void note(std::uint64_t session, const Reply& reply) noexcept {
@@ -47,7 +46,8 @@ class PathReplies {
 
   private:
     std::uint64_t session_;
-    std::vector<std::atomic<std::uint64_t>> last_;  // by adjacency
+    // By adjacency.
+    std::array<std::atomic<std::uint64_t>, std::size_t{1} << (64 - kAdjacencyShift)> last_{};
 };
 
 }  // namespace posthaste::dataplane

@@ -215,7 +215,8 @@ TEST(path_tests, a_test_that_did_not_leave_is_no_silence) {
 }
 
 TEST(path_tests, workers_note_no_reply_of_another_session_or_to_a_probe) {
-    dataplane::PathReplies replies(kSession);
+    const PathTests tests(kSession);
+    dataplane::PathReplies& replies = *tests.replies();
     const std::uint64_t first = std::uint64_t{5} << dataplane::PathReplies::kAdjacencyShift | 1;
     replies.note(kSession + 1, {first});
     replies.note(kSession, {first | std::uint64_t{1} << dataplane::PathReplies::kCountBits});
