@@ -12,6 +12,18 @@ ClaimTable::ClaimTable(std::uint32_t slots_max, const routing::KeyHash::Key& key
     heads_.push_back(kNoSlot);
 }
 
+// Every router may have a record of the same capability set, and each has one with end_key(). In
+// one chain they would make a search as long as there are routers. So only some keyspaces share a
+// chain for such a key. prefetch() knows the chain of the first ones.
+std::uint32_t ClaimTable::hash_of(const routing::AgentId& key,
+                                  std::uint16_t keyspace) const noexcept {
+    constexpr std::uint32_t kKeyspacesInChain = 8;
+    const auto hash = static_cast<std::uint32_t>(hash_.hash(key));
+    return keyspace < kKeyspacesInChain || key_fits(RecordKind::claim, key)
+               ? hash
+               : hash + keyspace / kKeyspacesInChain;
+}
+
 std::uint32_t ClaimTable::bucket_of(std::uint32_t hash) const noexcept {
     const std::uint32_t wide = hash & (2 * round_ - 1);
     return wide < heads_.size() ? wide : hash & (round_ - 1);
@@ -29,7 +41,7 @@ std::uint32_t ClaimTable::insert(const routing::AgentId& key, std::uint16_t keys
     } else {
         free_ = slots_[slot].chain;
     }
-    std::uint32_t& head = heads_[bucket_of(key)];
+    std::uint32_t& head = heads_[bucket_of(hash_of(key, keyspace))];
     Slot& made = slots_[slot];
     made = {};
     made.key = key;
@@ -41,7 +53,7 @@ std::uint32_t ClaimTable::insert(const routing::AgentId& key, std::uint16_t keys
 }
 
 void ClaimTable::erase(std::uint32_t slot) noexcept {
-    std::uint32_t* link = &heads_[bucket_of(slots_[slot].key)];
+    std::uint32_t* link = &heads_[bucket_of(hash_of(slots_[slot].key, slots_[slot].keyspace))];
     while (*link != slot) {
         CHECK(*link != kNoSlot);
         link = &slots_[*link].chain;
@@ -85,7 +97,7 @@ std::uint32_t ClaimTable::with_key(const routing::AgentId& key, std::uint32_t sl
 }
 
 std::uint32_t ClaimTable::first(const routing::AgentId& key) const noexcept {
-    return with_key(key, heads_[bucket_of(key)]);
+    return with_key(key, heads_[bucket_of(hash_of(key, 0))]);
 }
 
 std::uint32_t ClaimTable::next(std::uint32_t slot) const noexcept {
@@ -93,7 +105,7 @@ std::uint32_t ClaimTable::next(std::uint32_t slot) const noexcept {
 }
 
 std::uint32_t ClaimTable::find(const routing::AgentId& key, std::uint16_t keyspace) const noexcept {
-    std::uint32_t slot = first(key);
+    std::uint32_t slot = with_key(key, heads_[bucket_of(hash_of(key, keyspace))]);
     while (slot != kNoSlot && slots_[slot].keyspace != keyspace) {
         slot = next(slot);
     }
@@ -109,7 +121,7 @@ void ClaimTable::split() {
     heads_.push_back(kNoSlot);
     while (slot != kNoSlot) {
         const std::uint32_t rest = slots_[slot].chain;
-        const auto hash = static_cast<std::uint32_t>(hash_.hash(slots_[slot].key));
+        const std::uint32_t hash = hash_of(slots_[slot].key, slots_[slot].keyspace);
         std::uint32_t& head = heads_[(hash & (2 * round_ - 1)) == to ? to : from];
         slots_[slot].chain = head;
         head = slot;

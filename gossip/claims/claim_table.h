@@ -67,7 +67,7 @@ class ClaimTable {
 
     void prefetch(std::uint32_t slot) const noexcept { routing::prefetch_line(&slots_[slot]); }
 
-    // Iterates over the key's records. kNoSlot: no more.
+    // Iterates over an agent's records. kNoSlot: no more.
     [[nodiscard]] std::uint32_t first(const routing::AgentId& key) const noexcept;
     [[nodiscard]] std::uint32_t next(std::uint32_t slot) const noexcept;
 
@@ -91,10 +91,8 @@ class ClaimTable {
     [[nodiscard]] std::size_t bytes() const noexcept { return slots_.bytes() + heads_.bytes(); }
 
   private:
-    [[nodiscard]] std::uint32_t bucket_of(const routing::AgentId& key) const noexcept {
-        return bucket_of(static_cast<std::uint32_t>(hash_.hash(key)));
-    }
-
+    [[nodiscard]] std::uint32_t hash_of(const routing::AgentId& key,
+                                        std::uint16_t keyspace) const noexcept;
     [[nodiscard]] std::uint32_t bucket_of(std::uint32_t hash) const noexcept;
     [[nodiscard]] std::uint32_t with_key(const routing::AgentId& key,
                                          std::uint32_t slot) const noexcept;

@@ -31,6 +31,9 @@ using sim::ClaimsCluster;
 constexpr double kPushGoalMs = 50;
 constexpr double kHealGoalMs = 3'000;
 constexpr double kSteadyGoal = 60'000;  // bytes a second into a router, at 1,000 changes a second
+constexpr double kPushBytes = 100;      // with one change
+constexpr double kRowBytes = 48;
+constexpr double kDigestsMax = 10;  // into one router in a second
 constexpr unsigned kSteadyRouters = 100;
 constexpr unsigned kHealRouters = 5;
 constexpr unsigned kSets = 4;  // few, so that most agents of a router share theirs
@@ -121,12 +124,15 @@ bool known_everywhere(ClaimsCluster& cluster, unsigned agent, unsigned router) {
     return true;
 }
 
+bool takes_turns(const ClaimsCluster& cluster) {
+    return cluster.size() - 1 > claims::PlaneOptions{}.push_peers_all;
+}
+
 // Where peers take turns, the last one waits for the rounds of all others.
 double push_goal_ms(const ClaimsCluster& cluster) {
     const claims::PlaneOptions options;
     const unsigned peers = cluster.size() - 1;
-    const std::uint64_t rounds =
-        peers > options.push_peers_all ? peers / options.push_peers_in_turn : 0;
+    const std::uint64_t rounds = takes_turns(cluster) ? peers / options.push_peers_in_turn : 0;
     return kPushGoalMs + static_cast<double>(rounds * options.push_ms);
 }
 
@@ -204,6 +210,14 @@ double steady_bytes(ClaimsCluster& cluster,
 bool measure_steady(ClaimsCluster& cluster, unsigned agents, unsigned seconds) {
     const double before = processor_s();
     const double all = steady_bytes(cluster, agents, 1'000, seconds);
+    if (takes_turns(cluster)) {
+        // Digests go to random peers and have a row for each router, so they outweigh the changes.
+        return told("bytes a second into a router, 1,000 changes a second",
+                    all,
+                    kPushBytes * 1'000 + kDigestsMax * kRowBytes * cluster.size(),
+                    "bytes",
+                    processor_s() - before);
+    }
     const double few_agents = steady_bytes(cluster, agents / 2, 1'000, seconds);
     const double half = steady_bytes(cluster, agents, 500, seconds);
     const double quarter = steady_bytes(cluster, agents, 250, seconds);

@@ -25,6 +25,31 @@ bool changed(ClaimStore& store, std::uint32_t agent) {
     return std::find(changes.begin(), changes.end(), numbered_id(agent)) != changes.end();
 }
 
+TEST(claim_table, the_records_that_all_routers_have_of_a_set_are_not_in_one_chain) {
+    ClaimTable table(10'000, posthaste::support::hash_key(1));
+    const auto set = set_key(77);
+    const auto agent = posthaste::support::numbered_id(1);
+    std::vector<std::uint32_t> slots;
+    for (std::uint16_t keyspace = 0; keyspace < 1'000; ++keyspace) {
+        slots.push_back(table.insert(set, keyspace));
+        static_cast<void>(table.insert(agent, keyspace));
+    }
+    const auto chain_from = [&table](std::uint32_t slot) {
+        unsigned length = 0;
+        for (; slot != kNoSlot; slot = table.next(slot)) {
+            ++length;
+        }
+        return length;
+    };
+    EXPECT_EQ(chain_from(table.first(agent)), 1'000U);
+    for (std::uint16_t keyspace = 0; keyspace < 1'000; ++keyspace) {
+        ASSERT_EQ(table.find(set, keyspace), slots[keyspace]);
+        ASSERT_LE(chain_from(slots[keyspace]), 8U);
+        table.erase(slots[keyspace]);
+        ASSERT_EQ(table.find(set, keyspace), kNoSlot);
+    }
+}
+
 TEST(claim_store, a_snapshot_is_seen_whole_or_not_at_all) {
     ClaimScene scene;
     const auto staging = scene.store.open_staging(kOther, kFirstLife);
