@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
+#include <utility>
 
 namespace posthaste::controlplane {
 
@@ -48,10 +49,11 @@ Json check_answer(const HealthFindings& found, const Json& snapshot) {
          {"received_per_second", "transmitted_per_second", "dropped_per_second"}) {
         values[key] = column_sum<std::uint64_t>(snapshot.at("rates").at("ports"), key);
     }
-    return {{"status", findings.empty() ? Json("ok") : findings[0]["status"]},
+    const Json status = findings.empty() ? Json("ok") : findings[0]["status"];
+    return {{"status", status},
             {"summary", summary},
             {"ready", readiness_of(found).has_value()},
-            {"findings", findings},
+            {"findings", std::move(findings)},
             {"values", values}};
 }
 

@@ -91,12 +91,22 @@ Reply MonitoringModule::show_metrics() {
 }
 
 Reply MonitoringModule::check_health() {
-    return in_slices([this, take = full_reports()]() -> std::optional<Outcome> {
-        const std::optional<Outcome> all = take();
+    return in_slices([this,
+                      take = full_reports(),
+                      all = std::optional<Outcome>(),
+                      found = HealthFindings()]() mutable -> std::optional<Outcome> {
         if (!all.has_value()) {
-            return std::nullopt;
+            all = take();
+            if (!all.has_value()) {
+                return std::nullopt;
+            }
+            found = judge(**all);
+            if (found.all().size() > kRowsPerSlice) {
+                (*all)->erase("routers");  // frees the rows in this slice
+                return std::nullopt;
+            }
         }
-        return check_answer(judge(**all), **all);
+        return check_answer(found, **all);
     });
 }
 

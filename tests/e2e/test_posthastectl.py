@@ -16,7 +16,7 @@ from lab.laboratory import program
 from lab.namespaces import run, wait_until
 
 SHOWS = ["ports", "lcores", "stages", "fast-path", "drops", "agents", "routers", "routes",
-         "neighbours", "paths", "lookup", "memory", "config", "policies", "version"]
+         "neighbours", "paths", "lookup", "memory", "config", "policies", "version", "limits"]
 GOLDEN = pathlib.Path(__file__).resolve().parent.parent / "golden"
 # Null until the other router has answered a path test, which that of the golden files never does.
 PATH_MTUS = {"show_routers": "path_mtu", "show_paths": "mtu"}
