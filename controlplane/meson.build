@@ -110,6 +110,7 @@ controlplane_lib = static_library(
     'core/table_watch.cpp',
     'identity/authenticator.cpp',
     'identity/control_request.cpp',
+    'identity/key_work.cpp',
     'identity/cookies.cpp',
     'identity/identity_report.cpp',
     'identity/ownership.cpp',

@@ -226,7 +226,7 @@ void Router::add_routes() {
                                     neighbours,
                                     routes.router_table()});
     add<HostMtuModule>({config_, rib, *publisher_, get<NeighboursModule>(), paths});
-    add<SettlingModule>({*publisher_, routes.router_table()});
+    add<SettlingModule>({*publisher_, routes.router_table(), rib});
     add<RouteCommands>({config_,
                         clock_,
                         fib,
@@ -248,11 +248,21 @@ Router::Result Router::open_agents() {
     auto& neighbours = get<NeighboursModule>();
     auto& routes = get<RoutesModule>();
     FibMaintenance& maintenance = get<LookupModule>().fib_maintenance();
-    auto& identity = add<IdentityModule>(
-        {config_, clock_, tables, *publisher_, workers, io, events_, ports, neighbours, store});
+    auto& identity = add<IdentityModule>({config_,
+                                          clock_,
+                                          tables,
+                                          *publisher_,
+                                          workers,
+                                          io,
+                                          events_,
+                                          ports,
+                                          neighbours,
+                                          store,
+                                          spare_threads_});
     auto& agents = add<AgentsModule>({config_,
                                       tables,
                                       *publisher_,
+                                      workers,
                                       io,
                                       builder_,
                                       spare_threads_,

@@ -27,6 +27,7 @@ pipeline_lib = static_library(
     'stages/fan_out.cpp',
     'stages/flow_lookup.cpp',
     'stages/heartbeat.cpp',
+    'stages/herd.cpp',
     'stages/lookup.cpp',
     'stages/lookup_timing.cpp',
     'stages/misrouted.cpp',

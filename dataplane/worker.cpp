@@ -361,8 +361,14 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     timer.lap(Stage::policy_out, frames);
     rewrite(burst_, forwarding);
     timer.lap(Stage::rewrite, frames);
+    turn_away_newcomers(burst_, punts(PuntClass::registration));
     punt(burst_, punts_);
     timer.lap(Stage::punt, frames);
+    answer_herd(burst_,
+                forwarding,
+                fib_.session_keys(),
+                ingress_[burst_.ingress].herd,
+                tx_[burst_.ingress]);
     routing::TokenBucket& errors = ingress_[burst_.ingress].errors;
     errors.set_rate(port.error_rate);
     answer(burst_, forwarding, &tables, errors, tx_[burst_.ingress]);

@@ -26,6 +26,7 @@
 #include "dataplane/overload/shed_budget.h"
 #include "dataplane/poll_time.h"
 #include "dataplane/stages/fan_out.h"
+#include "dataplane/stages/herd.h"
 #include "dataplane/stages/lookup.h"
 #include "dataplane/stages/misrouted.h"
 #include "dataplane/stages/name_check.h"
@@ -81,6 +82,7 @@ struct WorkerOptions {
 // What a worker keeps of the port where a burst came in.
 struct alignas(64) IngressState {
     routing::TokenBucket errors;
+    Herd herd;
 };
 
 class alignas(64) Worker {
@@ -125,6 +127,8 @@ class alignas(64) Worker {
 
     // The control thread produces it: agents to put into the route cache before they are looked up.
     [[nodiscard]] SpscRing<routing::AgentId>& warm_up_ring() noexcept { return warm_up_ring_; }
+
+    [[nodiscard]] const Herd& herd(std::size_t port) const noexcept { return ingress_[port].herd; }
 
     // True if punts(), discovery_ring() or not_here_ring() hold something for the control thread.
     [[nodiscard]] bool has_reports() const noexcept;

@@ -57,6 +57,7 @@ routing_lib = static_library(
     'rib/discovery.cpp',
     'rib/fib_writer.cpp',
     'rib/holder.cpp',
+    'rib/leases.cpp',
     'rib/move_rate.cpp',
     'rib/rib.cpp',
     'rib/rib_checks.cpp',

@@ -22,7 +22,7 @@ using dataplane::Punted;
 using routing::Drop;
 using routing::Shared;
 
-constexpr std::size_t kLeaseChecksPerCycle = 4'096;
+constexpr std::size_t kLeaseChecksPerCycle = 256;
 constexpr std::size_t kRevivalChecksPerCycle = 64;
 
 std::string place_text(const routing::Endpoint& endpoint) {
@@ -75,6 +75,8 @@ constexpr Metric kRequestMetrics[] = {
     {"deregistrations", kCounter, kOfRequests, "deregistered", "Deregistrations accepted."},
     {"refused_requests", kCounter, kOfRequests, "refused",
      "Registrations, deregistrations and queries refused.", "error"},
+    {"idle_heartbeat_seconds", kGauge, kOfRequests, "idle_heartbeat_seconds",
+     "The interval of heartbeats that idle agents are told."},
 };
 // clang-format on
 
@@ -104,11 +106,11 @@ AgentsModule::AgentsModule(const Parts& parts)
     parts.neighbours.on_unreachable([this](const ClosedPort& closed, std::uint64_t now_ms) {
         set_unreachable(closed, now_ms);
     });
-    parts.identity.on_decided([this](OwnershipOutput::Request& request, std::uint64_t now_ms) {
+    parts.identity.on_decided([this](KeyWork::Request& request, std::uint64_t now_ms) {
         const dataplane::PortView& port = parts_.publisher.state().ports[request.port];
         answer_copy(request.port,
                     request.frame,
-                    registrar_.receive(request.port, port, request.frame, now_ms),
+                    registrar_.receive(request.port, port, request.frame, now_ms, &request.results),
                     now_ms);
     });
     receive_frames();
@@ -153,8 +155,9 @@ bool AgentsModule::poll(Phase phase, std::uint64_t now_ms) {
             serve_tried_registrations(now_ms);
             break;
         case Phase::timers:
-            expire_leases(now_ms);
-            break;
+            parts_.publisher.invalidate_if(told_heartbeat_ms() !=
+                                           parts_.publisher.state().heartbeat_ms);
+            return expire_leases(now_ms);
         case Phase::routes:
             apply_changes(now_ms);
             break;
@@ -178,10 +181,16 @@ bool AgentsModule::is_work_pending() const {
 
 void AgentsModule::contribute(dataplane::ForwardingState& state) const {
     state.patterns = patterns_.any();
+    state.heartbeat_ms = told_heartbeat_ms();
+}
+
+std::uint32_t AgentsModule::told_heartbeat_ms() const {
+    return rib_.heartbeat_ms() > 1'000 ? rib_.heartbeat_ms() : 0;
 }
 
 void AgentsModule::report(Json& snapshot) {
     snapshot["requests"] = request_values(registrar_.counters());
+    snapshot["requests"]["idle_heartbeat_seconds"] = rib_.heartbeat_ms() / 1'000;
 }
 
 void AgentsModule::begin_drain(std::uint64_t /*now_ms*/) {
@@ -333,13 +342,31 @@ void AgentsModule::set_unreachable(const ClosedPort& closed, std::uint64_t now_m
     }
 }
 
-void AgentsModule::expire_leases(std::uint64_t now_ms) {
+// Agents that a worker has turned away cannot renew their leases before they come back.
+void AgentsModule::hold_leases_of_herds(std::uint64_t now_ms) {
+    herds_back_at_ms_.resize(parts_.workers.size() * parts_.config.ports.size());
+    auto seen = herds_back_at_ms_.begin();
+    for (const auto& worker : parts_.workers) {
+        for (std::size_t port = 0; port < parts_.config.ports.size(); ++port) {
+            const auto at_ms = static_cast<std::uint32_t>(worker->herd(port).back_at_ms.read());
+            if (std::exchange(*seen++, at_ms) != at_ms) {
+                const auto ahead_ms =
+                    static_cast<std::int32_t>(at_ms - static_cast<std::uint32_t>(now_ms));
+                rib_.hold_leases(static_cast<std::uint16_t>(port),
+                                 now_ms + static_cast<std::uint64_t>(std::max(ahead_ms, 0)));
+            }
+        }
+    }
+}
+
+// True: more leases are due.
+bool AgentsModule::expire_leases(std::uint64_t now_ms) {
     if (rib_.revive(now_ms, parts_.tables.last_heard(), kRevivalChecksPerCycle) > 0) {
         log_at(LogLevel::info, "unreachable", "unreachable agents send again");
     }
-    const auto deadline = rib_.next_deadline_ms();
-    if (!deadline.has_value() || *deadline > now_ms) {
-        return;
+    hold_leases_of_herds(now_ms);
+    if (rib_.next_deadline_ms().value_or(now_ms + 1) > now_ms) {
+        return false;
     }
     const std::size_t gone = rib_.expire(now_ms, parts_.tables.last_heard(), kLeaseChecksPerCycle);
     if (gone > 0) {
@@ -349,6 +376,7 @@ void AgentsModule::expire_leases(std::uint64_t now_ms) {
     if (ended > 0) {
         log_at(LogLevel::info, "route", std::to_string(ended) + " routes removed: expired");
     }
+    return rib_.is_behind_with_leases() || ended == kLeaseChecksPerCycle;
 }
 
 void AgentsModule::watch_names() {

@@ -36,6 +36,7 @@ class AgentsModule final : public Module {
         const Config& config;
         Tables& tables;
         Publisher& publisher;
+        const Workers& workers;
         FrameIo& io;
         Builder& builder;
         SpareThreads& spare_threads;
@@ -88,7 +89,9 @@ class AgentsModule final : public Module {
     void serve_capability(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms);
     void apply_changes(std::uint64_t now_ms);
     void set_unreachable(const ClosedPort& closed, std::uint64_t now_ms);
-    void expire_leases(std::uint64_t now_ms);
+    [[nodiscard]] std::uint32_t told_heartbeat_ms() const;
+    void hold_leases_of_herds(std::uint64_t now_ms);
+    [[nodiscard]] bool expire_leases(std::uint64_t now_ms);
     void watch_names();
     void watch_shares(std::uint64_t now_ms);
 
@@ -100,6 +103,7 @@ class AgentsModule final : public Module {
     Registered registered_ = [](const routing::AgentId&) {};
     std::array<TableAlarm, 3> alarms_;  // in the order of watch_names()
     ShareReports shares_;
+    std::vector<std::uint32_t> herds_back_at_ms_;  // as last read, by worker and port
     bool draining_ = false;
 };
 

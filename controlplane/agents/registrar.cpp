@@ -64,6 +64,19 @@ void add_condition(std::vector<std::uint8_t>& tlvs,
     }
 }
 
+// The text comes first, and the time only if there is room left.
+std::vector<std::uint8_t> error_payload(const RibError& refusal,
+                                        std::optional<std::uint32_t> wait_ms,
+                                        std::size_t room) {
+    std::vector<std::uint8_t> tlvs = routing::error_tlv(refusal.code, refusal.detail, room);
+    const std::size_t text_bytes = tlvs.size();
+    if (wait_ms && text_bytes + routing::kTlvHeadBytes + sizeof *wait_ms <= room) {
+        tlvs.resize(text_bytes + routing::kTlvHeadBytes + sizeof *wait_ms);
+        routing::TlvWriter(std::span(tlvs).subspan(text_bytes)).put_u32(Tlv::retry_ms, *wait_ms);
+    }
+    return tlvs;
+}
+
 std::size_t acknowledge_registration(const ControlRequest& request,
                                      std::uint32_t lease_ms,
                                      bool adds) {
@@ -88,6 +101,7 @@ Registrar::Registrar(routing::Rib& rib,
 
 void Registrar::set_options(const RegistrarOptions& options) {
     requests_ = routing::SharedRate(options.registrations);
+    requests_per_second_ = static_cast<std::uint32_t>(options.registrations.places);
     errors_.clear();
     for (const std::uint32_t rate : options.error_rate) {
         errors_.emplace_back(rate);
@@ -99,7 +113,8 @@ void Registrar::set_options(const RegistrarOptions& options) {
 ControlOutcome Registrar::receive(std::uint16_t ingress,
                                   const dataplane::PortView& port,
                                   std::span<std::uint8_t> frame,
-                                  std::uint64_t now_ms) {
+                                  std::uint64_t now_ms,
+                                  const KeyResults* results) {
     FrameView view;
     const auto parsed = routing::parse_frame(
         frame, static_cast<std::uint32_t>(frame.size()), port.rules, ChecksumHint::good, view);
@@ -114,6 +129,7 @@ ControlOutcome Registrar::receive(std::uint16_t ingress,
         return refuse(ingress, frame, view, {ErrorCode::malformed, from.error()}, now_ms);
     }
     ControlRequest request{frame, view, routing::header_of(frame.data(), view), *from};
+    request.results = results;
     const Served done = serve(request, now_ms);
     if (authenticator_ != nullptr && (!done || done->answer_bytes > 0)) {
         authenticator_->note_answered(request, done && !done->agent.is_nil());
@@ -152,7 +168,8 @@ ControlOutcome Registrar::receive_kept(KeptRequest& kept,
                                        const dataplane::PortView& port,
                                        std::uint64_t now_ms) {
     kept_ = &kept;
-    const ControlOutcome outcome = receive(kept.ingress, port, kept.frame, now_ms);
+    const KeyResults none;
+    const ControlOutcome outcome = receive(kept.ingress, port, kept.frame, now_ms, &none);
     kept_ = nullptr;
     return outcome;
 }
@@ -163,6 +180,12 @@ bool Registrar::within_rate(std::uint16_t ingress, std::uint64_t now_ms) {
     }
     note_share_used(ingress, {.what = Shared::registrations});
     return false;
+}
+
+tl::unexpected<Registrar::Refusal> Registrar::too_many_registrations() const {
+    return tl::unexpected(Refusal{.code = ErrorCode::rate_limited,
+                                  .detail = "too many registrations",
+                                  .served_per_second = requests_per_second_});
 }
 
 Registrar::Refusal Registrar::refusal_of(std::uint16_t ingress, RibError error) {
@@ -181,10 +204,13 @@ std::optional<Registrar::Refusal> Registrar::refusal_of_change(
     if ((why.empty() && may_wait) || (rib_.holds(wanted) && !is_unsaved_(wanted.agent))) {
         return std::nullopt;
     }
-    if (!why.empty()) {
-        return Refusal{ErrorCode::overloaded, std::string(why)};
-    }
-    return refusal_of(ingress, {ErrorCode::overloaded, {}, ShareUsed{.what = Shared::answers}});
+    constexpr std::uint32_t kStoredPerSecond = 30'000;  // about
+    Refusal refusal =
+        why.empty()
+            ? refusal_of(ingress, {ErrorCode::overloaded, {}, ShareUsed{.what = Shared::answers}})
+            : Refusal{ErrorCode::overloaded, std::string(why)};
+    refusal.served_per_second = may_wait ? 0 : kStoredPerSecond;
+    return refusal;
 }
 
 std::string Registrar::port_text(std::uint16_t port) const {
@@ -239,7 +265,7 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
         return tl::unexpected(Refusal{ErrorCode::malformed, asked.error()});
     }
     if (!within_rate(ingress, now_ms)) {
-        return tl::unexpected(Refusal{ErrorCode::rate_limited, "too many registrations"});
+        return too_many_registrations();
     }
     if (kept_ != nullptr && kept_->superseded) {
         return tl::unexpected(
@@ -291,7 +317,7 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
 Registrar::Served Registrar::deregister_agent(const ControlRequest& request, std::uint64_t now_ms) {
     const std::uint16_t ingress = request.from.port;
     if (!within_rate(ingress, now_ms)) {
-        return tl::unexpected(Refusal{ErrorCode::rate_limited, "too many registrations"});
+        return too_many_registrations();
     }
     if (!no_changes_.empty()) {
         return tl::unexpected(Refusal{ErrorCode::overloaded, std::string(no_changes_)});
@@ -303,8 +329,9 @@ Registrar::Served Registrar::deregister_agent(const ControlRequest& request, std
         return ControlOutcome{.answer_bytes = answer_with(request, Type::ack)};
     }
     if (authenticator_ != nullptr) {
-        if (auto allowed = authenticator_->may_deregister(request, now_ms); !allowed) {
-            return tl::unexpected(std::move(allowed.error()));
+        if (auto allowed = authenticator_->may_deregister(request, now_ms);
+            !allowed.value_or(false)) {
+            return allowed.map([](bool) { return ControlOutcome{}; });
         }
     }
     const auto gone =
@@ -370,11 +397,15 @@ ControlOutcome Registrar::refuse(std::uint16_t ingress,
                                      now_ms);
     }
     ControlOutcome outcome{.drop = Drop::control_refused};
-    if (!may_send_error(ingress, now_ms)) {
+    const routing::WireHeader header = routing::header_of(frame.data(), view);
+    const bool is_query = header.type == static_cast<std::uint8_t>(Type::query);
+    // Only a client with this flag reads the time.
+    const bool can_wait = !is_query && (header.flags & routing::flag::extended) != 0;
+    const auto wait_ms = is_query ? std::nullopt : come_backs_.wait_after(refusal, ingress, now_ms);
+    if (!(can_wait && wait_ms && refusal.served_per_second != 0) &&
+        !may_send_error(ingress, now_ms)) {
         return outcome;
     }
-    const bool is_query =
-        routing::header_of(frame.data(), view).type == static_cast<std::uint8_t>(Type::query);
     const std::uint16_t reasons =
         (is_query || routing::is_about_destination(refusal.code) ? unsettled_flag() : 0) |
         (routing::says_taken(refusal.detail) ? answer_flag::taken : 0) |
@@ -384,7 +415,7 @@ ControlOutcome Registrar::refuse(std::uint16_t ingress,
         view,
         Type::error,
         refusal.code,
-        routing::error_tlv(refusal.code, refusal.detail, answer_room(view)),
+        error_payload(refusal, can_wait ? wait_ms : std::nullopt, answer_room(view)),
         reasons);
     return outcome;
 }

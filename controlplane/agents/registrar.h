@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "controlplane/agents/cluster_admission.h"
+#include "controlplane/agents/come_backs.h"
 #include "controlplane/agents/pattern_validator.h"
 #include "controlplane/agents/query.h"
 #include "controlplane/agents/register_request.h"
@@ -76,11 +77,12 @@ class Registrar {
 
     // Serves a punted frame of class `registration`. The frame is contiguous and arrived on port
     // `ingress` with the rules `port`. The lcore has verified its UDP checksum. The caller must
-    // take the Rib's changes afterwards.
+    // take the Rib's changes afterwards. `results`: not null if the request has waited before.
     [[nodiscard]] ControlOutcome receive(std::uint16_t ingress,
                                          const dataplane::PortView& port,
                                          std::span<std::uint8_t> frame,
-                                         std::uint64_t now_ms);
+                                         std::uint64_t now_ms,
+                                         const KeyResults* results = nullptr);
 
     // Serves a request that PatternValidator::keep() has kept, after its patterns were tried or
     // a later request superseded it. The rate limit counted it when it arrived.
@@ -160,6 +162,7 @@ class Registrar {
                                                     routing::Registration& wanted,
                                                     std::uint64_t now_ms);
     [[nodiscard]] bool within_rate(std::uint16_t ingress, std::uint64_t now_ms);
+    [[nodiscard]] tl::unexpected<Refusal> too_many_registrations() const;
     // The Rib's error as the agent gets it.
     [[nodiscard]] Refusal refusal_of(std::uint16_t ingress, routing::RibError error);
     [[nodiscard]] std::optional<Refusal> refusal_of_change(std::uint16_t ingress,
@@ -181,6 +184,8 @@ class Registrar {
     ClusterAdmission* admission_ = &alone_;
     Authenticator* authenticator_ = nullptr;
     routing::SharedRate requests_;
+    std::uint32_t requests_per_second_ = 0;
+    ComeBacks come_backs_{rib_};
     std::vector<routing::TokenBucket> errors_;
     std::vector<bool> regexes_;       // by port
     std::vector<std::string> ports_;  // their names

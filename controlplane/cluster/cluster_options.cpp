@@ -73,6 +73,7 @@ PlaneOptions plane_options(const ClusterConfig& config) {
     PlaneOptions options;
     options.cluster = config.name;
     options.store.limits.records_max = config.claims_max;
+    options.store.limits.sets = gossip::claims::set_limits_for(config.claims_max);
     // Some more, because claims of a router may arrive before membership reports it.
     options.store.limits.origins_max = static_cast<std::uint16_t>(
         std::min<unsigned>(config.routers_max + kOriginsMore, gossip::claims::kOriginsMax));

@@ -77,6 +77,7 @@ struct AgentsConfig {                       // [agents]
     std::uint32_t lease_min_ms = 1'000;
     std::uint32_t lease_max_ms = 3'600'000;
     std::uint32_t registrations_per_second = 100'000;
+    std::uint32_t heartbeats_per_second = 50'000;
     std::uint32_t owner_hold_ms = 300'000;  // for the ids of a router that is down
 
     friend bool operator==(const AgentsConfig&, const AgentsConfig&) = default;

@@ -187,6 +187,12 @@ constexpr KeyRow kGeneralKeys[] = {
          .max = 10'000'000,
          .reloadable = true,
          .help = "Registrations accepted per second. Further ones are answered with an error."}),
+    field<&AgentsConfig::heartbeats_per_second>(
+        {.name = "heartbeats_per_second",
+         .min = 1,
+         .max = 100'000'000,
+         .reloadable = true,
+         .help = "With more agents than this, idle ones are told to send fewer heartbeats."}),
     field<&AgentsConfig::owner_hold_ms>(
         {.name = "owner_hold_ms",
          .min = 0,

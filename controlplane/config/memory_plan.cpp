@@ -142,7 +142,7 @@ std::uint64_t claims_bytes(const ClusterConfig& cluster) {
     if (!cluster.address) {
         return 0;
     }
-    constexpr std::uint64_t kChunk = gossip::claims::Chunked<gossip::claims::Slot>::kChunk;
+    constexpr std::uint64_t kChunk = routing::Chunked<gossip::claims::Slot>::kChunk;
     constexpr std::uint64_t kKeyspace = 2 * sizeof(gossip::claims::Keyspace);
     const std::uint64_t most = gossip::claims::ClaimStore::with_reserve(cluster.claims_max);
     return (2 * most + kChunk) * kClaimBytes + cluster.routers_max * kKeyspace;

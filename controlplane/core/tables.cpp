@@ -30,6 +30,7 @@ routing::RibLimits rib_limits(const Config& config) {
     limits.lease_min_ms = agents.lease_min_ms;
     limits.lease_max_ms = agents.lease_max_ms;
     limits.lease_default_ms = agents.lease_default_ms;
+    limits.heartbeats_per_second = agents.heartbeats_per_second;
     limits.sharing = {.ports = share_limits(config, 0).users,
                       .with_cluster = config.cluster.address.has_value(),
                       .reserve_percent = agents.reserve_percent};

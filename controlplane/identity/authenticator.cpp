@@ -24,6 +24,12 @@ routing::RibError as_id_in_use(routing::RibError error) {
     return error;
 }
 
+tl::unexpected<routing::RibError> too_many_signatures(std::uint32_t per_second) {
+    return tl::unexpected(routing::RibError{.code = routing::ErrorCode::rate_limited,
+                                            .detail = "too many signatures to verify",
+                                            .served_per_second = per_second});
+}
+
 // Whether the request has all that its port and its id demand.
 tl::expected<void, routing::RibError> check_demands(const ControlRequest& request,
                                                     const PortConfig& port,
@@ -57,23 +63,70 @@ Authenticator::Authenticator(const routing::Rib& rib, const Config& config, Owne
     : rib_(rib),
       config_(config),
       ownership_(ownership),
-      cookies_(random_secret()),
-      exchange_(random_secret()) {
+      cookies_(random_secret(), config.agents.agents_max),
+      exchange_(std::make_shared<routing::KeyExchange>(random_secret())) {
     follow_config();
 }
 
-void Authenticator::follow_config() {
+bool Authenticator::follow_config() {
     Rules next{config_.tenants, {}};
     for (const PortConfig& port : config_.ports) {
         next.ports.emplace_back(port.identity, port.wants_tags());
     }
+    const bool concerns = tenants_.is_rotating() || (next != rules_ && concerns_agents(next));
+    rules_version_ += concerns ? 1 : 0;
+    note_changes(next);
     if (next != rules_) {
         rules_ = std::move(next);
         tenants_ = Tenants(config_.tenants, tenants_);
-        ++rules_version_;
-    } else if (tenants_.is_rotating()) {
-        ++rules_version_;
     }
+    return concerns;
+}
+
+void Authenticator::note_changes(const Rules& next) {
+    ports_changed_in_.resize(next.ports.size());
+    for (std::size_t port = 0; port < rules_.ports.size(); ++port) {
+        if (rules_.ports[port] != next.ports[port]) {
+            ports_changed_in_[port] = rules_version_;
+        }
+    }
+    for (const TenantConfig& old : rules_.tenants) {
+        const auto now = std::ranges::find(next.tenants, old.name, &TenantConfig::name);
+        if (now == next.tenants.end()) {
+            secrets_changed_in_.erase(old.name);
+        } else if (now->secrets != old.secrets || now->secrets.size() > 1) {
+            secrets_changed_in_[old.name] = rules_version_;
+        }
+    }
+}
+
+// A new tenant concerns only the ids that it lists, and agents whose secret was unknown.
+bool Authenticator::concerns_agents(const Rules& next) const {
+    const auto lacks = [](const Rules& rules, const TenantConfig& tenant) {
+        return std::ranges::find(rules.tenants, tenant) == rules.tenants.end();
+    };
+    const auto is_changed = [&](const TenantConfig& old) { return lacks(next, old); };
+    const auto takes_ids = [&](const TenantConfig& added) {
+        return !added.ids.empty() && lacks(rules_, added);
+    };
+    return next.ports != rules_.ports || std::ranges::any_of(rules_.tenants, is_changed) ||
+           std::ranges::any_of(next.tenants, takes_ids) ||
+           rib_.tokens().of_secret(routing::Credentials::kUnknownSecret) > 0;
+}
+
+bool Authenticator::must_register_again(const routing::AgentRecord& agent) const {
+    const routing::Registration& held = agent.registration;
+    const routing::SessionKey& key = held.credentials.session;
+    if (key.rules_version < routing::SessionKey::kFirstRules ||
+        key.rules_version == rules_version_) {
+        return false;
+    }
+    const Tenants::Tenant* const tenant = tenants_.of_secret(held.credentials.secret);
+    const auto secrets = tenant == nullptr ? secrets_changed_in_.end()
+                                           : secrets_changed_in_.find(tenant->config.name);
+    return key.rules_version < ports_changed_in_[held.endpoint.port] ||
+           (secrets != secrets_changed_in_.end() && key.rules_version < secrets->second) ||
+           !tenants_.admits_as_before(agent, config_.ports[held.endpoint.port], rib_);
 }
 
 std::optional<std::vector<std::uint8_t>> Authenticator::challenge(ControlRequest& request,
@@ -95,7 +148,7 @@ std::optional<std::vector<std::uint8_t>> Authenticator::challenge(ControlRequest
     routing::TlvWriter tlvs(payload);
     tlvs.put(routing::Tlv::cookie, cookies_.issue(request, now_ms));
     if (wants_tags) {
-        tlvs.put(routing::Tlv::key_share, exchange_.public_key());
+        tlvs.put(routing::Tlv::key_share, exchange_->public_key());
     }
     payload.resize(tlvs.size());
     return payload;
@@ -104,8 +157,7 @@ std::optional<std::vector<std::uint8_t>> Authenticator::challenge(ControlRequest
 Authenticator::Checked Authenticator::take_key_operation(std::uint64_t now_ms) {
     key_operations_ = std::exchange(cycle_ms_, now_ms) == now_ms ? key_operations_ + 1 : 1;
     if (key_operations_ > kKeyOperationsMax) {
-        return tl::unexpected(
-            routing::RibError{routing::ErrorCode::rate_limited, "too many signatures to verify"});
+        return too_many_signatures(KeyWork::kPerThreadAndSecond);
     }
     return {};
 }
@@ -114,21 +166,41 @@ Authenticator::Checked Authenticator::verify(const ControlRequest& request, std:
     if (request.signature.empty()) {
         return unauthorised(RefusalCause::wrong_signature, "the request needs a signature");
     }
-    return take_key_operation(now_ms).and_then([&]() -> Checked {
-        ++counters_.signatures;
-        if (!routing::signature_holds(request.public_key, request.signature, request.covered())) {
-            return unauthorised(RefusalCause::wrong_signature, "the signature is wrong");
-        }
-        return {};
-    });
+    const bool is_known = request.results != nullptr && request.results->signature_holds;
+    if (Checked allowed = is_known ? Checked() : take_key_operation(now_ms); !allowed) {
+        return allowed;
+    }
+    ++counters_.signatures;
+    if (!(is_known ? *request.results->signature_holds : request.has_right_signature())) {
+        return unauthorised(RefusalCause::wrong_signature, "the signature is wrong");
+    }
+    return {};
 }
 
-// None: the key was only stated, since nothing depends on it.
-tl::expected<routing::Fingerprint, routing::RibError> Authenticator::proven_key(
-    const ControlRequest& request,
-    const routing::Registration& wanted,
-    const IdHolders& holders,
-    std::uint64_t now_ms) {
+tl::expected<bool, routing::RibError> Authenticator::is_ready(const ControlRequest& request,
+                                                              bool verifies,
+                                                              bool exchanges,
+                                                              std::uint64_t now_ms) {
+    constexpr unsigned kOwnPerCycle = 8;
+    if (!(verifies || exchanges) || key_work_ == nullptr || request.results != nullptr ||
+        (verifies && request.signature.empty())) {
+        return true;
+    }
+    // None overtakes a request that waits.
+    if (key_work_->waiting() == 0 && (cycle_ms_ != now_ms || key_operations_ < kOwnPerCycle) &&
+        own_key_operations_.take(static_cast<std::uint32_t>(now_ms))) {
+        return true;
+    }
+    if (!key_work_->add(request, verifies, exchanges ? exchange_ : nullptr)) {
+        return too_many_signatures(key_work_->per_second());
+    }
+    return false;
+}
+
+// None: the key is only stated, since nothing depends on it.
+Authenticator::Proof Authenticator::proof_of_key(const ControlRequest& request,
+                                                 const routing::Registration& wanted,
+                                                 const IdHolders& holders) const {
     const routing::Fingerprint& key = wanted.credentials.owner;
     const routing::Credentials* const held =
         holders.here == nullptr ? nullptr : &holders.here->registration.credentials;
@@ -138,17 +210,17 @@ tl::expected<routing::Fingerprint, routing::RibError> Authenticator::proven_key(
     };
     if (key.is_none() || !(is_held_key || routing::is_key_id(wanted.agent) ||
                            std::ranges::any_of(holders.elsewhere, may_have_key))) {
-        return routing::Fingerprint{};
+        return Proof::none;
     }
-    // After a restart or new rules all agents register again within a lease, too many to verify.
+    // After a restart or new rules many agents register again within a lease, too many to verify.
     // A request that changes nothing comes from the holder's own socket. Whoever has that could
     // also let a probe fail, and so get any id but a key id.
-    if (is_held_key && !routing::is_key_id(wanted.agent) &&
-        held->session.rules_version != rules_version_ && request.key_share.empty() &&
-        rib_.holds(wanted)) {
-        return key;
-    }
-    return verify(request, now_ms).map([&key] { return key; });
+    const bool was_asked =
+        is_held_key && held->session.rules_version < routing::SessionKey::kFirstRules;
+    return was_asked && !routing::is_key_id(wanted.agent) && request.key_share.empty() &&
+                   rib_.holds_in_any_epoch(wanted)
+               ? Proof::by_socket
+               : Proof::by_signature;
 }
 
 Authenticator::Checked Authenticator::make_session_key(const ControlRequest& request,
@@ -162,8 +234,11 @@ Authenticator::Checked Authenticator::make_session_key(const ControlRequest& req
         std::ranges::copy(request.cookie.last(key.bytes.size()), key.bytes.begin());
         return {};
     }
-    return take_key_operation(now_ms).and_then([&]() -> Checked {
-        const auto secret = exchange_.session_secret(request.key_share, request.header.source);
+    const bool is_known = request.results != nullptr && request.results->secret;
+    return (is_known ? Checked() : take_key_operation(now_ms)).and_then([&]() -> Checked {
+        const auto secret =
+            is_known ? *request.results->secret
+                     : exchange_->session_secret(request.key_share, request.header.source);
         if (!secret) {
             return unauthorised(RefusalCause::malformed, "the X25519 key is not valid");
         }
@@ -191,11 +266,17 @@ tl::expected<bool, routing::RibError> Authenticator::admit(const ControlRequest&
         tenants_.is_reserved(wanted.agent)) {
         holders.here = nullptr;  // it came before the id was given to the tenant
     }
-    auto admitted =
-        proven_key(request, wanted, holders, now_ms).and_then([&](const routing::Fingerprint& key) {
-            return ownership_.admit(request, holders, key, wanted.multi, now_ms)
-                .map_error(as_id_in_use);
-        });
+    const Proof proof = proof_of_key(request, wanted, holders);
+    const bool verifies = proof == Proof::by_signature;
+    if (auto ready = is_ready(request, verifies, !request.key_share.empty(), now_ms);
+        !ready.value_or(false)) {
+        return ready;
+    }
+    auto admitted = (verifies ? verify(request, now_ms) : Checked()).and_then([&] {
+        const auto proven = proof == Proof::none ? routing::Fingerprint{} : credentials.owner;
+        return ownership_.admit(request, holders, proven, wanted.multi, now_ms)
+            .map_error(as_id_in_use);
+    });
     if (!admitted.value_or(false) || credentials.owner.is_none()) {
         return admitted;
     }
@@ -206,17 +287,20 @@ tl::expected<bool, routing::RibError> Authenticator::admit(const ControlRequest&
     return make_session_key(request, credentials.session, now_ms).map([] { return true; });
 }
 
-tl::expected<void, routing::RibError> Authenticator::may_deregister(const ControlRequest& request,
+tl::expected<bool, routing::RibError> Authenticator::may_deregister(const ControlRequest& request,
                                                                     std::uint64_t now_ms) {
     const routing::AgentRecord* const held = rib_.find_agent(request.header.source);
     if (held == nullptr || held->registration.credentials.owner.is_none()) {
-        return {};
+        return true;
     }
     if (request.public_key.empty() ||
         routing::fingerprint_of(request.public_key) != held->registration.credentials.owner) {
         return unauthorised(RefusalCause::wrong_key, "the agent is registered with another key");
     }
-    return verify(request, now_ms);
+    if (auto ready = is_ready(request, true, false, now_ms); !ready.value_or(false)) {
+        return ready;
+    }
+    return verify(request, now_ms).map([] { return true; });
 }
 
 void Authenticator::note_answered(const ControlRequest& request, bool accepted) {

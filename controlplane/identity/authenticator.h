@@ -5,22 +5,27 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <optional>
 #include <tl/expected.hpp>
 #include <utility>
 #include <vector>
 
 #include "controlplane/identity/cookies.h"
+#include "controlplane/identity/key_work.h"
 #include "controlplane/identity/ownership.h"
 #include "controlplane/identity/refusals.h"
 #include "controlplane/identity/tenants.h"
+#include "routing/base/token_bucket.h"
 
 namespace posthaste::controlplane {
 
 class Authenticator {
   public:
-    // Signatures and key exchanges in one cycle of the control thread. Each takes about 0.1 ms.
-    static constexpr unsigned kKeyOperationsMax = 256;
+    // Signatures and key exchanges that the control thread does itself. Each takes about 0.1 ms.
+    static constexpr unsigned kKeyOperationsMax = 32;    // in one cycle
+    static constexpr std::uint32_t kOwnPerSecond = 200;  // further requests wait for the KeyWork
 
     struct Counters {
         std::uint64_t cookies = 0;     // given out
@@ -30,20 +35,28 @@ class Authenticator {
     // All must outlive the object.
     Authenticator(const routing::Rib& rib, const Config& config, Ownership& ownership);
 
-    // Call it after the configuration has changed. If the rules differ, they get a new version, and
-    // agents with a key must register again before their lease ends. So they must while a tenant
-    // has several secrets: clients read their secret file only when they register.
-    void follow_config();
+    // It must outlive the object. Default: no request waits for other threads.
+    void pass_work_to(KeyWork& work) noexcept { key_work_ = &work; }
+
+    // Call it after the configuration has changed. True: must_register_again() may now hold for
+    // some agents.
+    bool follow_config();
+
+    // Whether an agent with a key has registered before its port's demands or its tenant's secrets
+    // changed, or would be refused now. Each reload counts as a change for a tenant with several
+    // secrets: clients read their secret file only when they register.
+    [[nodiscard]] bool must_register_again(const routing::AgentRecord& agent) const;
 
     // The payload of the cookie frame with which the request must be answered. nullopt: it has a
     // valid cookie, or has no key.
     [[nodiscard]] std::optional<std::vector<std::uint8_t>> challenge(ControlRequest& request,
                                                                      std::uint64_t now_ms);
-    // Sets the credentials of `wanted`. False: the request waits in Ownership.
+    // Sets the credentials of `wanted`. False: the request waits in Ownership or KeyWork.
     [[nodiscard]] tl::expected<bool, routing::RibError> admit(const ControlRequest& request,
                                                               routing::Registration& wanted,
                                                               std::uint64_t now_ms);
-    [[nodiscard]] tl::expected<void, routing::RibError> may_deregister(
+    // False: the request waits in KeyWork.
+    [[nodiscard]] tl::expected<bool, routing::RibError> may_deregister(
         const ControlRequest& request, std::uint64_t now_ms);
     void note_answered(const ControlRequest& request, bool accepted);
     // Queries are not noted.
@@ -59,8 +72,6 @@ class Authenticator {
 
     [[nodiscard]] Refusals& refusals() noexcept { return refusals_; }
 
-    [[nodiscard]] std::uint32_t rules_version() const noexcept { return rules_version_; }
-
     [[nodiscard]] const Tenants& tenants() const noexcept { return tenants_; }
 
     [[nodiscard]] const Counters& counters() const noexcept { return counters_; }
@@ -75,11 +86,18 @@ class Authenticator {
         friend bool operator==(const Rules&, const Rules&) = default;
     };
 
-    [[nodiscard]] tl::expected<routing::Fingerprint, routing::RibError> proven_key(
-        const ControlRequest& request,
-        const routing::Registration& wanted,
-        const IdHolders& holders,
-        std::uint64_t now_ms);
+    enum class Proof : std::uint8_t { none, by_socket, by_signature };
+
+    [[nodiscard]] bool concerns_agents(const Rules& next) const;
+    void note_changes(const Rules& next);
+    [[nodiscard]] Proof proof_of_key(const ControlRequest& request,
+                                     const routing::Registration& wanted,
+                                     const IdHolders& holders) const;
+    // True: the request needs no other thread. False: it waits in KeyWork.
+    [[nodiscard]] tl::expected<bool, routing::RibError> is_ready(const ControlRequest& request,
+                                                                 bool verifies,
+                                                                 bool exchanges,
+                                                                 std::uint64_t now_ms);
     [[nodiscard]] Checked verify(const ControlRequest& request, std::uint64_t now_ms);
     [[nodiscard]] Checked make_session_key(const ControlRequest& request,
                                            routing::SessionKey& key,
@@ -90,9 +108,14 @@ class Authenticator {
     const Config& config_;
     Ownership& ownership_;
     Cookies cookies_;
-    routing::KeyExchange exchange_;
+    std::shared_ptr<const routing::KeyExchange> exchange_;
+    KeyWork* key_work_ = nullptr;
+    routing::TokenBucket own_key_operations_{kOwnPerSecond};
     Tenants tenants_;
     Rules rules_;
+    // The version of the rules that last changed what a port demands, and the secrets of a tenant.
+    std::vector<std::uint32_t> ports_changed_in_;
+    std::map<std::string, std::uint32_t> secrets_changed_in_;
     std::uint32_t rules_version_ = routing::SessionKey::kFirstRules;
     std::uint64_t cycle_ms_ = 0;  // all requests of a cycle are served with the same time
     unsigned key_operations_ = 0;

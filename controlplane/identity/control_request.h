@@ -9,6 +9,7 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include <optional>
 #include <utility>
 #include "routing/frame/frame.h"
 #include "routing/identity/crypto.h"
@@ -24,6 +25,12 @@ inline constexpr std::size_t kCookieBytes = 24;
     return view.header_bytes - routing::kHeaderBytesMin + view.payload_bytes;
 }
 
+// What another thread has computed for a request. nullopt: it was not asked for.
+struct KeyResults {
+    std::optional<bool> signature_holds{};
+    std::optional<std::optional<routing::Bytes32>> secret{};  // as KeyExchange returns it
+};
+
 struct ControlRequest {
     std::span<std::uint8_t> frame;
     routing::FrameView view;
@@ -37,6 +44,8 @@ struct ControlRequest {
     routing::ByteView signature{};
     std::size_t covered_bytes = 0;    // of the payload, by token and signature
     std::uint64_t cookie_serial = 0;  // 0: the cookie was not found valid
+    // Null: the request comes from its port, and may wait for other threads.
+    const KeyResults* results = nullptr;
 
     [[nodiscard]] routing::ByteView payload() const {
         return frame.subspan(std::size_t{view.message} + view.header_bytes, view.payload_bytes);
@@ -44,6 +53,10 @@ struct ControlRequest {
 
     // The bytes that token and signature cover.
     [[nodiscard]] std::vector<std::uint8_t> covered() const;
+
+    [[nodiscard]] bool has_right_signature() const {
+        return routing::signature_holds(public_key, signature, covered());
+    }
 
     // Sets the views from the payload. Without a public key, there are none.
     [[nodiscard]] tl::expected<void, std::string> read_proofs();

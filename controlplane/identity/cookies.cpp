@@ -10,12 +10,14 @@ namespace posthaste::controlplane {
 namespace {
 
 constexpr unsigned kSerialsPerMsBits = 16;
-constexpr std::size_t kUsedPlaces = 1U << 17;
+constexpr std::size_t kUsedPlacesMin = 1U << 17;
+constexpr std::size_t kUsedPlacesMax = 1U << 20;
 constexpr std::size_t kSerialBytes = 8;
 
 }  // namespace
 
-Cookies::Cookies(const routing::Bytes32& secret) : mac_(secret), used_(kUsedPlaces) {}
+Cookies::Cookies(const routing::Bytes32& secret, std::size_t agents_max)
+    : mac_(secret), used_(std::clamp(agents_max, kUsedPlacesMin, kUsedPlacesMax)) {}
 
 routing::Bytes32 Cookies::mac_of(const ControlRequest& request, routing::ByteView serial) {
     const routing::Endpoint& from = request.from;
@@ -32,7 +34,7 @@ std::array<std::uint64_t*, 2> Cookies::last_used(const ControlRequest& request) 
     const std::uint64_t id = hash_.hash(request.header.source);
     const std::uint64_t ports = std::uint64_t{from.port} << 16 | from.udp_port;
     const std::uint64_t both = routing::mix(routing::mix(id + ports) + hash_.hash({from.ip.bytes}));
-    return {&used_[id % kUsedPlaces], &used_[both % kUsedPlaces]};
+    return {&used_[id % used_.size()], &used_[both % used_.size()]};
 }
 
 std::array<std::uint8_t, kCookieBytes> Cookies::issue(const ControlRequest& request,

@@ -20,7 +20,8 @@ class Cookies {
   public:
     static constexpr std::uint64_t kValidMs = 10'000;
 
-    explicit Cookies(const routing::Bytes32& secret);
+    // The table grows with the number of agents that may register at once.
+    explicit Cookies(const routing::Bytes32& secret, std::size_t agents_max = 0);
 
     [[nodiscard]] std::array<std::uint8_t, kCookieBytes> issue(const ControlRequest& request,
                                                                std::uint64_t now_ms);

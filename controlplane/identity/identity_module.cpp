@@ -106,6 +106,10 @@ constexpr Metric kIdentityMetrics[] = {
      "Agents that want an id whose holder is being asked."},
     {"cookies", kCounter, kOfIdentity, "cookies", "Cookies given out."},
     {"signatures", kCounter, kOfIdentity, "signatures", "Signatures verified, right or wrong."},
+    {"waiting_signatures", kGauge, kOfIdentity, "waiting_signatures",
+     "Requests that wait for a signature check or a key exchange; at most 1024."},
+    {"ended_session_keys", kCounter, kOfIdentity, "ended_session_keys",
+     "Agents that had to register again because the rules changed."},
     {"tenant_agents", kGauge, kByTenant, "agents", "Agents of a tenant at this router."},
     {"secret_agents", kGauge, kByTenant, "secrets",
      "Agents that last registered with a secret, by the secret's id.", "secret"},
@@ -131,7 +135,10 @@ IdentityModule::IdentityModule(const Parts& parts)
                  parts.config,
                  {parts.tables.last_heard(),
                   [this](std::uint16_t port) { return own_losses(parts_, port); }}),
-      authenticator_(parts.tables.rib(), parts.config, ownership_) {
+      key_work_(parts.spare_threads),
+      authenticator_(parts.tables.rib(), parts.config, ownership_),
+      review_(parts.tables.rib(), authenticator_) {
+    authenticator_.pass_work_to(key_work_);
     parts.neighbours.on_answer([this](std::uint16_t port, const routing::IpAddress& ip) {
         ownership_.note_host(port, ip);
     });
@@ -139,13 +146,23 @@ IdentityModule::IdentityModule(const Parts& parts)
 
 // Other rules make agents with a key register again, so modules whose configure() can fail come
 // before this one.
-tl::expected<void, std::string> IdentityModule::configure(const Config& /*config*/,
+tl::expected<void, std::string> IdentityModule::configure(const Config& config,
                                                           std::uint64_t /*now_ms*/) {
-    authenticator_.follow_config();
+    key_work_.share(share_limits(config, 0));
+    if (authenticator_.follow_config()) {
+        review_.begin();
+    }
     return {};
 }
 
 bool IdentityModule::poll(Phase phase, std::uint64_t now_ms) {
+    if (phase == Phase::admit) {
+        return serve_checked(now_ms);
+    }
+    if (phase == Phase::timers) {
+        key_work_.submit();
+        return review_.turn();
+    }
     if (phase == Phase::answer) {
         serve_contests(now_ms);
         tell_refusals();
@@ -156,8 +173,17 @@ bool IdentityModule::poll(Phase phase, std::uint64_t now_ms) {
     return false;
 }
 
-void IdentityModule::contribute(dataplane::ForwardingState& state) const {
-    state.rules_version = authenticator_.rules_version();
+// True: more may be ready.
+bool IdentityModule::serve_checked(std::uint64_t now_ms) {
+    constexpr unsigned kPerCycle = 64;
+    for (unsigned left = kPerCycle; left > 0; --left) {
+        auto request = key_work_.take();
+        if (!request) {
+            return false;
+        }
+        decided_(*request, now_ms);
+    }
+    return true;
 }
 
 void IdentityModule::report(Json& snapshot) {
@@ -166,6 +192,8 @@ void IdentityModule::report(Json& snapshot) {
         {"contests", ownership_.contests()},
         {"cookies", authenticator_.counters().cookies},
         {"signatures", authenticator_.counters().signatures},
+        {"waiting_signatures", key_work_.waiting()},
+        {"ended_session_keys", review_.ended()},
         {"refusals",
          counts_by_name(routing::kRefusalCauseNames, authenticator_.refusals().counts())}};
     Json shown = *show_tenants();
@@ -209,7 +237,8 @@ void IdentityModule::serve_contests(std::uint64_t now_ms) {
         send_probe(probe);
     }
     for (OwnershipOutput::Request& request : output.decided) {
-        decided_(request, now_ms);
+        KeyWork::Request again{request.port, std::move(request.frame)};
+        decided_(again, now_ms);
     }
     for (const IdConflict& conflict : output.conflicts) {
         log_at(LogLevel::warning,

@@ -19,6 +19,7 @@
 #include "controlplane/identity/authenticator.h"
 #include "controlplane/identity/identity_report.h"
 #include "controlplane/identity/ownership.h"
+#include "controlplane/identity/session_review.h"
 #include "controlplane/neighbours/neighbours_module.h"
 #include "controlplane/ports/ports.h"
 #include "controlplane/store/store_module.h"
@@ -38,10 +39,11 @@ class IdentityModule final : public Module {
         const Ports& ports;
         NeighboursModule& neighbours;
         StoreModule& store;
+        Builder& spare_threads;
     };
 
-    // Serves a request again whose contest is over.
-    using Decided = std::function<void(OwnershipOutput::Request& request, std::uint64_t now_ms)>;
+    // Serves a request again whose contest is over, or whose keys were checked.
+    using Decided = std::function<void(KeyWork::Request& request, std::uint64_t now_ms)>;
 
     static const ModuleInterface kInterface;
 
@@ -51,9 +53,10 @@ class IdentityModule final : public Module {
                                                             std::uint64_t now_ms) override;
     [[nodiscard]] bool poll(Phase phase, std::uint64_t now_ms) override;
 
-    [[nodiscard]] bool is_work_pending() const override { return ownership_.contests() > 0; }
+    [[nodiscard]] bool is_work_pending() const override {
+        return ownership_.contests() + key_work_.waiting() > 0;
+    }
 
-    void contribute(dataplane::ForwardingState& state) const override;
     void report(Json& snapshot) override;
 
     void begin_drain(std::uint64_t /*now_ms*/) override { ownership_.set_draining(); }
@@ -78,13 +81,16 @@ class IdentityModule final : public Module {
 
   private:
     void serve_contests(std::uint64_t now_ms);
+    [[nodiscard]] bool serve_checked(std::uint64_t now_ms);
     void tell_refusals();
     void send_probe(const OwnershipOutput::Probe& probe);
 
     Parts parts_;
     Ownership ownership_;
+    KeyWork key_work_;
     Authenticator authenticator_;
-    Decided decided_ = [](OwnershipOutput::Request&, std::uint64_t) {};
+    SessionReview review_;
+    Decided decided_ = [](KeyWork::Request&, std::uint64_t) {};
 };
 
 }  // namespace posthaste::controlplane

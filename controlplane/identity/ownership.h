@@ -91,6 +91,8 @@ class Ownership {
     // The router shuts down, so its agents may register elsewhere.
     void set_draining() noexcept { draining_ = true; }
 
+    [[nodiscard]] std::uint32_t heartbeat_ms() const noexcept { return rib_.heartbeat_ms(); }
+
     [[nodiscard]] IdHolders holders_of(const routing::AgentId& agent) const;
 
     // Of a holder in IdHolders::elsewhere.

@@ -105,15 +105,18 @@ std::optional<bool> StrayHeartbeats::lives(const routing::AgentRecord& holder,
     }
     const auto silent_ms =
         static_cast<std::int32_t>(static_cast<std::uint32_t>(now_ms) - probe.heard_ms);
+    // An idle agent of a large router may be silent for so much longer.
+    const auto idle_ms = static_cast<std::int32_t>(ownership_.heartbeat_ms()) - 1'000;
     const bool vouched = holder.registration.credentials.owner.is_none() ||
-                         silent_ms < static_cast<std::int32_t>(kVouchMs);
+                         silent_ms < static_cast<std::int32_t>(kVouchMs) + idle_ms;
     if (probe.host_answered && vouched && probe.rounds >= kRoundsForIcmp) {
         return true;
     }
     const bool on_link = is_on_link(config_.ports[at.port], at.ip);
     if (probe.rounds >=
         (on_link && !probe.host_answered ? kProbeRounds : kSilenceMs / kProbeRoundMs)) {
-        return false;
+        return !on_link && idle_ms > 0 &&
+               silent_ms < static_cast<std::int32_t>(kSilenceMs) + idle_ms;
     }
     if (probe.rounds++ < kProbeRounds) {
         output_.probes.push_back(at);

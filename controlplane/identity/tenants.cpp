@@ -127,6 +127,29 @@ Tenants::Checked Tenants::check_rules(const Tenant& tenant,
     return {};
 }
 
+const Tenants::Tenant* Tenants::of_secret(std::uint64_t id) const {
+    const auto known = by_secret_.find(id);
+    return known == by_secret_.end() ? nullptr : &tenants_[known->second];
+}
+
+bool Tenants::admits_as_before(const routing::AgentRecord& agent,
+                               const PortConfig& port,
+                               const routing::Rib& rib) const {
+    const routing::Credentials& shown = agent.registration.credentials;
+    if (shown.secret == 0) {
+        return !is_reserved(agent.registration.agent);
+    }
+    const Tenant* const tenant = of_secret(shown.secret);
+    if (tenant == nullptr || tenant->number != shown.tenant) {
+        return false;
+    }
+    routing::Registration again = agent.registration;
+    if (!tenant->config.capabilities.empty()) {
+        again.offers = rib.offers_of(agent.offers);
+    }
+    return check_rules(*tenant, again, port.name, rib).has_value();
+}
+
 Tenants::Checked Tenants::admit_unknown(std::uint64_t secret,
                                         routing::Registration& wanted,
                                         const PortConfig& port,

@@ -44,6 +44,14 @@ class Tenants {
                                                               const PortConfig& port,
                                                               const routing::Rib& rib);
 
+    // Null: no tenant has it.
+    [[nodiscard]] const Tenant* of_secret(std::uint64_t id) const;
+
+    // Whether admit() would accept the agent, for the same tenant.
+    [[nodiscard]] bool admits_as_before(const routing::AgentRecord& agent,
+                                        const PortConfig& port,
+                                        const routing::Rib& rib) const;
+
     // Whether a tenant has more than one secret.
     [[nodiscard]] bool is_rotating() const noexcept { return by_secret_.size() > tenants_.size(); }
 

@@ -155,7 +155,7 @@ const gossip::claims::ClaimStore* claims_of(const MemoryModule::Parts& parts) {
 }
 
 void add_claim_rows(const gossip::claims::ClaimStore& store, Json& rows) {
-    constexpr std::uint64_t kChunk = gossip::claims::Chunked<gossip::claims::Slot>::kChunk;
+    constexpr std::uint64_t kChunk = routing::Chunked<gossip::claims::Slot>::kChunk;
     const std::uint64_t chunks = (store.table().used() + kChunk - 1) / kChunk;
     const gossip::claims::StoreLimits& limits = store.options().limits;
     rows.push_back(

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 
@@ -21,6 +22,19 @@ class Settling {
 
     // The workers run. Only the first call counts.
     void note_serving(std::uint64_t now_ms) noexcept { began_ms_ = began_ms_.value_or(now_ms); }
+
+    // Idle agents of a large router notice its restart one after the other. So it stays unsettled
+    // for as long as each kSettleMs after its start brings `many` more.
+    void note_agents(std::size_t agents, std::size_t many, std::uint64_t now_ms) noexcept {
+        constexpr std::uint64_t kReturnMaxMs = 60'000;
+        if (!agents_ || agents < *agents_) {
+            agents_ = agents;
+        } else if (agents >= *agents_ + many && is_unsettled(now_ms) &&
+                   now_ms < began_ms_.value_or(now_ms) + kReturnMaxMs) {
+            agents_ = agents;
+            note_router(now_ms);
+        }
+    }
 
     // Another router has connected, or has come into use.
     void note_router(std::uint64_t now_ms) noexcept {
@@ -40,6 +54,7 @@ class Settling {
 
   private:
     std::optional<std::uint64_t> began_ms_;
+    std::optional<std::size_t> agents_;  // when they last counted as many more
     std::uint64_t settled_at_ms_ = 0;
     bool awaits_claims_ = false;
 };

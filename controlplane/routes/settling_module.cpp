@@ -8,7 +8,9 @@ namespace posthaste::controlplane {
 
 bool SettlingModule::poll(Phase phase, std::uint64_t now_ms) {
     if (phase == Phase::upkeep) {
+        constexpr std::size_t kManyAgents = 1'000;
         settling_.note_serving(now_ms);
+        settling_.note_agents(parts_.rib.agents().size(), kManyAgents, now_ms);
     } else if (phase == Phase::next_hops) {
         watch_routers(now_ms);
         if (parts_.publisher.state().gives_agents_away) {

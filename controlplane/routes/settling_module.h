@@ -18,6 +18,7 @@ class SettlingModule final : public Module {
     struct Parts {
         Publisher& publisher;
         const RouterTable& router_table;
+        const routing::Rib& rib;
     };
 
     explicit SettlingModule(const Parts& parts) : parts_(parts) {}

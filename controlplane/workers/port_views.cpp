@@ -74,6 +74,8 @@ dataplane::ForwardingState configured_state(const Config& config,
 void write_configured(dataplane::ForwardingState& forwarding,
                       const Config& config,
                       std::span<const PortStatus> ports) {
+    forwarding.registrations_per_worker = std::max<std::uint32_t>(
+        config.agents.registrations_per_second / config.dataplane.workers, 1);
     forwarding.local_first = config.capabilities.local_first;
     forwarding.fan_out_max = config.capabilities.fan_out_max;
     forwarding.ports.reserve(ports.size());

@@ -94,8 +94,9 @@ struct ForwardingState {
     static constexpr std::uint16_t kFanOutMax = 1'023;
 
     std::uint64_t version = 0;
-    std::uint32_t rules_version = routing::SessionKey::kFirstRules;  // of identity
-    bool draining = false;           // shutting down: acks of heartbeats say so
+    std::uint32_t heartbeat_ms = 0;  // that acks tell idle agents; 0: one second, which is not told
+    std::uint32_t registrations_per_worker = 100'000;  // a second: the rate at which a herd returns
+    bool draining = false;                             // shutting down: acks of heartbeats say so
     bool gives_agents_away = false;  // cut off, and another router is not: acks say "draining" too
     routing::RouterCondition condition = routing::RouterCondition::well;
     bool patterns = false;      // punt frames to unknown capabilities, to match their names

@@ -6,15 +6,14 @@
 #include "dataplane/fast_path/sums.h"
 #include "dataplane/stages/heartbeat.h"
 #include "dataplane/stages/segments.h"
+#include "routing/frame/answer_flags.h"
 
 namespace posthaste::dataplane {
 
 namespace {
 
-constexpr std::uint32_t kAckUdpBytes = routing::outer::kUdpBytes + routing::kHeaderBytesMin;
-
 // Swaps the IP addresses. Returns their sum, but for the last eight bytes.
-std::uint64_t turn_ip_header(std::uint8_t* message, bool ipv6) noexcept {
+std::uint64_t turn_ip_header(std::uint8_t* message, bool ipv6, std::uint16_t udp_bytes) noexcept {
     namespace outer = routing::outer;
     std::uint8_t* const udp = message - outer::kUdpBytes;
     if (!ipv6) {
@@ -22,24 +21,36 @@ std::uint64_t turn_ip_header(std::uint8_t* message, bool ipv6) noexcept {
         std::uint8_t* const ip = udp - outer::kIpv4Bytes;
         const std::uint8_t dscp =
             outer::traffic_class_of(ip, routing::Family::ipv4) & outer::kDscpBits;
-        outer::write_ipv4(ip, &addresses[4], &addresses[0], kAckUdpBytes, dscp);
+        outer::write_ipv4(ip, &addresses[4], &addresses[0], udp_bytes, dscp);
         return 0;
     }
     const auto addresses = outer::load<std::array<std::uint8_t, 32>>(udp - 32);
     std::uint8_t* const ip = udp - outer::kIpv6Bytes;
     const std::uint8_t dscp = outer::traffic_class_of(ip, routing::Family::ipv6) & outer::kDscpBits;
-    outer::write_ipv6(ip, &addresses[16], &addresses[0], kAckUdpBytes, dscp);
+    outer::write_ipv6(ip, &addresses[16], &addresses[0], udp_bytes, dscp);
     return outer::memory_sum(udp - 32, 24);
 }
 
-// Writes the same bytes as answer_in_place().
-void write_ack(std::uint8_t* frame, std::uint8_t* message, bool ipv6) noexcept {
+// Writes the same bytes as answer_in_place(). `told` may be null. Returns the length of the
+// message.
+std::uint32_t write_ack(std::uint8_t* frame,
+                        std::uint8_t* message,
+                        bool ipv6,
+                        const IntervalTlv* told) noexcept {
     namespace outer = routing::outer;
     using routing::WireHeader;
     const auto sender = outer::load<routing::Mac>(frame + outer::kMacSource);
     outer::store(frame + outer::kMacSource, outer::load<routing::Mac>(frame));
     outer::store(frame, sender);
-    const std::uint64_t addresses = turn_ip_header(message, ipv6);
+    const std::uint16_t payload = told == nullptr ? 0 : sizeof *told;
+    const auto udp_bytes =
+        static_cast<std::uint16_t>(outer::kUdpBytes + routing::kHeaderBytesMin + payload);
+    std::uint64_t beside_headers = turn_ip_header(message, ipv6, udp_bytes);
+    if (told != nullptr) {
+        outer::store(message + routing::kHeaderBytesMin, *told);
+        beside_headers += std::uint64_t{outer::load<std::uint32_t>(told->data())} +
+                          outer::load<std::uint16_t>(told->data() + 4);
+    }
 
     // From the magic to the hop limit.
     constexpr std::uint64_t kStart = __builtin_bswap64(
@@ -50,17 +61,18 @@ void write_ack(std::uint8_t* frame, std::uint8_t* message, bool ipv6) noexcept {
     const std::uint64_t priority = message[offsetof(WireHeader, priority)] & 0xf0U;
     outer::store(message, kStart | priority << 8 * offsetof(WireHeader, priority));
     outer::store(message + offsetof(WireHeader, flags),
-                 std::uint64_t{0});  // payload length, lifetime
+                 std::uint64_t{__builtin_bswap16(payload)} << 16);  // and payload length, lifetime
     outer::store(message + offsetof(WireHeader, destination),
                  routing::load_128(message + offsetof(WireHeader, source)));
     outer::store(message + offsetof(WireHeader, source), routing::kRouterId);
 
     std::uint8_t* const udp = message - outer::kUdpBytes;
-    const std::uint64_t length = __builtin_bswap16(kAckUdpBytes);
+    const std::uint64_t length = __builtin_bswap16(udp_bytes);
     outer::store(udp, std::rotl(outer::load<std::uint32_t>(udp), 16) | length << 32);
     const std::uint64_t sum =
-        add_headers(message, addresses + outer::pseudo_tail_sum(kAckUdpBytes));
+        add_headers(message, beside_headers + outer::pseudo_tail_sum(udp_bytes));
     outer::store(udp + outer::kUdpChecksum, outer::udp_checksum_of(sum));
+    return routing::kHeaderBytesMin + payload;
 }
 
 }  // namespace
@@ -82,10 +94,15 @@ LaneMask answer_heartbeats(FastBurst& fast,
                                 std::size_t{header.payload_length});
         renew_lease(fib, fast.sender_slot[lane], header, payload, burst.now_ms);
     }
+    const IntervalTlv interval = interval_tlv(fast.forwarding.heartbeat_ms);
     for (const unsigned lane : lanes) {
         rte_mbuf* const frame = burst.frame[lane];
-        write_ack(bytes_of(frame), burst.message[lane], fast.ipv6.has(lane));
-        shorten(burst, lane, frame->data_len - fast.bytes[lane] + routing::kHeaderBytesMin);
+        const bool tells = fast.forwarding.heartbeat_ms != 0 &&
+                           (fast.header(lane).flags & routing::flag::extended) != 0 &&
+                           fast.bytes[lane] >= routing::kHeaderBytesMin + interval.size();
+        const std::uint32_t bytes = write_ack(
+            bytes_of(frame), burst.message[lane], fast.ipv6.has(lane), tells ? &interval : nullptr);
+        shorten(burst, lane, frame->data_len - fast.bytes[lane] + bytes);
         burst.egress[lane] = burst.ingress;
     }
     return lanes;

@@ -169,8 +169,7 @@ POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,
     LaneMask tagged;
     for (const unsigned lane : lanes) {
         const routing::SessionKey key = keys.get(fast.sender_slot[lane]);
-        const TagDemand demand =
-            tag_demand(fast.header(lane), key, fast.port.wants_keys, fast.forwarding.rules_version);
+        const TagDemand demand = tag_demand(fast.header(lane), key, fast.port.wants_keys);
         if (demand == TagDemand::verify) [[likely]] {
             if (fast.heartbeats.has(lane) && has_new_udp_port(burst.message[lane], key))
                 [[unlikely]] {

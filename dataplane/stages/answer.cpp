@@ -22,12 +22,26 @@ bool wants_answer(const Burst& burst, unsigned lane) noexcept {
 
 }  // namespace
 
+void turn_into_error(Burst& burst,
+                     unsigned lane,
+                     std::span<const std::uint8_t> tlvs,
+                     std::uint16_t reasons) noexcept {
+    const std::size_t bytes = routing::answer_in_place(first_segment(burst.frame[lane]),
+                                                       burst.view[lane],
+                                                       routing::Type::error,
+                                                       error_of(burst.reason[lane]),
+                                                       tlvs,
+                                                       reasons);
+    shorten(burst, lane, static_cast<std::uint32_t>(bytes));
+    burst.answered.set(lane);
+}
+
 void answer(Burst& burst,
             const ForwardingState& forwarding,
             const CapabilityTables* tables,
             routing::TokenBucket& rate,
             TxBacklog& tx) noexcept {
-    for (const unsigned lane : burst.dropped) {
+    for (const unsigned lane : burst.dropped - burst.answered) {
         if (!wants_answer(burst, lane)) {
             continue;
         }
@@ -38,14 +52,7 @@ void answer(Burst& burst,
         const ErrorText text(burst, lane);
         const std::uint16_t reasons = error_flags(burst, lane, forwarding, tables) |
                                       (text.says_taken() ? routing::answer_flag::taken : 0);
-        const std::size_t bytes = routing::answer_in_place(first_segment(burst.frame[lane]),
-                                                           burst.view[lane],
-                                                           routing::Type::error,
-                                                           error_of(burst.reason[lane]),
-                                                           text.tlvs(),
-                                                           reasons);
-        shorten(burst, lane, static_cast<std::uint32_t>(bytes));
-        burst.answered.set(lane);
+        turn_into_error(burst, lane, text.tlvs(), reasons);
         if (forwarding.has_detours && tables != nullptr &&
             forwarding.ports[burst.ingress].role == Role::fabric) [[unlikely]] {
             return_by_detour(burst, lane, forwarding, tables->fib);

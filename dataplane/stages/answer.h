@@ -24,6 +24,12 @@ void answer(Burst& burst,
             routing::TokenBucket& rate,
             TxBacklog& tx) noexcept;
 
+// For one dropped lane, whose place in the backlog is reserved. Sets `answered`.
+void turn_into_error(Burst& burst,
+                     unsigned lane,
+                     std::span<const std::uint8_t> tlvs,
+                     std::uint16_t reasons) noexcept;
+
 // Turns a request into its answer, in place, which leaves through the ingress port. Drops the lane
 // as tx_full if the backlog `tx` of that port is full. `tlvs` are left out if the request has no
 // room for them.

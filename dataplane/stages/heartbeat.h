@@ -4,6 +4,7 @@
 // the lcore.
 #pragma once
 
+#include <array>
 #include <span>
 
 #include "dataplane/burst/burst.h"
@@ -12,6 +13,15 @@
 #include "routing/lookup/fib.h"
 
 namespace posthaste::dataplane {
+
+using IntervalTlv = std::array<std::uint8_t, routing::kTlvHeadBytes + sizeof(std::uint32_t)>;
+
+// For the ack of an extended heartbeat, unless the router has other news.
+[[nodiscard]] inline IntervalTlv interval_tlv(std::uint32_t heartbeat_ms) noexcept {
+    IntervalTlv tlv{};
+    routing::TlvWriter(tlv).put_u32(routing::Tlv::heartbeat_ms, heartbeat_ms);
+    return tlv;
+}
 
 // Records a heartbeat and the load in its payload, unless it repeats the last one.
 void renew_lease(routing::Fib& fib,

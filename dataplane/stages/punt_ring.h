@@ -43,8 +43,7 @@ class PuntRing {
     [[nodiscard]] bool push(const Punted& item) noexcept {
         const std::size_t port = item.ingress;
         const unsigned free = ring_.capacity() - ring_.size();
-        if (free <= reserve_ && port < pushed_.size() &&
-            pushed_[port].read() - popped_[port].read() >= part_) {
+        if (free <= reserve_ && has_used_its_part(port)) {
             return false;
         }
         if (!ring_.push(item)) {
@@ -54,6 +53,11 @@ class PuntRing {
             pushed_[port].add(1);
         }
         return true;
+    }
+
+    // Producer only: of the reserve.
+    [[nodiscard]] bool has_used_its_part(std::size_t port) const noexcept {
+        return port < pushed_.size() && pushed_[port].read() - popped_[port].read() >= part_;
     }
 
     // Consumer only; returns the count.

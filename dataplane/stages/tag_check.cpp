@@ -49,8 +49,7 @@ void check_tags(Burst& burst,
     }
     for (const unsigned lane : lanes) {
         const SessionKey key = keys.get(burst.src_route[lane]->agent_slot);
-        const TagDemand demand =
-            tag_demand(header_in(burst, lane), key, port.wants_keys, forwarding.rules_version);
+        const TagDemand demand = tag_demand(header_in(burst, lane), key, port.wants_keys);
         if (demand == TagDemand::none) {
             continue;
         }

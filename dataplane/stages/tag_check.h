@@ -16,14 +16,14 @@ enum class TagDemand : std::uint8_t { none, verify, refused };
 // sender. The header's TLVs must lie behind it.
 [[nodiscard]] inline TagDemand tag_demand(const routing::WireHeader& header,
                                           const routing::SessionKey& key,
-                                          bool port_wants_keys,
-                                          std::uint32_t rules_version) noexcept {
+                                          bool port_wants_keys) noexcept {
     bool usable = key.is_secret;
     if (header.type == static_cast<std::uint8_t>(routing::Type::heartbeat)) {
         if (key.rules_version == routing::SessionKey::kNone && !port_wants_keys) {
             return TagDemand::none;
         }
-        usable = key.rules_version >= rules_version && header.message >= key.last_message;
+        usable = key.rules_version >= routing::SessionKey::kFirstRules &&
+                 header.message >= key.last_message;
     }
     const auto* const tag = reinterpret_cast<const std::uint8_t*>(&header) + routing::kAuthTagAt;
     const bool has_tag = header.header_bytes() > routing::kHeaderBytesMin &&

@@ -8,15 +8,17 @@
 // construct two lists with the same hash.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
-#include <unordered_map>
 #include <vector>
 
 #include "gossip/claims/refusal.h"
+#include "routing/base/linear_buckets.h"
 #include "routing/capability/offer.h"
 
 namespace posthaste::gossip::claims {
@@ -27,6 +29,13 @@ struct SetLimits {
     std::uint32_t sets_max = 65'536;
     std::uint64_t bytes_max = 64ULL << 20;
 };
+
+// Each list is a record, too. So the records run out first, unless the lists are long.
+[[nodiscard]] constexpr SetLimits set_limits_for(std::uint32_t records_max) noexcept {
+    constexpr std::uint64_t kBytesEach = 256;
+    return {std::max(SetLimits{}.sets_max, 2 * records_max),
+            std::max(SetLimits{}.bytes_max, kBytesEach * records_max)};
+}
 
 // Returns an empty text for no offers. `offers` must have no duplicates, and texts of at most 200
 // bytes.
@@ -53,24 +62,29 @@ class CapabilitySets {
     [[nodiscard]] std::string_view text(std::uint32_t set) const noexcept;
     [[nodiscard]] std::uint64_t hash(std::uint32_t set) const noexcept;
 
-    [[nodiscard]] std::uint32_t count() const noexcept {
-        return static_cast<std::uint32_t>(places_.size());
-    }
+    [[nodiscard]] std::uint32_t count() const noexcept { return count_; }
 
     [[nodiscard]] std::uint64_t bytes() const noexcept { return bytes_; }
+
+    [[nodiscard]] const SetLimits& limits() const noexcept { return limits_; }
 
   private:
     struct Set {
         std::uint64_t hash = 0;
-        std::uint64_t references = 0;
-        std::string text;
+        std::uint32_t references = 0;
+        std::uint32_t next = kNone;  // in its bucket, or in the list of free ones
+        // Its length in two bytes, then the text. A std::string would take 24 bytes more.
+        std::unique_ptr<char[]> text;
     };
+
+    void link(std::uint32_t set) noexcept;
 
     SetLimits limits_;
     std::uint64_t seed_;
-    std::vector<Set> sets_;  // by number; index 0 is kNone
-    std::vector<std::uint32_t> free_;
-    std::unordered_map<std::uint64_t, std::uint32_t> places_;  // by hash
+    routing::Chunked<Set> sets_;                     // by number; index 0 is kNone
+    routing::LinearBuckets<std::uint32_t> buckets_;  // by hash
+    std::uint32_t free_ = kNone;
+    std::uint32_t count_ = 0;
     std::uint64_t bytes_ = 0;
 };
 

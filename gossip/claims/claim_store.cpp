@@ -312,7 +312,7 @@ tl::expected<void, Refusal> ClaimStore::check_entries(const Keyspace& keyspace,
             set_bytes += entry.set.size();
         } else if (const std::uint64_t hash = entry.body.capabilities; !entry.gone && hash != 0) {
             const auto said = told.find(hash);
-            if (said == told.end() ? !keyspace.sets.contains(hash) : !said->second) {
+            if (said == told.end() ? live_set(number, hash) == kNoSlot : !said->second) {
                 return tl::unexpected(Refusal::unknown_set);
             }
         }

@@ -283,8 +283,7 @@ class ClaimStore {
     [[nodiscard]] bool has_room_for_own_set(std::size_t bytes,
                                             bool may_use_reserve = false) const noexcept {
         const SetLimits& limits = options_.limits.sets;
-        const bool reserved =
-            may_use_reserve || keyspaces_[own_]->sets.size() < share_of(limits.sets_max);
+        const bool reserved = may_use_reserve || keyspaces_[own_]->sets < share_of(limits.sets_max);
         return reserved ? sets_.has_room(1, bytes)
                         : sets_.has_room(1 + limits.sets_max / kReservePart,
                                          bytes + limits.bytes_max / kReservePart);
@@ -380,7 +379,8 @@ class ClaimStore {
     // claim_store_records.cpp
     void put(KeyspaceNumber number, const Entry& entry, std::uint64_t now_ms);
     void fill(Slot& slot, Keyspace& keyspace, const Entry& entry);
-    void empty(Slot& slot, Keyspace& keyspace, std::uint32_t number);
+    void empty(Slot& slot, Keyspace& keyspace);
+    [[nodiscard]] std::uint32_t live_set(KeyspaceNumber number, std::uint64_t hash) const;
     void link_last(Keyspace& keyspace, std::uint32_t slot);
     void unlink(Keyspace& keyspace, std::uint32_t slot);
     void free_record(Keyspace& keyspace, std::uint32_t slot);

@@ -91,6 +91,12 @@ void ClaimStore::free_record(Keyspace& keyspace, std::uint32_t slot) {
     spare_ -= keyspace.role == KeyspaceRole::live ? 0 : 1;
 }
 
+// The slot of the keyspace's capability set with this hash; kNoSlot: it has none.
+std::uint32_t ClaimStore::live_set(KeyspaceNumber number, std::uint64_t hash) const {
+    const std::uint32_t slot = hash == 0 ? kNoSlot : table_.find(set_key(hash), number);
+    return slot != kNoSlot && table_[slot].gone == 0 ? slot : kNoSlot;
+}
+
 // Writes the entry into the slot, which must be new or withdrawn.
 void ClaimStore::fill(Slot& slot, Keyspace& keyspace, const Entry& entry) {
     slot.kind = entry.kind;
@@ -109,32 +115,30 @@ void ClaimStore::fill(Slot& slot, Keyspace& keyspace, const Entry& entry) {
         slot.set = sets_.find(body.capabilities);
         sets_.hold(slot.set);
         ++keyspace.claims;
-        if (const auto set = keyspace.sets.find(body.capabilities); set != keyspace.sets.end()) {
-            ++table_[set->second].mobility;
+        if (const std::uint32_t set = live_set(slot.keyspace, body.capabilities); set != kNoSlot) {
+            ++table_[set].mobility;
         }
     } else if (entry.kind == RecordKind::capability_set) {
         const auto set = sets_.intern(entry.set);
         CHECK(set.has_value());
         slot.set = *set;
         slot.mobility = 0;
+        ++keyspace.sets;
     } else {
         keyspace.ended = true;
     }
 }
 
 // Turns the record into a withdrawn one.
-void ClaimStore::empty(Slot& slot, Keyspace& keyspace, std::uint32_t number) {
+void ClaimStore::empty(Slot& slot, Keyspace& keyspace) {
     if (slot.kind == RecordKind::claim) {
         --keyspace.claims;
-        const auto set = keyspace.sets.find(sets_.hash(slot.set));
-        if (slot.set != CapabilitySets::kNone && set != keyspace.sets.end()) {
-            --table_[set->second].mobility;
+        if (const std::uint32_t set = live_set(slot.keyspace, sets_.hash(slot.set));
+            set != kNoSlot) {
+            --table_[set].mobility;
         }
     } else if (slot.kind == RecordKind::capability_set) {
-        const auto set = keyspace.sets.find(sets_.hash(slot.set));
-        if (set != keyspace.sets.end() && set->second == number) {
-            keyspace.sets.erase(set);
-        }
+        --keyspace.sets;
         slot.mobility = 0;
     } else {
         keyspace.ended = false;
@@ -161,7 +165,7 @@ void ClaimStore::put(KeyspaceNumber number, const Entry& entry, std::uint64_t no
         unlink(keyspace, slot);
         if (table_[slot].gone == 0) {
             print(keyspace, table_[slot], false);
-            empty(table_[slot], keyspace, slot);
+            empty(table_[slot], keyspace);
         } else {
             unlink_gone(keyspace, slot);
         }
@@ -171,9 +175,7 @@ void ClaimStore::put(KeyspaceNumber number, const Entry& entry, std::uint64_t no
         link_gone(keyspace, slot, now_ms);
     } else {
         fill(table_[slot], keyspace, entry);
-        if (entry.kind == RecordKind::capability_set) {
-            keyspace.sets[sets_.hash(table_[slot].set)] = slot;
-        }
+
         print(keyspace, table_[slot], true);
     }
     link_last(keyspace, slot);
@@ -210,9 +212,8 @@ void ClaimStore::renew(const Generation& generation) {
 }
 
 std::uint32_t ClaimStore::own_set_users(std::uint64_t hash) const {
-    const auto& sets = keyspace(self_)->sets;
-    const auto found = sets.find(hash);
-    return found == sets.end() ? 0 : table_[found->second].mobility;
+    const std::uint32_t set = live_set(own_, hash);
+    return set == kNoSlot ? 0 : table_[set].mobility;
 }
 
 void ClaimStore::collect(std::uint64_t before_ms,

@@ -117,7 +117,7 @@ void ClaimStore::drop_stale(const Origin& origin, const routing::AgentId& agent)
     Keyspace& stale = *keyspaces_[origin.stale];
     if (table_[slot].gone == 0) {
         print(stale, table_[slot], false);
-        empty(table_[slot], stale, slot);
+        empty(table_[slot], stale);
         changes_.push_back(agent);
     } else {
         unlink_gone(stale, slot);
@@ -169,7 +169,7 @@ bool ClaimStore::retire_some(Task& task, std::size_t& budget) {
             }
         }
         if (slot.gone == 0) {
-            empty(slot, keyspace, number);
+            empty(slot, keyspace);
         }
         free_record(keyspace, number);
     }

@@ -2,15 +2,14 @@
 #include "gossip/claims/claim_table.h"
 
 #include <array>
+#include <utility>
 
 #include "routing/base/check.h"
 
 namespace posthaste::gossip::claims {
 
 ClaimTable::ClaimTable(std::uint32_t slots_max, const routing::KeyHash::Key& key)
-    : slots_max_(slots_max), hash_(key) {
-    heads_.push_back(kNoSlot);
-}
+    : slots_max_(slots_max), hash_(key) {}
 
 // Every router may have a record of the same capability set, and each has one with end_key(). In
 // one chain they would make a search as long as there are routers. So only some keyspaces share a
@@ -22,11 +21,6 @@ std::uint32_t ClaimTable::hash_of(const routing::AgentId& key,
     return keyspace < kKeyspacesInChain || key_fits(RecordKind::claim, key)
                ? hash
                : hash + keyspace / kKeyspacesInChain;
-}
-
-std::uint32_t ClaimTable::bucket_of(std::uint32_t hash) const noexcept {
-    const std::uint32_t wide = hash & (2 * round_ - 1);
-    return wide < heads_.size() ? wide : hash & (round_ - 1);
 }
 
 std::uint32_t ClaimTable::insert(const routing::AgentId& key, std::uint16_t keyspace) {
@@ -41,7 +35,7 @@ std::uint32_t ClaimTable::insert(const routing::AgentId& key, std::uint16_t keys
     } else {
         free_ = slots_[slot].chain;
     }
-    std::uint32_t& head = heads_[bucket_of(hash_of(key, keyspace))];
+    std::uint32_t& head = heads_.of(hash_of(key, keyspace));
     Slot& made = slots_[slot];
     made = {};
     made.key = key;
@@ -53,7 +47,7 @@ std::uint32_t ClaimTable::insert(const routing::AgentId& key, std::uint16_t keys
 }
 
 void ClaimTable::erase(std::uint32_t slot) noexcept {
-    std::uint32_t* link = &heads_[bucket_of(hash_of(slots_[slot].key, slots_[slot].keyspace))];
+    std::uint32_t* link = &heads_.of(hash_of(slots_[slot].key, slots_[slot].keyspace));
     while (*link != slot) {
         CHECK(*link != kNoSlot);
         link = &slots_[*link].chain;
@@ -79,10 +73,10 @@ void ClaimTable::prefetch(std::span<const routing::AgentId* const> keys,
     std::array<std::uint64_t, kPrefetchMax> hashes;
     hash_.hash_bulk(keys, hashes.data());
     for (std::size_t i = 0; i < keys.size(); ++i) {
-        routing::prefetch_line(&heads_[bucket_of(static_cast<std::uint32_t>(hashes[i]))]);
+        routing::prefetch_line(&heads_.of(hashes[i]));
     }
     for (std::size_t i = 0; i < keys.size(); ++i) {
-        slots[i] = heads_[bucket_of(static_cast<std::uint32_t>(hashes[i]))];
+        slots[i] = heads_.of(hashes[i]);
         if (slots[i] != kNoSlot) {
             prefetch(slots[i]);
         }
@@ -112,23 +106,12 @@ std::uint32_t ClaimTable::find(const routing::AgentId& key, std::uint16_t keyspa
     return slot;
 }
 
-// Splits one bucket: records with the next bit of the hash set move to the new bucket.
 void ClaimTable::split() {
-    const std::uint32_t from = heads_.size() - round_;
-    const std::uint32_t to = heads_.size();
-    std::uint32_t slot = heads_[from];
-    heads_[from] = kNoSlot;
-    heads_.push_back(kNoSlot);
-    while (slot != kNoSlot) {
+    for (std::uint32_t slot = heads_.split(); slot != kNoSlot;) {
         const std::uint32_t rest = slots_[slot].chain;
         const std::uint32_t hash = hash_of(slots_[slot].key, slots_[slot].keyspace);
-        std::uint32_t& head = heads_[(hash & (2 * round_ - 1)) == to ? to : from];
-        slots_[slot].chain = head;
-        head = slot;
+        slots_[slot].chain = std::exchange(heads_.of(hash), slot);
         slot = rest;
-    }
-    if (heads_.size() == 2 * round_) {
-        round_ *= 2;
     }
 }
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // ClaimTable: hash table with the records of all keyspaces. Control thread only.
 //
-// A linear hash table (Litwin 1980): it grows by one bucket at a time, so that no insertion takes
-// long. All records of an agent are in one chain, whichever router wrote them. The hash is keyed,
+// All records of an agent are in one chain, whichever router wrote them. The hash is keyed,
 // since agents choose their ids. A slot's number is valid until the slot is erased.
 #pragma once
 
@@ -11,8 +10,8 @@
 #include <cstdint>
 #include <span>
 
-#include "gossip/claims/chunked.h"
 #include "gossip/claims/record.h"
+#include "routing/base/linear_buckets.h"
 #include "routing/base/number_set.h"
 #include "routing/base/prefetch.h"
 #include "routing/lookup/key_hash.h"
@@ -93,7 +92,6 @@ class ClaimTable {
   private:
     [[nodiscard]] std::uint32_t hash_of(const routing::AgentId& key,
                                         std::uint16_t keyspace) const noexcept;
-    [[nodiscard]] std::uint32_t bucket_of(std::uint32_t hash) const noexcept;
     [[nodiscard]] std::uint32_t with_key(const routing::AgentId& key,
                                          std::uint32_t slot) const noexcept;
     void split();
@@ -102,9 +100,8 @@ class ClaimTable {
 
     std::uint32_t slots_max_;
     routing::KeyHash hash_;
-    Chunked<Slot> slots_;
-    Chunked<std::uint32_t> heads_;
-    std::uint32_t round_ = 1;  // buckets at the start of this round of splits, a power of two
+    routing::Chunked<Slot> slots_;
+    routing::LinearBuckets<std::uint32_t> heads_{kNoSlot};
     std::uint32_t free_ = kNoSlot;
     std::uint32_t used_ = 0;
     std::array<routing::NumberSet, kMarks> marks_;

@@ -8,7 +8,6 @@
 
 #include <array>
 #include <cstdint>
-#include <unordered_map>
 #include <vector>
 
 #include "gossip/claims/claim_table.h"
@@ -45,10 +44,10 @@ struct Keyspace {
     std::uint32_t gone_tail = kNoSlot;
     std::uint32_t gone = 0;
     std::uint32_t claims = 0;
+    std::uint32_t sets = 0;
     std::uint32_t records = 0;  // including withdrawn ones
     std::uint64_t fingerprint = 0;
     FingerprintBuckets buckets{};
-    std::unordered_map<std::uint64_t, std::uint32_t> sets;  // by hash: slot of the live set
     std::vector<std::uint32_t> readers;
 };
 

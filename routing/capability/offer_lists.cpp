@@ -9,9 +9,9 @@ namespace posthaste::routing {
 
 struct OfferList::Head {
     OfferLists* lists;
-    std::uint64_t key;
     std::uint32_t holders;
-    std::uint32_t count;
+    std::uint16_t count;
+    std::uint16_t recent;  // where OfferLists may have it
 
     [[nodiscard]] HeldOffer* offers() noexcept { return reinterpret_cast<HeldOffer*>(this + 1); }
 };
@@ -50,29 +50,33 @@ OfferList OfferLists::make(std::span<const HeldOffer> offers, std::uint64_t key)
         return {};
     }
     auto* const list = new (::operator new(OfferList::bytes(offers.size())))
-        OfferList::Head{this, key, 1, static_cast<std::uint32_t>(offers.size())};
+        OfferList::Head{this,
+                        1,
+                        static_cast<std::uint16_t>(offers.size()),
+                        static_cast<std::uint16_t>(key % kRecent)};
     std::uninitialized_copy(offers.begin(), offers.end(), list->offers());
     if (key != 0) {
-        by_key_.emplace(key, list);
+        recent_.resize(kRecent);
+        recent_[list->recent] = {key, list};
     }
     return OfferList(list);
 }
 
 OfferList OfferLists::find(std::uint64_t key) const {
-    const auto found = by_key_.find(key);
-    if (found == by_key_.end()) {
+    if (key == 0 || recent_.empty() || recent_[key % kRecent].key != key) {
         return {};
     }
-    ++found->second->holders;
-    return OfferList(found->second);
+    OfferList::Head* const list = recent_[key % kRecent].list;
+    ++list->holders;
+    return OfferList(list);
 }
 
 void OfferLists::end(OfferList::Head* list) {
     for (const HeldOffer& offer : std::span(list->offers(), list->count)) {
         names_.release(offer.number);
     }
-    if (list->key != 0) {
-        by_key_.erase(list->key);
+    if (!recent_.empty() && recent_[list->recent].list == list) {
+        recent_[list->recent] = {};
     }
     ::operator delete(list);
 }

@@ -9,8 +9,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
-#include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "routing/capability/offer.h"
 #include "routing/capability/offer_names.h"
@@ -65,18 +65,25 @@ class OfferLists {
     OfferLists& operator=(const OfferLists&) = delete;
 
     // Takes over the names that the caller holds for these offers. With a `key` other than 0,
-    // find() returns the list while anybody holds it. No other list may have that key.
+    // find() may return the list while anybody holds it. The key must stand for these offers alone.
     [[nodiscard]] OfferList make(std::span<const HeldOffer> offers, std::uint64_t key = 0);
-    // Empty: nobody holds such a list.
+    // Empty: no such list was made lately. Lists that many agents share are found nearly always.
     [[nodiscard]] OfferList find(std::uint64_t key) const;
 
   private:
     friend class OfferList;
 
+    struct Recent {
+        std::uint64_t key = 0;
+        OfferList::Head* list = nullptr;
+    };
+
+    static constexpr std::size_t kRecent = 32'768;
+
     void end(OfferList::Head* list);
 
     OfferNames& names_;
-    std::unordered_map<std::uint64_t, OfferList::Head*> by_key_;
+    std::vector<Recent> recent_;  // by the low bits of the key; empty until a list has a key
 };
 
 }  // namespace posthaste::routing

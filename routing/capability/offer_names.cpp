@@ -8,16 +8,27 @@ namespace posthaste::routing {
 namespace {
 
 constexpr std::size_t kNameBucketsAtStart = 64;
+constexpr std::size_t kRecentNames = 32'768;
 
 }  // namespace
 
 OfferNames::OfferNames(const KeyHash::Key& key)
-    : by_id_(kNameBucketsAtStart, KeyedIdHash{KeyHash(key)}) {}
+    : by_id_(kNameBucketsAtStart, KeyedIdHash{KeyHash(key)}), recent_(kRecentNames) {}
+
+AgentId OfferNames::id_of(OfferKind kind, std::string_view text) const {
+    std::uint32_t& number = recent_[std::hash<std::string_view>{}(text) % kRecentNames];
+    if (number != 0 && !text.empty() && at(number).kind == kind && at(number).text == text) {
+        return at(number).id;
+    }
+    const AgentId id = offer_id(kind, text);
+    number = find(id);
+    return id;
+}
 
 tl::expected<std::uint32_t, std::string> OfferNames::hold(OfferKind kind,
                                                           std::string_view text,
                                                           const TableUser& user) {
-    const AgentId id = offer_id(kind, text);
+    const AgentId id = id_of(kind, text);
     const auto [at, added] = by_id_.try_emplace(id, 0);
     if (!added) {
         Name& name = names_[at->second - 1];
@@ -52,7 +63,7 @@ void OfferNames::release(std::uint32_t number) {
 }
 
 std::uint32_t OfferNames::find(OfferKind kind, std::string_view text) const {
-    const std::uint32_t number = find(offer_id(kind, text));
+    const std::uint32_t number = find(id_of(kind, text));
     return number != 0 && at(number).kind == kind && at(number).text == text ? number : 0;
 }
 

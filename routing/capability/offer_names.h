@@ -77,11 +77,15 @@ class OfferNames {
     }
 
   private:
+    [[nodiscard]] AgentId id_of(OfferKind kind, std::string_view text) const;
+
     SharedTable names_table_;
     SharedTable patterns_table_;
     std::vector<Name> names_;  // by number less one
     std::vector<std::uint32_t> free_;
     std::unordered_map<AgentId, std::uint32_t, KeyedIdHash> by_id_;
+    // Numbers of texts that were looked up lately, by a cheap hash. They save computing the id.
+    mutable std::vector<std::uint32_t> recent_;
 };
 
 }  // namespace posthaste::routing

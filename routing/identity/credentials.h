@@ -34,13 +34,13 @@ struct Fingerprint {
 
 struct SessionKey {
     static constexpr std::uint32_t kNone = 0;  // the agent has no key
-    static constexpr std::uint32_t kLost = 1;  // in a restart: the store keeps no secrets
+    static constexpr std::uint32_t kLost =
+        1;  // in a restart, or by new rules: it must register again
     static constexpr std::uint32_t kFirstRules = 2;
 
     std::array<std::uint8_t, 16> bytes{};
     std::uint64_t last_message = 0;  // id of the last register or heartbeat
-    // The version of the identity rules that admitted the agent. Its heartbeats count only while
-    // these are in force.
+    // The version of the identity rules that admitted the agent, or one of the two constants.
     std::uint32_t rules_version = kNone;
     bool is_secret = false;      // it is from a key exchange, so it may tag messages
     std::uint16_t udp_port = 0;  // that the register came from; 0: heartbeats may come from any

@@ -7,12 +7,11 @@
 // without a search.
 #pragma once
 
-#include <algorithm>
-#include <bit>
 #include <cstddef>
 #include <vector>
 
 #include "routing/base/intrusive_list.h"
+#include "routing/base/linear_buckets.h"
 #include "routing/base/mix.h"
 #include "routing/lookup/fib.h"
 #include "routing/lookup/key_hash.h"
@@ -27,14 +26,14 @@ class EndpointIndex {
 
     explicit EndpointIndex(const KeyHash::Key& key) noexcept : hash_(key) {}
 
-    void reserve(std::size_t count) {
-        if (count > chains_.size()) {
-            resize(std::bit_ceil(std::max(count, kChainsMin)));
-        }
-    }
-
     void add(Record& record) {
-        reserve(++count_);
+        if (++count_ > chains_.size()) {
+            Chain split = chains_.split();
+            while (Record* const moved = split.first()) {
+                split.remove(*moved);
+                chain_of(moved->registration.endpoint).push_back(*moved);
+            }
+        }
         chain_of(record.registration.endpoint).push_back(record);
     }
 
@@ -44,23 +43,26 @@ class EndpointIndex {
         --count_;
     }
 
-    // All agents that registered from this endpoint.
-    [[nodiscard]] std::vector<Record*> find(const Endpoint& at) {
+    // Agents that registered from this endpoint. If there are more than `most`, the next call
+    // returns others.
+    [[nodiscard]] std::vector<Record*> find(const Endpoint& at, std::size_t most) {
+        Chain& chain = chain_of(at);
         std::vector<Record*> found;
-        if (chains_.empty()) {
-            return found;
-        }
-        for (Record* record = chain_of(at).first(); record != nullptr;
+        for (Record* record = chain.first(); record != nullptr && found.size() < most;
              record = Chain::after(*record)) {
             if (is_at(*record, at)) {
                 found.push_back(record);
             }
         }
+        for (Record* const record : found) {
+            chain.remove(*record);
+            chain.push_back(*record);
+        }
         return found;
     }
 
     [[nodiscard]] bool contains(const Endpoint& at) {
-        Record* record = chains_.empty() ? nullptr : chain_of(at).first();
+        Record* record = chain_of(at).first();
         while (record != nullptr && !is_at(*record, at)) {
             record = Chain::after(*record);
         }
@@ -73,26 +75,13 @@ class EndpointIndex {
         return held.udp_port == at.udp_port && same_host(held, at);
     }
 
-    static constexpr std::size_t kChainsMin = 64;
-
     [[nodiscard]] Chain& chain_of(const Endpoint& at) noexcept {
         const AgentId address{at.ip.bytes};
-        return chains_[mix(hash_.hash(address) ^ at.udp_port) & (chains_.size() - 1)];
-    }
-
-    void resize(std::size_t chains) {
-        std::vector<Chain> old(chains);
-        old.swap(chains_);
-        for (Chain& chain : old) {
-            while (Record* const record = chain.first()) {
-                chain.remove(*record);
-                chain_of(record->registration.endpoint).push_back(*record);
-            }
-        }
+        return chains_.of(mix(hash_.hash(address) ^ at.udp_port));
     }
 
     KeyHash hash_;
-    std::vector<Chain> chains_;  // the size is a power of two, or 0
+    LinearBuckets<Chain> chains_;
     std::size_t count_ = 0;
 };
 

@@ -98,7 +98,8 @@ bool FibWriter::put(const FibEntry* before,
     } else {
         const bool local = next.kind == RouteKind::local;
         if (last && last->kind == RouteKind::local && !local && session != nullptr) {
-            Rib::note_heard(*session, fib_.last_heard_ms(*before));  // lcores write no more of them
+            Leases::note_heard(*session,
+                               fib_.last_heard_ms(*before));  // lcores write no more of them
         }
         const std::uint32_t heard_ms = local ? static_cast<std::uint32_t>(session->heard_ms) : 0;
         next.version = rib_.next_version();
@@ -278,10 +279,10 @@ void FibWriter::count(const FibEntry& entry, std::size_t offers, bool more) {
 }
 
 void FibWriter::put_offers(std::uint32_t agent_slot, OfferList offers) {
+    while (!offers.empty() && offers_.size() <= agent_slot) {
+        offers_.push_back({});
+    }
     if (agent_slot < offers_.size()) {
-        offers_[agent_slot] = std::move(offers);
-    } else if (!offers.empty()) {
-        offers_.resize(agent_slot + 1U);
         offers_[agent_slot] = std::move(offers);
     }
 }

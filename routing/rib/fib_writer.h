@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "routing/base/chunked.h"
 #include "routing/base/number_set.h"
 #include "routing/capability/offer_lists.h"
 #include "routing/lookup/fib.h"
@@ -183,7 +184,7 @@ class FibWriter {
     // By agent slot: the state of an agent at another router, if frames go there although it has a
     // session here.
     std::unordered_map<std::uint32_t, AgentState> state_elsewhere_;
-    std::vector<OfferList> offers_;         // by agent slot: as the index of capabilities has them
+    Chunked<OfferList> offers_;             // by agent slot: as the index of capabilities has them
     std::vector<std::uint32_t> claims_to_;  // by router
     std::vector<std::uint32_t> routes_by_;  // by adjacency
     std::vector<OfferChange> offer_changes_;

@@ -12,12 +12,6 @@ namespace posthaste::routing {
 
 namespace {
 
-// Heartbeats may be this far ahead of `now_ms`, because lcores read the clock later than the
-// control thread.
-constexpr std::uint32_t kAheadMaxMs = 60'000;
-
-constexpr std::size_t kAgentBucketsAtStart = 64;
-
 // The number of a port in Rib::ports_.
 constexpr std::size_t share_of(std::uint16_t port) noexcept {
     return port + std::size_t{1};
@@ -27,8 +21,8 @@ constexpr std::size_t share_of(std::uint16_t port) noexcept {
 
 Rib::Rib(const RibLimits& limits, const KeyHash::Key& key)
     : names_(key),
-      agents_(kAgentBucketsAtStart, KeyedIdHash{KeyHash(key)}),
-      routes_(kAgentBucketsAtStart, KeyedIdHash{KeyHash(key)}),
+      agents_(KeyedIdHash{KeyHash(key)}),
+      routes_(KeyedIdHash{KeyHash(key)}),
       endpoints_(key) {
     set_limits(limits);
 }
@@ -82,7 +76,7 @@ Rib::Outcome Rib::add(Registration&& registration, std::uint64_t now_ms) {
     ports_.add(share_of(record.registration.endpoint.port));
     count_token(record.registration, 1);
     endpoints_.add(record);
-    start_lease(record, now_ms);
+    leases_.start(record, granted_lease_ms(record.registration), now_ms);
     static_cast<void>(judge(record, now_ms));
     look_again(record.registration.agent);
     touch(record.registration.agent, record.registration.origin, record.registration.origin);
@@ -111,7 +105,9 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     const bool restated = record.state() != wanted.state;
     const TableUser old_user = user_of(held);
     const TableUser user = user_of(wanted);
-    auto offers = hold_offers(user, wanted.offers, record.offers.size());
+    auto offers = is_list_of(record.offers, wanted.offers)
+                      ? record.offers
+                      : hold_offers(user, wanted.offers, record.offers.size());
     if (!offers) {
         return tl::unexpected(std::move(offers.error()));
     }
@@ -131,7 +127,7 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     const std::uint32_t old_lease_ms = held.lease_ms;
     replace_registration(record, std::move(wanted));
     put_offers(record.offers, old_user, std::move(*offers), user);
-    start_lease(record, now_ms);
+    leases_.start(record, granted_lease_ms(record.registration), now_ms);
     if (moved) {
         note_move(record, left, now_ms);
     }
@@ -205,29 +201,6 @@ std::optional<RibError> Rib::check_port(const Registration& wanted) const {
         {.what = Shared::agents, .taken = agents_on_port(port), .places = limits_.routes_max});
 }
 
-std::uint32_t Rib::granted_lease_ms(const Registration& registration) const {
-    const std::uint32_t wanted =
-        registration.lease_ms == 0 ? limits_.lease_default_ms : registration.lease_ms;
-    return std::max(limits_.lease_min_ms, std::min(wanted, limits_.lease_max_ms));
-}
-
-void Rib::start_lease(AgentRecord& record, std::uint64_t now_ms) {
-    record.heard_ms = now_ms;
-    if (record.registration.origin != Origin::registered) {
-        record.registration.lease_ms = 0;
-        record.deadline_ms = 0;
-        leases_.remove(record);
-        return;
-    }
-    record.registration.lease_ms = granted_lease_ms(record.registration);
-    record.deadline_ms = now_ms + record.registration.lease_ms;
-    // If the deadline moves back, the wheel is updated only when the old deadline is reached. So a
-    // refresh touches no other record.
-    if (!record.due.in() || record.deadline_ms < record.due.at_ms) {
-        leases_.set(record, record.deadline_ms);
-    }
-}
-
 tl::expected<void, RibError> Rib::deregister_agent(const AgentId& agent, const Endpoint* from) {
     const auto held = agents_.find(agent);
     if (held == agents_.end()) {
@@ -271,6 +244,12 @@ tl::expected<void, RibError> Rib::set_state(const AgentId& agent, AgentState sta
     return {};
 }
 
+std::uint32_t Rib::granted_lease_ms(const Registration& registration) const {
+    const std::uint32_t wanted =
+        registration.lease_ms == 0 ? limits_.lease_default_ms : registration.lease_ms;
+    return std::max(limits_.lease_min_ms, std::min(wanted, limits_.lease_max_ms));
+}
+
 std::size_t Rib::expire(std::uint64_t now_ms, const LastHeard& last_heard, std::size_t budget) {
     std::size_t gone = 0;
     std::size_t judged = 0;
@@ -280,23 +259,25 @@ std::size_t Rib::expire(std::uint64_t now_ms, const LastHeard& last_heard, std::
         if (record == nullptr) {
             break;
         }
-        read_heartbeat(*record, now_ms, last_heard(record->registration.agent));
-        if (record->heard_ms < leases_from_ms_) {
-            record->heard_ms = leases_from_ms_;
-            record->deadline_ms = leases_from_ms_ + record->registration.lease_ms;
-        }
-        if (record->deadline_ms <= now_ms) {
+        if (!leases_.renew(*record, now_ms, last_heard(record->registration.agent))) {
             withdraw(record->registration.agent);
             ++gone;
             continue;
         }
-        leases_.set(*record, record->deadline_ms);
         if (judged < kJudgedPerCall && judge(*record, now_ms)) {
             look_again(record->registration.agent);
             ++judged;
         }
     }
+    behind_with_leases_ = budget == 0 || moves == 0;
     return gone;
+}
+
+std::uint32_t Rib::heartbeat_ms() const noexcept {
+    constexpr std::size_t kSecondsMax = 15;
+    const std::size_t rate = std::max(limits_.heartbeats_per_second, 1U);
+    return 1'000 * static_cast<std::uint32_t>(
+                       std::clamp<std::size_t>((agents_.size() + rate - 1) / rate, 1, kSecondsMax));
 }
 
 // True: the stability class has changed.
@@ -305,34 +286,6 @@ bool Rib::judge(AgentRecord& record, std::uint64_t now_ms) const {
     const Stability now =
         record.rate.judge(record.stability, record.registered_at_ms, vouched, now_ms);
     return std::exchange(record.stability, now) != now;
-}
-
-// Uses the lease slot only if it has changed since the last read. An agent that only
-// registers leaves it unchanged, and after 2^32 ms an old value would look new.
-void Rib::read_heartbeat(AgentRecord& record,
-                         std::uint64_t now_ms,
-                         std::optional<std::uint32_t> slot_ms) {
-    if (!slot_ms || *slot_ms == record.slot_ms) {
-        return;
-    }
-    record.slot_ms = *slot_ms;
-    const std::uint32_t age = static_cast<std::uint32_t>(now_ms) - *slot_ms;
-    const bool ahead = -age <= kAheadMaxMs;  // also if it is now
-    const std::uint64_t heard_ms = ahead ? now_ms : now_ms - std::min<std::uint64_t>(age, now_ms);
-    if (heard_ms > record.heard_ms) {
-        record.heard_ms = heard_ms;
-        record.deadline_ms = heard_ms + record.registration.lease_ms;
-    }
-}
-
-void Rib::note_heard(AgentRecord& session, std::uint32_t slot_ms) noexcept {
-    const std::uint32_t later = slot_ms - static_cast<std::uint32_t>(session.heard_ms);
-    if (slot_ms != session.slot_ms && static_cast<std::int32_t>(later) > 0 &&
-        session.registration.origin == Origin::registered) {
-        session.heard_ms += later;
-        session.deadline_ms = session.heard_ms + session.registration.lease_ms;
-    }
-    session.slot_ms = slot_ms;
 }
 
 void Rib::withdraw(const AgentId& agent) {
@@ -366,6 +319,12 @@ std::vector<AgentId> Rib::take_persist_changes() {
 
 bool Rib::holds(const Registration& wanted) const {
     const AgentRecord* const record = find_agent(wanted.agent);
+    return holds_in_any_epoch(wanted) && (record->registration.epoch == wanted.epoch ||
+                                          record->registration.origin != wanted.origin);
+}
+
+bool Rib::holds_in_any_epoch(const Registration& wanted) const {
+    const AgentRecord* const record = find_agent(wanted.agent);
     if (record == nullptr) {
         return false;
     }
@@ -373,12 +332,16 @@ bool Rib::holds(const Registration& wanted) const {
     if (authority(wanted.origin) < authority(held.origin)) {
         return true;  // refreshed or refused
     }
-    std::vector<Offer> offers = wanted.offers;
-    std::sort(offers.begin(), offers.end(), by_kind_and_text);
     return held.endpoint == wanted.endpoint && held.origin == wanted.origin &&
            held.state == wanted.state && held.lease_ms == granted_lease_ms(wanted) &&
-           held.epoch == wanted.epoch && held.multi == wanted.multi && held.name == wanted.name &&
-           held.credentials.has_owner_of(wanted.credentials) && offers_of(record->offers) == offers;
+           held.multi == wanted.multi && held.name == wanted.name &&
+           held.credentials.has_owner_of(wanted.credentials) &&
+           is_list_of(record->offers, wanted.offers);
+}
+
+void Rib::end_session_key(const AgentId& agent) {
+    session_of(agent)->registration.credentials.session.rules_version = SessionKey::kLost;
+    look_again(agent);
 }
 
 void Rib::look_again(const AgentId& agent) {

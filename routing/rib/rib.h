@@ -24,6 +24,7 @@
 
 #include "routing/base/agent_id.h"
 #include "routing/base/fair_shares.h"
+#include "routing/base/growing_map.h"
 #include "routing/base/intrusive_list.h"
 #include "routing/base/share_used.h"
 #include "routing/base/shared_table.h"
@@ -38,20 +39,11 @@
 #include "routing/lookup/key_hash.h"
 #include "routing/lookup/keyed_id_hash.h"
 #include "routing/rib/endpoint_index.h"
+#include "routing/rib/leases.h"
 #include "routing/rib/move_rate.h"
+#include "routing/rib/records.h"
 
 namespace posthaste::routing {
-
-// Who created a record. Precedence: registered < operator_set < configured. An origin may change or
-// replace records of its own or a lower precedence.
-enum class Origin : std::uint8_t {
-    registered = 1,    // by a frame from the agent; has a lease
-    configured = 2,    // [agent] or [route] section; has no lease, removed by a reload
-    operator_set = 3,  // posthastectl; like configured, but until removed or restart
-};
-
-inline constexpr std::array<std::string_view, 4> kOriginNames = {
-    "", "registered", "configured", "operator"};
 
 struct RibLimits {
     std::uint32_t routes_max = 0;             // agents that are local or have a route
@@ -63,78 +55,8 @@ struct RibLimits {
     std::uint32_t lease_min_ms = 1'000;
     std::uint32_t lease_max_ms = 3'600'000;
     std::uint32_t lease_default_ms = 30'000;
-    Sharing sharing{};  // of all these tables
-};
-
-inline constexpr std::size_t kAgentNameMax = 255;  // bytes of UTF-8
-
-struct Registration {
-    AgentId agent;
-    Endpoint endpoint;
-    Origin origin = Origin::registered;
-    AgentState state = AgentState::running;
-    bool multi = false;             // the agent may be attached to several routers at once
-    std::uint8_t ip_hop_limit = 0;  // that its register had on arrival; 0: not known
-    std::uint32_t epoch = 0;        // session number chosen by the agent; 0: none
-    // How often it has moved between routers, and when this session began, as its claim says. 0: it
-    // has had no claim.
-    std::uint32_t moves = 0;
-    std::uint64_t since = 0;
-    // 0: the default. Clamped to the limits; for registered agents only
-    std::uint32_t lease_ms = 0;
-    std::string name;             // may be empty
-    std::vector<Offer> offers{};  // no duplicates; empty in an AgentRecord, which has its own
-    Credentials credentials{};
-};
-
-// What the claim of a session still lacks. Other routers know the session by its claim.
-enum class ClaimUpdate : std::uint8_t {
-    none,
-    changed,
-    restored,  // it is from before a restart
-    begun,
-};
-
-struct AgentRecord {
-    Registration registration;
-    std::uint64_t registered_at_ms = 0;
-    std::uint64_t heard_ms = 0;  // last heartbeat or registration that the Rib knows of
-    // 0: never. Heartbeats are taken into account when it is reached
-    std::uint64_t deadline_ms = 0;
-    std::uint32_t moves = 0;
-    Stability stability = Stability::normal;
-    OfferList offers{};
-    ClaimUpdate update = ClaimUpdate::none;
-    bool refused = false;      // the claim could not be brought up to date
-    bool unreachable = false;  // its host reports the UDP port as closed; see set_unreachable()
-    std::uint16_t left_udp_port = 0;  // UDP port on the same host before the last move; 0: none
-    // Private to the Rib and the FibWriter.
-    std::uint32_t slot_ms = 0;  // lease slot when last read, modulo 2^32
-    MoveRate rate{};
-    WheelPlace<AgentRecord> due{};
-    ListPlace<AgentRecord> neighbour{};  // in the EndpointIndex
-    ListPlace<AgentRecord> unclaimed{};  // list of sessions without an up-to-date claim
-
-    // State reported to others. An unreachable agent counts as stopped.
-    [[nodiscard]] AgentState state() const noexcept {
-        return unreachable ? AgentState::stopped : registration.state;
-    }
-};
-
-struct RouteRecord {
-    AgentId agent;
-    std::uint16_t router = 0;     // index in the RouterTable
-    std::uint16_t adjacency = 0;  // index in the ForwardingState
-    Origin origin = Origin::configured;
-    std::uint64_t expires_at_ms = 0;  // 0: never
-    // Set by the Rib.
-    OfferList offers{};
-    Stability stability = Stability::normal;
-    std::uint32_t fresh_until_ms = 0;  // as in the Fib entry
-    std::uint64_t since_ms = 0;
-    MoveRate rate{};
-    WheelPlace<RouteRecord> due{};
-    ListPlace<RouteRecord> sibling{};  // list of routes to the same router
+    std::uint32_t heartbeats_per_second = 50'000;  // of idle agents
+    Sharing sharing{};                             // of all these tables
 };
 
 enum class RegisterOutcome : std::uint8_t { added, refreshed, moved, changed };
@@ -148,6 +70,7 @@ struct RibError {
     std::optional<ShareUsed> share_used = {};  // the reason, if it is this one
     RefusalCause cause = RefusalCause::other;  // other: the code tells it
     bool holder_is_down = false;  // the id is in use, but nobody can tell whether its holder lives
+    std::uint32_t served_per_second = 0;  // not 0: the router is only behind, and serves so many
 };
 
 class Rib {
@@ -157,8 +80,8 @@ class Rib {
     using LastHeard = std::function<std::optional<std::uint32_t>(const AgentId&)>;
 
     // Keyed hashes, because remote senders choose the ids.
-    using Agents = std::unordered_map<AgentId, AgentRecord, KeyedIdHash>;
-    using Routes = std::unordered_map<AgentId, RouteRecord, KeyedIdHash>;
+    using Agents = GrowingMap<AgentId, AgentRecord, KeyedIdHash>;
+    using Routes = GrowingMap<AgentId, RouteRecord, KeyedIdHash>;
 
     explicit Rib(const RibLimits& limits, const KeyHash::Key& key = KeyHash::random_key());
     Rib(const Rib&) = delete;
@@ -191,7 +114,11 @@ class Rib {
     // per call. A heartbeat extends the lease. Returns the number of removed agents. Agents that
     // stay get their stability class updated, at most kJudgedPerCall of them per call.
     std::size_t expire(std::uint64_t now_ms, const LastHeard& last_heard, std::size_t budget);
-    // The same for routes that have expired.
+
+    // Whether the last expire() has used up its budget.
+    [[nodiscard]] bool is_behind_with_leases() const noexcept { return behind_with_leases_; }
+
+    // As expire(), for routes.
     std::size_t expire_routes(std::uint64_t now_ms, std::size_t budget);
 
     // The host answered a message to this endpoint with "port unreachable". Agents that registered
@@ -210,9 +137,16 @@ class Rib {
                                      const LastHeard& last_heard,
                                      std::size_t budget);
 
-    // Restarts all leases now, because agents could not renew them while this router was down.
-    // O(1): each record is updated when it is next checked.
-    void restart_leases(std::uint64_t now_ms) noexcept { leases_from_ms_ = now_ms; }
+    // See Leases.
+    void restart_leases(std::uint64_t now_ms) noexcept { leases_.restart(now_ms); }
+
+    void hold_leases(std::uint16_t port, std::uint64_t until_ms) { leases_.hold(port, until_ms); }
+
+    // The interval of heartbeats that is enough for idle agents: 1 to 15 s.
+    [[nodiscard]] std::uint32_t heartbeat_ms() const noexcept;
+
+    // The agent's heartbeats no longer count, so it registers again. It must have a session.
+    void end_session_key(const AgentId& agent);
 
     // When expire() or expire_routes() next has work, or a little earlier; nullopt: never.
     [[nodiscard]] std::optional<std::uint64_t> next_deadline_ms() const;
@@ -258,14 +192,6 @@ class Rib {
     // The agent has registered as before, but this is a new session for other routers.
     void begin_session(const AgentId& agent);
 
-    // Allocates hash buckets for this many local agents in advance, at most routes_max, so that no
-    // insertion has to rehash.
-    void reserve_agents(std::size_t count) {
-        const std::size_t most = std::min<std::size_t>(count, limits_.routes_max);
-        agents_.reserve(most);
-        endpoints_.reserve(most);
-    }
-
     // Agents whose registration was added, changed or removed since the last call, in order. An
     // agent may occur more than once. Nothing is recorded before note_persist_changes().
     [[nodiscard]] std::vector<AgentId> take_persist_changes();
@@ -274,6 +200,8 @@ class Rib {
 
     // Whether register_agent() would change nothing but the end of the lease.
     [[nodiscard]] bool holds(const Registration& wanted) const;
+    // The same, but the epoch may differ. Clients raise it whenever their router was silent.
+    [[nodiscard]] bool holds_in_any_epoch(const Registration& wanted) const;
 
     // The offers of a claim, as a list under this key, which other agents may share. `in_exchange`:
     // number of offers that the agent has had so far; up to that many always fit.
@@ -364,9 +292,6 @@ class Rib {
         return agents_.contains(agent) || routes_.contains(agent);
     }
 
-    // A heartbeat of the session, at a time modulo 2^32.
-    static void note_heard(AgentRecord& session, std::uint32_t slot_ms) noexcept;
-
     std::uint32_t next_version() noexcept { return static_cast<std::uint32_t>(++version_); }
 
     [[nodiscard]] Outcome add(Registration&& registration, std::uint64_t now_ms);
@@ -376,10 +301,6 @@ class Rib {
     // Null: the table is not one of offers.
     [[nodiscard]] const SharedTable* offer_table(Shared table) const;
     [[nodiscard]] std::uint32_t granted_lease_ms(const Registration& registration) const;
-    void start_lease(AgentRecord& record, std::uint64_t now_ms);
-    void read_heartbeat(AgentRecord& record,
-                        std::uint64_t now_ms,
-                        std::optional<std::uint32_t> slot_ms);
     static void note_move(AgentRecord& record, const Endpoint& left, std::uint64_t now_ms);
     [[nodiscard]] bool judge(AgentRecord& record, std::uint64_t now_ms) const;
     void set_reachable(AgentRecord& record, bool reachable);
@@ -389,6 +310,7 @@ class Rib {
     void withdraw(const AgentId& agent);
     void note_update(AgentRecord& record, ClaimUpdate update);
     void put_update(AgentRecord& record, ClaimUpdate update, bool refused);
+    [[nodiscard]] bool is_list_of(const OfferList& held, std::span<const Offer> offers) const;
     // Stores all offers or none. `in_exchange`: number of offers released for them. Up to that
     // many always fit.
     [[nodiscard]] tl::expected<OfferList, RibError> hold_offers(const TableUser& user,
@@ -424,9 +346,8 @@ class Rib {
     FairShares ports_;  // the places of agents; user 0 stands for the other routers
     std::unordered_map<std::uint16_t, RouterRoutes> routes_per_router_;
     TokenCounts tokens_;
-    std::size_t both_ = 0;                                // local agents that have a route, too
-    TimingWheel<AgentRecord, &AgentRecord::due> leases_;  // of registered agents
-    std::uint64_t leases_from_ms_ = 0;                    // start of all leases that began earlier
+    std::size_t both_ = 0;  // local agents that have a route, too
+    Leases leases_;
     EndpointIndex<AgentRecord, &AgentRecord::neighbour> endpoints_;
     std::set<AgentId> unreachable_;
     AgentId looked_at_;                                 // last agent that revive() checked
@@ -438,6 +359,7 @@ class Rib {
     std::size_t refused_count_ = 0;
     ClaimUpdate first_update_ = ClaimUpdate::restored;  // of sessions that begin now
     bool tracks_claims_ = false;
+    bool behind_with_leases_ = false;
     std::vector<AgentId> persist_changes_;
     bool notes_persist_changes_ = false;
     std::uint64_t version_ = 0;

@@ -112,6 +112,17 @@ tl::expected<std::uint32_t, RibError> Rib::hold_offer(const TableUser& user, con
     return *number;
 }
 
+bool Rib::is_list_of(const OfferList& held, std::span<const Offer> offers) const {
+    return held.size() == offers.size() &&
+           std::all_of(held.begin(), held.end(), [&](const HeldOffer& one) {
+               const OfferNames::Name& name = names_.at(one.number);
+               return std::ranges::any_of(offers, [&](const Offer& other) {
+                   return other.kind == name.kind && other.priority == one.priority &&
+                          other.weight == one.weight && other.text == name.text;
+               });
+           });
+}
+
 std::vector<Offer> Rib::offers_of(std::span<const HeldOffer> held) const {
     std::vector<Offer> offers;
     offers.reserve(held.size());

@@ -10,18 +10,19 @@ std::size_t Rib::set_unreachable(const Endpoint& at,
                                  std::uint64_t now_ms,
                                  const LastHeard& last_heard,
                                  std::uint8_t ip_hop_limit) {
-    constexpr std::uint64_t kHeartbeatMissedMs = 1'300;  // clients send one a second
+    constexpr std::size_t kAgentsPerError = 512;  // the next errors reach the others
+    const std::uint64_t missed_ms = heartbeat_ms() + 300;
     std::size_t count = 0;
-    for (AgentRecord* const record : endpoints_.find(at)) {
+    for (AgentRecord* const record : endpoints_.find(at, kAgentsPerError)) {
         // Agents without a lease send no heartbeats, so they would stay unreachable.
         if (record->registration.origin != Origin::registered || record->unreachable) {
             continue;
         }
         // Heartbeats from before the refused message must not revive the agent.
-        read_heartbeat(*record, now_ms, last_heard(record->registration.agent));
+        Leases::read_heartbeat(*record, now_ms, last_heard(record->registration.agent));
         const Registration& held = record->registration;
         if (held.ip_hop_limit != 0 && ip_hop_limit > held.ip_hop_limit &&
-            !held.credentials.owner.is_none() && now_ms < record->heard_ms + kHeartbeatMissedMs) {
+            !held.credentials.owner.is_none() && now_ms < record->heard_ms + missed_ms) {
             continue;
         }
         unreachable_.insert(record->registration.agent);
@@ -41,7 +42,7 @@ std::size_t Rib::revive(std::uint64_t now_ms, const LastHeard& last_heard, std::
         looked_at_ = *next;
         AgentRecord& record = agents_.find(looked_at_)->second;
         const std::uint64_t heard_ms = record.heard_ms;
-        read_heartbeat(record, now_ms, last_heard(looked_at_));
+        Leases::read_heartbeat(record, now_ms, last_heard(looked_at_));
         if (record.heard_ms > heard_ms) {
             unreachable_.erase(next);
             set_reachable(record, true);

@@ -88,6 +88,7 @@ constexpr const char* kInCluster[] = {
     "route remove " UNKNOWN,
     "show service-addresses",
     "show shared-addresses",
+    "show cycles",
     "show stages",
     "show store",
     "show top",

@@ -81,6 +81,7 @@ const std::map<std::string, Change> kChanges = {
     {"agents lease_min_ms", {"777"}},
     {"agents lease_max_ms", {"777777"}},
     {"agents registrations_per_second", {"777"}},
+    {"agents heartbeats_per_second", {"777"}},
     {"agents owner_hold_ms", {"777"}},
     {"lookup local_ttl_ms", {"7777"}},
     {"lookup remote_ttl_ms", {"7777"}},

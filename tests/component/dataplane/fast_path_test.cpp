@@ -207,7 +207,7 @@ ForwardingState any_state(Draw& draw) {
     made.asks_routers = draw.odd(2);
     made.patterns = draw.odd(2);
     made.local_first = draw.one_in(4);
-    made.rules_version += draw.odd(12) ? 1 : 0;
+    made.heartbeat_ms = draw.one_in(2) ? 0 : 2'000 + static_cast<std::uint32_t>(draw.below(13'000));
     for (PortView& port : made.ports) {
         port.up = port.up && !draw.odd(12);
         routing::PortRules& rules = port.rules;

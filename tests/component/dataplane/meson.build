@@ -15,6 +15,7 @@ test(
       'flow_entries_test.cpp',
       'fan_out_test.cpp',
       'flow_lookup_test.cpp',
+      'herd_test.cpp',
       'lookup_test.cpp',
       'policy_test.cpp',
       'route_use_test.cpp',

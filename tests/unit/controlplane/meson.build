@@ -27,6 +27,7 @@ test(
       'peers/tenant_digest_test.cpp',
       'ports/rate_history_test.cpp',
       'ports/rates_test.cpp',
+      'core/cycle_watch_test.cpp',
       'core/stall_watch_test.cpp',
       'routes/top_talkers_test.cpp',
       'start_check_test.cpp',

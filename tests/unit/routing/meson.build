@@ -9,6 +9,8 @@ test(
       'base/number_set_test.cpp',
       'base/text_test.cpp',
       'base/timing_wheel_test.cpp',
+      'base/growing_map_test.cpp',
+      'base/retry_schedule_test.cpp',
       'base/token_bucket_test.cpp',
       'capability/capability_name_test.cpp',
       'capability/flow_cache_test.cpp',

@@ -41,3 +41,14 @@ TEST(settling, begins_again_with_every_router_that_comes) {
 }
 
 }  // namespace posthaste::controlplane
+
+TEST(settling, lasts_while_many_agents_return_and_does_not_begin_again_for_them) {
+    posthaste::controlplane::Settling settling;
+    settling.note_serving(0);
+    for (std::uint64_t second = 0; second <= 10; ++second) {
+        settling.note_agents(second * 1'000, 1'000, second * 1'000);
+    }
+    EXPECT_TRUE(settling.is_unsettled(12'499));
+    settling.note_agents(50'000, 1'000, 12'500);
+    EXPECT_FALSE(settling.is_unsettled(12'500));
+}

@@ -130,3 +130,34 @@ TEST_F(rib_lease, the_budget_bounds_the_checks_and_the_rest_follows) {
     EXPECT_EQ(wide.expire(100'000, heard.reader(), 1000), 70U);
     EXPECT_TRUE(wide.agents().empty());
 }
+
+TEST_F(rib_lease, no_lease_of_a_port_ends_while_its_agents_are_turned_away) {
+    Registration elsewhere = registered_agent(2);
+    ++elsewhere.endpoint.port;
+    add(registered_agent(1), 0);
+    add(elsewhere, 0);
+    table.hold_leases(registered_agent(1).endpoint.port, 20'000);
+    EXPECT_EQ(expire(30'000), 1U);
+    EXPECT_EQ(expire(49'999), 0U);
+    EXPECT_NE(table.find_agent(id_of(1)), nullptr);
+    EXPECT_EQ(expire(50'000), 1U);
+}
+
+TEST_F(rib_lease, a_flood_without_end_does_not_keep_a_silent_agent_for_ever) {
+    add(registered_agent(1), 0);
+    table.hold_leases(registered_agent(1).endpoint.port, 9'000'000);
+    EXPECT_EQ(expire(629'999), 0U);
+    EXPECT_EQ(expire(630'000), 1U);
+}
+
+TEST(rib_heartbeats, the_interval_follows_the_number_of_agents_up_to_15_seconds) {
+    posthaste::routing::Rib rib({.routes_max = 100, .heartbeats_per_second = 2});
+    std::vector<std::uint32_t> seen_ms;
+    for (std::uint32_t number = 1; number <= 40; ++number) {
+        ASSERT_TRUE(rib.register_agent(registered_agent(number), 0));
+        seen_ms.push_back(rib.heartbeat_ms());
+    }
+    EXPECT_EQ(seen_ms[1], 1'000U);
+    EXPECT_EQ(seen_ms[2], 2'000U);
+    EXPECT_EQ(seen_ms.back(), 15'000U);
+}

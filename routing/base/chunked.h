@@ -7,9 +7,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <utility>
 #include <vector>
 
-namespace posthaste::gossip::claims {
+namespace posthaste::routing {
 
 template <typename T>
 class Chunked {
@@ -24,11 +25,11 @@ class Chunked {
         return (*chunks_[place / kChunk])[place % kChunk];
     }
 
-    void push_back(const T& value) {
+    void push_back(T value) {
         if (size_ % kChunk == 0) {
             chunks_.push_back(std::make_unique<std::array<T, kChunk>>());
         }
-        (*chunks_[size_ / kChunk])[size_ % kChunk] = value;
+        (*chunks_[size_ / kChunk])[size_ % kChunk] = std::move(value);
         ++size_;
     }
 
@@ -43,4 +44,4 @@ class Chunked {
     std::uint32_t size_ = 0;
 };
 
-}  // namespace posthaste::gossip::claims
+}  // namespace posthaste::routing

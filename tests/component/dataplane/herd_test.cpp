@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What a worker tells agents while the control thread takes no registration.
+#include <gtest/gtest.h>
+
+#include "routing/base/retry_schedule.h"
+#include "tests/component/dataplane/fast_path_frames.h"
+
+using namespace posthaste;
+using namespace posthaste::test;
+
+namespace {
+
+FrameBytes register_with(std::initializer_list<routing::Tlv> types) {
+    std::vector<std::uint8_t> payload;
+    for (const routing::Tlv type : types) {
+        payload.insert(payload.end(), {static_cast<std::uint8_t>(type), 1, 0});
+    }
+    payload.resize(64);
+    return build(control_spec(routing::Type::register_agent, payload));
+}
+
+RingRouterOptions with_small_ring() {
+    RingRouterOptions options;
+    options.worker.punt_ring = 63;
+    return options;
+}
+
+class herd : public testing::Test {
+  protected:
+    herd() {
+        dataplane::ForwardingState state = small_world();
+        state.registrations_per_worker = 100;
+        state.ports[kEdge].error_rate = 1;
+        router_.publish(state);
+    }
+
+    // The times that the answers tell.
+    std::vector<std::uint32_t> send(const FrameBytes& frame, unsigned count) {
+        for (unsigned i = 0; i < count; ++i) {
+            router_.arrive(kEdge, frame);
+            router_.worker().run_once(1);
+        }
+        std::vector<std::uint32_t> waits_ms;
+        for (const FrameBytes& answer : router_.leave(kEdge)) {
+            routing::TlvReader tlvs(
+                std::span(answer).subspan(message_offset(answer) + routing::kHeaderBytesMin));
+            EXPECT_TRUE(tlvs.next());
+            EXPECT_EQ(tlvs.type(), static_cast<std::uint8_t>(routing::Tlv::retry_ms));
+            waits_ms.push_back(routing::read_u32(tlvs.value()));
+        }
+        return waits_ms;
+    }
+
+    RingRouter router_{with_small_ring()};
+};
+
+}  // namespace
+
+TEST_F(herd, each_register_without_room_gets_its_own_time_beyond_the_error_rate) {
+    const std::vector<std::uint32_t> waits_ms = send(register_with({}), 150);
+    ASSERT_GE(waits_ms.size(), 150U - 63);
+    for (std::uint32_t i = 0; i < waits_ms.size(); ++i) {
+        EXPECT_EQ(waits_ms[i], routing::RetrySchedule::kWaitMinMs + 10 * i);
+    }
+    EXPECT_GT(router_.worker().herd(kEdge).back_at_ms.read(), waits_ms.back());
+}
+
+TEST_F(herd, half_of_the_ring_stays_for_registers_that_have_a_cookie) {
+    using routing::Tlv;
+    EXPECT_EQ(send(register_with({Tlv::public_key}), 40).size(), 9U);
+    EXPECT_EQ(send(register_with({Tlv::public_key, Tlv::cookie}), 20).size(), 0U);
+}
