@@ -91,7 +91,7 @@ std::uint32_t ClaimTable::with_key(const routing::AgentId& key, std::uint32_t sl
 }
 
 std::uint32_t ClaimTable::first(const routing::AgentId& key) const noexcept {
-    return with_key(key, heads_[bucket_of(hash_of(key, 0))]);
+    return with_key(key, heads_.of(hash_of(key, 0)));
 }
 
 std::uint32_t ClaimTable::next(std::uint32_t slot) const noexcept {
@@ -99,7 +99,7 @@ std::uint32_t ClaimTable::next(std::uint32_t slot) const noexcept {
 }
 
 std::uint32_t ClaimTable::find(const routing::AgentId& key, std::uint16_t keyspace) const noexcept {
-    std::uint32_t slot = with_key(key, heads_[bucket_of(hash_of(key, keyspace))]);
+    std::uint32_t slot = with_key(key, heads_.of(hash_of(key, keyspace)));
     while (slot != kNoSlot && slots_[slot].keyspace != keyspace) {
         slot = next(slot);
     }
