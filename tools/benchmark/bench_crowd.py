@@ -3,6 +3,7 @@
 """Takes a router with a crowd of living agents through fill, reload, crash, upgrade, join and other
 events. Needs root for a namespace. tools/benchmark/crowd/README.md has the method."""
 import argparse
+import dataclasses
 import itertools
 import json
 import os
@@ -31,6 +32,8 @@ FEW_LISTS = Kind("1000 lists, no store", "thousand")
 PLAIN = Kind("no capabilities, no store", "none")
 ONE_NAME = Kind("one name, no store", "one-name")
 KEYED = Kind("key ids and tags, a store", "different", store=True, key_ids=True)
+AT_PEER = Kind("1000 lists, at a mock router", "thousand")
+LISTS_AT_PEER = Kind("different lists, at a mock router", "different")
 
 
 class Step(NamedTuple):
@@ -63,9 +66,12 @@ STEPS = (
     Step("stop", FEW_LISTS, restart_rows.stop),
     Step("providers", ONE_NAME, running_rows.providers),
     Step("crash-keys", KEYED, restart_rows.crash),
+    Step("remote", AT_PEER, cluster_rows.remote),
+    Step("remote-lists", LISTS_AT_PEER, cluster_rows.remote),
 )
 ROWS = list(dict.fromkeys(step.row for step in STEPS))
-AT_ONE_SIZE = ("idle", "memory", "providers", "crash-keys")
+BY_NAME = ("remote", "remote-lists")
+AT_ONE_SIZE = ("idle", "memory", "providers", "crash-keys", *BY_NAME)
 
 
 class Case(NamedTuple):
@@ -87,6 +93,11 @@ class Report:
 
     def say(self, line: str) -> None:
         print(line, file=sys.stderr if self.as_json else sys.stdout, flush=True)
+
+    def say_settings(self, plan: Plan) -> None:
+        self.say(f"settings that differ from the defaults, for {plan.agents} agents")
+        for section, keys in plan.settings().items():
+            self.say(f"  [{section}] {', '.join(f'{key} = {keys[key]}' for key in keys)}")
 
     def begin(self, case: Case | str) -> None:
         self.say(str(case))
@@ -154,12 +165,18 @@ def run_steps(plan: Plan, kind: Kind, steps: list[Step], report: Report) -> None
 
 
 def run(plan: Plan, options: argparse.Namespace, report: Report) -> None:
-    chosen = [step for step in STEPS if step.row in (options.only or ROWS)
+    rows = options.only or [row for row in ROWS if row not in BY_NAME]
+    chosen = [step for step in STEPS if step.row in rows
               and (step.kind.store or step.row not in ("replace", "stop") or not options.stored)]
     sizes = {ONE_NAME: min(plan.agents, PROVIDERS) * 101 // 100,
-             KEYED: plan.agents if options.only else plan.agents // 10}
+             KEYED: plan.agents if options.only else plan.agents // 10,
+             AT_PEER: 10 * plan.agents, LISTS_AT_PEER: 6 * plan.agents}
     for kind, steps in itertools.groupby(chosen, lambda step: step.kind):
-        run_steps(plan.with_agents(sizes.get(kind, plan.agents)), kind, list(steps), report)
+        sized = plan.with_agents(sizes.get(kind, plan.agents))
+        if sized.agents > 2 * plan.agents:
+            sized = dataclasses.replace(sized, patience=5 * plan.patience)
+            report.say_settings(sized)
+        run_steps(sized, kind, list(steps), report)
     smaller = [step for step in chosen if step.row not in AT_ONE_SIZE and not options.one_size]
     for kind, steps in itertools.groupby(smaller, lambda step: step.kind):
         run_steps(plan.with_agents(plan.agents // 10), kind, list(steps), report)
@@ -213,9 +230,7 @@ def main() -> int:
     plan = Plan(options.build, options.agents, (options.cores[0], options.cores[1]),
                 options.seconds, options.patience, tuple(options.set))
     report = Report(options.json)
-    report.say(f"settings that differ from the defaults, for {plan.agents} agents")
-    for section, keys in plan.settings().items():
-        report.say(f"  [{section}] {', '.join(f'{key} = {keys[key]}' for key in keys)}")
+    report.say_settings(plan)
     report.say(f"  a cluster with a keyring; a tenant; identity = token on a memif port with rings "
                f"of {2**RING_BITS} frames")
     run(plan, options, report)

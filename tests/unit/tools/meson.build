@@ -43,3 +43,11 @@ test(
   suite: 'benchmark',
   protocol: 'gtest',
 )
+
+# A program of its own: it replaces getentropy(), so that the client's jitter is known.
+test(
+  'unit-crowd',
+  executable('unit-crowd', 'crowd_test.cpp', dependencies: [client, crowd_agents, gtest_main]),
+  suite: 'benchmark',
+  protocol: 'gtest',
+)

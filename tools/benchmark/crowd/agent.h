@@ -7,12 +7,9 @@
 
 #include "routing/base/agent_id.h"
 #include "routing/frame/message.h"
+#include "tools/benchmark/crowd/pace.h"
 
 namespace posthaste::tools::crowd {
-
-// Times are in microseconds.
-inline constexpr std::uint64_t kMs = 1'000;
-inline constexpr std::uint64_t kNever = ~std::uint64_t{0};
 
 enum class State : std::uint8_t { absent, starting, registered, lost };
 enum class Tags : std::uint8_t { nothing, heartbeats, all };
@@ -27,14 +24,9 @@ struct alignas(64) Agent {
     std::uint64_t conversation = 0;
     std::uint64_t number = 0;  // message id of the last request
     std::uint64_t next_at = kNever;
-    std::uint64_t asked_at = 0;
-    std::uint64_t restarts_until = 0;
-    std::uint64_t last_round_trip = kNever;
-    std::uint64_t round_trip = 0;
-    std::uint32_t lease_ms = 0;
+    Pace pace{};
     std::uint32_t epoch = 0;
     std::uint32_t life = 0;
-    std::uint32_t silent = 0;  // series of requests without an answer
     // The last marks after which it got an ack, and sent a register.
     std::uint16_t served_mark = 0;
     std::uint16_t disturbed_mark = 0;
@@ -53,12 +45,15 @@ struct alignas(64) Agent {
     [[nodiscard]] bool has_cookie() const { return offered_tags != Tags::nothing; }
 };
 
+static_assert(sizeof(Agent) == 128);
+
 // What only registers and deregisters need.
 struct Proof {
     std::array<std::uint8_t, 24> cookie{};
     TagKey offered_key{};
     std::array<std::uint8_t, 16> token_tag{};
     std::array<std::uint8_t, 32> signature_end{};
+    std::uint64_t booked_at = 0;  // the router wants no register before
 };
 
 }  // namespace posthaste::tools::crowd

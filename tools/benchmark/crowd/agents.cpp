@@ -16,32 +16,18 @@ using routing::ErrorCode;
 using routing::Tlv;
 using routing::Type;
 
-// The values of tools/client/c/registration.c.
-constexpr unsigned kTries = 4;
-constexpr unsigned kHeldTries = 10;
+// The values of registration.c and booking.c in tools/client/c.
 constexpr unsigned kCookiesMax = 12;
 constexpr unsigned kDelaysMax = 4;
-constexpr std::uint64_t kHeartbeat = 1'000 * kMs;
 constexpr std::uint64_t kRefused = 500 * kMs;
 constexpr std::uint64_t kAllRefused = 2'000 * kMs;
-constexpr std::uint64_t kTry = 250 * kMs;
-constexpr std::uint64_t kTryMax = 1'000 * kMs;
-constexpr std::uint64_t kRestart = 10'000 * kMs;
-constexpr std::uint64_t kRestartTry = 100 * kMs;
+constexpr std::uint64_t kRetryMin = 20 * kMs;
+constexpr std::uint64_t kRetryMax = 30'000 * kMs;
+constexpr std::uint64_t kRetryJitterMax = 250 * kMs;
+constexpr std::uint64_t kClosingWaitMax = 1'000 * kMs;
 
 bool may_be_held(const Agent& agent) {
     return agent.asked == Type::register_agent && agent.has_cookie();
-}
-
-unsigned tries_max(const Agent& agent) {
-    if (may_be_held(agent)) {
-        return kHeldTries;
-    }
-    return agent.silent == 0 || agent.asked == Type::deregister ? kTries : kTries / 2;
-}
-
-std::uint64_t pause_of(const Agent& agent, std::uint64_t pause, std::uint64_t now) {
-    return now < agent.restarts_until ? kRestartTry : pause;
 }
 
 std::optional<std::uint32_t> number_in(ByteView payload, Tlv type) {
@@ -53,11 +39,6 @@ bool router_leaves(ByteView payload) {
     const auto state = find_tlv(payload, Tlv::agent_state);
     return state && state->size() == 1 &&
            state->front() == static_cast<std::uint8_t>(routing::AgentState::draining);
-}
-
-std::uint64_t interval_of(const Agent& agent) {
-    const std::uint64_t third = agent.lease_ms * kMs / 3;
-    return third != 0 && third < kHeartbeat ? third : kHeartbeat;
 }
 
 void set_counted(bool& flag, bool value, std::uint64_t& count) {
@@ -92,6 +73,7 @@ void Agents::end(std::uint32_t index, std::uint64_t now) {
     Agent& agent = agents_[index];
     if (agent.state != State::absent) {
         agent.replaced = false;
+        agent.delays = 0;
         set_counted(agent.awaited, true, tally_.awaited);
         ask({index, agent, now}, Type::deregister);
     }
@@ -137,22 +119,22 @@ void Agents::receive(std::uint32_t index,
         }
         return;
     }
-    agent.silent = 0;
-    if (agent.asked_at <= now &&
-        (type == Type::cookie || !may_be_held(agent) || agent.last_round_trip == kNever)) {
-        agent.round_trip = std::min(now - agent.asked_at, agent.last_round_trip);
-        agent.last_round_trip = now - agent.asked_at;
-    }
-    agent.asked_at = kNever;
+    agent.pace.answered(type != Type::cookie && may_be_held(agent), now);
     if (type == Type::cookie) {
         return_cookie(turn, payload);
         return;
     }
     const Type asked = std::exchange(agent.asked, kNoRequest);
+    const std::uint64_t retry_at = asked == Type::heartbeat ? 0 : retry_at_of(header, payload, now);
     if (asked == Type::deregister) {
-        leave(turn);
+        deregistered(turn, retry_at);
     } else if (type == Type::ack) {
         acknowledged(turn, asked, payload);
+    } else if (retry_at != 0) {
+        ++tally_.delays;
+        agent.pace.set_booked(true);
+        proofs_[index].booked_at = retry_at;
+        repeat_at(turn, asked, retry_at);
     } else if (code >= ErrorCode::rate_limited && code <= ErrorCode::overloaded) {
         delayed(turn, asked, code);
     } else {
@@ -178,8 +160,8 @@ void Agents::begin(Turn turn) {
     Agent& agent = turn.agent;
     agent.id = roster_.id(turn.index, agent.life);
     agent.conversation = dice_();
-    agent.number = dice_();
     agent.state = State::starting;
+    proofs_[turn.index] = {};
     ask(turn, Type::register_agent);
 }
 
@@ -210,14 +192,18 @@ void Agents::give_up(Turn turn, ByteView payload) {
 
 void Agents::due(Turn turn) {
     Agent& agent = turn.agent;
-    if (agent.asked == kNoRequest) {
-        ask(turn, agent.state == State::registered ? Type::heartbeat : Type::register_agent);
-    } else if (agent.tries < tries_max(agent)) {
+    if (agent.asked == kNoRequest && agent.state == State::registered) {
+        ask(turn, Type::heartbeat);
+    } else if (agent.asked == kNoRequest) {
+        ask_to_register(turn);
+    } else if (agent.tries <
+               agent.pace.tries_max(may_be_held(agent), agent.asked == Type::deregister)) {
         try_again(turn);
     } else if (agent.asked == Type::deregister) {
         leave(turn);
     } else {
-        ++agent.silent;
+        agent.pace.note_silence();
+        proofs_[turn.index].booked_at = 0;
         ++tally_.silences;
         start_anew(turn, 0);
     }
@@ -238,8 +224,22 @@ void Agents::ask(Turn turn, Type type) {
     try_again(turn);
 }
 
+void Agents::ask_to_register(Turn turn) {
+    if (const std::uint64_t at = proofs_[turn.index].booked_at; turn.now < at) {
+        repeat_at(turn, kNoRequest, at);
+    } else {
+        ask(turn, Type::register_agent);
+    }
+}
+
+void Agents::repeat_at(Turn turn, Type type, std::uint64_t at) {
+    turn.agent.asked = type;
+    turn.agent.tries = turn.agent.cookies = 0;
+    wake_at(turn, at);
+}
+
 void Agents::renumber(Turn turn) {
-    turn.agent.asked_at = turn.now;
+    turn.agent.pace.asked(turn.now);
     ++turn.agent.number;
     turn.agent.proven = false;
 }
@@ -247,10 +247,8 @@ void Agents::renumber(Turn turn) {
 void Agents::try_again(Turn turn) {
     Agent& agent = turn.agent;
     send(turn);
-    ++agent.tries;
-    const std::uint64_t backed_off = std::min(kTry << std::min(agent.silent, 8U), kTryMax);
-    const std::uint64_t wait = may_be_held(agent) ? kTry : pause_of(agent, backed_off, turn.now);
-    wake_at(turn, turn.now + std::max(jitter(wait), agent.round_trip * 3 / 2));
+    const std::uint64_t wait = agent.pace.wait(++agent.tries, may_be_held(agent), turn.now);
+    wake_at(turn, turn.now + std::max(jitter(wait), agent.pace.least_wait()));
 }
 
 void Agents::send(Turn turn) {
@@ -280,7 +278,7 @@ void Agents::start_anew(Turn turn, std::uint64_t pause) {
         set_counted(agent.settled, false, tally_.settled);
         wake_at(turn, turn.now + jitter(pause));
     } else {
-        ask(turn, Type::register_agent);
+        ask_to_register(turn);
     }
 }
 
@@ -301,28 +299,39 @@ void Agents::return_cookie(Turn turn, ByteView payload) {
 
 void Agents::acknowledged(Turn turn, Type asked, ByteView payload) {
     Agent& agent = turn.agent;
+    const std::uint32_t phase = routing::read_u32(agent.id.bytes, 12);
     agent.delays = 0;
-    if (asked == Type::heartbeat && router_leaves(payload)) {
-        agent.restarts_until = turn.now + kRestart;
-        wake_at(turn, turn.now + kRestartTry);
-        return;
-    }
     if (asked == Type::register_agent) {
         ++tally_.registrations;
         agent.session_key = proofs_[turn.index].offered_key;
         agent.tags = agent.offered_tags;
-        agent.lease_ms = number_in(payload, Tlv::lease_ms).value_or(agent.lease_ms);
+        proofs_[turn.index].booked_at = 0;
+        agent.pace.set_booked(false);
+        if (const auto lease_ms = number_in(payload, Tlv::lease_ms)) {
+            agent.pace.take_lease(*lease_ms);
+        }
+        wake_at(turn, agent.pace.after_register(phase, turn.now));
+    } else if (router_leaves(payload)) {
+        wake_at(turn, agent.pace.after_farewell(phase, turn.now));
+        return;
+    } else {
+        agent.pace.take_interval(number_in(payload, Tlv::heartbeat_ms).value_or(0));
+        tally_.interval_ms = agent.pace.interval() / kMs;
+        wake_at(turn, agent.pace.after_heartbeat(phase, turn.now));
     }
     agent.state = State::registered;
     set_counted(agent.settled, true, tally_.settled);
     set_counted(agent.awaited, false, tally_.awaited);
     count_once(agent.served_mark, mark_, tally_.served);
-    const std::uint64_t interval = interval_of(agent);
-    if (asked == Type::heartbeat) {
-        tally_.interval_ms = interval / kMs;
+}
+
+void Agents::deregistered(Turn turn, std::uint64_t retry_at) {
+    if (retry_at != 0 && retry_at <= turn.now + kClosingWaitMax &&
+        ++turn.agent.delays < kDelaysMax) {
+        repeat_at(turn, Type::deregister, retry_at);
+    } else {
+        leave(turn);
     }
-    const std::uint64_t phase = turn.now + routing::read_u32(agent.id.bytes, 12);
-    wake_at(turn, turn.now + interval - phase % (interval / 2));
 }
 
 void Agents::delayed(Turn turn, Type asked, ErrorCode code) {
@@ -332,9 +341,7 @@ void Agents::delayed(Turn turn, Type asked, ErrorCode code) {
     if (agent.delays == kDelaysMax && code != ErrorCode::draining) {
         start_anew(turn, kRefused);
     } else {
-        agent.asked = asked;
-        agent.tries = agent.cookies = 0;
-        wake_at(turn, turn.now + jitter(pause_of(agent, kRefused, turn.now)));
+        repeat_at(turn, asked, turn.now + jitter(agent.pace.pause_of(kRefused, turn.now)));
     }
 }
 
@@ -347,6 +354,7 @@ void Agents::refused(Turn turn, Type asked, const routing::WireHeader& header, B
     if (ends) {
         give_up(turn, payload);
     } else if (asked == Type::heartbeat) {
+        ++tally_.sent_back;
         ask(turn, Type::register_agent);
     } else {
         start_anew(turn, kAllRefused);
@@ -356,6 +364,19 @@ void Agents::refused(Turn turn, Type asked, const routing::WireHeader& header, B
 void Agents::wake_at(Turn turn, std::uint64_t at) {
     turn.agent.next_at = at;
     calendar_.add(turn.index, at);
+}
+
+std::uint64_t Agents::retry_at_of(const routing::WireHeader& header,
+                                  ByteView payload,
+                                  std::uint64_t now) {
+    const ErrorCode code{header.performative};
+    const auto retry_ms = number_in(payload, Tlv::retry_ms);
+    if (Type{header.type} != Type::error || !retry_ms ||
+        (code != ErrorCode::rate_limited && code != ErrorCode::overloaded)) {
+        return 0;
+    }
+    const std::uint64_t wait = std::clamp(*retry_ms * kMs, kRetryMin, kRetryMax);
+    return now + wait + std::min(wait / 8, kRetryJitterMax) * (dice_() % 1'024) / 1'024;
 }
 
 std::uint64_t Agents::jitter(std::uint64_t time) {

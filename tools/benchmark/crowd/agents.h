@@ -27,6 +27,7 @@ struct Tally {
     std::uint64_t registrations = 0;
     std::uint64_t departures = 0;
     std::uint64_t delays = 0;       // refusals for a while
+    std::uint64_t sent_back = 0;    // heartbeats that were answered with "register again"
     std::uint64_t silences = 0;     // series of requests without an answer
     std::uint64_t given_up = 0;     // agents that were refused for good
     std::uint64_t interval_ms = 0;  // between heartbeats, after the last ack of one
@@ -35,7 +36,7 @@ struct Tally {
 
 class Agents {
   public:
-    // Gives the random numbers for conversation ids, message ids and jitter.
+    // Gives the random numbers for conversation ids and jitter.
     using Dice = std::function<std::uint64_t()>;
 
     Agents(Roster& roster, Datagrams& datagrams, Network& network, Dice dice, std::uint64_t now);
@@ -80,18 +81,25 @@ class Agents {
     void give_up(Turn turn, routing::ByteView payload);
     void due(Turn turn);
     void ask(Turn turn, routing::Type type);
+    void ask_to_register(Turn turn);
+    void repeat_at(Turn turn, routing::Type type, std::uint64_t at);
     void renumber(Turn turn);
     void try_again(Turn turn);
     void send(Turn turn);
     void start_anew(Turn turn, std::uint64_t pause);
     void return_cookie(Turn turn, routing::ByteView payload);
     void acknowledged(Turn turn, routing::Type asked, routing::ByteView payload);
+    void deregistered(Turn turn, std::uint64_t retry_at);
     void delayed(Turn turn, routing::Type asked, routing::ErrorCode code);
     void refused(Turn turn,
                  routing::Type asked,
                  const routing::WireHeader& header,
                  routing::ByteView payload);
     void wake_at(Turn turn, std::uint64_t at);
+    // When the router wants to be asked again. 0: its answer names no time.
+    [[nodiscard]] std::uint64_t retry_at_of(const routing::WireHeader& header,
+                                            routing::ByteView payload,
+                                            std::uint64_t now);
     [[nodiscard]] std::uint64_t jitter(std::uint64_t time);
 
     Roster& roster_;

@@ -11,7 +11,7 @@
 #include <optional>
 #include <vector>
 
-#include "tools/benchmark/crowd/agent.h"
+#include "tools/benchmark/crowd/pace.h"
 
 namespace posthaste::tools::crowd {
 

@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The rows with a second router, and those of memory."""
 import functools
+import select
+import subprocess
+import sys
 import time
 from collections.abc import Iterator
 
 from benchmark.clients.figures import Figure, at_most
-from benchmark.crowd.event import TIME, Event
+from benchmark.crowd.event import TIME, Event, longest_cycle
 from benchmark.crowd.plan import Plan
 from benchmark.crowd.scene import HOME_ADDRESS, Box, Kind, Scene
 from lab.laboratory import Laboratory
@@ -90,3 +93,34 @@ def leave(scene: Scene) -> Iterator[Figure]:
     guest.router.kill()
     yield Figure(TIME, took, None, f"until the guest has no route; it knew after {known:.1f} s")
     yield from event.figures()
+
+
+def start_peer(scene: Scene) -> None:
+    """It takes the place of `home`. The kernel answers ARP for its fabric address."""
+    scene.space.address("fabric1", "10.0.0.1/24")
+    command = scene.space.command(scene.lab.build / "tools/benchmark/crowd/crowd-peer",
+                                  scene.home.router.ini, scene.plan.agents, scene.kind.lists)
+    peer = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                            stderr=subprocess.STDOUT, text=True, start_new_session=True)
+    scene.lab.processes.append(peer)
+    print(f"crowd: the peer has pid {peer.pid}", file=sys.stderr)
+    assert peer.stdout
+    if not select.select([peer.stdout], [], [], scene.plan.patience)[0]:
+        raise TimeoutError(f"the claims of the peer: not within {scene.plan.patience} s")
+    if (line := peer.stdout.readline().strip()) != "ready":
+        raise RuntimeError(line or "the peer ended")
+
+
+def remote(scene: Scene) -> Iterator[Figure]:
+    guest = scene.guest
+    start_peer(scene)
+    guest.router.configure([*scene.guest_sections, ("port fabric2", {"path_timeout_ms": 0})])
+    guest.start()
+    control = guest.control_seconds()
+    took = let_join(scene)
+    guest.note_cycles()
+    providers = guest.command("show", "capabilities", limit=1)["providers"]
+    yield Figure(TIME, took, None, f"{guest.control_seconds() - control:.2f} s of the guest's "
+                 f"control thread; it has {guest.routes()} routes and {providers} providers")
+    yield bytes_of_agent(guest, scene.plan, 600, "remote")
+    yield longest_cycle(guest)

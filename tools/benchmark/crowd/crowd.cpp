@@ -35,7 +35,7 @@ std::uint64_t clock_now() {
     return static_cast<std::uint64_t>(time / std::chrono::microseconds(1));
 }
 
-bool Crowd::Pace::take(std::uint64_t now) {
+bool Crowd::Rate::take(std::uint64_t now) {
     const bool is_due = done < (now - since) * per_second / kSecond;
     done += is_due ? 1 : 0;
     return is_due;
@@ -219,6 +219,7 @@ std::string Crowd::report(std::uint64_t now) const {
         {"registrations", tally.registrations},
         {"departures", tally.departures},
         {"delays", tally.delays},
+        {"sent_back", tally.sent_back},
         {"silences", tally.silences},
         {"given_up", tally.given_up},
         {"probes", to_agents_.sent()},

@@ -25,7 +25,7 @@ class Crowd {
 
   private:
     // Events at a constant rate.
-    struct Pace {
+    struct Rate {
         std::uint64_t per_second = 0;
         std::uint64_t since = 0;
         std::uint64_t done = 0;
@@ -59,8 +59,8 @@ class Crowd {
     std::uint64_t resize_began_ = 0;
     std::uint64_t resize_took_ = 0;  // 0: it goes on
 
-    Pace churn_;
-    Pace probing_;
+    Rate churn_;
+    Rate probing_;
     Probes to_agents_;
     Probes to_capabilities_;
     std::uint64_t probing_ended_ = 0;

@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator
 
 from benchmark.clients.figures import Figure, at_most, details
-from benchmark.crowd.scene import Scene
+from benchmark.crowd.scene import Box, Scene
 
 PROBES = 1_000  # a second, to agents and as many to capabilities
 CYCLE = "longest cycle, ms"
@@ -17,6 +17,13 @@ KINDS = {"": "agents", "capability_": "capabilities"}  # of probes, by the prefi
 
 def let_run(seconds: float) -> None:
     select.select([], [], [], seconds)
+
+
+def longest_cycle(*boxes: Box) -> Figure:
+    cycles = [box.longest for box in boxes if box.longest]
+    return Figure(CYCLE, max(cycles).ms if cycles else None, at_most(10),
+                  ", ".join(f"{ms:.1f} in {module}" for ms, module in cycles)
+                  or "the router has no `show cycles`")
 
 
 class Event:
@@ -67,10 +74,7 @@ class Event:
                    for kind in KINDS)
 
     def figures(self) -> Iterator[Figure]:
-        cycles = [box.longest for box in self.boxes if box.longest]
-        yield Figure(CYCLE, max(cycles).ms if cycles else None, at_most(10),
-                     ", ".join(f"{ms:.1f} in {module}" for ms, module in cycles)
-                     or "the router has no `show cycles`")
+        yield longest_cycle(*self.boxes)
         if self.probes:
             yield Figure("probes lost", sum(map(self.lost, KINDS)), None, details(*(
                 f"to {name} {self.lost(kind)} of {self.after[f'{kind}probes']}, longest gap "

@@ -10,7 +10,6 @@
 #include <array>
 #include <cstdio>
 #include <cstdlib>
-#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -101,10 +100,6 @@ class Program {
 };
 
 int run(int argc, char** argv) {
-    const std::map<std::string, Lists> kinds = {{"different", Lists::different},
-                                                {"thousand", Lists::thousand},
-                                                {"one-name", Lists::one_name},
-                                                {"none", Lists::none}};
     Program program;
     std::string lists = "different";
     unsigned seconds = 3'600;
@@ -112,7 +107,7 @@ int run(int argc, char** argv) {
     app.option_defaults()->always_capture_default();
     app.add_option("socket", program.socket, "of the router's memif port")->required();
     app.add_option("--agents", program.roster.agents, "at most")->check(CLI::Range(1, 16'000'000));
-    app.add_option("--lists", lists, "of capabilities")->check(CLI::IsMember(kinds));
+    app.add_option("--lists", lists, "of capabilities")->check(CLI::IsMember(lists_by_name()));
     app.add_option("--secret", program.roster.secret, "of a throwaway tenant, for tokens");
     app.add_flag("--key-ids", program.roster.key_ids, "ids follow from the keys");
     app.add_option("--seed", program.roster.seed, "for other ids, keys and lists");
@@ -125,7 +120,7 @@ int run(int argc, char** argv) {
     } catch (const CLI::ParseError& error) {
         return app.exit(error) == 0 ? 0 : 2;
     }
-    program.roster.lists = kinds.at(lists);
+    program.roster.lists = lists_by_name().at(lists);
     program.start();
     ::alarm(seconds);
     for (;;) {

@@ -10,7 +10,7 @@
 
 #include <algorithm>
 
-#include "tools/benchmark/crowd/agent.h"
+#include "tools/benchmark/crowd/pace.h"
 
 namespace posthaste::tools::crowd {
 

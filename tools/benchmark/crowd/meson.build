@@ -2,7 +2,7 @@
 crowd_agents = declare_dependency(
   link_with: static_library(
     'crowd_agents',
-    ['agents.cpp', 'curve.cpp', 'datagrams.cpp', 'keys.cpp', 'roster.cpp'],
+    ['agents.cpp', 'curve.cpp', 'datagrams.cpp', 'keys.cpp', 'pace.cpp', 'roster.cpp'],
     dependencies: [crypto, routing],
     override_options: lcore_optimization,
   ),
@@ -19,5 +19,11 @@ executable(
   ['main.cpp', '../eal.cpp'],
   link_with: crowd_on_link,
   dependencies: [cli11, crowd_agents, threads],
+  override_options: control_optimization,
+)
+executable(
+  'crowd-peer',
+  'peer_main.cpp',
+  dependencies: [cluster, crowd_agents],
   override_options: control_optimization,
 )

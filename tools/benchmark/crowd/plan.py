@@ -10,6 +10,7 @@ from lab.laboratory import ROOT
 PLANNED_AGENTS = 1_000_000  # by production.ini
 HOSTS_MAX, AGENTS_OF_HOST = 50_000, 20  # as in hosts.cpp
 TABLE_MIN = 1_024
+CLAIMS_MAX = 2**24  # the highest value of claims_max
 Settings = dict[str, dict[str, Any]]
 
 
@@ -25,6 +26,7 @@ def production(agents: int) -> Settings:
         scale = hosts / HOSTS_MAX if section == "neighbours" else agents / PLANNED_AGENTS
         settings[section] = {key: max(TABLE_MIN, round(int(value) * scale))
                              for key, value in file[section].items() if key.endswith("_max")}
+    settings["cluster"]["claims_max"] = min(settings["cluster"]["claims_max"], CLAIMS_MAX)
     return settings
 
 

@@ -17,6 +17,14 @@ constexpr unsigned kNamesOfPlace = kNames / kListLength;
 
 }  // namespace
 
+const std::map<std::string, Lists>& lists_by_name() {
+    static const std::map<std::string, Lists> kinds = {{"different", Lists::different},
+                                                       {"thousand", Lists::thousand},
+                                                       {"one-name", Lists::one_name},
+                                                       {"none", Lists::none}};
+    return kinds;
+}
+
 Roster::Roster(RosterOptions options)
     : options_(std::move(options)), keys_(options_.seed, options_.agents) {
     for (unsigned number = 0; number < kNames; ++number) {

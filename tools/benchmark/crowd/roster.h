@@ -3,7 +3,7 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -18,6 +18,9 @@ enum class Lists : std::uint8_t {
     one_name,   // all agents provide the same name
     none,
 };
+
+// As command lines name them.
+[[nodiscard]] const std::map<std::string, Lists>& lists_by_name();
 
 struct RosterOptions {
     std::uint32_t agents = 1;  // at most

@@ -99,7 +99,8 @@ def tenant(scene: Scene) -> Iterator[Figure]:
     scene.await_served()
     event.end()
     yield Figure("agents disturbed", disturbed + event.after["disturbed"], at_most(0),
-                 f"each had an ack after {event.seconds():.1f} s")
+                 f"{event.grown('sent_back')} were told to register again; each had an ack after "
+                 f"{event.seconds():.1f} s")
     yield from event.figures()
 
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A router with its crowd, which several rows use in turn, and a router that may join it."""
 import base64
+import functools
 import os
 import pathlib
 import sys
@@ -144,12 +145,20 @@ class Scene:
             *([("store", {"path": lab.folder / "store.db"})] if kind.store else [])]
         self.home = self.box("home", self.sections)
         first, second = plan.cores
-        self.guest = self.box("guest", [
+        self.guest_sections = [
             *self.common(2), self.tenant("crowd", secret), ("http", {"listen": "off"}),
-            ("eal", {"cores": [second, first]})])
-        self.crowd = Crowd(lab, socket, plan.agents, "--lists", kind.lists, "--secret", secret,
-                           *(["--key-ids"] if kind.key_ids else []))
-        print(f"crowd: the crowd has pid {self.crowd.process.pid}", file=sys.stderr)
+            ("eal", {"cores": [second, first]})]
+        self.guest = self.box("guest", self.guest_sections)
+        self.crowd_words: list[Any] = [
+            socket, plan.agents, "--lists", kind.lists, "--secret", secret,
+            *(["--key-ids"] if kind.key_ids else [])]
+
+    @functools.cached_property
+    def crowd(self) -> Crowd:
+        """It starts at its first use."""
+        made = Crowd(self.lab, *self.crowd_words)
+        print(f"crowd: the crowd has pid {made.process.pid}", file=sys.stderr)
+        return made
 
     def common(self, number: int) -> list[Section]:
         keyring = write_secrets(self.lab.folder / f"{number}.keyring", self.key)
@@ -186,8 +195,8 @@ class Scene:
 
     def run_router(self) -> None:
         if not self.home.router.running:
-            self.home.start()
             self.crowd.tell("mark")
+            self.home.start()
             self.await_served()
         self.await_crowd(lambda counts: counts["link"], "the link of the crowd")
 
