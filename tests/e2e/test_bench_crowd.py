@@ -18,7 +18,7 @@ def bench(build, *words):
 
 @pytest.mark.parametrize("rows", ["fill,idle,commands,reload,tenant,churn,replace,stop,start,crash",
                                   "memory,join,leave,remote",
-                                  "leases,providers,crash-keys"])
+                                  "leases,crash-keys"])
 def test_each_row_has_its_figures(build, rows):
     done = bench(build, "--only", rows, "--one-size", "--stored", "--json",
                  "--set", "agents.lease_default_ms=6000")
@@ -49,7 +49,8 @@ def test_a_row_that_fails_does_not_end_the_others(build):
     report = json.loads(done.stdout)
     (case, why), = report["failures"].items()
     assert case.startswith("fill:") and "refused for good" in why
-    assert report["rows"]["providers: 2020 agents, one name, no store"]
+    assert report["rows"]["providers: 2020 agents, one name, no store"][
+        "ratio of rates, by processor time"]["value"] > 0
 
 
 @pytest.mark.parametrize("words", [("--only", "crush"), ("--set", "lease"), ("--agents", "5")])

@@ -6,6 +6,7 @@
 #include <rte_ethdev.h>
 #include <rte_log.h>
 #include <rte_mbuf.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -19,6 +20,9 @@ namespace {
 constexpr const char* kDevice = "net_memif0";
 constexpr unsigned kBuffers = 32'767;
 constexpr std::uint64_t kConnectPause = 2 * kMs;
+// A router that has ended the link is probably closing the port, and its driver may crash if a
+// client connects meanwhile. So that listener is tried seldom. A new one is tried at once.
+constexpr std::uint64_t kLostPause = 1'000 * kMs;
 // A worker that shares its core may be away for a while. After this time it has stopped, and frames
 // are lost as they would be at a card.
 constexpr std::uint64_t kStuck = 100 * kMs;
@@ -26,6 +30,17 @@ constexpr std::uint64_t kStuck = 100 * kMs;
 void free_all(std::vector<rte_mbuf*>& frames) {
     std::ranges::for_each(frames, rte_pktmbuf_free);
     frames.clear();
+}
+
+// Tells a socket file from earlier ones with its path. 0: there is none.
+std::uint64_t listener_at(const std::string& socket) {
+    struct stat file {};
+
+    if (::stat(socket.c_str(), &file) != 0) {
+        return 0;
+    }
+    return file.st_ino +
+           static_cast<std::uint64_t>(file.st_ctim.tv_sec * 1'000'000'000 + file.st_ctim.tv_nsec);
 }
 
 // The descriptor that the process opens next.
@@ -55,7 +70,7 @@ tl::expected<MemifLink, std::string> MemifLink::open(const std::string& socket,
         return tl::unexpected("cannot make a memif port for " + socket);
     }
     rte_log_set_global_level(RTE_LOG_CRIT);  // the driver logs each attempt to connect
-    return MemifLink(port, pool);
+    return MemifLink(socket, port, pool);
 }
 
 void MemifLink::maintain(std::uint64_t now) {
@@ -68,11 +83,24 @@ void MemifLink::maintain(std::uint64_t now) {
         moved_at_ = now;
         stuck_ = false;
     }
+    if (was_up && !up_) {
+        lost_listener_ = listener_;
+        lost_until_ = now + kLostPause;
+    }
     // The driver does not say that a handshake has failed, but it closes its socket.
-    if (up_ || now < connect_at_ || ::fcntl(control_socket_, F_GETFD) != -1) {
+    if (!up_ && now >= connect_at_ && ::fcntl(control_socket_, F_GETFD) == -1) {
+        connect(now);
+    }
+}
+
+void MemifLink::connect(std::uint64_t now) {
+    connect_at_ = now + kConnectPause;
+    control_socket_ = -1;
+    listener_ = listener_at(socket_);
+    if (listener_ == 0 || (listener_ == lost_listener_ && now < lost_until_)) {
         return;
     }
-    connect_at_ = now + kConnectPause;
+    lost_until_ = now + kLostPause;
     (void)rte_eth_dev_stop(port_);
     control_socket_ = next_descriptor();
     if (rte_eth_dev_start(port_) != 0) {

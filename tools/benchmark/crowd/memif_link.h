@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <tl/expected.hpp>
+#include <utility>
 #include <vector>
 
 struct rte_mbuf;
@@ -47,13 +48,20 @@ class MemifLink {
     [[nodiscard]] std::uint64_t dropped() const { return dropped_; }
 
   private:
-    MemifLink(std::uint16_t port, rte_mempool* pool) : port_(port), pool_(pool) {}
+    MemifLink(std::string socket, std::uint16_t port, rte_mempool* pool)
+        : socket_(std::move(socket)), port_(port), pool_(pool) {}
 
+    void connect(std::uint64_t now);
+
+    std::string socket_;
     std::uint16_t port_;
     rte_mempool* pool_;
     bool up_ = false;
     int control_socket_ = -1;  // the driver's
     std::uint64_t connect_at_ = 0;
+    std::uint64_t listener_ = 0;       // of the last attempt
+    std::uint64_t lost_listener_ = 0;  // of the last link
+    std::uint64_t lost_until_ = 0;
     std::uint64_t connections_ = 0;
     std::vector<rte_mbuf*> received_;
     std::vector<FrameBytes> frames_;
