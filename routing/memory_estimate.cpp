@@ -16,22 +16,20 @@ namespace posthaste::routing {
 
 namespace {
 
-// A node of libstdc++'s std::unordered_map: a pointer, then the pair. The hash is not stored, since
-// KeyedIdHash is noexcept.
+// A node of a GrowingMap: a pointer, then the pair.
 template <typename Record>
 constexpr std::uint64_t kNodeBytes = sizeof(void*) + sizeof(std::pair<const AgentId, Record>);
 
-// libstdc++ grows to the next prime of its list after doubling: by a factor of about 2.03.
-std::uint64_t bucket_bytes(std::uint64_t count) noexcept {
-    constexpr double kGrowth = 2.03;
-    double buckets = 67;
-    while (buckets < static_cast<double>(count)) {
-        buckets *= kGrowth;
-    }
-    return malloc_bytes(static_cast<std::uint64_t>(buckets) * sizeof(void*));
+std::uint64_t chunked_bytes(std::uint64_t count, std::uint64_t each) noexcept {
+    constexpr std::uint64_t kChunk = Chunked<void*>::kChunk;
+    return (count / kChunk + 1) * kChunk * each;
 }
 
-// The EndpointIndex has at least one chain per agent.
+std::uint64_t bucket_bytes(std::uint64_t count) noexcept {
+    return chunked_bytes(count, sizeof(void*));
+}
+
+// The EndpointIndex has one chain per agent.
 constexpr std::uint64_t kChainBytes = 2 * sizeof(void*);
 
 std::uint64_t text_bytes(std::uint64_t length) noexcept {
@@ -54,7 +52,7 @@ std::uint64_t route_bytes(const AgentShape& shape) noexcept {
 std::uint64_t estimate_rib(std::uint32_t agents,
                            std::uint32_t routes,
                            const AgentShape& shape) noexcept {
-    const std::uint64_t chains = malloc_bytes(std::bit_ceil(agents) * kChainBytes);
+    const std::uint64_t chains = chunked_bytes(agents, kChainBytes);
     return agents * agent_bytes(shape) + bucket_bytes(agents) + chains +
            routes * route_bytes(shape) + bucket_bytes(routes);
 }
@@ -83,8 +81,9 @@ MemoryEstimate estimate_memory(const MemoryDemand& demand) noexcept {
                      malloc_bytes(places / 8) + malloc_bytes(estimate.table / kLineBytes) +
                      HostTable::planned_bytes(capacity);
     estimate.access = malloc_bytes(AccessLog::planned_bytes(static_cast<std::uint32_t>(places)));
-    estimate.rib = estimate_rib(demand.local, demand.static_routes, demand.shape) +
-                   (demand.shape.capabilities > 0 ? malloc_bytes(places * sizeof(OfferList)) : 0);
+    estimate.rib =
+        estimate_rib(demand.local, demand.static_routes, demand.shape) +
+        (demand.shape.capabilities > 0 ? chunked_bytes(demand.local, sizeof(OfferList)) : 0);
     // Assumes that agents are spread evenly over all names: small sets need the most memory per
     // provider.
     const std::uint64_t offers = std::uint64_t{demand.local} * demand.shape.capabilities;
