@@ -244,7 +244,7 @@ class Twins final : public Network {
 
     Datagram answer_to(WireHeader header, const Answer& answer) {
         Datagram datagram(kDatagramBytesMax);
-        routing::TlvWriter tlvs(std::span(datagram).subspan(sizeof header));
+        routing::TlvWriter tlvs{Room(datagram).subspan(sizeof header)};
         for (const auto& [type, value] : answer.numbers) {
             tlvs.put_u32(type, value);
         }
