@@ -101,7 +101,8 @@ PROGRAMS = ("controlplane/posthaste", "tools/posthastectl", "tests/support/libpr
             "tests/sim/libclient-simulation.so")
 BENCHMARKS = ("tools/benchmark/posthaste-bench", "tools/benchmark/request-timer",
               "tools/benchmark/message-stream", "tools/benchmark/client-agents",
-              "tools/benchmark/path-relay")
+              "tools/benchmark/path-relay", "tools/benchmark/crowd/posthaste-crowd",
+              "tools/benchmark/crowd/crowd-peer")
 # As users run it, but with assertions: the programs, and tests whose worth grows with their number.
 OPTIMIZED = Build(
     ROOT / "build", "g++", (*UNITY, "-Ddebug=false"),
