@@ -392,6 +392,7 @@ tl::expected<void, std::string> Router::start() {
     }
     serve(started_at_ms);
     serve(started_at_ms);
+    get<AgentsModule>().capabilities().publish_all(started_at_ms);
     second_began_ms_ = clock_.now_ms();
     get<Tables>().rib().restart_leases(second_began_ms_);
     get<Workers>().launch();

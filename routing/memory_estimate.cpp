@@ -90,7 +90,7 @@ MemoryEstimate estimate_memory(const MemoryDemand& demand) noexcept {
     const std::uint64_t sets =
         std::clamp<std::uint64_t>(demand.names, 1, std::max<std::uint64_t>(offers, 1));
     const auto taken = [](std::uint64_t members) {
-        return malloc_bytes(estimate_providers(members, 0));
+        return estimate_providers_allocated(members, 0);
     };
     estimate.providers =
         (sets - offers % sets) * taken(offers / sets) + offers % sets * taken(offers / sets + 1);

@@ -94,6 +94,7 @@ AgentsModule::AgentsModule(const Parts& parts)
                     parts.tables.qsbr(),
                     parts.router_table,
                     parts.access,
+                    parts.spare_threads,
                     parts.config.capabilities),
       patterns_(parts.builder, rib_.names(), capabilities_.index(), parts.config.capabilities),
       registrar_(rib_, capabilities_, patterns_, RegistrarOptions{}) {
@@ -148,6 +149,9 @@ tl::expected<void, std::string> AgentsModule::configure(const Config& config,
 
 bool AgentsModule::poll(Phase phase, std::uint64_t now_ms) {
     switch (phase) {
+        case Phase::collect:
+            capabilities_.begin_cycle();
+            break;
         case Phase::admit:
             note_refusal();
             registrar_.set_unsettled(parts_.publisher.state().unsettled);

@@ -2,6 +2,9 @@
 #include "controlplane/agents/capabilities.h"
 
 #include <algorithm>
+#include <functional>
+#include <memory>
+#include <utility>
 
 #include "controlplane/agents/patterns.h"
 #include "routing/capability/capability_name.h"
@@ -25,6 +28,20 @@ routing::CapabilityIndexOptions index_options(const CapabilitiesConfig& config) 
     return options;
 }
 
+// Merges leave most of the pool to checks of signatures. Each job holds a copy of `jobs` until its
+// completion has run.
+routing::MergeExecutor merges_on(SpareThreads& threads) {
+    constexpr int kMergesMax = 4;
+    return [&threads, jobs = std::make_shared<int>()](std::function<void()> merge) {
+        return jobs.use_count() <= kMergesMax &&
+               threads.submit(
+                   [job = jobs, merge = std::move(merge)]() mutable -> Builder::Completion {
+                       merge();
+                       return [held = std::move(job)] {};
+                   });
+    };
+}
+
 }  // namespace
 
 Capabilities::Capabilities(routing::Rib& rib,
@@ -32,13 +49,16 @@ Capabilities::Capabilities(routing::Rib& rib,
                            routing::QsbrDomain& qsbr,
                            const RouterTable& router_table,
                            const routing::AccessLog& access,
+                           SpareThreads& spare_threads,
                            const CapabilitiesConfig& config)
     : rib_(rib),
       fib_(fib),
       router_table_(router_table),
       access_(access),
       sets_(qsbr, set_count(config)),
-      index_(rib.names(), sets_, fib, index_options(config)) {}
+      index_(rib.names(), sets_, fib, index_options(config)) {
+    index_.merge_by(merges_on(spare_threads));
+}
 
 std::vector<std::uint32_t> Capabilities::take_changes(std::span<const routing::OfferChange> changes,
                                                       std::uint64_t now_ms) {
@@ -53,7 +73,16 @@ std::vector<std::uint32_t> Capabilities::take_changes(std::span<const routing::O
 }
 
 void Capabilities::publish(std::uint64_t now_ms) {
-    index_.publish(now_ms, static_cast<std::uint32_t>(rib_.version()));
+    const auto version = static_cast<std::uint32_t>(rib_.version());
+    if (std::exchange(cycle_begins_, false)) {
+        index_.publish(now_ms, version);
+    } else {
+        index_.publish_more(now_ms, version);
+    }
+}
+
+void Capabilities::publish_all(std::uint64_t now_ms) {
+    index_.publish_all(now_ms, static_cast<std::uint32_t>(rib_.version()));
 }
 
 void Capabilities::set_options(const CapabilitiesConfig& config) {
@@ -93,8 +122,7 @@ std::vector<routing::AgentId> Capabilities::providers_here(const routing::AgentI
             ? nullptr
             : sets_.read(entry->provider_set());
     if (set != nullptr) {
-        const auto here = set->local();
-        for (const routing::Provider& provider : here.first(std::min(count, here.size()))) {
+        for (const routing::Provider& provider : set->local().part(0, count)) {
             agents.push_back(provider.agent);
         }
     }

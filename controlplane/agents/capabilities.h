@@ -13,6 +13,7 @@
 #include "controlplane/agents/providers_here.h"
 #include "controlplane/agents/query.h"
 #include "controlplane/config/config.h"
+#include "controlplane/process/spare_threads.h"
 #include "controlplane/routes/router_table.h"
 #include "routing/base/qsbr_domain.h"
 #include "routing/capability/provider_sets.h"
@@ -34,6 +35,7 @@ class Capabilities final : public Directory, public ProvidersHere {
                  routing::QsbrDomain& qsbr,
                  const RouterTable& router_table,
                  const routing::AccessLog& access,
+                 SpareThreads& spare_threads,
                  const CapabilitiesConfig& config);
 
     // Takes changed offers into the index. The Fib must already have their agents. Returns the
@@ -41,8 +43,14 @@ class Capabilities final : public Directory, public ProvidersHere {
     // publish().
     [[nodiscard]] std::vector<std::uint32_t> take_changes(
         std::span<const routing::OfferChange> changes, std::uint64_t now_ms);
-    // Publishes the changes that are due to the lcores. The work of one call is bounded.
+    // Publishes the changes that are due to the lcores. The work of all calls in a cycle is
+    // bounded.
     void publish(std::uint64_t now_ms);
+
+    void begin_cycle() noexcept { cycle_begins_ = true; }
+
+    // Publishes all changes that were taken, however long that takes. For the start.
+    void publish_all(std::uint64_t now_ms);
 
     void set_options(const CapabilitiesConfig& config);
 
@@ -81,6 +89,7 @@ class Capabilities final : public Directory, public ProvidersHere {
     const routing::AccessLog& access_;
     Patterns* patterns_ = nullptr;
     routing::Discovery* discovery_ = nullptr;
+    bool cycle_begins_ = true;
     routing::ProviderSets sets_;
     routing::CapabilityIndex index_;
 };

@@ -5,7 +5,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <span>
 #include <string_view>
 #include <utility>
 
@@ -207,14 +206,18 @@ Outcome CapabilityCommands::show_capability(const std::string& name, const Page&
         return refuse(code::not_found, "no agent offers " + name);
     }
     const std::uint8_t flags = all ? query_flag::all_states : std::uint8_t{0};
-    const std::span<const Provider> providers = set->providers();
+    const routing::ProviderList providers = set->providers();
+    const auto next = [&](std::size_t from) {
+        return next_wanted(*set, from, parts_.fib.routers(), flags);
+    };
     Json rows = Json::array();
     std::size_t at = *position;
-    for (; at < providers.size() && rows.size() < page.limit; ++at) {
-        const Provider& provider = providers[at];
-        if (!is_wanted(provider, parts_.fib.routers(), flags)) {
-            continue;
+    for (; rows.size() < page.limit; ++at) {
+        at = next(at);
+        if (at == providers.size()) {
+            break;
         }
+        const Provider& provider = providers[at];
         const routing::Load load = parts_.capabilities.load(provider);
         rows.push_back({{"agent", provider.agent.to_text()},
                         {"router",

@@ -18,6 +18,8 @@ using routing::Tlv;
 constexpr std::size_t kCursorBytes = routing::kTlvHeadBytes + 4;
 constexpr std::size_t kProviderFixedBytes = 16 + 2 + 2 + 2 + 1 + 1;
 constexpr std::size_t kRouterNameMax = 32;
+// Providers behind a router that has long been out, which one reply passes over at most.
+constexpr std::size_t kLongOutPerReply = 2'048;
 static_assert(routing::kTlvHeadBytes + kProviderFixedBytes + kRouterNameMax + kCursorBytes ==
               kQueryRoom);
 
@@ -108,15 +110,31 @@ tl::expected<Query, std::string> parse_query(std::span<const std::uint8_t> paylo
     return query;
 }
 
-bool is_wanted(const Provider& provider,
-               const routing::RouterMask& routers,
-               std::uint8_t flags) noexcept {
-    const bool available =
-        provider.state == routing::AgentState::running && !routers.out(provider.router);
-    const bool by_state = (flags & query_flag::unavailable_only) != 0
-                              ? !available
-                              : available || (flags & query_flag::all_states) != 0;
-    return by_state && ((flags & query_flag::local_only) == 0 || provider.local());
+// A set lists: running local providers, other local ones, running remote ones, other remote ones.
+std::size_t next_wanted(const routing::ProviderSet& set,
+                        std::size_t from,
+                        const routing::RouterMask& routers,
+                        std::uint8_t flags) noexcept {
+    const routing::ProviderTotals& totals = set.totals();
+    const bool available = (flags & query_flag::unavailable_only) == 0;
+    const bool unavailable = !available || (flags & query_flag::all_states) != 0;
+    auto at = static_cast<std::uint32_t>(std::min<std::size_t>(from, totals.count));
+    if (at < totals.local_running && available) {
+        return at;
+    }
+    at = std::max(at, totals.local_running);
+    if (at < totals.local && unavailable) {
+        return at;
+    }
+    if ((flags & query_flag::local_only) != 0) {
+        return totals.count;
+    }
+    at = std::max(at, totals.local);
+    const std::uint32_t running_end = totals.local + totals.remote_running;
+    if (at < running_end && available != unavailable) {
+        at = set.next_remote(at, routers, unavailable);
+    }
+    return at < running_end || unavailable ? at : totals.count;
 }
 
 std::optional<std::size_t> write_reply(const Query& query,
@@ -124,14 +142,18 @@ std::optional<std::size_t> write_reply(const Query& query,
                                        const Directory& directory,
                                        std::span<std::uint8_t> room,
                                        std::uint64_t now_ms) {
-    const std::span<const Provider> all = set.providers();
+    const routing::ProviderList all = set.providers();
     std::array<std::uint8_t, kProviderFixedBytes + kRouterNameMax> value{};
     routing::TlvWriter tlvs(room);
     const std::uint8_t flags = flags_in_effect(query, directory, now_ms);
-    std::size_t at = std::min<std::size_t>(query.cursor, all.size());
-    for (; at < all.size(); ++at) {
-        if (!is_wanted(all[at], directory.routers(), flags) ||
-            is_long_out(all[at], query, directory, now_ms)) {
+    const auto next = [&](std::size_t from) {
+        return next_wanted(set, from, directory.routers(), flags);
+    };
+    std::size_t at = next(query.cursor);
+    std::size_t passed = 0;
+    for (; at < all.size() && passed < kLongOutPerReply; at = next(at + 1)) {
+        if (is_long_out(all[at], query, directory, now_ms)) {
+            ++passed;
             continue;
         }
         const std::size_t bytes = describe(all[at], directory, value);
@@ -141,7 +163,7 @@ std::optional<std::size_t> write_reply(const Query& query,
         tlvs.put(Tlv::provider, std::span<const std::uint8_t>(value).first(bytes));
     }
     if (at < all.size()) {
-        if (tlvs.size() == 0) {
+        if (tlvs.size() == 0 && (passed < kLongOutPerReply || room.size() < kQueryRoom)) {
             return std::nullopt;  // a cursor alone would return the same page for ever
         }
         tlvs.put_u32(Tlv::cursor, static_cast<std::uint32_t>(at));

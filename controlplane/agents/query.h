@@ -66,10 +66,12 @@ class Directory {
 // Accepts any bytes. The error is one sentence for the sender.
 [[nodiscard]] tl::expected<Query, std::string> parse_query(std::span<const std::uint8_t> payload);
 
-// Whether the reply to a query with these flags lists the provider.
-[[nodiscard]] bool is_wanted(const routing::Provider& provider,
-                             const routing::RouterMask& routers,
-                             std::uint8_t flags) noexcept;
+// The first index in set.providers(), from `from` on, of a provider that the reply to a query with
+// these flags lists. The number of providers if there is none. It does not scan the set.
+[[nodiscard]] std::size_t next_wanted(const routing::ProviderSet& set,
+                                      std::size_t from,
+                                      const routing::RouterMask& routers,
+                                      std::uint8_t flags) noexcept;
 
 // Bytes for one provider and a cursor. A query whose payload has this length always gets at
 // least one provider.

@@ -81,9 +81,7 @@ POSTHASTE_AVX2_AES LaneMask Providers::find_capabilities(LaneMask lanes) noexcep
         const ProviderSet* const set = set_[lane];
         if (set != nullptr && set->ring(local_only_).count() != 0 && capability_[lane].lasts())
             [[likely]] {
-            ring_line_[lane] = set->ring(local_only_).home_line(flows_.key[lane]);
-            routing::prefetch_line(ring_line_[lane]);
-            routing::prefetch_line(ring_line_[lane] + routing::ProviderRing::kPlaces);
+            set->prefetch(flows_.key[lane], local_only_);
             on_ring_.set(lane);
         }
     }
@@ -92,24 +90,30 @@ POSTHASTE_AVX2_AES LaneMask Providers::find_capabilities(LaneMask lanes) noexcep
 
 // Finds the provider that a sticky choice tries first.
 POSTHASTE_AVX2_AES LaneMask Providers::find_nearest(LaneMask lanes) noexcept {
+    for (const unsigned lane : lanes) {
+        set_[lane]->prefetch_points(flows_.key[lane], local_only_);
+    }
     LaneMask unsure;
     for (const unsigned lane : lanes) {
-        const ProviderSet* const set = set_[lane];
-        const RingPoint* const home = ring_line_[lane];
-        const std::uint32_t number = routing::nearest_avx2(home, flows_.key[lane]);
+        const ProviderSet& set = *set_[lane];
+        const std::uint32_t number = routing::nearest_avx2(set, flows_.key[lane], local_only_);
         if (number == RingPoint::kEnd) [[unlikely]] {
             unsure.set(lane);
-            routing::prefetch_line(home + 2 * routing::ProviderRing::kPlaces);
         } else {
-            provider_[lane] = set->providers().data() + number;
+            provider_[lane] = set.numbered(number);
             routing::prefetch_line(provider_[lane]);
         }
     }
+    LaneMask left;
     for (const unsigned lane : unsure) {
-        provider_[lane] = set_[lane]->providers().data() +
-                          set_[lane]->prefetch_choice(flows_.key[lane], local_only_);
+        const std::uint32_t number = set_[lane]->prefetch_choice(flows_.key[lane], local_only_);
+        if (number == RingPoint::kEnd) {
+            left.set(lane);  // the providers in the ring were removed
+        } else {
+            provider_[lane] = set_[lane]->numbered(number);
+        }
     }
-    return lanes;
+    return lanes - left;
 }
 
 // Checks that the provider may get a conversation that begins.

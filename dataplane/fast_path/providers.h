@@ -49,13 +49,12 @@ class Providers {
     bool local_only_;   // sticky choices prefer agents of this router
     LaneMask asked_;    // prefetch() has looked their capabilities up
     LaneMask known_;    // subset: found, with a provider set
-    LaneMask on_ring_;  // found, sticky, and with a ring_line_
+    LaneMask on_ring_;  // found, sticky, and with points in the ring of its base
 
     // By lane.
     std::array<routing::NextHop, kBurstMax> capability_;
     std::array<const routing::ProviderSet*, kBurstMax> set_;  // null: there are no providers
     std::array<std::uint32_t, kBurstMax> set_version_;        // read before the set
-    std::array<const routing::RingPoint*, kBurstMax> ring_line_;
     std::array<const routing::Provider*, kBurstMax> provider_;
     std::array<std::uint32_t, kBurstMax> entry_version_;
 };

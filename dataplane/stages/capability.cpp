@@ -180,10 +180,21 @@ LaneMask choose(Burst& burst,
                 Chosen& chosen) noexcept {
     const bool here = tables.forwarding.local_first ||
                       tables.forwarding.ports[burst.ingress].role == Role::fabric;
+    LaneMask sticky;
     for (const unsigned lane : lanes) {
-        choice.set[lane]->prefetch(choice.key[lane], here);
+        if (header_in(burst, lane).strategy() ==
+            static_cast<std::uint8_t>(routing::Strategy::sticky)) {
+            sticky.set(lane);
+            choice.set[lane]->prefetch(choice.key[lane], here);
+        } else {
+            choice.prefetched_choice[lane] = Ask{}.prefetched_choice;
+            choice.set[lane]->prefetch_tables();
+        }
     }
-    for (const unsigned lane : lanes) {
+    for (const unsigned lane : sticky) {
+        choice.set[lane]->prefetch_points(choice.key[lane], here);
+    }
+    for (const unsigned lane : sticky) {
         choice.prefetched_choice[lane] = choice.set[lane]->prefetch_choice(choice.key[lane], here);
     }
     routing::ChoiceContext context{
@@ -223,8 +234,8 @@ const FibEntry* fail_over(const ProviderSet& set,
                           const Ask& ask,
                           const CapabilityTables& tables,
                           std::uint32_t now_ms) noexcept {
-    const std::span<const Provider> all = set.providers();
-    const auto first = static_cast<std::size_t>(gone - all.data());
+    const routing::ProviderList all = set.providers();
+    const std::size_t first = set.index_of(*gone);
     for (std::size_t i = 1; i < std::min(all.size(), kFailoverMax + 1); ++i) {
         const Provider& next = all[(first + i) % all.size()];
         if (next.state != AgentState::running || next.agent == *ask.sender ||

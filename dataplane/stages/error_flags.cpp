@@ -40,11 +40,9 @@ bool has_provider_elsewhere(const routing::WireHeader& header,
     if (set == nullptr) {
         return false;
     }
-    const std::span<const Provider> all = set->providers();
-    const std::span<const Provider> remote(std::ranges::partition_point(all, &Provider::local),
-                                           all.end());
-    const std::size_t count = std::min<std::size_t>(remote.size(), ProviderSet::kScan);
-    return std::ranges::any_of(remote.first(count), [&](const Provider& provider) {
+    const routing::ProviderList remote =
+        set->providers().part(set->totals().local, ProviderSet::kScan);
+    return std::ranges::any_of(remote, [&](const Provider& provider) {
         return provider.agent != header.source &&
                (provider.state == routing::AgentState::running ||
                 tables.fib.routers().out(provider.router)) &&

@@ -72,9 +72,10 @@ void come_nearer(const Burst& burst,
         set->prefetch();
         return;
     }
-    const std::span<const Provider> all = set->local();
-    const std::span<const Provider> local = all.first(std::min<std::size_t>(all.size(), kBurstMax));
-    for (const Provider& provider : local) {
+    if (step == 1) {
+        set->prefetch_tables();
+    }
+    for (const Provider& provider : set->local().part(0, kBurstMax)) {
         if (step == 1) {
             rte_prefetch0(&provider);
         } else if (step == 2) {

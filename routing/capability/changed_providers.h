@@ -1,67 +1,51 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Helpers for making a ProviderSet from the one before it and a list of changes. Pure.
+// ChangedProviders: the last change of each agent in a list, for making a ProviderRun.
 #pragma once
 
-#include <algorithm>
-#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <span>
 #include <vector>
 
 #include "routing/base/agent_id.h"
-#include "routing/capability/provider_set.h"
+#include "routing/base/mix.h"
+#include "routing/capability/provider.h"
 
 namespace posthaste::routing {
 
-// The last change of each agent, sorted by id.
-[[nodiscard]] inline std::vector<ProviderChange> last_changes(
-    std::span<const ProviderChange> changes) {
-    std::vector<ProviderChange> last(changes.begin(), changes.end());
-    std::stable_sort(last.begin(), last.end(), [](const auto& a, const auto& b) {
-        return a.provider.agent < b.provider.agent;
-    });
-    std::size_t kept = 0;
-    for (std::size_t i = 0; i < last.size(); ++i) {
-        if (i + 1 == last.size() || last[i].provider.agent != last[i + 1].provider.agent) {
-            last[kept++] = last[i];
-        }
-    }
-    last.resize(kept);
-    return last;
-}
-
-// Tells whether an agent has changed. A bit set answers for nearly all unchanged agents. Keeps a
-// reference to the result of last_changes(), which must outlive it.
 class ChangedProviders {
   public:
-    explicit ChangedProviders(const std::vector<ProviderChange>& last)
-        : last_(last), bits_(std::bit_ceil(std::max<std::size_t>(64, last.size() * 64)) / 64) {
-        for (const ProviderChange& change : last) {
-            const std::uint64_t bit = bit_of(change.provider.agent);
-            bits_[bit / 64] |= std::uint64_t{1} << bit % 64;
-        }
+    // The changes must outlive the object.
+    explicit ChangedProviders(std::span<const ProviderChange> changes);
+
+    // A bit set answers for nearly all unchanged agents.
+    [[nodiscard]] bool has(const AgentId& agent) const noexcept {
+        const std::uint64_t hash = hash_of(agent);
+        return (filter_[word_of(hash)] >> hash % 32 & 1) != 0 && last_[place_of(agent, hash)] != 0;
     }
 
-    [[nodiscard]] bool has(const AgentId& agent) const {
-        const std::uint64_t bit = bit_of(agent);
-        if ((bits_[bit / 64] >> bit % 64 & 1) == 0) {
-            return false;
-        }
-        const auto found = std::lower_bound(
-            last_.begin(), last_.end(), agent, [](const ProviderChange& change, const AgentId& id) {
-                return change.provider.agent < id;
-            });
-        return found != last_.end() && found->provider.agent == agent;
-    }
+    // The providers that the changes add, and the unchanged ones of `sorted`, in the order of a
+    // set.
+    [[nodiscard]] std::vector<const Provider*> added_to(std::span<const Provider> sorted) const;
 
   private:
-    [[nodiscard]] std::uint64_t bit_of(const AgentId& agent) const {
-        return (AgentIdHash{}(agent) >> 32) & (bits_.size() * 64 - 1);
+    [[nodiscard]] std::uint64_t hash_of(const AgentId& agent) const noexcept {
+        return mix(folded_product(id_half(agent, 0) ^ seed_, id_half(agent, 8) ^ other_seed_));
     }
 
-    const std::vector<ProviderChange>& last_;
-    std::vector<std::uint64_t> bits_;
+    [[nodiscard]] std::size_t word_of(std::uint64_t hash) const noexcept {
+        return hash >> 32 & (last_.size() - 1);
+    }
+
+    // The agent's place in last_, or the empty one that it would take.
+    [[nodiscard]] std::size_t place_of(const AgentId& agent, std::uint64_t hash) const noexcept;
+
+    std::span<const ProviderChange> changes_;
+    std::uint64_t seed_;  // secret, since agents choose their ids
+    std::uint64_t other_seed_;
+    std::vector<std::uint32_t> last_;    // open addressing: index of a change + 1, 0: empty
+    std::vector<std::uint32_t> filter_;  // a word for each place of last_
+    std::vector<const Provider*> added_;
 };
 
 }  // namespace posthaste::routing

@@ -41,8 +41,8 @@ struct HeldOffer {
 // A change for the CapabilityIndex. Apply in order: the provider was added, changed or removed.
 struct OfferChange {
     std::uint32_t number = 0;  // of OfferNames
-    bool remove = false;       // only provider.agent is valid
-    Provider provider{};       // without the agent slot
+    bool remove = false;       // only the provider's agent and agent slot are valid
+    Provider provider{};
 };
 
 // Parses a capability as users write it: NAME, then optionally @PRIORITY, then optionally *WEIGHT

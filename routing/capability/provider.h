@@ -3,7 +3,9 @@
 #pragma once
 
 #include <array>
+#include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string_view>
 
 #include "routing/base/agent_id.h"
@@ -42,5 +44,36 @@ struct alignas(32) Provider {
 };
 
 static_assert(sizeof(Provider) == 32);
+
+struct ProviderChange {
+    bool remove = false;  // only the provider's agent and agent slot are used
+    Provider provider;    // local, or at a router below RouterMask::kRoutersMax
+};
+
+// Eight bytes of an id as a number, so that numbers are in the order of ids.
+[[nodiscard]] inline std::uint64_t id_half(const AgentId& id, std::size_t at) noexcept {
+    std::uint64_t word;
+    std::memcpy(&word, id.bytes.data() + at, sizeof word);
+    return __builtin_bswap64(word);
+}
+
+// As AgentId's own operator, which calls memcmp().
+[[nodiscard]] inline bool has_lower_id(const Provider& a, const Provider& b) noexcept {
+    const std::size_t at = id_half(a.agent, 0) != id_half(b.agent, 0) ? 0 : 8;
+    return id_half(a.agent, at) < id_half(b.agent, at);
+}
+
+[[nodiscard]] inline std::uint32_t rank_in_set(const Provider& provider) noexcept {
+    return (provider.local() ? 0U : 1U) << 31 | static_cast<std::uint32_t>(provider.state) << 16 |
+           (0xffffU - provider.priority);
+}
+
+// The order of a set: local before remote; then running, draining, stopped; then by falling
+// priority; then by id.
+[[nodiscard]] inline bool is_listed_before(const Provider& a, const Provider& b) noexcept {
+    const std::uint32_t rank_a = rank_in_set(a);
+    const std::uint32_t rank_b = rank_in_set(b);
+    return rank_a != rank_b ? rank_a < rank_b : has_lower_id(a, b);
+}
 
 }  // namespace posthaste::routing

@@ -6,9 +6,13 @@
 namespace posthaste::routing {
 
 // Estimated memory of a ProviderSet with so many running providers, local (`here`) and remote
-// (`elsewhere`). If there are both, local ones count twice. 576 bytes for one provider, 117 to 135
-// each for many.
+// (`elsewhere`). If there are both, local ones are in two rings. 544 bytes for one provider, 74 to
+// 82 each for many.
 [[nodiscard]] std::uint64_t estimate_providers(std::uint64_t here,
                                                std::uint64_t elsewhere) noexcept;
+
+// The same with the allocator's rounding.
+[[nodiscard]] std::uint64_t estimate_providers_allocated(std::uint64_t here,
+                                                         std::uint64_t elsewhere) noexcept;
 
 }  // namespace posthaste::routing

@@ -23,31 +23,68 @@ std::array<std::uint32_t, ProviderRing::kPoints> ProviderRing::positions(
     return all;
 }
 
-std::uint32_t ProviderRing::Writer::finish() noexcept {
-    // put() never moves past the last place, which is reserved for the end mark.
-    const bool full = at_ + 1 == end_ && put_ > 0;
-    std::fill(at_, end_, RingPoint{.position = 0xffffffff, .provider = RingPoint::kEnd});
-    return full ? 0 : put_;
+ProviderRing::Writer::Writer(std::uint32_t* words, std::uint32_t bits) noexcept
+    : starts_(words), points_(words + starts_for(bits)), bits_(bits) {
+    std::fill(starts_, points_, 0);
 }
 
-// The first line that does not end before the position; all lines between are full. Uses a binary
-// search, because ids can be chosen so that very many points have nearly the same position.
-const RingPoint* ProviderRing::crowded(const RingPoint* line,
-                                       std::uint32_t position) const noexcept {
-    std::size_t first = static_cast<std::size_t>(line - places_) / kPlaces + 1;
-    if (places_[first * kPlaces + kPlaces - 1].position >= position) [[likely]] {
-        return places_ + first * kPlaces;
+ProviderRing ProviderRing::Writer::finish() const noexcept {
+    const std::size_t buckets = std::size_t{1} << bits_;
+    // put() has written the end of each bucket that has points.
+    std::uint32_t start = 0;
+    for (std::size_t i = 1; i <= buckets; ++i) {
+        start = std::max(start, starts_[i]);
+        starts_[i] = start;
     }
-    std::size_t end = lines_;
-    while (first < end) {
-        const std::size_t middle = first + (end - first) / 2;
-        if (places_[middle * kPlaces + kPlaces - 1].position < position) {
-            first = middle + 1;
-        } else {
-            end = middle;
+    for (std::size_t i = 1; i < kBucketsAhead; ++i) {
+        starts_[buckets + i] = count_ + starts_[i];
+    }
+    for (std::uint32_t i = 0; i < kWindow; ++i) {
+        points_[count_ + i] = points_[i];
+    }
+    ProviderRing ring;
+    ring.starts_ = starts_;
+    ring.bits_ = bits_;
+    ring.count_ = count_;
+    return ring;
+}
+
+// Compares a whole window, since a search in it would be mispredicted. A larger bucket takes a
+// binary search, because ids can be chosen so that very many points lie in it.
+ProviderRing::Walk::Walk(const ProviderRing& ring, std::uint32_t from) noexcept
+    : ring_(ring), from_(from), left_(ring.count_) {
+    if (left_ == 0) {
+        return;
+    }
+    bucket_ = ring.bucket_of(from);
+    at_ = ring.starts_[bucket_];
+    const std::uint32_t size = ring.starts_[bucket_ + 1] - at_;
+    const std::uint32_t* const words = ring.words() + at_;
+    const std::uint32_t wanted = from << ring.bits_;
+    if (size > kWindow) [[unlikely]] {
+        at_ += static_cast<std::uint32_t>(std::lower_bound(words, words + size, wanted) - words);
+    } else {
+        std::uint32_t before = 0;
+        for (std::uint32_t i = 0; i < kWindow; ++i) {
+            before += (i < size ? 1U : 0U) & (words[i] < wanted ? 1U : 0U);
         }
+        at_ += before;
     }
-    return places_ + first * kPlaces;
+    settle();
+}
+
+// Doubles its step: the next bucket is the usual answer, but nearly all buckets are empty if nearly
+// all providers are stopped.
+std::uint32_t ProviderRing::bucket_of_point(std::uint32_t at, std::uint32_t after) const noexcept {
+    const std::uint32_t buckets = 1U << bits_;
+    std::uint32_t low = after + 1;
+    std::uint32_t high = low + 1;
+    for (std::uint32_t step = 2; starts_[high] <= at; step *= 2) {
+        low = high;
+        high = std::min(high + step, buckets);
+    }
+    return static_cast<std::uint32_t>(std::upper_bound(starts_ + low, starts_ + high, at) -
+                                      starts_ - 1);
 }
 
 }  // namespace posthaste::routing

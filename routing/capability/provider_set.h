@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // ProviderSet: all providers of one capability. Immutable. Chooses one of them in constant time.
 //
-// The control thread makes it from the set before it and a list of changes, in linear time: a few
-// nanoseconds per provider. ProviderSets publishes it to lcores.
-//
-// Memory is one block: about 135 bytes per provider (32 for itself, 93 for its points in the ring,
-// 6 to 12 for the index from agent slots, 4 if it is at another router). If there are both local
-// and remote providers, 93 more for each local one. If weights differ, 8 more each.
+// A set is a ProviderRun, its base, and perhaps a ProviderLayer with the changes since the base was
+// made. update() makes only a new layer, and shares the base with the set before it. make() merges
+// all into a new base, in linear time. Both give sets that list the same providers in the same
+// order. ProviderUpdates decides between them, and ProviderSets publishes the result to lcores.
 //
 // A choice takes at most kWalk points of the ring, kTries draws, kScan providers, and one pass over
 // all routers, however many routers are disabled. After these limits the result may be less than
 // the strategy asks for, for example an available provider of a lower priority. It is null only if
-// no provider is available.
+// no provider is available. In a set with a layer, a draw takes two binary searches in the layer.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -23,17 +22,15 @@
 #include "routing/base/mix.h"
 #include "routing/capability/flow_cache.h"
 #include "routing/capability/provider.h"
+#include "routing/capability/provider_layer.h"
+#include "routing/capability/provider_list.h"
 #include "routing/capability/provider_ring.h"
+#include "routing/capability/provider_run.h"
 #include "routing/lookup/router_mask.h"
 
 namespace posthaste::routing {
 
 class LoadTable;
-
-struct ProviderChange {
-    bool remove = false;  // only provider.agent is used
-    Provider provider;    // local, or at a router below RouterMask::kRoutersMax
-};
 
 // The arguments of a choice, from the frame.
 struct Ask {
@@ -74,61 +71,83 @@ struct ChoiceContext {
     return spread ^ spread >> 29;
 }
 
-class ProviderSet {
+class alignas(64) ProviderSet {
   public:
     static constexpr std::uint32_t kWalk = 32;
     static constexpr std::uint32_t kTries = 8;
     static constexpr std::uint32_t kScan = 1'024;
 
-    // `before` may be null. Changes are applied in order. Removing an unknown agent does nothing;
-    // adding a known one replaces it. The result depends only on the providers in it, not on the
-    // order of changes.
+    // A set without a layer. `before` may be null. Changes are applied in order. Removing an
+    // unknown agent does nothing; adding a known one replaces it. The result depends only on the
+    // providers in it, not on the order of changes. Any thread may call it.
     [[nodiscard]] static std::unique_ptr<const ProviderSet> make(
         const ProviderSet* before, std::span<const ProviderChange> changes);
+    // The same providers as from make(), at the cost of the layer. A known agent is found by its
+    // agent slot, so it must be removed before it is added with another slot.
+    [[nodiscard]] static std::unique_ptr<const ProviderSet> update(
+        const ProviderSet& before, std::span<const ProviderChange> changes);
     // The union of all sets. An agent in several sets gets its highest priority, and the weight
     // that goes with it.
     [[nodiscard]] static std::unique_ptr<const ProviderSet> make_union(
         std::span<const ProviderSet* const> sets);
-    ~ProviderSet() = default;
-    ProviderSet(const ProviderSet&) = delete;
-    ProviderSet& operator=(const ProviderSet&) = delete;
-    static void operator delete(void* set);
 
-    // Sorted: local before remote; then running, draining, stopped; then by falling priority; then
-    // by id.
-    [[nodiscard]] std::span<const Provider> providers() const noexcept {
-        return {providers_, count_};
-    }
+    // `layer` may be null. A copy of a set shares both.
+    ProviderSet(std::shared_ptr<const ProviderRun> base,
+                std::shared_ptr<const ProviderLayer> layer) noexcept;
+
+    // In the order of is_listed_before().
+    [[nodiscard]] ProviderList providers() const noexcept { return list(0, totals().count); }
 
     // The running local providers, in the same order. remote() has the others.
-    [[nodiscard]] std::span<const Provider> local() const noexcept {
-        return {providers_, local_running_};
+    [[nodiscard]] ProviderList local() const noexcept { return list(0, local_running_); }
+
+    [[nodiscard]] ProviderList remote() const noexcept {
+        return list(totals().local, totals().remote_running);
     }
 
-    [[nodiscard]] std::span<const Provider> remote() const noexcept {
-        return {providers_ + local_, remote_running_};
+    [[nodiscard]] const ProviderTotals& totals() const noexcept {
+        return layer_ == nullptr ? base_->totals : layer_->totals();
     }
+
+    // The index in providers() of a provider that this set has returned.
+    [[nodiscard]] std::uint32_t index_of(const Provider& provider) const noexcept;
+    // The first index from `from` on of a running remote provider whose router is disabled (`out`),
+    // or of one whose router is not. The end of remote() if there is none. Linear in routers().
+    [[nodiscard]] std::uint32_t next_remote(std::uint32_t from,
+                                            const RouterMask& mask,
+                                            bool out) const noexcept;
 
     // Number of running providers whose router is not disabled. Linear in routers().
-    [[nodiscard]] std::size_t available(const RouterMask& routers) const noexcept;
+    [[nodiscard]] std::size_t available(const RouterMask& mask) const noexcept;
 
     // Routers with running providers, each once, ascending.
     [[nodiscard]] std::span<const std::uint16_t> routers() const noexcept {
-        return {routers_, router_count_};
+        return layer_ == nullptr ? base_->routers : layer_->routers();
     }
 
+    // Null: there is none.
+    [[nodiscard]] const ProviderLayer* layer() const noexcept { return layer_.get(); }
+
     // --- lcores ---
-    // Prefetches what choose() will read: first the set itself, and a few frames later the key's
-    // lines in the ring.
+    // Prefetches what choose() will read, in three steps. Each reads what the one before it has
+    // fetched.
     void prefetch() const noexcept {
         prefetch_line(this);
         prefetch_line(reinterpret_cast<const char*>(this) + 64);
     }
 
     void prefetch(std::uint64_t key, bool local_only) const noexcept {
-        if (ring(local_only).count() != 0) {
-            ring(local_only).prefetch(key);
-        }
+        for_rings(local_only, [key](const ProviderRing& in) { in.prefetch_bucket(key); });
+    }
+
+    void prefetch_points(std::uint64_t key, bool local_only) const noexcept {
+        for_rings(local_only, [key](const ProviderRing& in) { in.prefetch_points(key); });
+    }
+
+    // Prefetches what routers() and the strategies other than sticky read first.
+    void prefetch_tables() const noexcept {
+        prefetch_line(base_.get());
+        prefetch_line(reinterpret_cast<const char*>(base_.get()) + 64);
     }
 
     // The number of the provider that a sticky choice will try first; prefetches it. Optional.
@@ -137,8 +156,9 @@ class ProviderSet {
 
     // Null: no provider is available.
     [[nodiscard]] const Provider* choose(const Ask& ask, ChoiceContext& context) const noexcept {
-        if (ask.strategy == Strategy::sticky && ask.prefetched_choice < count_) [[likely]] {
-            const Provider& provider = providers_[ask.prefetched_choice];
+        if (ask.strategy == Strategy::sticky && ask.prefetched_choice != RingPoint::kEnd)
+            [[likely]] {
+            const Provider& provider = *numbered(ask.prefetched_choice);
             if (provider.state == AgentState::running && !context.routers.out(provider.router) &&
                 (ask.sender == nullptr || provider.agent != *ask.sender)) [[likely]] {
                 context.conversations.keep(ask.key, provider.agent_slot);
@@ -149,44 +169,55 @@ class ProviderSet {
         return choose_with_care(ask, context);
     }
 
-    // The provider with this agent slot, or null.
-    [[nodiscard]] const Provider* of_slot(std::uint32_t agent_slot) const noexcept;
+    // The provider with this agent slot, or null. If `agent` is given, it must have that id, too.
+    [[nodiscard]] const Provider* of_slot(std::uint32_t agent_slot,
+                                          const AgentId* agent = nullptr) const noexcept;
 
-    // The running and draining providers, by their number in providers().
-    [[nodiscard]] const ProviderRing& ring(bool local_only) const noexcept {
-        return local_only ? local_ring_ : all_;
+    // The number of a provider is its row in the base, or base_rows() plus its row in the layer.
+    [[nodiscard]] std::uint32_t base_rows() const noexcept { return base_rows_; }
+
+    [[nodiscard]] const Provider* numbered(std::uint32_t number) const noexcept {
+        return number < base_rows_ ? rows_ + number : recent_rows_ + (number - base_rows_);
     }
 
-    [[nodiscard]] std::size_t memory_bytes() const noexcept { return bytes_; }
+    [[nodiscard]] bool is_removed(std::uint32_t base_row) const noexcept {
+        return has_bit(removed_, base_row);
+    }
+
+    // The running and draining providers of the base, including removed ones.
+    [[nodiscard]] const ProviderRing& ring(bool local_only) const noexcept {
+        return rings_[local_only ? 1 : 0];
+    }
+
+    // Those of the layer. Null: there are none.
+    [[nodiscard]] const ProviderRing* recent_ring(bool local_only) const noexcept {
+        const ProviderRing& in = recent_rings_[local_only ? 1 : 0];
+        return recent_rows_ == nullptr || in.count() == 0 ? nullptr : &in;
+    }
+
+    [[nodiscard]] std::size_t memory_bytes() const noexcept;
+    // With the allocator's rounding.
+    [[nodiscard]] std::size_t allocated_bytes() const noexcept;
 
   private:
-    friend class ProviderSetBuilder;
     friend class ProviderChoice;
 
-    // Two ranges of providers_: local and remote ones.
-    struct Pool {
-        std::uint32_t first = 0;
-        std::uint32_t count = 0;
-        std::uint32_t remote_first = 0;
-        std::uint32_t remote_count = 0;
+    [[nodiscard]] ProviderList list(std::uint32_t first, std::uint32_t count) const noexcept {
+        return {rows_, layer_.get(), first, count};
+    }
 
-        [[nodiscard]] std::uint32_t size() const noexcept { return count + remote_count; }
-
-        [[nodiscard]] std::uint32_t at(std::uint32_t i) const noexcept {
-            return i < count ? first + i : remote_first + (i - count);
+    template <typename Visit>
+    void for_rings(bool local_only, const Visit& visit) const noexcept {
+        if (ring(local_only).count() != 0) [[likely]] {
+            visit(ring(local_only));
         }
-    };
+        if (const ProviderRing* const recent = recent_ring(local_only); recent != nullptr) {
+            visit(*recent);
+        }
+    }
 
-    // Column of an alias table (Walker 1977, Vose 1991). Of 2^32 random values, those below the
-    // threshold select the column itself, the rest `other`.
-    struct Column {
-        std::uint32_t threshold = 0;
-        std::uint32_t other = 0;
-    };
-
-    ProviderSet() = default;
-
-    // The provider for which may_win(number) is true whose point is nearest to the key.
+    // The number of the provider for which may_win(provider) is true whose point is nearest to the
+    // key, of those with one of the next ProviderRing::kWalk points. RingPoint::kEnd: none.
     template <typename MayWin>
     [[nodiscard]] std::uint32_t nearest(std::uint64_t key,
                                         bool local_only,
@@ -194,35 +225,18 @@ class ProviderSet {
     [[nodiscard]] const Provider* choose_with_care(const Ask& ask,
                                                    ChoiceContext& context) const noexcept;
 
-    // Providers that may get new conversations.
-    [[nodiscard]] Pool running(bool local_only) const noexcept {
-        return {0, local_running_, local_, local_only ? 0 : remote_running_};
-    }
-
-    [[nodiscard]] static std::uint32_t slot_hash(std::uint32_t agent_slot) noexcept {
-        return agent_slot * static_cast<std::uint32_t>(kMixStep >> 32 | 1);
-    }
-
-    // The members that every choice reads lie in the first cache line.
-    ProviderRing all_;  // running and draining
-    const Provider* providers_ = nullptr;
-    const std::uint32_t* slots_ = nullptr;  // open addressing: index of a provider + 1, 0: empty
-    std::uint32_t count_ = 0;
-    std::uint32_t local_ = 0;  // number of local providers
+    // Copies of what a sticky choice reads. Without a layer, all of it lies in the first line.
+    std::array<ProviderRing, 2> rings_;  // of all providers, and of the local ones
+    const Provider* rows_;
+    const Provider* recent_rows_ = nullptr;
+    const std::uint64_t* removed_ = nullptr;
+    std::uint32_t base_rows_;
     std::uint32_t local_running_ = 0;
-    std::uint32_t remote_running_ = 0;
-    std::uint32_t slots_shift_ = 32;  // shift from a agent slot's hash to its place
-    std::uint32_t group_count_ = 0;
-    // for running(false), in its order; null: all weights are equal
-    const Column* weighted_ = nullptr;
-    const Column* weighted_local_ = nullptr;  // the same for running(true)
-    const Pool* groups_ = nullptr;            // running providers by priority, highest first
-    ProviderRing local_ring_;  // local providers of all_; the same memory if all are local
-    const std::uint16_t* routers_ = nullptr;
-    const std::uint32_t* router_starts_ = nullptr;   // by router: its start in router_members_
-    const std::uint32_t* router_members_ = nullptr;  // running remote providers, by router
-    std::uint32_t router_count_ = 0;
-    std::size_t bytes_ = 0;
+    std::array<ProviderRing, 2> recent_rings_;
+    std::shared_ptr<const ProviderRun> base_;
+    std::shared_ptr<const ProviderLayer> layer_;
 };
+
+static_assert(sizeof(ProviderSet) == 128);
 
 }  // namespace posthaste::routing

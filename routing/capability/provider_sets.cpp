@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "routing/base/check.h"
-#include "routing/base/malloc_bytes.h"
 #include "routing/capability/provider_memory.h"
 
 namespace posthaste::routing {
@@ -52,7 +51,7 @@ void ProviderSets::publish(std::uint32_t number, std::unique_ptr<const ProviderS
     CHECK(number >= 1 && number <= capacity_);
     if (next != nullptr) {
         bytes_ += next->memory_bytes();
-        allocated_ += malloc_bytes(next->memory_bytes());
+        allocated_ += next->allocated_bytes();
         planned_ += planned_bytes_of(*next);
     }
     std::unique_ptr<const ProviderSet> old(
@@ -60,7 +59,7 @@ void ProviderSets::publish(std::uint32_t number, std::unique_ptr<const ProviderS
     slots_[number].set_version.store(++last_version_, std::memory_order_release);
     if (old != nullptr) {
         bytes_ -= old->memory_bytes();
-        allocated_ -= malloc_bytes(old->memory_bytes());
+        allocated_ -= old->allocated_bytes();
         planned_ -= planned_bytes_of(*old);
         retired_.push_back({.token = qsbr_.start(), .set = std::move(old)});
     }

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "routing/pattern/pattern_directory.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
 namespace posthaste::routing {
 
 PatternJobDone run_pattern_job(PatternJob job) {
-    PatternJobDone done{build_patterns(std::move(job.build)), {}, job.names.sequence};
+    PatternJobDone done{
+        build_patterns(std::move(job.build)), {}, job.names.sequence, job.has_all_names};
     if (!done.built.database.has_value()) {
         return done;
     }
@@ -36,7 +38,8 @@ std::optional<PatternJob> PatternDirectory::next_job(std::uint64_t now_ms) {
         return std::nullopt;
     }
     PatternJob job{std::move(*build), {}};
-    if (job.build.adds()) {
+    job.has_all_names = !job.build.adds() || !has_many_names();
+    if (job.build.adds() && job.has_all_names) {
         job.names = names_.names();
     }
     return job;
@@ -46,6 +49,10 @@ std::string PatternDirectory::finish(PatternJobDone done) {
     PatternTable::Adopted adopted = table_.adopt(std::move(done.built));
     if (adopted.database == 0) {
         return std::move(adopted.failure);
+    }
+    if (!done.had_all_names || has_many_names()) {
+        names_.check_all();
+        return {};
     }
     std::vector<AgentId> affected = std::move(done.affected);
     names_.visit_since(done.sequence, [&](const AgentId& id, std::string_view name) {
@@ -57,6 +64,16 @@ std::string PatternDirectory::finish(PatternJobDone done) {
         names_.forget(id);
     }
     return {};
+}
+
+void PatternDirectory::expire(std::uint64_t now_ms, std::size_t budget) {
+    names_.expire(now_ms, budget);
+    names_.drop_outdated();
+    names_.check_some([this](std::string_view name, std::span<const std::uint32_t> cached) {
+        std::array<std::uint32_t, kPatternMatchesMax> patterns;
+        const auto found = table_.match(name, patterns);
+        return std::ranges::equal(std::span(patterns).first(found.count), cached);
+    });
 }
 
 PatternNames::Found PatternDirectory::look_up(const AgentId& id,

@@ -3,7 +3,7 @@
 //
 // Control thread only. A pure state machine: time is an argument. It combines PatternTable and
 // PatternNames. When a pattern is added or removed, exactly the cached names that it matches are
-// discarded. Patterns are compiled by jobs:
+// discarded; in a large cache that takes several calls of expire(). Patterns are compiled by jobs:
 //
 // next_job() -> run_pattern_job(), on the builder thread -> finish()
 #pragma once
@@ -22,18 +22,23 @@ namespace posthaste::routing {
 struct PatternJob {
     PatternBuild build;
     NameBatch names;
+    bool has_all_names = true;  // false: there are too many to copy them
 };
 
 struct PatternJobDone {
     PatternBuilt built;
     std::vector<AgentId> affected;  // cached names that the new patterns match
     std::uint64_t sequence = 0;     // sequence number of the batch of names
+    bool had_all_names = true;
 };
 
 [[nodiscard]] PatternJobDone run_pattern_job(PatternJob job);
 
 class PatternDirectory {
   public:
+    // A job gets a copy of so many cached names. More are matched again in slices, after the job.
+    static constexpr std::size_t kNamesInJobMax = 4'096;
+
     PatternDirectory(const PatternTableOptions& table,
                      const PatternNamesOptions& names,
                      const KeyHash::Key& key = KeyHash::random_key())
@@ -53,7 +58,9 @@ class PatternDirectory {
 
     [[nodiscard]] std::optional<PatternJob> next_job(std::uint64_t now_ms);
 
-    [[nodiscard]] std::optional<std::uint64_t> next_due_ms() const { return table_.next_due_ms(); }
+    [[nodiscard]] std::optional<std::uint64_t> next_due_ms() const {
+        return names_.is_behind() ? std::optional<std::uint64_t>(0) : table_.next_due_ms();
+    }
 
     // Returns the error if the job failed. The new patterns then match nothing yet.
     std::string finish(PatternJobDone done);
@@ -64,8 +71,9 @@ class PatternDirectory {
                                               std::string_view name,
                                               std::uint64_t now_ms);
 
-    // Removes expired names from the cache, at most `budget`.
-    void expire(std::uint64_t now_ms, std::size_t budget) { names_.expire(now_ms, budget); }
+    // Removes expired names from the cache, at most `budget`, and a slice of those whose patterns
+    // have changed.
+    void expire(std::uint64_t now_ms, std::size_t budget);
 
     // Names whose results are no longer valid, each once, without those looked up again since.
     [[nodiscard]] std::vector<AgentId> take_forgotten() { return names_.take_forgotten(); }
@@ -80,6 +88,10 @@ class PatternDirectory {
     }
 
   private:
+    [[nodiscard]] bool has_many_names() const noexcept {
+        return names_.matched() + names_.unmatched() > kNamesInJobMax;
+    }
+
     PatternTable table_;
     PatternNames names_;
 };

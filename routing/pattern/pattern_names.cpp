@@ -39,7 +39,8 @@ PatternNames::Found PatternNames::find(const AgentId& id, std::uint64_t now_ms) 
     }
     const Name& name = *found->second;
     if (name.combination != nullptr) {
-        return {true, name.combination->first, 0};
+        return name.combination->second.outdated ? Found{}
+                                                 : Found{true, name.combination->first, 0};
     }
     return name.until_ms > now_ms ? Found{true, {}, name.until_ms} : Found{};
 }
@@ -86,6 +87,9 @@ void PatternNames::leave(Name& name) {
     if (queue.last == &name) {
         queue.last = name.age.previous;
     }
+    if (queue.unchecked == &name) {
+        queue.unchecked = name.age.previous;
+    }
     queue.names.remove(name);
     --queue.count;
     Combinations::value_type* const combination = std::exchange(name.combination, nullptr);
@@ -93,17 +97,20 @@ void PatternNames::leave(Name& name) {
         return;
     }
     combination->second.names.remove(name);
-    if (!combination->second.names.empty()) {
-        return;
+    if (combination->second.names.empty() && !combination->second.outdated) {
+        unlist(*combination);
     }
-    for (const std::uint32_t pattern : combination->first) {
+}
+
+PatternNames::Combinations::node_type PatternNames::unlist(Combinations::value_type& combination) {
+    for (const std::uint32_t pattern : combination.first) {
         const auto with = by_pattern_.find(pattern);
-        with->second.erase(combination);
+        with->second.erase(&combination);
         if (with->second.empty()) {
             by_pattern_.erase(with);
         }
     }
-    combinations_.erase(combinations_.find(combination->first));
+    return combinations_.extract(combinations_.find(combination.first));
 }
 
 void PatternNames::drop(const Name& name) {
@@ -125,9 +132,38 @@ bool PatternNames::forget(const AgentId& id) {
 void PatternNames::pattern_gone(std::uint32_t pattern) {
     for (auto with = by_pattern_.find(pattern); with != by_pattern_.end();
          with = by_pattern_.find(pattern)) {
-        // When the last name of a combination is dropped, the combination is erased, and with it
-        // the pattern's entry.
-        drop(*(*with->second.begin())->second.names.first());
+        Combinations::value_type& combination = **with->second.begin();
+        combination.second.outdated = true;
+        outdated_.push_back(unlist(combination));
+    }
+    drop_outdated();
+}
+
+void PatternNames::drop_outdated() {
+    for (std::size_t left = kSlice; left > 0 && !outdated_.empty(); --left) {
+        if (const Name* const name = outdated_.front().mapped().names.first(); name != nullptr) {
+            drop(*name);
+        } else {
+            outdated_.pop_front();
+        }
+    }
+}
+
+// A pass ends before the next one begins, so that old names are reached however often patterns
+// come.
+void PatternNames::check_some(const Holds& holds) {
+    if (!is_checking() && std::exchange(check_again_, false)) {
+        matched_.unchecked = matched_.last;
+        unmatched_.unchecked = unmatched_.last;
+    }
+    for (std::size_t left = kSlice; left > 0 && is_checking(); --left) {
+        Queue& queue = unmatched_.unchecked != nullptr ? unmatched_ : matched_;
+        const Name& name = *std::exchange(queue.unchecked, queue.unchecked->age.previous);
+        const auto patterns = name.combination == nullptr ? std::span<const std::uint32_t>()
+                                                          : std::span(name.combination->first);
+        if (!holds(name.text, patterns)) {
+            drop(name);
+        }
     }
 }
 

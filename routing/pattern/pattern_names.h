@@ -9,6 +9,8 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -40,6 +42,9 @@ struct NameBatch {
 
 class PatternNames {
   public:
+    // Names that one call of pattern_gone(), drop_outdated() or check_some() handles at most.
+    static constexpr std::size_t kSlice = 1'024;
+
     explicit PatternNames(const PatternNamesOptions& options,
                           const KeyHash::Key& key = KeyHash::random_key());
     ~PatternNames();
@@ -63,8 +68,25 @@ class PatternNames {
               std::uint64_t now_ms);
     // False: the name was not cached.
     bool forget(const AgentId& id);
-    // Removes all names that the pattern matches.
+    // From now on find() knows none of the names that the pattern matches. Removes a slice of them.
     void pattern_gone(std::uint32_t pattern);
+    // Removes the next slice.
+    void drop_outdated();
+
+    // Whether the patterns that are cached for a name are still those that match it.
+    using Holds = std::function<bool(std::string_view name, std::span<const std::uint32_t>)>;
+
+    // Has check_some() look at all names that are cached now.
+    void check_all() noexcept { check_again_ = true; }
+
+    // Removes those of the next slice of names whose result does not hold.
+    void check_some(const Holds& holds);
+
+    // Whether drop_outdated() or check_some() has work.
+    [[nodiscard]] bool is_behind() const noexcept {
+        return !outdated_.empty() || check_again_ || is_checking();
+    }
+
     // Removes expired unmatched names, at most `budget`.
     void expire(std::uint64_t now_ms, std::size_t budget);
 
@@ -115,12 +137,14 @@ class PatternNames {
 
     struct Combination {
         IntrusiveList<Name, &Name::sibling> names;
+        bool outdated = false;  // it is in outdated_
     };
 
     // Oldest first.
     struct Queue {
         IntrusiveList<Name, &Name::age> names;
         Name* last = nullptr;
+        Name* unchecked = nullptr;  // check_some() goes from here to the oldest name
         std::size_t count = 0;
     };
 
@@ -128,6 +152,12 @@ class PatternNames {
         return name.combination == nullptr ? unmatched_ : matched_;
     }
 
+    [[nodiscard]] bool is_checking() const noexcept {
+        return matched_.unchecked != nullptr || unmatched_.unchecked != nullptr;
+    }
+
+    // Takes a combination out of combinations_ and by_pattern_.
+    Combinations::node_type unlist(Combinations::value_type& combination);
     void join(Name& name, std::span<const std::uint32_t> patterns);
     void leave(Name& name);
     void drop(const Name& name);
@@ -139,6 +169,8 @@ class PatternNames {
     Combinations combinations_;
     // By pattern. The pointers stay valid, since the nodes of combinations_ do not move.
     std::unordered_map<std::uint32_t, std::unordered_set<Combinations::value_type*>> by_pattern_;
+    std::deque<Combinations::node_type> outdated_;  // combinations that have lost a pattern
+    bool check_again_ = false;
     std::vector<AgentId> forgotten_;
     std::uint64_t sequence_ = 0;
 };

@@ -2,6 +2,7 @@
 #include "routing/rib/capability_index.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "routing/capability/capability_name.h"
@@ -10,9 +11,10 @@ namespace posthaste::routing {
 
 namespace {
 
-std::size_t size_of(const ProviderSet* set) noexcept {
-    return set == nullptr ? 0 : set->providers().size();
-}
+// A set that was not published for so long has its next few changes published before all others.
+constexpr std::uint64_t kSetIsQuietMs = 1'000;
+constexpr std::size_t kPromptChangesMax = 16;
+constexpr std::size_t kNamesDissolvedPerTurn = 1'024;
 
 }  // namespace
 
@@ -24,122 +26,189 @@ CapabilityIndex::CapabilityIndex(OfferNames& names,
 
 CapabilityIndex::Place& CapabilityIndex::place(std::uint32_t offer) {
     if (offer > places_.size()) {
-        places_.resize(std::max<std::size_t>(offer, names_.limit()));
+        places_.resize(offer);
     }
     return places_[offer - 1];
 }
 
 std::uint32_t CapabilityIndex::set_of(std::uint32_t offer) const noexcept {
-    return offer == 0 || offer > places_.size() ? 0 : places_[offer - 1].set;
+    return offer == 0 || offer > places_.size() ? 0 : places_[offer - 1].feed.set;
 }
 
 const ProviderSet* CapabilityIndex::providers_of(std::uint32_t offer) const noexcept {
     return sets_.read(set_of(offer));
 }
 
-void CapabilityIndex::apply(const OfferChange& change, std::uint64_t now_ms) {
-    ++counts_.changes;
-    ProviderChange mine{.remove = change.remove, .provider = change.provider};
-    if (!change.remove) {
-        const FibEntry* const entry = fib_.find(change.provider.agent);
-        if (entry == nullptr) {
-            return;  // the agent was removed meanwhile; the removal of its offer follows
-        }
-        mine.provider.agent_slot = entry->agent_slot;
-    }
-    place(change.number).changes.push_back(mine);
-    wait(change.number, now_ms);
+CapabilityIndex::Feed& CapabilityIndex::feed_of(std::uint32_t queued) noexcept {
+    return (queued & kOfMatch) != 0 ? matches_[queued - kOfMatch - 1].feed
+                                    : places_[queued - 1].feed;
 }
 
-void CapabilityIndex::wait(std::uint32_t offer, std::uint64_t now_ms) {
-    Place& at = place(offer);
-    if (!at.waits) {
-        at.waits = true;
-        at.changed_at_ms = now_ms;
-        due_.push_back(offer);
+void CapabilityIndex::apply(const OfferChange& change, std::uint64_t now_ms) {
+    ++counts_.changes;
+    Feed& feed = place(change.number).feed;
+    pace_.note_change(feed.set == 0 && !feed.waits);
+    feed.updates.add({.remove = change.remove, .provider = change.provider});
+    note_change(change.number, now_ms);
+}
+
+void CapabilityIndex::note_change(std::uint32_t queued, std::uint64_t now_ms) {
+    Feed& feed = feed_of(queued);
+    if (feed.waits) {
+        return;
+    }
+    feed.waits = true;
+    feed.changed_at_ms = now_ms;
+    const bool quiet = feed.published_at_ms == 0 ||
+                       (now_ms >= feed.published_at_ms + kSetIsQuietMs && is_due(feed, now_ms));
+    (quiet ? prompt_ : due_).push_back(queued);
+}
+
+void CapabilityIndex::wait_again(std::uint32_t queued) {
+    if (!std::exchange(feed_of(queued).waits, true)) {
+        due_.push_back(queued);
     }
 }
 
 // Due at once if the last publication was long ago, so that single changes are not delayed. Also if
-// more changes wait than the set has providers, so that they take no more memory than the set.
-bool CapabilityIndex::is_due(const Place& at, std::uint64_t now_ms) const noexcept {
-    constexpr std::size_t kManyChanges = 16'384;
-    return at.published_at_ms == 0 || now_ms >= at.published_at_ms + options_.publish_ms ||
-           at.changes.size() > kManyChanges + size_of(sets_.read(at.set));
+// as many changes wait as one step takes.
+bool CapabilityIndex::is_due(const Feed& feed, std::uint64_t now_ms) const noexcept {
+    return feed.published_at_ms == 0 || now_ms >= feed.published_at_ms + options_.publish_ms ||
+           feed.updates.waiting() >= ProviderUpdates::kStepChangesMax;
 }
 
 std::optional<std::uint64_t> CapabilityIndex::next_due_ms() const {
+    if (!prompt_.empty() || !dissolving_.empty() || (!due_.empty() && due_.front() >= kOfMatch)) {
+        return 0;
+    }
     if (due_.empty()) {
         return std::nullopt;
     }
-    const Place& first = places_[due_.front() - 1];
+    const Feed& first = places_[due_.front() - 1].feed;
     return first.published_at_ms == 0 ? first.changed_at_ms
                                       : first.published_at_ms + options_.publish_ms;
 }
 
 void CapabilityIndex::publish(std::uint64_t now_ms, std::uint32_t version) {
+    constexpr std::size_t kPassedMax = 4'096;
+    pace_.begin_turn(now_ms, options_.providers_per_turn);
+    publish_due(now_ms, version, kPassedMax);
+    forget_dissolved(kNamesDissolvedPerTurn);
+}
+
+void CapabilityIndex::publish_more(std::uint64_t now_ms, std::uint32_t version) {
+    constexpr std::size_t kPassedMax = 8;
+    publish_due(now_ms, version, kPassedMax);
+}
+
+void CapabilityIndex::publish_due(std::uint64_t now_ms,
+                                  std::uint32_t version,
+                                  std::size_t passed_max) {
     sets_.reclaim();
-    std::size_t made = 0;
-    for (std::size_t left = due_.size(); left > 0; --left) {
-        if (made >= options_.providers_per_turn || sets_.retired_count() >= options_.retired_max) {
+    std::size_t work = 0;
+    const auto may_go_on = [&] {
+        return work < options_.providers_per_turn && sets_.retired_count() < options_.retired_max;
+    };
+    // A step may add the unions of its set to either queue.
+    for (; !prompt_.empty(); prompt_.pop_front()) {
+        const std::uint32_t queued = prompt_.front();
+        if (may_go_on() && pace_.allows_prompt_step() &&
+            feed_of(queued).updates.waiting() <= kPromptChangesMax) {
+            const Cost cost = step(queued, executor_, now_ms, version);
+            pace_.spend_on_prompt(cost.work);
+            work += cost.work;
+        } else {
+            due_.push_back(queued);
+        }
+    }
+    // `passed` counts the sets that went to the end of the queue again.
+    for (std::size_t passed = 0; passed < std::min(due_.size(), passed_max);) {
+        if (!may_go_on() || !pace_.allows_step()) {
             ++counts_.delayed;
             return;
         }
-        const std::uint32_t offer = due_.front();
+        const std::uint32_t queued = due_.front();
         due_.pop_front();
-        if (is_due(places_[offer - 1], now_ms)) {
-            made += publish_one(offer, now_ms, version);
+        if (is_due(feed_of(queued), now_ms)) {
+            const Cost cost = step(queued, executor_, now_ms, version);
+            if (cost.work > Cost{}.work) {  // waiting for a merge is free
+                pace_.spend(cost.work, cost.copied);
+            }
+            work += cost.work;
         } else {
-            due_.push_back(offer);
+            due_.push_back(queued);
         }
+        passed += feed_of(queued).waits ? 1 : 0;
     }
 }
 
+// Offers come first, since their steps give work to unions. An offer that finds no free set or no
+// room in the Fib stays in the queue.
 void CapabilityIndex::publish_all(std::uint64_t now_ms, std::uint32_t version) {
-    for (std::size_t left = due_.size(); left > 0; --left) {
-        const std::uint32_t offer = due_.front();
-        due_.pop_front();
-        static_cast<void>(publish_one(offer, now_ms, version));
-        sets_.reclaim();
-    }
-}
-
-// Returns the cost, in providers of the sets made. Each set has a fixed cost, and so has each
-// change, because its points on the ring are computed and sorted.
-std::size_t CapabilityIndex::publish_one(std::uint32_t offer,
-                                         std::uint64_t now_ms,
-                                         std::uint32_t version) {
-    constexpr std::size_t kEach = 16;
-    Place& at = places_[offer - 1];
-    at.waits = false;
-    if (at.set == 0) {
-        at.set = sets_.take_number();
-        if (at.set == 0) {
-            wait(offer, at.changed_at_ms);  // a number becomes free after the next grace period
-            return kEach;
+    for (const bool unions : {false, true}) {
+        due_.insert(due_.end(), prompt_.begin(), prompt_.end());
+        prompt_.clear();
+        for (const std::uint32_t queued : std::exchange(due_, {})) {
+            if ((queued >= kOfMatch) == unions) {
+                step(queued, {}, now_ms, version);
+                sets_.reclaim();
+            } else {
+                due_.push_back(queued);
+            }
         }
     }
-    std::size_t work = kEach + kEach * at.changes.size();
-    // Frees the memory of the changes, too, which may be large after many registrations.
-    auto next = ProviderSet::make(sets_.read(at.set), std::exchange(at.changes, {}));
-    const std::size_t size = size_of(next.get());
-    if (size == 0) {
-        hide(offer, at);
-        return work;
+    forget_dissolved(std::numeric_limits<std::size_t>::max());
+}
+
+// For a set that was taken from a queue. It queues the set again if work is left.
+CapabilityIndex::Cost CapabilityIndex::step(std::uint32_t queued,
+                                            const MergeExecutor& executor,
+                                            std::uint64_t now_ms,
+                                            std::uint32_t version) {
+    feed_of(queued).waits = false;
+    return queued >= kOfMatch ? step_union(queued - kOfMatch, executor, now_ms)
+                              : step_offer(queued, executor, now_ms, version);
+}
+
+CapabilityIndex::Cost CapabilityIndex::step_offer(std::uint32_t offer,
+                                                  const MergeExecutor& executor,
+                                                  std::uint64_t now_ms,
+                                                  std::uint32_t version) {
+    Place& at = places_[offer - 1];
+    Feed& feed = at.feed;
+    Cost cost;
+    if (feed.set == 0) {
+        feed.set = sets_.take_number();
+        if (feed.set == 0) {
+            wait_again(offer);  // a number becomes free after the next grace period
+            return cost;
+        }
     }
-    sets_.publish(at.set, std::move(next));
-    work += size;
-    for (const std::uint32_t number : at.matches) {
-        work += remake(matches_[number - 1]);
+    ProviderUpdates::Step made = feed.updates.step(sets_.read(feed.set), executor);
+    cost.add(made);
+    if (made.set != nullptr) {
+        const bool shows_changes = !made.shown.empty();
+        tell_unions(at, std::move(made.shown), now_ms);
+        cost.work += at.matches.size();
+        if (made.set->providers().empty() && !feed.updates.has_work()) {
+            hide(offer, at);
+            return cost;
+        }
+        sets_.publish(feed.set, std::move(made.set));
+        ++counts_.published;
+        if (shows_changes) {
+            feed.published_at_ms = now_ms;
+            counts_.lag_ms_worst = std::max(counts_.lag_ms_worst, now_ms - feed.changed_at_ms);
+        }
     }
-    if (!show(offer, at, version)) {
-        wait(offer, at.changed_at_ms);
-        return work;
+    const bool shown = sets_.read(feed.set) != nullptr && show(offer, at, version);
+    if (shown && feed.updates.is_current()) {
+        feed.changed_at_ms = now_ms;
     }
-    at.published_at_ms = now_ms;
-    counts_.lag_ms_worst = std::max(counts_.lag_ms_worst, now_ms - at.changed_at_ms);
-    ++counts_.published;
-    return work;
+    if (!shown || feed.updates.has_work()) {
+        wait_again(offer);
+    }
+    return cost;
 }
 
 bool CapabilityIndex::is_shown(const AgentId& id, std::uint32_t set) const {
@@ -151,11 +220,11 @@ bool CapabilityIndex::is_shown(const AgentId& id, std::uint32_t set) const {
 // so that an error there lasts until the next change at most.
 bool CapabilityIndex::show(std::uint32_t offer, Place& at, std::uint32_t version) {
     const OfferNames::Name& name = names_.at(offer);
-    if (name.kind != OfferKind::name || (at.in_fib && is_shown(name.id, at.set))) {
+    if (name.kind != OfferKind::name || (at.in_fib && is_shown(name.id, at.feed.set))) {
         return true;
     }
     const auto matched = matched_.find(name.id);
-    if (!put_entry(name.id, at.set, 0, version)) {
+    if (!put_entry(name.id, at.feed.set, 0, version)) {
         return false;
     }
     at.in_fib = true;
@@ -186,10 +255,15 @@ void CapabilityIndex::hide(std::uint32_t offer, Place& at) {
     if (at.in_fib) {
         fib_.remove(capability_key(name.id));
     }
-    for (const std::uint32_t match : std::vector<std::uint32_t>(at.matches)) {
-        dissolve(match);
+    bool taken_over = false;
+    for (const std::uint32_t match : at.matches) {
+        taken_over = dissolve(match, offer) || taken_over;
     }
-    sets_.give_back(at.set);
+    if (taken_over) {
+        sets_.publish(at.feed.set, nullptr);
+    } else {
+        sets_.give_back(at.feed.set);
+    }
     at = Place{};
     names_.free(offer);
 }

@@ -3,34 +3,38 @@
 // thread only.
 //
 // Takes the changes of offers, makes new ProviderSets from them, and keeps a Fib entry for each
-// capability name that has providers. A change copies only the set of its own capability. Changes
-// in quick succession are combined. Names that match only patterns are added by put_matched().
-// Bounded by the number of sets, and by the free entries of the Fib.
+// capability name that has providers. Changes in quick succession are combined, and CapabilityPace
+// bounds the work. Names that match only patterns are added by put_matched(). Bounded by the number
+// of sets, and by the free entries of the Fib.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <unordered_map>
 #include <unordered_set>
+#include <utility>
 #include <vector>
 
 #include "routing/capability/offer.h"
 #include "routing/capability/offer_names.h"
 #include "routing/capability/provider_set.h"
 #include "routing/capability/provider_sets.h"
+#include "routing/capability/provider_union.h"
+#include "routing/capability/provider_updates.h"
 #include "routing/lookup/fib.h"
+#include "routing/rib/capability_pace.h"
 
 namespace posthaste::routing {
 
 struct CapabilityIndexOptions {
     // Changes of a set within this time are published together, unless there are very many.
     std::uint32_t publish_ms = 5;
-    // Limit of providers in the sets that one publish() makes, to bound its time. It always makes
-    // at least one set.
-    std::uint32_t providers_per_turn = 50'000;
+    // The work of one turn, in providers copied. The step that exceeds it is completed.
+    std::uint32_t providers_per_turn = 25'000;
     std::size_t retired_max = 1'024;  // sets that may wait for their grace period
 };
 
@@ -51,11 +55,16 @@ class CapabilityIndex {
     CapabilityIndex(const CapabilityIndex&) = delete;
     CapabilityIndex& operator=(const CapabilityIndex&) = delete;
 
-    // The agent must be in the Fib already. For removals, it must have been there.
+    // Large merges run there from now on, instead of within publish().
+    void merge_by(MergeExecutor executor) { executor_ = std::move(executor); }
+
+    // The Fib must have been changed already.
     void apply(const OfferChange& change, std::uint64_t now_ms);
-    // Publishes the changes that are due. `version`: routing_table_version.
+    // Begins a turn, and publishes changes that are due. `version`: routing_table_version.
     void publish(std::uint64_t now_ms, std::uint32_t version);
-    // Publishes all waiting changes, due or not.
+    // The same within the turn, with what is left of its allowance.
+    void publish_more(std::uint64_t now_ms, std::uint32_t version);
+    // Publishes all waiting changes, due or not, however long that takes.
     void publish_all(std::uint64_t now_ms, std::uint32_t version);
 
     // When publish() next has work; nullopt: not before the next apply().
@@ -84,19 +93,27 @@ class CapabilityIndex {
 
     [[nodiscard]] const CapabilityCounts& counts() const noexcept { return counts_; }
 
-    // Number of sets with unpublished changes.
-    [[nodiscard]] std::size_t waiting() const noexcept { return due_.size(); }
+    // Number of sets with unpublished changes, or with a merge that has not ended.
+    [[nodiscard]] std::size_t waiting() const noexcept { return due_.size() + prompt_.size(); }
 
   private:
-    // State of an offer, by its number.
-    struct Place {
+    // In the queues, a bit that marks the number of a match. Other numbers are those of offers.
+    static constexpr std::uint32_t kOfMatch = 1U << 31;
+
+    // A provider set and its changes.
+    struct Feed {
         std::uint32_t set = 0;
-        bool in_fib = false;
-        bool waits = false;
+        bool waits = false;                 // it is in a queue
         std::uint64_t changed_at_ms = 0;    // of the oldest waiting change
         std::uint64_t published_at_ms = 0;  // 0: never
-        std::vector<ProviderChange> changes;
-        std::vector<std::uint32_t> matches;  // indexes of the matches_ that contain it
+        ProviderUpdates updates{};
+    };
+
+    // State of an offer, by its number.
+    struct Place {
+        Feed feed{};
+        bool in_fib = false;
+        std::vector<std::uint32_t> matches{};  // numbers of the matches_ that contain it
     };
 
     using Ids = std::unordered_set<AgentId, AgentIdHash>;
@@ -104,17 +121,44 @@ class CapabilityIndex {
     // Names that match the same patterns. With one pattern they use its provider set. With several
     // they have a set of their own, the union.
     struct Match {
-        std::vector<std::uint32_t> patterns;  // numbers of offers, ascending
-        std::uint32_t set = 0;
-        Ids names;
+        Feed feed{};
+        std::vector<std::uint32_t> patterns{};  // numbers of offers, ascending
+        bool owns_set = false;
+        bool dissolves = false;  // it has lost a pattern, and its names are being removed
+        ProviderUnion parts{};
+        Ids names{};
+    };
+
+    // What a step has cost.
+    struct Cost {
+        std::size_t work = ProviderUpdates::kWorkPerChange;
+        std::size_t copied = 0;  // part of the work
+
+        void add(const ProviderUpdates::Step& step) noexcept {
+            work += step.copied + ProviderUpdates::kWorkPerChange * step.applied;
+            copied += step.copied;
+        }
     };
 
     [[nodiscard]] Place& place(std::uint32_t offer);
-    void wait(std::uint32_t offer, std::uint64_t now_ms);
-    [[nodiscard]] bool is_due(const Place& place, std::uint64_t now_ms) const noexcept;
-    [[nodiscard]] std::size_t publish_one(std::uint32_t offer,
-                                          std::uint64_t now_ms,
-                                          std::uint32_t version);
+    [[nodiscard]] Feed& feed_of(std::uint32_t queued) noexcept;
+    void note_change(std::uint32_t queued, std::uint64_t now_ms);
+    void wait_again(std::uint32_t queued);
+    [[nodiscard]] bool is_due(const Feed& feed, std::uint64_t now_ms) const noexcept;
+    // Passes over at most `passed_max` sets that are not due.
+    void publish_due(std::uint64_t now_ms, std::uint32_t version, std::size_t passed_max);
+    Cost step(std::uint32_t queued,
+              const MergeExecutor& executor,
+              std::uint64_t now_ms,
+              std::uint32_t version);
+    Cost step_offer(std::uint32_t offer,
+                    const MergeExecutor& executor,
+                    std::uint64_t now_ms,
+                    std::uint32_t version);
+    Cost step_union(std::uint32_t match_number,
+                    const MergeExecutor& executor,
+                    std::uint64_t now_ms);
+    void tell_unions(const Place& place, std::vector<ProviderChange> changes, std::uint64_t now_ms);
     [[nodiscard]] bool show(std::uint32_t offer, Place& place, std::uint32_t version);
     [[nodiscard]] bool is_shown(const AgentId& id, std::uint32_t set) const;
     [[nodiscard]] bool put_entry(const AgentId& id,
@@ -122,18 +166,24 @@ class CapabilityIndex {
                                  std::uint32_t until_ms,
                                  std::uint32_t version);
     void hide(std::uint32_t offer, Place& place);
-    std::size_t remake(Match& match);
+    [[nodiscard]] std::vector<const ProviderSet*> parts_of(const Match& match) const;
     [[nodiscard]] std::uint32_t match_of(std::vector<std::uint32_t> patterns);
     void leave(std::uint32_t match_number, const AgentId& id);
-    void dissolve(std::uint32_t match_number);
+    // True: the match has taken over the pattern's provider set.
+    [[nodiscard]] bool dissolve(std::uint32_t match_number, std::uint32_t pattern);
+    void forget_dissolved(std::size_t most);
 
     OfferNames& names_;
     ProviderSets& sets_;
     Fib& fib_;
     CapabilityIndexOptions options_;
-    std::vector<Place> places_;
-    std::deque<std::uint32_t> due_;  // offers with waiting changes, oldest change first
-    std::vector<Match> matches_;     // by number - 1
+    MergeExecutor executor_;
+    CapabilityPace pace_;
+    std::deque<Place> places_;
+    std::deque<std::uint32_t> due_;         // sets with work to do, oldest change first
+    std::deque<std::uint32_t> prompt_;      // sets whose first change in a long time has just come
+    std::deque<Match> matches_;             // by number - 1
+    std::deque<std::uint32_t> dissolving_;  // numbers of matches
     std::vector<std::uint32_t> free_matches_;
     std::map<std::vector<std::uint32_t>, std::uint32_t> match_numbers_;  // by their patterns
     // Names in the Fib that no agent offers. The value is the number of their match, 0: they match

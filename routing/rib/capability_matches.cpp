@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // CapabilityIndex: names that match patterns only.
 #include <algorithm>
+#include <memory>
+#include <optional>
 #include <utility>
 
 #include "routing/capability/capability_name.h"
@@ -22,7 +24,7 @@ bool CapabilityIndex::put_matched(const AgentId& id,
         return false;
     }
     matches_[number - 1].names.insert(id);
-    if (!put_entry(id, matches_[number - 1].set, 0, version)) {
+    if (!put_entry(id, matches_[number - 1].feed.set, 0, version)) {
         if (const auto held = matched_.find(id); held == matched_.end() || held->second != number) {
             leave(number, id);
         }
@@ -77,29 +79,84 @@ std::uint32_t CapabilityIndex::match_of(std::vector<std::uint32_t> patterns) {
     free_matches_.pop_back();
     Match& match = matches_[held->second - 1];
     match.patterns = held->first;
-    match.set = set;
+    match.feed.set = set;
+    match.owns_set = !alone;
     for (const std::uint32_t pattern : match.patterns) {
         place(pattern).matches.push_back(held->second);
     }
-    static_cast<void>(remake(match));
+    if (!alone) {
+        sets_.publish(set, match.parts.start(parts_of(match)));
+        ++counts_.published;
+        // One step completes the union, unless several of its parts are large.
+        step_union(held->second, executor_, 0);
+    }
     return held->second;
 }
 
-// Returns the number of providers.
-std::size_t CapabilityIndex::remake(Match& match) {
-    if (match.patterns.size() == 1) {
-        return 0;
-    }
+std::vector<const ProviderSet*> CapabilityIndex::parts_of(const Match& match) const {
     std::vector<const ProviderSet*> parts;
+    parts.reserve(match.patterns.size());
     for (const std::uint32_t pattern : match.patterns) {
         parts.push_back(providers_of(pattern));
     }
     std::erase(parts, nullptr);
-    auto next = ProviderSet::make_union(parts);
-    const std::size_t size = next->providers().size();
-    sets_.publish(match.set, std::move(next));
-    ++counts_.published;
-    return size;
+    return parts;
+}
+
+void CapabilityIndex::tell_unions(const Place& at,
+                                  std::vector<ProviderChange> changes,
+                                  std::uint64_t now_ms) {
+    if (at.matches.empty() || changes.empty()) {
+        return;
+    }
+    const auto shared = std::make_shared<const std::vector<ProviderChange>>(std::move(changes));
+    for (const std::uint32_t number : at.matches) {
+        if (matches_[number - 1].owns_set) {
+            matches_[number - 1].parts.note(shared);
+            note_change(kOfMatch + number, now_ms);
+        }
+    }
+}
+
+CapabilityIndex::Cost CapabilityIndex::step_union(std::uint32_t match_number,
+                                                  const MergeExecutor& executor,
+                                                  std::uint64_t now_ms) {
+    Match& match = matches_[match_number - 1];
+    Feed& feed = match.feed;
+    Cost cost;
+    if (!match.owns_set || sets_.read(feed.set) == nullptr) {
+        return cost;  // the match that was queued is gone
+    }
+    const std::vector<const ProviderSet*> parts = parts_of(match);
+    // A union that has fallen far behind starts again, so that its backlog is bounded.
+    std::size_t rows = sets_.read(feed.set)->providers().size();
+    for (const ProviderSet* const part : parts) {
+        rows += part->providers().size();
+    }
+    if (match.parts.backlog() > 2 * rows + ProviderUpdates::kLayerRowsMax) {
+        feed.updates = {};
+        sets_.publish(feed.set, match.parts.start(parts));
+    }
+    const ProviderUnion::SlotOf slot_of = [this](const AgentId& agent) {
+        const FibEntry* const entry = fib_.find(agent);
+        return entry == nullptr ? std::nullopt : std::optional(entry->agent_slot);
+    };
+    do {
+        const std::size_t lookups = match.parts.feed(parts, slot_of, feed.updates);
+        cost.work += lookups;
+        cost.copied += lookups;
+    } while (!executor && match.parts.backlog() > 0);
+    ProviderUpdates::Step made = feed.updates.step(sets_.read(feed.set), executor);
+    cost.add(made);
+    if (made.set != nullptr) {
+        sets_.publish(feed.set, std::move(made.set));
+        ++counts_.published;
+        feed.published_at_ms = match.parts.backlog() > 0 ? 0 : now_ms;  // 0: due at once
+    }
+    if (match.parts.backlog() > 0 || feed.updates.has_work()) {
+        wait_again(kOfMatch + match_number);
+    }
+    return cost;
 }
 
 // Removes a name from its match, and the match with its last name. 0: no match.
@@ -115,20 +172,38 @@ void CapabilityIndex::leave(std::uint32_t match_number, const AgentId& id) {
     for (const std::uint32_t pattern : match.patterns) {
         std::erase(place(pattern).matches, match_number);
     }
-    match_numbers_.erase(match.patterns);
-    if (match.patterns.size() > 1) {
-        sets_.give_back(match.set);
+    if (!match.dissolves) {
+        match_numbers_.erase(match.patterns);
     }
+    if (match.owns_set) {
+        sets_.give_back(match.feed.set);
+    }
+    const bool queued = match.feed.waits;
     match = Match{};
+    match.feed.waits = queued;
     free_matches_.push_back(match_number);
 }
 
-// One of its patterns was removed, so its names must be matched again.
-void CapabilityIndex::dissolve(std::uint32_t match_number) {
-    const std::vector<AgentId> names(matches_[match_number - 1].names.begin(),
-                                     matches_[match_number - 1].names.end());
-    for (const AgentId& name : names) {
-        forget(name);
+// The pattern has no providers any more, so the names of the match must be matched again. Until
+// forget_dissolved() has removed them, they have the providers of the other patterns.
+bool CapabilityIndex::dissolve(std::uint32_t match_number, std::uint32_t pattern) {
+    Match& match = matches_[match_number - 1];
+    if (!std::exchange(match.dissolves, true)) {
+        match_numbers_.erase(match.patterns);
+        dissolving_.push_back(match_number);
+    }
+    std::erase(match.patterns, pattern);
+    return !std::exchange(match.owns_set, true);
+}
+
+void CapabilityIndex::forget_dissolved(std::size_t most) {
+    for (; most > 0 && !dissolving_.empty(); --most) {
+        const Match& match = matches_[dissolving_.front() - 1];
+        if (match.dissolves) {
+            forget(*match.names.begin());
+        } else {
+            dissolving_.pop_front();  // its last name is gone
+        }
     }
 }
 

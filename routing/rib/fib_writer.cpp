@@ -136,7 +136,7 @@ bool FibWriter::put(const FibEntry* before,
         state_elsewhere_.emplace(next.agent_slot, now.state);
     }
     count(next, now.offers.size(), true);
-    announce(next.agent, old, now);
+    announce(next.agent, next.agent_slot, old, now);
     put_offers(next.agent_slot, std::move(now.offers));
     return true;
 }
@@ -256,7 +256,7 @@ void FibWriter::remove(const FibEntry& entry) {
     fib_.remove(agent);
     --agents_;
     static_cast<void>(rib_.next_version());
-    announce(agent, old, {});
+    announce(agent, agent_slot, old, {});
     put_offers(agent_slot, {});
 }
 
@@ -287,12 +287,16 @@ void FibWriter::put_offers(std::uint32_t agent_slot, OfferList offers) {
     }
 }
 
-void FibWriter::announce(const AgentId& agent, const Shown& before, const Shown& now) {
+void FibWriter::announce(const AgentId& agent,
+                         std::uint32_t agent_slot,
+                         const Shown& before,
+                         const Shown& now) {
     const bool same = before.router == now.router && before.state == now.state;
     const HeldOffer* old = before.offers.begin();
     const auto gone = [&](const HeldOffer& offer) {
         offer_changes_.push_back({.number = offer.number, .remove = true});
         offer_changes_.back().provider.agent = agent;
+        offer_changes_.back().provider.agent_slot = agent_slot;
     };
     for (const HeldOffer& offer : now.offers) {
         for (; old != before.offers.end() && old->number < offer.number; ++old) {
@@ -302,6 +306,7 @@ void FibWriter::announce(const AgentId& agent, const Shown& before, const Shown&
         if (!had || !same || *old != offer) {
             offer_changes_.push_back({.number = offer.number,
                                       .provider = {.agent = agent,
+                                                   .agent_slot = agent_slot,
                                                    .router = now.router,
                                                    .priority = offer.priority,
                                                    .weight = offer.weight,

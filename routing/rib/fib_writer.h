@@ -174,7 +174,10 @@ class FibWriter {
     void leave(const FibEntry& entry, std::size_t offers);
     void count(const FibEntry& entry, std::size_t offers, bool more);
     void put_offers(std::uint32_t agent_slot, OfferList offers);
-    void announce(const AgentId& agent, const Shown& before, const Shown& now);
+    void announce(const AgentId& agent,
+                  std::uint32_t agent_slot,
+                  const Shown& before,
+                  const Shown& now);
 
     Rib& rib_;
     FibTable& fib_;

@@ -63,7 +63,9 @@ tl::expected<void, std::string> put_matched_names(const Population& population,
         for (std::uint32_t provider = 0; provider < population.providers; ++provider) {
             routing::OfferChange change{.number = *offer};
             change.provider.agent = agent_id(population.provider(i, provider));
-            change.provider.router = fib.find(change.provider.agent)->router;
+            const routing::FibEntry* const entry = fib.find(change.provider.agent);
+            change.provider.agent_slot = entry->agent_slot;
+            change.provider.router = entry->router;
             index.apply(change, 0);
         }
         index.publish_all(0, kTableVersion);

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <random>
 #include <set>
@@ -351,6 +352,93 @@ TEST_F(capability_index, matched_names_share_sets_and_go_with_their_patterns) {
     publish();
     EXPECT_EQ(fib_->count(), 0U);
     EXPECT_EQ(sets_.taken(), 0U);
+}
+
+TEST_F(capability_index, calls_within_a_turn_share_its_allowance) {
+    index_->set_options({.publish_ms = 0, .providers_per_turn = 400});
+    const auto add_all = [this](std::uint64_t first) {
+        for (std::uint64_t number = first; number < first + 200; ++number) {
+            add(number, {Offer{.text = "c" + std::to_string(number % 10)}});
+        }
+        apply();
+    };
+    add_all(0);
+    publish();
+    add_all(200);
+    index_->publish(now_ms_, 1);
+    const std::size_t waiting = index_->waiting();
+    EXPECT_GE(waiting, 7U);
+    for (int call = 0; call < 10; ++call) {
+        index_->publish_more(now_ms_, 1);
+    }
+    EXPECT_EQ(index_->waiting(), waiting);
+    add(1'000, named_offers({"lone"}));
+    apply();
+    index_->publish_more(now_ms_, 1);
+    EXPECT_EQ(providers("lone"), std::set<AgentId>{id(1'000)}) << "it does not wait for the others";
+}
+
+TEST_F(capability_index, a_large_union_follows_its_patterns_with_merges_on_another_thread) {
+    std::vector<std::function<void()>> merges;
+    std::size_t merged = 0;
+    index_->merge_by([&merges](std::function<void()> merge) {
+        merges.push_back(std::move(merge));
+        return true;
+    });
+    const auto settle = [&] {
+        for (apply(); index_->next_due_ms().has_value(); index_->publish(now_ms_, 1)) {
+            now_ms_ += 10;
+            for (const auto& merge : std::exchange(merges, {})) {
+                merge();
+                ++merged;
+            }
+        }
+    };
+    const Offer vision{.kind = OfferKind::glob, .text = "vision/*"};
+    const Offer ocr{.kind = OfferKind::glob, .text = "*/ocr"};
+    std::set<AgentId> all;
+    for (std::uint64_t number = 0; number < 1'900; ++number) {
+        for (int times = 0; times < 2; ++times) {  // so many changes that a merge is large
+            add(number, {});
+            apply();
+            add(number, number < 700 ? std::vector{vision} : std::vector{ocr});
+            apply();
+        }
+        all.insert(id(number));
+    }
+    settle();
+    EXPECT_GT(merged, 0U);
+    const std::vector patterns{rib_.names().find(OfferKind::glob, vision.text),
+                               rib_.names().find(OfferKind::glob, ocr.text)};
+    ASSERT_TRUE(index_->put_matched(capability_id("vision/ocr"), patterns, 1));
+    settle();
+    EXPECT_EQ(providers("vision/ocr"), all);
+    add(1, {ocr});  // changes its pattern
+    ASSERT_TRUE(rib_.deregister_agent(id(2), nullptr));
+    all.erase(id(2));
+    settle();
+    EXPECT_EQ(providers("vision/ocr"), all);
+    EXPECT_NE(sets_.read(entry("vision/ocr")->provider_set())->layer(), nullptr);
+}
+
+TEST_F(capability_index, the_many_names_of_a_pattern_that_is_gone_are_removed_in_slices) {
+    add(1, {Offer{.kind = OfferKind::glob, .text = "n*"}});
+    publish();
+    const std::vector patterns{rib_.names().find(OfferKind::glob, "n*")};
+    for (int name = 0; name < 1'500; ++name) {
+        ASSERT_TRUE(index_->put_matched(capability_id("n" + std::to_string(name)), patterns, 1));
+    }
+    ASSERT_TRUE(rib_.deregister_agent(id(1), nullptr));
+    apply();
+    index_->publish(now_ms_ + 10, 1);
+    EXPECT_GT(fib_->count(), 0U);
+    for (int name = 0; name < 1'500; ++name) {
+        ASSERT_TRUE(providers("n" + std::to_string(name)).empty());
+    }
+    index_->publish(now_ms_ + 11, 1);
+    EXPECT_EQ(fib_->count(), 0U);
+    EXPECT_EQ(sets_.taken(), 0U);
+    EXPECT_FALSE(index_->next_due_ms().has_value());
 }
 
 // Any sequence of registrations, states, routes and goings against a map of maps.

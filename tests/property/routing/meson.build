@@ -8,6 +8,7 @@ test(
       'policy_property_test.cpp',
       'provider_routers_property_test.cpp',
       'provider_set_property_test.cpp',
+      'provider_updates_test.cpp',
       'rib_property_test.cpp',
       'route_cache_property_test.cpp',
     ],

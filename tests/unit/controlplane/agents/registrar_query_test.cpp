@@ -42,6 +42,34 @@ TEST_F(registrar, takes_priorities_weights_and_a_load) {
     EXPECT_EQ(outcome.load->queue_depth, 0xffff);
 }
 
+TEST(query_search, finds_what_a_scan_of_the_set_finds) {
+    const auto set = set_of(250, [](Provider& provider) {
+        const std::uint32_t number = provider.agent_slot;
+        provider.router = number < 30 ? kNoRouter : number % 100 == 0 ? 2 : 1;
+        provider.state = number % 7 == 0 ? AgentState::draining : AgentState::running;
+    });
+    const ProviderList all = set->providers();
+    for (std::uint16_t out = 0; out < 3; ++out) {
+        RouterMask mask;
+        mask.set_out(out, true);
+        for (std::uint8_t flags = 0; flags < 8; ++flags) {
+            std::size_t expected = all.size();
+            EXPECT_EQ(next_wanted(*set, all.size() + 5, mask, flags), expected);
+            for (std::size_t at = all.size(); at-- > 0;) {
+                const bool available =
+                    all[at].state == AgentState::running && !mask.out(all[at].router);
+                const bool by_state = (flags & query_flag::unavailable_only) != 0
+                                          ? !available
+                                          : available || (flags & query_flag::all_states) != 0;
+                if (by_state && ((flags & query_flag::local_only) == 0 || all[at].local())) {
+                    expected = at;
+                }
+                ASSERT_EQ(next_wanted(*set, at, mask, flags), expected) << +flags << " " << at;
+            }
+        }
+    }
+}
+
 TEST_F(registrar, lists_only_unavailable_providers_if_asked_to) {
     directory_.sets["math"] = set_of(3, [](routing::Provider& provider) {
         provider.state = static_cast<AgentState>(provider.agent_slot);

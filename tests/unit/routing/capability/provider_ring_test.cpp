@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <vector>
 
@@ -18,29 +18,31 @@ namespace posthaste::routing {
 
 namespace {
 
+// The points have the numbers 0, 1, ... in their order, modulo `rows`.
 struct Ring {
-    explicit Ring(std::vector<std::uint32_t> at) : positions(std::move(at)) {
+    explicit Ring(std::vector<std::uint32_t> at, std::uint32_t row_count = 0)
+        : positions(std::move(at)),
+          rows(row_count != 0 ? row_count : static_cast<std::uint32_t>(positions.size() + 7) / 8) {
         std::sort(positions.begin(), positions.end());
-        const auto count = static_cast<std::uint32_t>(positions.size());
-        const std::uint32_t homes = ProviderRing::homes_for(count);
-        lines.resize(homes + count / ProviderRing::kPlaces + 1);
-        const auto line_count = static_cast<std::uint32_t>(lines.size());
-        ProviderRing::Writer writer(lines.data(), homes, line_count);
-        for (std::uint32_t i = 0; i < count; ++i) {
-            writer.put({.position = positions[i], .provider = i});
+        const std::uint32_t bits = ProviderRing::bits_for(rows);
+        words.resize(ProviderRing::words_for(positions.size(), bits));
+        ProviderRing::Writer writer(words.data(), bits);
+        for (std::uint32_t i = 0; i < positions.size(); ++i) {
+            writer.put({.position = positions[i], .provider = i % rows});
         }
-        EXPECT_EQ(writer.finish(), count);
-        view = ProviderRing(lines.data(), homes, line_count, count);
+        view = writer.finish();
+        EXPECT_EQ(view.count(), positions.size());
     }
 
-    // The number of the point; points of one position are alike.
-    [[nodiscard]] std::uint32_t expected(std::uint32_t position) const {
+    // The index of the first point at or after the position.
+    [[nodiscard]] std::size_t expected(std::uint32_t position) const {
         const auto at = std::lower_bound(positions.begin(), positions.end(), position);
-        return at == positions.end() ? 0 : static_cast<std::uint32_t>(at - positions.begin());
+        return static_cast<std::size_t>(at - positions.begin()) % positions.size();
     }
 
     std::vector<std::uint32_t> positions;
-    std::vector<ProviderRing::Line> lines;
+    std::uint32_t rows;
+    std::vector<std::uint32_t> words;
     ProviderRing view;
 };
 
@@ -53,22 +55,28 @@ void check(const Ring& ring) {
         asked.push_back(static_cast<std::uint32_t>(mix(i + 12'345)));
     }
     for (const std::uint32_t position : asked) {
-        ASSERT_EQ(ring.view.successor(position)->number(), ring.expected(position)) << position;
+        const RingPoint point = ProviderRing::Walk(ring.view, position).point();
+        ASSERT_EQ(point.position, ring.positions[ring.expected(position)]) << position;
+        ASSERT_EQ(point.provider, ring.expected(position) % ring.rows) << position;
     }
 }
 
-// Once round from every place, by way of each point in its turn.
+// Once round from several places, by way of each point in its turn.
 void check_rounds(const Ring& ring) {
-    const auto count = static_cast<std::uint32_t>(ring.positions.size());
+    const std::size_t count = ring.positions.size();
     for (std::uint32_t i = 0; i < 50; ++i) {
-        const RingPoint* point = ring.view.successor(static_cast<std::uint32_t>(mix(i)));
-        for (std::uint32_t step = 0; step < count; ++step) {
-            const std::uint32_t number = point->number();
-            ASSERT_EQ(point->position, ring.positions[number]);
-            point = ring.view.next(point);
-            ASSERT_EQ(point->number(), number + 1 == count ? 0 : number + 1);
+        const auto from = static_cast<std::uint32_t>(mix(i));
+        ProviderRing::Walk walk(ring.view, from);
+        for (std::size_t step = 0, at = ring.expected(from); step < count; ++step, walk.next()) {
+            ASSERT_EQ(walk.way(), ring.positions[at] - from);
+            ASSERT_EQ(walk.point().provider, at % ring.rows);
+            at = (at + 1) % count;
         }
+        ASSERT_EQ(walk.way(), ProviderRing::Walk::kOver);
     }
+    std::vector<std::uint32_t> visited;
+    ring.view.for_each([&visited](const RingPoint& point) { visited.push_back(point.position); });
+    EXPECT_EQ(visited, ring.positions);
 }
 
 std::vector<std::uint32_t> spread(std::uint32_t count) {
@@ -125,8 +133,22 @@ TEST(provider_ring, conversations_that_are_numbered_in_steps_are_spread) {
     }
 }
 
+// The provider of the point with the least distance.
+std::uint32_t nearest_one_by_one(const Ring& ring, std::uint64_t key) {
+    const RingKey from(key);
+    std::uint64_t least = ProviderRing::Walk::kOver;
+    std::uint32_t found = RingPoint::kEnd;
+    for (ProviderRing::Walk walk(ring.view, from.position); walk.way() < least; walk.next()) {
+        if (from.distance(walk.point().position) < least) {
+            least = from.distance(walk.point().position);
+            found = walk.point().provider;
+        }
+    }
+    return found;
+}
+
 // As choices do that compare points one by one; where it is sure.
-void check_nearest_avx2(const Ring& ring, double sure_at_least) {
+POSTHASTE_AVX2 void check_nearest_avx2(const Ring& ring, double sure_at_least) {
     double sure = 0;
     constexpr std::uint32_t kKeys = 20'000;
     for (std::uint32_t i = 0; i < kKeys; ++i) {
@@ -136,13 +158,12 @@ void check_nearest_avx2(const Ring& ring, double sure_at_least) {
             key = (key & ~std::uint64_t{0xffffffff}) |
                   (ring.positions[key % ring.positions.size()] + i / 2 % 3 - 1);
         }
-        const std::uint32_t found = nearest_avx2(ring.view.home_line(key), key);
-        if (found == RingPoint::kEnd) {
+        const RingGuess guess = guess_avx2(ring.view, key);
+        if (guess.distance < std::bit_cast<int>(1.0F) || guess.distance >= guess.reach) {
             continue;
         }
         sure += beside_point ? 0 : 1;
-        const auto all = [](std::uint32_t /*number*/) { return true; };
-        ASSERT_EQ(found, ring.view.nearest(key, all, std::less<>())) << key;
+        ASSERT_EQ(guess.row, nearest_one_by_one(ring, key)) << key;
     }
     EXPECT_GE(sure / (kKeys / 2.0), sure_at_least);
 }
@@ -171,13 +192,12 @@ TEST(provider_ring, successors_of_any_number_of_points) {
     }
 }
 
-TEST(provider_ring, what_has_no_room_is_not_passed_over_in_silence) {
-    std::vector<ProviderRing::Line> lines(3);
-    ProviderRing::Writer writer(lines.data(), 2, 3);
-    for (std::uint32_t i = 0; i < 20; ++i) {
-        writer.put({.position = 0xfffffff0 + i / 2, .provider = i});
+TEST(provider_ring, successors_where_nearly_all_buckets_are_empty) {
+    for (const std::uint32_t count : {1U, 8U, 80U}) {
+        const Ring ring(spread(count), 100'000);
+        check(ring);
+        check_rounds(ring);
     }
-    EXPECT_NE(writer.finish(), 20U);
 }
 
 TEST(provider_ring, successors_where_points_fall_together) {

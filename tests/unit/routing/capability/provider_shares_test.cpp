@@ -248,15 +248,15 @@ TEST(provider_shares, at_every_step_of_a_history_the_same_as_from_one_change) {
     }
 }
 
-// About 135 bytes a provider; where some are here and some are not, 93 more for those here.
+// At most 79 bytes a provider; where some are here and some are not, 40 more for those here.
 TEST(provider_shares, what_a_provider_takes) {
     for (const std::uint32_t size : {1'000U, 4'095U, 4'097U, 100'000U}) {
-        EXPECT_LT(set_of(here(size))->memory_bytes() / static_cast<double>(size), 139) << size;
+        EXPECT_LT(set_of(here(size))->memory_bytes() / static_cast<double>(size), 79) << size;
         std::vector<Provider> providers = here(size);
         for (Provider& provider : providers) {
             provider.router = provider.agent_slot % 2 == 0 ? kNoRouter : 1;
         }
-        EXPECT_LT(set_of(providers)->memory_bytes() / static_cast<double>(size), 189) << size;
+        EXPECT_LT(set_of(providers)->memory_bytes() / static_cast<double>(size), 102) << size;
     }
 }
 

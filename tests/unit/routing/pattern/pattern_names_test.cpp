@@ -132,3 +132,42 @@ TEST(pattern_names, smaller_maxima_take_effect_at_once) {
     EXPECT_EQ(names.unmatched(), 4U);
     EXPECT_TRUE(knows(names, 18) && knows(names, 19));
 }
+
+TEST(pattern_names, the_many_names_of_a_pattern_are_unknown_at_once_and_removed_in_slices) {
+    PatternNames names({.matched_max = 5'000}, {});
+    for (std::uint32_t id = 0; id < 3'000; ++id) {
+        keep(names, id, {7});
+    }
+    names.pattern_gone(7);
+    EXPECT_EQ(names.take_forgotten().size(), PatternNames::kSlice);
+    EXPECT_FALSE(knows(names, 2'999));
+    keep(names, 2'999, {7});  // another pattern has the number now
+    while (names.is_behind()) {
+        names.drop_outdated();
+    }
+    EXPECT_EQ(names.take_forgotten().size(), 2'999 - PatternNames::kSlice);
+    EXPECT_EQ(names.matched(), 1U);
+    EXPECT_EQ(patterns_of(names, 2'999), Numbers{7});
+}
+
+TEST(pattern_names, a_check_of_all_names_goes_in_slices_and_outlasts_removals) {
+    PatternNames names({.matched_max = 5'000}, {});
+    for (std::uint32_t id = 0; id < 3'000; ++id) {
+        keep(names, id, {7});
+    }
+    std::size_t checked = 0;
+    const auto holds = [&checked](std::string_view name, std::span<const std::uint32_t> cached) {
+        ++checked;
+        return name != "n5" && cached.size() == 1;
+    };
+    names.check_all();
+    names.check_some(holds);
+    EXPECT_EQ(checked, PatternNames::kSlice);
+    EXPECT_TRUE(names.forget(numbered_id(2'999 - PatternNames::kSlice)));  // the next to be checked
+    while (names.is_behind()) {
+        names.check_some(holds);
+    }
+    EXPECT_EQ(checked, 2'999U);
+    EXPECT_FALSE(knows(names, 5));
+    EXPECT_EQ(names.matched(), 2'998U);
+}
