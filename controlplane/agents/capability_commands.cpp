@@ -10,6 +10,7 @@
 
 #include "controlplane/command/list_cursor.h"
 #include "controlplane/command/parameters.h"
+#include "controlplane/command/sliced_reply.h"
 #include "controlplane/core/module_interface.h"
 #include "routing/capability/capability_name.h"
 
@@ -21,9 +22,6 @@ using routing::AgentState;
 using routing::OfferNames;
 using routing::Provider;
 using routing::ProviderSet;
-
-// The most rows examined for one page, whether they are returned or not.
-constexpr std::size_t kLookedAtMax = 100'000;
 
 std::string_view state_name(AgentState state) noexcept {
     return state == AgentState::running    ? "running"
@@ -108,7 +106,9 @@ constexpr std::array kCapabilityCommands{
             kPageOptions,
             "List the capabilities, with the number of agents that offer each.",
             call<CapabilityCommands>([](CapabilityCommands& module, const Arguments& a) {
-                return module.show_capabilities(page_of(a));
+                return page_in_slices(page_of(a), "capabilities", [&module](const Page& part) {
+                    return module.show_capabilities(part);
+                });
             })},
     Command{"show capability",
             Access::monitor,
@@ -116,7 +116,12 @@ constexpr std::array kCapabilityCommands{
             kCapabilityOptions,
             "List the agents that offer a capability, with their location.",
             call<CapabilityCommands>([](CapabilityCommands& module, const Arguments& a) {
-                return module.show_capability(a.text("capability"), page_of(a), a.has("all"));
+                return page_in_slices(
+                    page_of(a),
+                    "providers",
+                    [&module, name = a.text("capability"), all = a.has("all")](const Page& part) {
+                        return module.show_capability(name, part, all);
+                    });
             })},
 };
 
@@ -153,7 +158,7 @@ Outcome CapabilityCommands::show_capabilities(const Page& page) {
     const routing::CapabilityIndex& index = parts_.capabilities.index();
     Json rows = Json::array();
     std::size_t at = *position;
-    const std::size_t last = std::min<std::size_t>(names.limit(), at + kLookedAtMax);
+    const std::size_t last = std::min<std::size_t>(names.limit(), at + kBucketsPerSlice);
     for (; at < last && rows.size() < page.limit; ++at) {
         const auto number = static_cast<std::uint32_t>(at + 1);
         const OfferNames::Name& name = names.at(number);
