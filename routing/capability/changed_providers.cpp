@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <bit>
-#include <random>
+#include <cstring>
+
+#include "routing/lookup/key_hash.h"
 
 namespace posthaste::routing {
 
@@ -11,8 +13,10 @@ namespace {
 
 std::uint64_t seed_for_changes() {
     static const std::uint64_t seed = [] {
-        std::random_device random;
-        return std::uint64_t{random()} << 32 | random();
+        const KeyHash::Key key = KeyHash::random_key();
+        std::uint64_t word = 0;
+        std::memcpy(&word, &key, sizeof word);
+        return word;
     }();
     return seed;
 }

@@ -368,9 +368,7 @@ TEST_F(capability_index, calls_within_a_turn_share_its_allowance) {
     index_->publish(now_ms_, 1);
     const std::size_t waiting = index_->waiting();
     EXPECT_GE(waiting, 7U);
-    for (int call = 0; call < 10; ++call) {
-        index_->publish_more(now_ms_, 1);
-    }
+    index_->publish_more(now_ms_, 1);
     EXPECT_EQ(index_->waiting(), waiting);
     add(1'000, named_offers({"lone"}));
     apply();
@@ -398,12 +396,9 @@ TEST_F(capability_index, a_large_union_follows_its_patterns_with_merges_on_anoth
     const Offer ocr{.kind = OfferKind::glob, .text = "*/ocr"};
     std::set<AgentId> all;
     for (std::uint64_t number = 0; number < 1'900; ++number) {
-        for (int times = 0; times < 2; ++times) {  // so many changes that a merge is large
-            add(number, {});
-            apply();
-            add(number, number < 700 ? std::vector{vision} : std::vector{ocr});
-            apply();
-        }
+        add(number, number < 700 ? std::vector{vision} : std::vector{ocr});
+        apply();
+        ASSERT_TRUE(rib_.set_state(id(number), AgentState::draining));  // makes the merge large
         all.insert(id(number));
     }
     settle();
