@@ -216,19 +216,38 @@ def test_a_register_comes_back_at_the_named_time(sites, named, least, most):
     assert site.clock.run(most, lambda: site.router_of(agent) == 0)
 
 
-@pytest.mark.parametrize("routers", [1, 2])
-def test_a_named_time_raises_no_epoch_and_an_idle_agent_stays(sites, routers):
-    site = sites(routers)
+def forgotten_agent(site, named):
+    """It is idle, and its router is full."""
     agent = idle_agent(site)
-    site.cluster.waits[0, REGISTER] = 3
+    site.cluster.waits[0, REGISTER] = named
     site.cluster.restart(0)
+    return agent
+
+
+def test_the_only_router_may_name_any_number_of_times_and_the_epoch_stays(sites):
+    site = sites()
+    forgotten_agent(site, 3)
     asked = site.requests(40)[1:]
     assert len(asked) >= 12 and min(gaps(asked)) >= 3
-    assert {(each.router, each.kind, TLV_SESSION in each.tlvs) for each in asked} == \
-        {(0, REGISTER, False)}
+    assert {(each.kind, TLV_SESSION in each.tlvs) for each in asked} == {(REGISTER, False)}
+
+
+@pytest.mark.parametrize("named", [0.45, 3])
+def test_an_idle_agent_leaves_a_router_that_stays_full(sites, named):
+    site = sites(2)
+    agent = forgotten_agent(site, named)
+    asked = site.requests(1.1 + 3.4 * named, REGISTER)
+    assert [(each.router, TLV_SESSION in each.tlvs) for each in asked] == \
+        [(0, False)] * 4 + [(1, True)]
+    assert site.router_of(agent) == 1
+
+
+def test_an_agent_that_gets_work_does_not_wait_long_for_its_router(sites):
+    site = sites(2)
+    agent = forgotten_agent(site, 10)
+    assert len(site.requests(5, REGISTER)) == 1
     agent.call(Call("job", is_request=False, once=True))
-    site.clock.run(0.01)
-    assert site.router_of(agent) == (1 if routers == 2 else None)
+    assert site.clock.run(0.01, lambda: site.router_of(agent) == 1)
 
 
 def test_an_agent_works_and_beats_while_a_change_waits(sites):

@@ -9,6 +9,7 @@ static const uint64_t kRetryJitterMax = 250 * MS; /* is added to a wait, and at 
 bool booking_take(
     struct booking* booking, unsigned router, uint64_t at, ph_error refusal, uint64_t now) {
     booking->refusal = refusal;
+    ++booking->times;
     if (router != booking->router && now < booking->at && booking->at <= at && is_long(at, now)) {
         return false;
     }

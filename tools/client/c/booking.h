@@ -11,6 +11,7 @@ struct booking {
     unsigned router;
     uint64_t at;      /* not before */
     ph_error refusal; /* the last one that has named a time */
+    unsigned times;   /* that the router which is asked has named */
     bool waits;       /* a register will leave then */
     bool toured;      /* the other routers were asked */
 };

@@ -416,6 +416,8 @@ void reports_answered(
 /* A copy was refused; 0: the oldest. False: that was known. */
 bool close_attempt(struct delivery* delivery, unsigned attempt);
 void count_loss(const struct delivery* delivery);
+/* Whether the router may just have started. Newer routers say so themselves. */
+bool is_unsettled(const ph_core* core, uint64_t now);
 void errors_frame(ph_core* core, const struct frame* frame, uint64_t now);
 
 /* --- search.c --- */

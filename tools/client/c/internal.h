@@ -313,8 +313,6 @@ bool is_holder_down(const struct frame* frame); /* at a router that is down, so 
 bool is_for_a_while(ph_error refusal);          /* it ends by itself */
 
 /* --- registration.c --- */
-/* Whether the router may just have started. Newer routers say so themselves. */
-bool is_unsettled(const ph_core* core, uint64_t now);
 void registration_start(ph_core* core, uint64_t now);
 void registration_answer(ph_core* core, const struct frame* frame, uint64_t now);
 void registration_conflict(ph_core* core, const struct frame* frame, uint64_t now);

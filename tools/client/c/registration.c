@@ -12,7 +12,6 @@ enum {
 
 /* Until the next round, after all routers have refused a running agent. */
 static const uint64_t kAllRefused = 2000 * MS;
-static const uint64_t kSettle = 2500 * MS; /* after a router's start, until its agents are back */
 
 static bool may_be_held(const ph_core* core) {
     return core->registration.asked == TYPE_REGISTER && has_cookie(&core->identity);
@@ -38,11 +37,6 @@ static unsigned tries_max(const ph_core* core) {
         return pace_held_tries(core);
     }
     return r->pace.silent < r->routers || r->asked == TYPE_DEREGISTER ? TRIES : TRIES / 2;
-}
-
-bool is_unsettled(const ph_core* core, uint64_t now) {
-    const struct registration* const r = &core->registration;
-    return r->returning || (r->joined_at != 0 && now < r->joined_at + kSettle);
 }
 
 static void changed(ph_core* core, ph_state state, ph_error error) {
@@ -197,7 +191,7 @@ static void ask_next(ph_core* core, uint64_t pause, uint64_t now) {
         ++r->epoch; /* a session at another router outranks the one that may be left */
         r->moving = r->returning = true;
     }
-    r->delays = 0;
+    r->delays = r->booking.times = 0;
     r->router = (r->router + 1) % r->routers;
     ++r->moves;
     if (pause != 0) {
@@ -358,12 +352,18 @@ static void deregistered(ph_core* core, uint64_t retry_at, uint64_t now) {
     }
 }
 
-/* The router is full, and has named a time for the register. That is no failure. */
+/* The router is full, and has named a time for the register. That is no failure, unless it stays
+ * full and does not have the agent. */
 static void booked(ph_core* core, const struct frame* frame, uint64_t at, uint64_t now) {
     struct registration* const r = &core->registration;
     const bool adds = r->tlv_bytes != 0 && r->tlvs[0] == TLV_ADDS;
     r->refusals = 0;
-    if (!booking_take(&r->booking, r->router, at, frame->performative, now)) {
+    bool stays = booking_take(&r->booking, r->router, at, frame->performative, now);
+    if (r->booking.times >= DELAYS_MAX && !may_beat(r)) {
+        tell_lost(core, frame, frame->performative);
+        stays = r->routers == 1;
+    }
+    if (!stays) {
         ask_next(core, 0, now);
     } else if (may_beat(r) && is_long(at, now) && !adds) {
         heartbeat(core, now); /* the router has the agent, so heartbeats go on meanwhile */

@@ -5,9 +5,15 @@
 static const uint64_t kGrace = 150 * MS; /* for the news of a registration to reach all routers */
 /* The request of a new process may be faster than that news. */
 static const uint64_t kAnswerGrace = 1000 * MS;
-static const uint64_t kStale = 200 * MS; /* errors may come so late after their frames */
+static const uint64_t kSettle = 2500 * MS; /* after a router's start, until its agents are back */
+static const uint64_t kStale = 200 * MS;   /* errors may come so late after their frames */
 
 enum { SILENT_TIMEOUTS = 2 }; /* an agent that deregisters reports until then */
+
+bool is_unsettled(const ph_core* core, uint64_t now) {
+    const struct registration* const r = &core->registration;
+    return r->returning || (r->joined_at != 0 && now < r->joined_at + kSettle);
+}
 
 static bool has_uncertain(const struct sequence* sequence) {
     for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {

@@ -23,12 +23,14 @@ class Booking:
         self.router = 0
         self.at = 0.0  # not before
         self.refusal: Refused | None = None  # the last one that has named a time
+        self.times = 0  # that the router which is asked has named
         self.waits = False  # a register will leave then
         self.toured = False  # the other routers were asked
 
     def take(self, router: int, at: float, refusal: Refused, now: float) -> bool:
         """False: the wait is long, and another router has named an earlier time."""
         self.refusal = refusal
+        self.times += 1
         if router != self.router and now < self.at <= at and is_long(at, now):
             return False
         self.router, self.at, self.waits = router, at, True
@@ -51,6 +53,7 @@ class Booking:
 
     def end(self) -> None:
         self.at, self.refusal, self.waits, self.toured = 0.0, None, False, False
+        self.times = 0
 
 
 def is_long(at: float, now: float) -> bool:

@@ -243,7 +243,7 @@ class Registration:
         if self.state == "registered":
             self.epoch += 1  # a session at another router outranks the one here
         self.returning |= self.state != "new"
-        self.delays = 0
+        self.delays = self.booking.times = 0
         self.searching()
         self.router = (self.router + 1) % self.routers
         if pause:
@@ -415,9 +415,15 @@ class Registration:
             self._close("closed", None)
 
     def _booked(self, frame: Frame, request: bytes, at: float, now: float) -> None:
-        """The router is full, and has named a time for the register. That is no failure."""
-        self.refusals = 0
-        if not self.booking.take(self.router, at, error_in(frame), now):
+        """The router is full, and has named a time for the register. That is no failure, unless
+        it stays full and does not have the agent."""
+        self.refusals, epoch = 0, self.epoch
+        stays = self.booking.take(self.router, at, error_in(frame), now)
+        if self.booking.times >= DELAYS_MAX and not self._may_beat():
+            self._lose(error_in(frame))
+            if stays := self.routers == 1:
+                self.epoch = epoch
+        if not stays:
             self._ask_next(now)
         elif self._may_beat() and is_long(at, now) and not self.tlvs.startswith(ADDS):
             self._heartbeat(now)  # the router has the agent, so heartbeats go on meanwhile
