@@ -18,7 +18,7 @@ std::size_t PatternNames::VectorHash::operator()(
 }
 
 PatternNames::PatternNames(const PatternNamesOptions& options, const KeyHash::Key& key)
-    : options_(options), by_id_(0, KeyedIdHash{KeyHash(key)}) {}
+    : options_(options), by_id_(KeyedIdHash{KeyHash(key)}) {}
 
 PatternNames::~PatternNames() = default;
 
@@ -115,8 +115,9 @@ PatternNames::Combinations::node_type PatternNames::unlist(Combinations::value_t
 
 void PatternNames::drop(const Name& name) {
     const AgentId id = name.id;
-    leave(*by_id_.find(id)->second);
-    by_id_.erase(id);
+    const auto found = by_id_.find(id);
+    leave(*found->second);
+    by_id_.erase(found);
     forgotten_.push_back(id);
 }
 

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "routing/base/agent_id.h"
+#include "routing/base/growing_map.h"
 #include "routing/base/intrusive_list.h"
 #include "routing/lookup/key_hash.h"
 #include "routing/lookup/keyed_id_hash.h"
@@ -163,7 +164,7 @@ class PatternNames {
     void drop(const Name& name);
 
     PatternNamesOptions options_;
-    std::unordered_map<AgentId, std::unique_ptr<Name>, KeyedIdHash> by_id_;
+    GrowingMap<AgentId, std::unique_ptr<Name>, KeyedIdHash> by_id_;
     Queue matched_;
     Queue unmatched_;
     Combinations combinations_;

@@ -13,12 +13,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
-#include <unordered_map>
-#include <unordered_set>
 #include <utility>
 #include <vector>
 
+#include "routing/base/growing_map.h"
 #include "routing/capability/offer.h"
 #include "routing/capability/offer_names.h"
 #include "routing/capability/provider_set.h"
@@ -26,6 +26,8 @@
 #include "routing/capability/provider_union.h"
 #include "routing/capability/provider_updates.h"
 #include "routing/lookup/fib.h"
+#include "routing/lookup/key_hash.h"
+#include "routing/lookup/keyed_id_hash.h"
 #include "routing/rib/capability_pace.h"
 
 namespace posthaste::routing {
@@ -116,8 +118,6 @@ class CapabilityIndex {
         std::vector<std::uint32_t> matches{};  // numbers of the matches_ that contain it
     };
 
-    using Ids = std::unordered_set<AgentId, AgentIdHash>;
-
     // Names that match the same patterns. With one pattern they use its provider set. With several
     // they have a set of their own, the union.
     struct Match {
@@ -126,7 +126,7 @@ class CapabilityIndex {
         bool owns_set = false;
         bool dissolves = false;  // it has lost a pattern, and its names are being removed
         ProviderUnion parts{};
-        Ids names{};
+        std::set<AgentId> names{};  // a tree, since it grows without a pause
     };
 
     // What a step has cost.
@@ -188,7 +188,8 @@ class CapabilityIndex {
     std::map<std::vector<std::uint32_t>, std::uint32_t> match_numbers_;  // by their patterns
     // Names in the Fib that no agent offers. The value is the number of their match, 0: they match
     // nothing. Bounded by the name cache.
-    std::unordered_map<AgentId, std::uint32_t, AgentIdHash> matched_;
+    GrowingMap<AgentId, std::uint32_t, KeyedIdHash> matched_{
+        KeyedIdHash{KeyHash(KeyHash::random_key())}};
     CapabilityCounts counts_;
 };
 
