@@ -86,9 +86,9 @@ class RouterTable {
                                                         const StaticChanges& changes,
                                                         std::uint64_t now_ms);
 
-    // The same for the start: it sets every section.
+    // The same for the start: it sets every section, and removes no agent or route.
     [[nodiscard]] tl::expected<void, std::string> apply(const Config& next, std::uint64_t now_ms) {
-        return apply(next, static_changes(rib_, next), now_ms);
+        return apply(next, static_changes(Config{}, next), now_ms);
     }
 
     // Adds an agent with a fixed endpoint, from the ini file or the operator.

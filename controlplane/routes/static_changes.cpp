@@ -36,7 +36,9 @@ StaticChanges::Sections changed_sections(const std::vector<Section>& running,
     return changes;
 }
 
-StaticChanges changes_between(const Config& running, const Config& next, bool set_all) {
+}  // namespace
+
+StaticChanges static_changes(const Config& running, const Config& next) {
     // An agent's record names one of its port's addresses.
     const bool readdressed = !std::ranges::equal(
         running.ports, next.ports, [](const PortConfig& before, const PortConfig& after) {
@@ -45,35 +47,13 @@ StaticChanges changes_between(const Config& running, const Config& next, bool se
                    before.shared_address6 == after.shared_address6;
         });
     const auto lacks_mac = [](const AgentConfig& agent) { return !agent.mac.has_value(); };
-    return {.agents =
-                changed_sections(running.static_agents, next.static_agents, set_all || readdressed),
-            .routes = changed_sections(running.routes, next.routes, set_all),
+    return {.agents = changed_sections(running.static_agents, next.static_agents, readdressed),
+            .routes = changed_sections(running.routes, next.routes, false),
             // A larger neighbour table may have room for paths that were left out.
-            .routers = set_all || running.routers != next.routers || running.ports != next.ports ||
+            .routers = running.routers != next.routers || running.ports != next.ports ||
                        running.neighbours != next.neighbours,
             .agents_without_mac =
                 static_cast<std::size_t>(std::ranges::count_if(next.static_agents, lacks_mac))};
-}
-
-}  // namespace
-
-StaticChanges static_changes(const Config& running, const Config& next) {
-    return changes_between(running, next, false);
-}
-
-StaticChanges static_changes(const routing::Rib& rib, const Config& next) {
-    Config held;
-    for (const auto& [id, agent] : rib.agents()) {
-        if (agent.registration.origin == routing::Origin::configured) {
-            held.static_agents.emplace_back().agent = id;
-        }
-    }
-    for (const auto& [id, route] : rib.routes()) {
-        if (route.origin == routing::Origin::configured) {
-            held.routes.emplace_back().agent = id;
-        }
-    }
-    return changes_between(held, next, true);
 }
 
 }  // namespace posthaste::controlplane

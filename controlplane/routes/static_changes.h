@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "controlplane/config/config.h"
-#include "routing/rib/rib.h"
+#include "routing/base/agent_id.h"
 
 namespace posthaste::controlplane {
 
@@ -25,8 +25,5 @@ struct StaticChanges {
 
 // From tables that have `running`. Any thread.
 [[nodiscard]] StaticChanges static_changes(const Config& running, const Config& next);
-// From tables with any content: every section is set. It walks the whole Rib, so it is for the
-// start.
-[[nodiscard]] StaticChanges static_changes(const routing::Rib& rib, const Config& next);
 
 }  // namespace posthaste::controlplane

@@ -99,11 +99,13 @@ def test_long_answers_are_whole_on_the_socket_and_over_http(start):
 
 def test_a_reload_changes_only_the_sections_that_differ(start):
     agents = static_agents(1500, mac="02:00:00:00:00:02")
-    router = start(("agents", {"agents_max": 1500}), *agents)
+    routes = [(f"route {uuid.uuid4()}", {"router": "east"}) for _ in range(100)]
+    router = start(("agents", {"agents_max": 1600}), ("router east", {"address": address(2, 0)}),
+                   *agents, *routes)
 
     def version():
         return router.command("show", "version")["routing_table_version"]
-    wait_until(lambda: router.command("show", "memory")["routes"]["used"] == 1500, 30.0,
+    wait_until(lambda: router.command("show", "memory")["routes"]["used"] == 1600, 30.0,
                "all agents have a route")
     before = version()
     assert router.command("reload")["changes"] == []

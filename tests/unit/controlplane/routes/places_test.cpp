@@ -40,8 +40,8 @@ Config config_of(std::initializer_list<std::uint32_t> agents,
     return config;
 }
 
-std::size_t places_after(const Rib& rib, const Config& next) {
-    return controlplane::places_after(rib, next, static_changes(rib, next));
+std::size_t places_between(const Rib& rib, const Config& running, const Config& next) {
+    return places_after(rib, next, static_changes(running, next));
 }
 
 TEST(places, of_sections_that_stay_are_not_looked_up) {
@@ -55,7 +55,7 @@ TEST(places, of_sections_that_stay_are_not_looked_up) {
     EXPECT_EQ(changes.agents.set, std::vector<std::size_t>{1});
     EXPECT_TRUE(changes.routes.set.empty());
     EXPECT_FALSE(changes.routers);
-    EXPECT_EQ(controlplane::places_after(rib, next, changes), 3U) << "the route of 2 stays";
+    EXPECT_EQ(places_after(rib, next, changes), 3U) << "the route of 2 stays";
 }
 
 TEST(places, after_a_reload_are_what_the_file_names_and_what_others_added) {
@@ -65,17 +65,17 @@ TEST(places, after_a_reload_are_what_the_file_names_and_what_others_added) {
     add_agent(rib, 3, Origin::operator_set);
     add_route(rib, 4, Origin::configured);
     add_route(rib, 5, Origin::operator_set);
-    EXPECT_EQ(places_after(rib, config_of({}, {})), 3U);
-    EXPECT_EQ(places_after(rib, config_of({1}, {4})), 5U);
-    EXPECT_EQ(places_after(rib, config_of({7, 8}, {9})), 6U);
+    EXPECT_EQ(places_between(rib, config_of({1}, {4}), config_of({}, {})), 3U);
+    EXPECT_EQ(places_between(rib, config_of({1}, {4}), config_of({1}, {4})), 5U);
+    EXPECT_EQ(places_between(rib, config_of({1}, {4}), config_of({7, 8}, {9})), 6U);
 }
 
 TEST(places, what_the_file_takes_over_is_there_already) {
     Rib rib({.routes_max = 100});
     add_agent(rib, 1, Origin::registered);
     add_route(rib, 2, Origin::operator_set);
-    EXPECT_EQ(places_after(rib, config_of({1}, {2})), 2U);
-    EXPECT_EQ(places_after(rib, config_of({2}, {1})), 2U);
+    EXPECT_EQ(places_between(rib, config_of({}, {}), config_of({1}, {2})), 2U);
+    EXPECT_EQ(places_between(rib, config_of({}, {}), config_of({2}, {1})), 2U);
 }
 
 TEST(places, an_agent_with_a_route_of_the_operator_is_one) {
@@ -86,8 +86,8 @@ TEST(places, an_agent_with_a_route_of_the_operator_is_one) {
     add_route(rib, 2, Origin::operator_set);
     EXPECT_EQ(rib.route_count(), 2U);
     // The second agent goes, its route stays.
-    EXPECT_EQ(places_after(rib, config_of({}, {})), 2U);
-    EXPECT_EQ(places_after(rib, config_of({1, 2}, {})), 2U);
+    EXPECT_EQ(places_between(rib, config_of({2}, {}), config_of({}, {})), 2U);
+    EXPECT_EQ(places_between(rib, config_of({2}, {}), config_of({1, 2}, {})), 2U);
 }
 
 }  // namespace
