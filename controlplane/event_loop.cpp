@@ -13,6 +13,8 @@
 #include <utility>
 
 #include "controlplane/cluster/cluster_module.h"
+#include "controlplane/handover/handover_module.h"
+#include "controlplane/process/eal.h"
 #include "controlplane/process/log.h"
 #include "controlplane/reload/reload_module.h"
 
@@ -64,6 +66,7 @@ EventLoop::EventLoop(Router& router, const SignalSource& signals, const Options&
       rib_(router.modules().find<Tables>()->rib()),
       workers_(*router.modules().find<Workers>()),
       admin_(*router.modules().find<AdminModule>()),
+      handover_(*router.modules().find<HandoverModule>()),
       cluster_(router.modules().find<ClusterModule>()),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
       exit_when_idle_ms_(options.exit_when_idle_ms) {}
@@ -79,6 +82,7 @@ tl::expected<std::unique_ptr<EventLoop>, std::string> EventLoop::open(Router& ro
     if (!loop->epoll_.is_open() || !std::ranges::all_of(wakers, is_watched)) {
         return tl::unexpected(std::string("event loop: ") + std::strerror(errno));
     }
+    loop->handover_.listen();
     auto opened = loop->open_socket(socket, false);
     if (opened && !router.config().admin.monitor_socket.empty()) {
         opened = loop->open_socket(router.config().admin.monitor_socket, true);
@@ -112,12 +116,13 @@ tl::expected<void, std::string> EventLoop::open_socket(const std::string& path, 
     return {};
 }
 
-int EventLoop::run() {
+int EventLoop::run(const std::function<void()>& ready) {
     if (const auto started = router_.start(); !started.has_value()) {
         log_error(started.error());
         return 1;
     }
     http_->turn(router_.clock().now_ms());
+    ready();
     service_.notify("READY=1\nSTATUS=forwarding");
     log_notice("ready: " + std::to_string(router_.config().ports.size()) + " ports, " +
                std::to_string(workers_.size()) + " workers, " +
@@ -229,7 +234,7 @@ bool EventLoop::idle_for(std::uint64_t idle_ms, std::uint64_t now_ms) {
 }
 
 bool EventLoop::finished(std::uint64_t now_ms) {
-    if (stop_now_ || admin_.hands_over()) {
+    if (stop_now_ || admin_.hands_over() || handover_.try_to_hand_over()) {
         return true;
     }
     if (drain_.has_value()) {
@@ -255,6 +260,7 @@ int EventLoop::close() {
         log_flush_all();
         std::_Exit(1);
     }
+    close_memif_listeners();
     const Conservation law = router_.stop();
     log_notice(law.to_text());
     if (!law.holds()) {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -41,6 +42,7 @@ class SignalSource {
 };
 
 class ClusterModule;
+class HandoverModule;
 
 class EventLoop {
   public:
@@ -52,8 +54,12 @@ class EventLoop {
     EventLoop(const EventLoop&) = delete;
     EventLoop& operator=(const EventLoop&) = delete;
 
-    // Runs until a signal or idleness ends it. Returns the exit code.
-    [[nodiscard]] int run();
+    // Runs until a signal or idleness ends it. Returns the exit code. `ready` is called once, when
+    // the router forwards.
+    [[nodiscard]] int run(const std::function<void()>& ready);
+
+    // Whether a signal has told the router to end.
+    [[nodiscard]] bool drains() const noexcept { return drain_.has_value(); }
 
   private:
     EventLoop(Router& router, const SignalSource& signals, const Options& options);
@@ -78,6 +84,7 @@ class EventLoop {
     routing::Rib& rib_;
     Workers& workers_;
     AdminModule& admin_;
+    HandoverModule& handover_;
     ClusterModule* cluster_;                             // null: this router is in none
     std::vector<std::unique_ptr<AdminSocket>> sockets_;  // for operators, and for monitoring
     std::optional<HttpService> http_;

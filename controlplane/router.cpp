@@ -18,6 +18,7 @@
 #include "controlplane/core/publisher.h"
 #include "controlplane/core/tables.h"
 #include "controlplane/core/workers.h"
+#include "controlplane/handover/handover_module.h"
 #include "controlplane/identity/identity_module.h"
 #include "controlplane/monitoring/cycles_module.h"
 #include "controlplane/monitoring/limits_module.h"
@@ -64,6 +65,7 @@ using AllModules = ModuleKinds<Tables,
                                FrameIo,
                                KernelModule,
                                StoreModule,
+                               HandoverModule,
                                Ports,
                                PortCommands,
                                BondsModule,
@@ -137,7 +139,8 @@ Router::~Router() {
     }
 }
 
-// Pools and Fib take long to allocate, so they come before the running process is asked to end.
+// Pools and Fib take long to allocate and to fill, so they come before the running process is asked
+// to end.
 tl::expected<std::unique_ptr<Router>, std::string> Router::open(const RouterStart& start) {
     std::unique_ptr<Router> router(new Router(start));
     const Result opened =
@@ -145,12 +148,13 @@ tl::expected<std::unique_ptr<Router>, std::string> Router::open(const RouterStar
             .and_then([&router, &start] {
                 return router->open_module<KernelModule>(router->config_, start.replaces);
             })
-            .and_then(start.take_over)
-            .and_then([&router] { return router->open_network(); })
-            .and_then([&router] {
+            .and_then([&router, &start] {
+                router->add_network();
                 router->add_routes();
-                return router->open_agents();
+                router->add_agents();
+                return start.take_over(*router);
             })
+            .and_then([&router] { return router->open_devices(); })
             .and_then([&router] { return router->open_cluster(); })
             .and_then([&router, &start] {
                 router->add_operation(start.log_level);
@@ -180,20 +184,14 @@ Router::Result Router::open_core() {
     return {};
 }
 
-Router::Result Router::open_network() {
+void Router::add_network() {
     auto& tables = get<Tables>();
     const auto& workers = get<Workers>();
     auto& io = get<FrameIo>();
-    const Result opened =
-        open_module<StoreModule>(StoreModule::Parts{config_, clock_, tables.rib(), *publisher_, io})
-            .and_then([&] {
-                return open_module<Ports>(Ports::Parts{
-                    config_, clock_, pools_, tables.qsbr(), *publisher_, workers, events_});
-            });
-    if (!opened.has_value()) {
-        return tl::unexpected(opened.error());
-    }
-    auto& ports = get<Ports>();
+    auto& store = add<StoreModule>({config_, clock_, tables.rib(), *publisher_, io});
+    add<HandoverModule>({config_, tables.rib(), store});
+    auto& ports =
+        add<Ports>({config_, clock_, pools_, tables.qsbr(), *publisher_, workers, events_});
     add<PortCommands>({config_, clock_, ports, workers, io, tables.rib(), cpus_});
     add<BondsModule>({ports});
     add<NeighboursModule>({config_, clock_, *publisher_, io, ports});
@@ -206,7 +204,6 @@ Router::Result Router::open_network() {
                               ports,
                               get<NeighboursModule>().neighbours()});
     add<PolicyModule>({config_, *publisher_, workers});
-    return {};
 }
 
 void Router::add_routes() {
@@ -239,7 +236,7 @@ void Router::add_routes() {
                         paths.mtu_probes()});
 }
 
-Router::Result Router::open_agents() {
+void Router::add_agents() {
     auto& tables = get<Tables>();
     auto& workers = get<Workers>();
     auto& io = get<FrameIo>();
@@ -294,7 +291,27 @@ Router::Result Router::open_agents() {
                              workers,
                              agents.capabilities(),
                              agents.patterns()});
-    return workers.create(ports.queues(), agents.capabilities().sets());
+}
+
+Router::Result Router::open_devices() {
+    auto& ports = get<Ports>();
+    return get<StoreModule>()
+        .open_file()
+        .and_then([&ports] { return ports.open_devices(); })
+        .and_then([this, &ports] {
+            return get<Workers>().create(ports.queues(), get<AgentsModule>().capabilities().sets());
+        });
+}
+
+bool Router::settle_tables() {
+    const std::uint64_t now_ms = clock_.now_ms();
+    auto& agents = get<AgentsModule>();
+    builder_.collect();
+    spare_threads_.collect();
+    publisher_->publish_routes(now_ms);
+    agents.patterns().turn(now_ms);
+    return builder_.pending() + spare_threads_.pending() > 0 ||
+           get<RoutesModule>().is_work_pending() || agents.is_work_pending();
 }
 
 Router::Result Router::open_cluster() {

@@ -27,6 +27,8 @@
 
 namespace posthaste::controlplane {
 
+class Router;
+
 struct RouterStart {
     const Config& config;
     BuiltPolicies policies;
@@ -36,8 +38,8 @@ struct RouterStart {
     std::vector<unsigned> free_cpus{};  // of this process, without `cpus`
     bool replaces = false;              // another process runs as this router until take_over()
     // Called before anything is opened that another process may have: the store, the ports and the
-    // sockets of the cluster.
-    std::function<tl::expected<void, std::string>()> take_over = [] {
+    // sockets of the cluster. The router has its tables by then, so agents can be loaded.
+    std::function<tl::expected<void, std::string>(Router&)> take_over = [](Router&) {
         return tl::expected<void, std::string>{};
     };
 };
@@ -54,6 +56,8 @@ class Router {
 
     // Loads what the last run has saved, and launches the workers. An error ends the start.
     [[nodiscard]] tl::expected<void, std::string> start();
+    // For take_over(): does some of the work that loaded agents have caused. True: there is more.
+    [[nodiscard]] bool settle_tables();
     // Runs one cycle. It never blocks, and its work is bounded. True: there is more to do at once.
     bool cycle(std::uint64_t now_ms);
     // Waits for the workers, drops the frames that still wait, and closes the ports.
@@ -90,9 +94,10 @@ class Router {
     [[nodiscard]] Kind& get() const;
 
     [[nodiscard]] Result open_core();
-    [[nodiscard]] Result open_network();
+    void add_network();
     void add_routes();
-    [[nodiscard]] Result open_agents();
+    void add_agents();
+    [[nodiscard]] Result open_devices();
     [[nodiscard]] Result open_cluster();
     void add_operation(std::optional<LogLevel> log_level);
     // The part of a cycle that may run before the workers do.

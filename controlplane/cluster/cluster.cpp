@@ -60,6 +60,10 @@ Cluster::Cluster(std::unique_ptr<Transport> transport) : transport_(std::move(tr
 
 Cluster::~Cluster() = default;
 
+void Cluster::close() {
+    transport_->close();
+}
+
 tl::expected<std::unique_ptr<Cluster>, std::string> Cluster::open(const ClusterConfig& config,
                                                                   const std::string& node,
                                                                   const ClusterStart& start,

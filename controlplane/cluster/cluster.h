@@ -64,6 +64,9 @@ class Cluster {
     Cluster(const Cluster&) = delete;
     Cluster& operator=(const Cluster&) = delete;
 
+    // Closes all sockets and writes the keyring, but frees no claims. No other call follows.
+    void close();
+
     // Applies a reload. Keys that need a restart are unchanged in `config`.
     void set_config(const ClusterConfig& config);
 

@@ -405,8 +405,7 @@ void ClusterModule::begin_drain(std::uint64_t now_ms) {
 }
 
 void ClusterModule::release() {
-    cluster_routes_.reset();
-    cluster_.reset();
+    cluster_->close();
 }
 
 void ClusterModule::leave(std::uint64_t now_ms) {

@@ -39,6 +39,8 @@ class Datagrams {
     // Datagrams that the kernel has lost because the socket was full. The count wraps.
     [[nodiscard]] std::uint32_t lost() const;
 
+    void close() noexcept { socket_.reset(); }
+
     [[nodiscard]] std::uint64_t dropped() const noexcept { return dropped_; }
 
     // Datagrams that the kernel refused: no route, or the wrong address family.

@@ -8,6 +8,10 @@
 namespace posthaste::controlplane {
 
 KeyringWriter::~KeyringWriter() {
+    finish();
+}
+
+void KeyringWriter::finish() {
     if (thread_.joinable()) {
         thread_.request_stop();
         thread_.join();

@@ -4,7 +4,7 @@
 // during the write loses it, and the router restarts with the old keys.
 //
 // Newer keys replace keys that still wait to be written. Only the control thread calls this
-// class. Only the destructor waits, until the last keys are written.
+// class. Only finish() and the destructor wait.
 #pragma once
 
 #include <atomic>
@@ -34,6 +34,8 @@ class KeyringWriter {
 
     // Queues the keys and returns at once. The first call starts the thread.
     void keep(Keys keys);
+    // Waits until the last keys are written. No keep() follows.
+    void finish();
     // The last error since the last call; nullopt: there was none.
     [[nodiscard]] std::optional<std::string> take_failure();
 

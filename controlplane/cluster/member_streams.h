@@ -41,6 +41,9 @@ class MemberStreams {
     void apply(std::vector<gossip::membership::StreamOut> wanted, std::uint64_t now_ms);
     void end_lingering(std::uint64_t now_ms);
 
+    // At the end: Membership is not told.
+    void close_all() noexcept { streams_.clear(); }
+
     [[nodiscard]] std::size_t count() const noexcept { return streams_.size(); }
 
     [[nodiscard]] std::uint64_t refused() const noexcept { return refused_; }

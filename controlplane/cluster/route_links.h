@@ -82,6 +82,9 @@ class RouteLinks {
     // Ends the connection to a router that was removed from the cluster.
     void hang_up(gossip::claims::RouterId router, std::uint64_t now_ms);
 
+    // At the end: the route plane is not told.
+    void close_all() noexcept { links_.clear(); }
+
     [[nodiscard]] std::size_t count() const noexcept { return links_.size(); }
 
     [[nodiscard]] const LinkCounters& counters() const noexcept { return counters_; }

@@ -112,6 +112,15 @@ Cluster::Transport::Transport(Parts parts)
           return write_keyring(keyring_path_, keys);
       }) {}
 
+void Cluster::Transport::close() {
+    member_listener.reset();
+    route_listener.reset();
+    datagrams.close();
+    streams.close_all();
+    links.close_all();
+    keyring_writer_.finish();
+}
+
 bool Cluster::Transport::watch_all() {
     return datagrams.watch(watch) &&
            watch.add(member_listener, {Watched::member_listener}, false) &&

@@ -37,6 +37,7 @@ class Cluster::Transport {
 
     [[nodiscard]] bool watch_all();
     bool turn(std::uint64_t now_ms);
+    void close();
     // Passes a router's new membership to the route plane and its connection.
     void apply(const RouterMember& changed, std::uint64_t now_ms);
     [[nodiscard]] ClusterCounters counters() const;

@@ -29,7 +29,8 @@ NeighbourPort settings_of(const PortSlot& slot) {
 std::vector<NeighbourPort> neighbour_ports(const Ports& ports) {
     std::vector<NeighbourPort> links;
     for (std::size_t i = 0; i < ports.size(); ++i) {
-        links.push_back(settings_of(ports[i]));
+        // The MAC address follows when the device is open.
+        links.push_back(neighbour_port(ports[i].applied, {}, ports[i].applied.mtu));
     }
     return links;
 }
@@ -82,10 +83,6 @@ const ModuleInterface NeighboursModule::kInterface{.commands = kNeighbourCommand
 
 NeighboursModule::NeighboursModule(const Parts& parts)
     : parts_(parts), neighbours_(parts.config.neighbours, neighbour_ports(parts.ports)) {
-    for (std::size_t i = 0; i < parts.ports.size(); ++i) {
-        neighbours_.set_port_up(
-            static_cast<std::uint16_t>(i), parts.ports[i].up, parts.clock.now_ms());
-    }
     parts.ports.observe([this](std::uint16_t port, PortChange change, std::uint64_t now_ms) {
         follow_port(port, change, now_ms);
     });

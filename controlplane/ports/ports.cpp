@@ -34,26 +34,21 @@ const char* reason_to_pause(DeviceState state) {
 
 }  // namespace
 
-tl::expected<std::unique_ptr<Ports>, std::string> Ports::open(const Parts& parts) {
-    std::unique_ptr<Ports> ports(new Ports(parts));
-    if (auto opened = ports->open_ports(); !opened.has_value()) {
-        return tl::unexpected(opened.error());
-    }
-    return ports;
-}
-
 Ports::Ports(const Parts& parts)
     : parts_(parts),
       ports_(parts.config.ports.size()),
       bonds_(ports_.size()),
-      queues_(ports_.size()) {}
-
-Ports::~Ports() = default;
-
-tl::expected<void, std::string> Ports::open_ports() {
+      queues_(ports_.size()) {
     for (std::size_t i = 0; i < ports_.size(); ++i) {
         ports_[i].applied = parts_.config.ports[i];
         ports_[i].owner = device_port_of(parts_.config, i);
+    }
+}
+
+Ports::~Ports() = default;
+
+tl::expected<void, std::string> Ports::open_devices() {
+    for (std::size_t i = 0; i < ports_.size(); ++i) {
         if (auto opened = ports_[i].owner == i ? open_device(i) : tl::expected<void, std::string>{};
             !opened.has_value()) {
             return opened;
@@ -71,6 +66,9 @@ tl::expected<void, std::string> Ports::open_ports() {
             }
         }
         slot.mtu = slot.link_mtu();
+        tell(static_cast<std::uint16_t>(i),
+             slot.up ? PortChange::link : PortChange::settings,
+             parts_.clock.now_ms());
     }
     return {};
 }

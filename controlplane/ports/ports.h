@@ -50,8 +50,12 @@ class Ports final : public Module {
     using Observer =
         std::function<void(std::uint16_t port, PortChange change, std::uint64_t now_ms)>;
 
-    [[nodiscard]] static tl::expected<std::unique_ptr<Ports>, std::string> open(const Parts& parts);
+    // All ports are down and have no device until open_devices().
+    explicit Ports(const Parts& parts);
     ~Ports() override;
+
+    // Call it before configure(). The observers learn of each port.
+    [[nodiscard]] tl::expected<void, std::string> open_devices();
 
     [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
                                                             std::uint64_t now_ms) override;
@@ -76,9 +80,6 @@ class Ports final : public Module {
     [[nodiscard]] const std::vector<DeviceQueues>& queues() const noexcept { return queues_; }
 
   private:
-    explicit Ports(const Parts& parts);
-
-    [[nodiscard]] tl::expected<void, std::string> open_ports();
     [[nodiscard]] tl::expected<void, std::string> open_device(std::size_t index);
     void drive_ports(std::uint64_t now_ms);
     void drive_port(std::uint16_t index, std::uint64_t now_ms);

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/process/eal.h"
 
+#include <fcntl.h>
 #include <rte_eal.h>
 #include <rte_errno.h>
 #include <rte_log.h>
 #include <sched.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -17,6 +20,7 @@
 
 #include "controlplane/config/memory_plan.h"
 #include "controlplane/config/port_devices.h"
+#include "controlplane/files/descriptor.h"
 #include "controlplane/memory/machine_memory.h"
 #include "controlplane/numa/cores.h"
 #include "controlplane/process/log.h"
@@ -49,7 +53,7 @@ const char* dpdk_level(LogLevel level) {
     return "info";
 }
 
-// net_memif closes its listening socket but leaves it registered with EAL's interrupt thread.
+// net_memif frees its listening socket but leaves it registered with EAL's interrupt thread.
 // That thread would then read unmapped memory during the cleanup.
 bool listens_by_memif(const Config& config) {
     return std::any_of(config.ports.begin(), config.ports.end(), [](const PortConfig& port) {
@@ -277,6 +281,24 @@ void close_memory_files() {
 }
 
 }  // namespace
+
+// Only memif listens on sockets of this type. EAL's interrupt thread aborts if one of its
+// descriptors is not valid, so a silent one takes the place of each.
+void close_memif_listeners() {
+    const auto option = [](int fd, int name) {
+        int value = 0;
+        socklen_t size = sizeof value;
+        return getsockopt(fd, SOL_SOCKET, name, &value, &size) == 0 ? value : 0;
+    };
+    std::error_code error;
+    for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd", error)) {
+        const int fd = std::stoi(entry.path().filename().string());
+        if (option(fd, SO_TYPE) == SOCK_SEQPACKET && option(fd, SO_ACCEPTCONN) != 0) {
+            const Descriptor silent(eventfd(0, EFD_CLOEXEC));
+            dup3(silent.get(), fd, O_CLOEXEC);
+        }
+    }
+}
 
 Eal::~Eal() {
     if (cleanup_) {

@@ -43,6 +43,11 @@ namespace posthaste::controlplane {
     return worker + 1;
 }
 
+// Call it before the ports are closed. net_memif leaves its listening sockets open. A peer that
+// connects again at once would crash this process, and an abstract socket would keep its name from
+// the next one.
+void close_memif_listeners();
+
 class Eal {
   public:
     // Can be called once per process.

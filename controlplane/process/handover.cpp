@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/process/handover.h"
 
+#include <poll.h>
 #include <sys/socket.h>
-#include <sys/time.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <csignal>
 #include <cstring>
 #include <string_view>
 
@@ -21,14 +22,14 @@ namespace posthaste::controlplane {
 namespace {
 
 constexpr std::string_view kRequest = "{\"command\":[\"handover\"]}\n";
-constexpr timeval kAnswerMax{.tv_sec = 10, .tv_usec = 0};
+constexpr int kLookForSignalsMs = 50;
 
 // One line; empty if the router has closed the connection, as it does when it ends.
 std::string read_line(int fd) {
     std::string line;
     std::array<char, 4'096> part{};
     while (line.find('\n') == std::string::npos) {
-        const auto count = ::read(fd, part.data(), part.size());
+        const auto count = await_input(fd) ? ::read(fd, part.data(), part.size()) : 0;
         if (count <= 0) {
             return {};
         }
@@ -38,6 +39,26 @@ std::string read_line(int fd) {
 }
 
 }  // namespace
+
+bool is_told_to_end() {
+    sigset_t pending;
+    return sigpending(&pending) == 0 &&
+           (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
+}
+
+bool await_input(int fd, std::optional<std::chrono::milliseconds> limit) {
+    const auto began = std::chrono::steady_clock::now();
+    while (!is_told_to_end()) {
+        pollfd watched{.fd = fd, .events = POLLIN, .revents = 0};
+        if (::poll(&watched, 1, kLookForSignalsMs) > 0) {
+            return true;
+        }
+        if (limit && std::chrono::steady_clock::now() - began >= *limit) {
+            break;
+        }
+    }
+    return false;
+}
 
 tl::expected<void, std::string> check_replaceable(const Config& config) {
     for (const PortConfig& port : config.ports) {
@@ -62,7 +83,6 @@ tl::expected<void, std::string> ask_to_hand_over(const std::string& admin_socket
     }
     std::ranges::copy(admin_socket, address.sun_path);
     const Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &kAnswerMax, sizeof kAnswerMax);
     if (::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
         ::send(socket.get(), kRequest.data(), kRequest.size(), MSG_NOSIGNAL) !=
             static_cast<ssize_t>(kRequest.size())) {

@@ -4,20 +4,28 @@
 #pragma once
 
 #include <chrono>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <tl/expected.hpp>
 
 #include "controlplane/config/config.h"
 
 namespace posthaste::controlplane {
 
-// Longest time from the request until the running process has closed its ports.
-inline constexpr std::chrono::milliseconds kHandoverMax{15'000};
+inline constexpr std::string_view kToldToEnd = "--replace: told to end before the start";
+
+// Whether SIGTERM or SIGINT waits. The signal stays pending.
+[[nodiscard]] bool is_told_to_end();
+
+// Waits until the descriptor is readable. False: the time is over, or is_told_to_end().
+[[nodiscard]] bool await_input(int fd, std::optional<std::chrono::milliseconds> limit = {});
 
 // Whether two processes with this configuration can be prepared side by side.
 [[nodiscard]] tl::expected<void, std::string> check_replaceable(const Config& config);
 
-// Asks the router behind this admin socket to end at once. Returns before it has ended.
+// Asks the router behind this admin socket to end at once. This is the way for routers that have no
+// handover socket. Waits for the answer without limit: a router that is late still obeys.
 [[nodiscard]] tl::expected<void, std::string> ask_to_hand_over(const std::string& admin_socket);
 
 }  // namespace posthaste::controlplane

@@ -54,10 +54,14 @@ bool write_pid(int fd) {
 }
 
 // errno tells why it failed.
-bool lock(int fd, std::chrono::milliseconds patience) {
+bool lock(int fd, std::chrono::milliseconds patience, const std::function<bool()>& waits) {
     const auto until = std::chrono::steady_clock::now() + patience;
     while (flock(fd, LOCK_EX | LOCK_NB) != 0) {
         if (errno != EWOULDBLOCK || std::chrono::steady_clock::now() >= until) {
+            return false;
+        }
+        if (!waits()) {
+            errno = EWOULDBLOCK;
             return false;
         }
         std::this_thread::sleep_for(std::chrono::milliseconds(1));
@@ -94,7 +98,8 @@ tl::expected<std::unique_ptr<Instance>, std::string> Instance::claim(
     const fs::path& run_dir,
     const std::string& name,
     const fs::path& admin_socket,
-    std::chrono::milliseconds patience) {
+    std::chrono::milliseconds patience,
+    const std::function<bool()>& waits) {
     if (auto made = make_directory(run_dir); !made) {
         return tl::unexpected(std::move(made).error());
     }
@@ -106,7 +111,7 @@ tl::expected<std::unique_ptr<Instance>, std::string> Instance::claim(
     if (fd < 0) {
         return tl::unexpected("cannot open the lock file '" + path + "': " + why(errno));
     }
-    if (!lock(fd, patience)) {
+    if (!lock(fd, patience, waits)) {
         if (errno != EWOULDBLOCK) {
             return tl::unexpected("cannot lock '" + path + "': " + why(errno));
         }
@@ -120,6 +125,11 @@ tl::expected<std::unique_ptr<Instance>, std::string> Instance::claim(
         return tl::unexpected(std::move(cleared).error());
     }
     return instance;
+}
+
+std::string Instance::holder(const fs::path& run_dir, const std::string& name) {
+    const Descriptor file(::open((run_dir / (name + ".lock")).c_str(), O_RDONLY | O_CLOEXEC));
+    return read_pid(file.get());
 }
 
 bool Instance::is_claimed(const fs::path& run_dir, const std::string& name) {

@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <string>
 #include <tl/expected.hpp>
@@ -20,11 +21,16 @@ class Instance {
   public:
     // Creates the run directory (0755), takes the lock and removes NAME.sock if it is a socket.
     // If another process holds the lock, the error has its pid. With `patience`, it may end first.
+    // The wait is given up when `waits` returns false.
     [[nodiscard]] static tl::expected<std::unique_ptr<Instance>, std::string> claim(
         const std::filesystem::path& run_dir,
         const std::string& name,
         const std::filesystem::path& admin_socket,
-        std::chrono::milliseconds patience = {});
+        std::chrono::milliseconds patience = {},
+        const std::function<bool()>& waits = [] { return true; });
+    // The pid of the last process that took the lock, as text.
+    [[nodiscard]] static std::string holder(const std::filesystem::path& run_dir,
+                                            const std::string& name);
     // Whether a process runs under that name now. Changes nothing.
     [[nodiscard]] static bool is_claimed(const std::filesystem::path& run_dir,
                                          const std::string& name);

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdlib>
 #include <string_view>
+#include <utility>
 
 namespace posthaste::controlplane {
 
@@ -52,6 +53,14 @@ void ServiceNotifier::notify(const std::string& state) {
     unsent_ += state + '\n';
     if (send(unsent_)) {
         unsent_.clear();
+    }
+}
+
+void ServiceNotifier::pause_watchdog(bool paused) {
+    constexpr std::uint64_t kPausedUs = 600'000'000;
+    if (feed_interval_ms_ != 0 && std::exchange(paused_, paused) != paused) {
+        notify("WATCHDOG_USEC=" +
+               std::to_string(paused ? kPausedUs : number_in_environment("WATCHDOG_USEC")));
     }
 }
 

@@ -23,6 +23,8 @@ class ServiceNotifier {
     void notify(const std::string& state);
     // Feeds the watchdog if the workers run, and otherwise triggers it.
     void turn(bool workers_run, std::uint64_t now_ms);
+    // While it is paused, the watchdog allows as long as a start may take.
+    void pause_watchdog(bool paused);
 
   private:
     [[nodiscard]] bool send(const std::string& state) const;
@@ -34,6 +36,7 @@ class ServiceNotifier {
     std::uint64_t feed_interval_ms_ = 0;  // 0: the service has no watchdog
     std::uint64_t next_feed_ms_ = 0;
     bool triggered_ = false;
+    bool paused_ = false;
 };
 
 }  // namespace posthaste::controlplane

@@ -129,12 +129,6 @@ LookupModule::LookupModule(const Parts& parts)
                 });
             return true;
         });
-    auto expected = read_warm_list(warm_path(parts.config));
-    if (expected.has_value()) {
-        fib_maintenance_.expect(std::move(*expected));
-    } else {
-        log_warning("cannot load the list of active agents: " + expected.error());
-    }
 }
 
 tl::expected<void, std::string> LookupModule::configure(const Config& config,
@@ -155,6 +149,12 @@ tl::expected<void, std::string> LookupModule::start(std::uint64_t /*now_ms*/) {
                          &worker->warm_up_ring()});
     }
     fib_maintenance_.set_lcores(std::move(rings));
+    auto expected = read_warm_list(warm_path(parts_.config));
+    if (expected.has_value()) {
+        fib_maintenance_.expect(std::move(*expected));
+    } else {
+        log_warning("cannot load the list of active agents: " + expected.error());
+    }
     return {};
 }
 

@@ -81,9 +81,6 @@ SharedAddressModule::SharedAddressModule(const Parts& parts)
             }
         }
     };
-    for (std::size_t i = 0; i < parts.ports.size(); ++i) {
-        follow_link(static_cast<std::uint16_t>(i), PortChange::link, parts.clock.now_ms());
-    }
     parts.ports.observe(follow_link);
     for (const auto of : {dataplane::PuntClass::vrrp, dataplane::PuntClass::neighbour}) {
         parts.io.receive(of,

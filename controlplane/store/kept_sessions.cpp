@@ -1,12 +1,21 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/store/kept_sessions.h"
 
+#include <fcntl.h>
+
+#include <algorithm>
+#include <cerrno>
 #include <chrono>
+#include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <system_error>
 #include <utility>
 #include <vector>
 
+#include "controlplane/files/descriptor.h"
+#include "controlplane/files/write.h"
+#include "controlplane/store/session_stream.h"
 #include "controlplane/store/store_file.h"
 
 namespace posthaste::controlplane {
@@ -15,7 +24,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::size_t kBatch = 4'096;  // agents
+constexpr std::size_t kBatch = 256;  // agents; their records are still in the processor's cache
+constexpr std::size_t kKeptBlockBytes = 256 * 1024;
 
 void remove_file(const std::string& path) {
     for (const char* const suffix : {"", "-wal", "-shm"}) {
@@ -31,39 +41,111 @@ bool is_recent(const std::string& path) {
            fs::file_time_type::clock::now() - written < std::chrono::milliseconds(kSessionsKeptMs);
 }
 
+bool is_kept(const routing::AgentRecord& session) {
+    return session.registration.origin == routing::Origin::registered &&
+           session.registration.lease_ms >= kLeaseKeptMinMs;
+}
+
+tl::expected<void, std::string> keep_as_store(const std::string& path,
+                                              const routing::Rib& rib,
+                                              std::span<const SavedPort> ports) {
+    std::vector<StoreChange> all;
+    for (const auto& [agent, session] : rib.agents()) {
+        if (is_kept(session)) {
+            all.emplace_back(stored_from(rib, session, ports));
+        }
+    }
+    if (all.empty()) {
+        return {};
+    }
+    const auto file = StoreFile::open(path);
+    if (!file) {
+        return tl::unexpected(file.error().text);
+    }
+    return (*file)->write(all);
+}
+
+// The file is not synced. It is for a restart of the process, and its checksums show damage.
+tl::expected<void, std::string> keep_as_stream(const std::string& path,
+                                               const routing::Rib& rib,
+                                               std::span<const SavedPort> ports) {
+    const Descriptor file(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644));
+    SessionWriter writer(rib);
+    const std::function<void(const routing::AgentRecord&)> put = [&](const auto& session) {
+        if (is_kept(session)) {
+            writer.put(session, ports);
+        }
+    };
+    bool written = file.is_open();
+    for (std::size_t bucket = 0; written && bucket < rib.agents().bucket_count();) {
+        bucket = walk_sessions(rib, bucket, put);
+        written = writer.size() < kKeptBlockBytes || write_all(file.get(), writer.take());
+    }
+    writer.put(SessionItem::end);
+    if (!written || !write_all(file.get(), writer.take())) {
+        const std::string why = std::strerror(errno);
+        return tl::unexpected("cannot write " + path + ": " + why);
+    }
+    return {};
+}
+
+using TakeKept = std::function<void(StoredAgent&)>;
+
+tl::expected<void, std::string> read_kept_store(const std::string& path, const TakeKept& take) {
+    const auto file = StoreFile::open(path);
+    if (!file) {
+        return tl::unexpected(file.error().text);
+    }
+    for (;;) {
+        auto batch = (*file)->read_agents(kBatch);
+        if (!batch) {
+            return tl::unexpected(batch.error());
+        }
+        if (batch->empty()) {
+            return {};
+        }
+        std::ranges::for_each(*batch, take);
+    }
+}
+
+tl::expected<void, std::string> read_kept_stream(const std::string& path, const TakeKept& take) {
+    std::ifstream file(path, std::ios::binary);
+    SessionReader reader;
+    std::string bytes(kKeptBlockBytes, '\0');
+    for (;;) {
+        const auto item = reader.next();
+        if (!item) {
+            return tl::unexpected(path + ": " + item.error());
+        }
+        if (*item == SessionItem::end) {
+            return {};
+        }
+        if (*item == SessionItem::session) {
+            take(reader.agent());
+        } else if (!item->has_value()) {
+            if (file.read(bytes.data(), std::ssize(bytes)).gcount() == 0) {
+                return tl::unexpected(path + ": the file is not complete");
+            }
+            reader.add({bytes.data(), static_cast<std::size_t>(file.gcount())});
+        }
+    }
+}
+
+// Of any version.
+bool is_session_stream(const std::string& path) {
+    std::string start(kSessionStreamStart.size() - 1, '\0');
+    return std::ifstream(path, std::ios::binary).read(start.data(), std::ssize(start)).good() &&
+           kSessionStreamStart.starts_with(start);
+}
+
 }  // namespace
 
 tl::expected<void, std::string> keep_sessions(const std::string& path,
                                               const routing::Rib& rib,
                                               std::span<const SavedPort> ports) {
     remove_file(path);
-    std::unique_ptr<StoreFile> file;
-    std::vector<StoreChange> batch;
-    const auto write = [&]() -> tl::expected<void, std::string> {
-        if (file == nullptr) {
-            auto opened = StoreFile::open(path);
-            if (!opened) {
-                return tl::unexpected(opened.error().text);
-            }
-            file = std::move(*opened);
-        }
-        auto written = file->write(batch);
-        batch.clear();
-        return written;
-    };
-    for (const auto& [agent, session] : rib.agents()) {
-        if (session.registration.origin != routing::Origin::registered ||
-            session.registration.lease_ms < kLeaseKeptMinMs) {
-            continue;
-        }
-        batch.emplace_back(stored_from(rib, session, ports));
-        if (batch.size() == kBatch) {
-            if (auto written = write(); !written) {
-                return written;
-            }
-        }
-    }
-    return batch.empty() ? tl::expected<void, std::string>{} : write();
+    return rib.agents().size() <= kKeptAsStoreMax ? keep_as_store(path, rib, ports)
+                                                  : keep_as_stream(path, rib, ports);
 }
 
 tl::expected<std::size_t, std::string> take_sessions(const std::string& path,
@@ -71,32 +153,19 @@ tl::expected<std::size_t, std::string> take_sessions(const std::string& path,
                                                      std::span<const SavedPort> ports,
                                                      std::uint64_t now_ms,
                                                      const std::function<void()>& after_batch) {
-    if (!is_recent(path)) {
-        remove_file(path);
-        return 0;
-    }
     std::size_t added = 0;
-    {
-        const auto file = StoreFile::open(path);
-        if (!file) {
-            return tl::unexpected(file.error().text);
-        }
-        for (;;) {
-            auto batch = (*file)->read_agents(kBatch);
-            if (!batch) {
-                return tl::unexpected(batch.error());
-            }
-            if (batch->empty()) {
-                break;
-            }
-            for (StoredAgent& stored : *batch) {
-                added += restore(rib, stored, ports, now_ms) == Restored::added ? 1 : 0;
-            }
+    const TakeKept take = [&](StoredAgent& stored) {
+        if (restore(rib, stored, ports, now_ms) == Restored::added && ++added % kBatch == 0) {
             after_batch();
         }
+    };
+    tl::expected<void, std::string> read;
+    if (is_recent(path)) {
+        read = is_session_stream(path) ? read_kept_stream(path, take) : read_kept_store(path, take);
+        after_batch();
     }
     remove_file(path);
-    return added;
+    return read.map([&added] { return added; });
 }
 
 }  // namespace posthaste::controlplane

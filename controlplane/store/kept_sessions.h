@@ -19,6 +19,9 @@ namespace posthaste::controlplane {
 inline constexpr std::uint64_t kSessionsKeptMs = 60'000;
 // A shorter lease may be over before the next process starts. Such agents soon notice the restart.
 inline constexpr std::uint32_t kLeaseKeptMinMs = 10'000;
+// Up to so many agents, the file is a store. That is slow to write, but earlier releases can read
+// it. More agents are written as a stream of sessions.
+inline constexpr std::size_t kKeptAsStoreMax = 10'000;
 
 // Writes the registered agents to a new file, but those with a short lease. Without any, there is
 // no file.
@@ -27,7 +30,8 @@ inline constexpr std::uint32_t kLeaseKeptMinMs = 10'000;
                                                             std::span<const SavedPort> ports);
 
 // Adds the agents of the file to the Rib and removes the file. Returns their number; 0 if there is
-// no file, or an old one. `after_batch` may take the Rib's changes.
+// no file, or an old one. `after_batch` may take the Rib's changes. After an error the Rib has the
+// agents that came before the damage.
 [[nodiscard]] tl::expected<std::size_t, std::string> take_sessions(
     const std::string& path,
     routing::Rib& rib,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/store/saved_agents.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace posthaste::controlplane {
@@ -11,6 +12,7 @@ using routing::Origin;
 namespace {
 
 constexpr std::size_t kBucketsAtStart = 64;
+constexpr std::size_t kDeferredPerCommit = 512;  // so that other changes wait little for them
 
 }  // namespace
 
@@ -21,6 +23,23 @@ SavedAgents::SavedAgents(routing::Rib& rib, Store& store, std::vector<SavedPort>
       awaited_(kBucketsAtStart,
                routing::KeyedIdHash{routing::KeyHash(routing::KeyHash::random_key())}) {}
 
+SavedAgents::~SavedAgents() {
+    rib_.note_persist_changes();
+}
+
+void SavedAgents::adopt(Adoption adoption) {
+    store_.skip_agents();
+    loaded_ = rib_.agents().size();
+    without_room_ = adoption.without_room;
+    skipped_ = adoption.without_room + adoption.without_place;
+    for (const AgentId& agent : adoption.unwritten.awaited) {
+        touch(agent);
+    }
+    deferred_ = std::move(adoption.unwritten.deferred);
+    std::ranges::make_heap(deferred_, std::greater());
+    rib_.note_persist_changes(&minor_changes_);  // the ini file may take agents over
+}
+
 tl::expected<void, std::string> SavedAgents::load(std::uint64_t now_ms,
                                                   const std::function<void()>& after_batch) {
     auto loaded = store_.load([&](std::span<StoredAgent> batch) {
@@ -30,7 +49,10 @@ tl::expected<void, std::string> SavedAgents::load(std::uint64_t now_ms,
         after_batch();
     });
     // From now on the Rib reports every change, for the file.
-    rib_.note_persist_changes();
+    rib_.note_persist_changes(&minor_changes_);
+    deferred_max_ = loaded_ < kHerdMin ? 0 : deferred_.size() + 2 * loaded_;
+    herd_until_ms_ = now_ms + kHerdMs;
+    herd_goes_on_ = true;
     return loaded;
 }
 
@@ -44,7 +66,9 @@ void SavedAgents::load_one(StoredAgent& stored, std::uint64_t now_ms) {
     ++skipped_;
     // Without room the agent stays in the file, since it was told that it is registered. A later
     // start with more room restores it.
-    if (outcome != Restored::no_room) {
+    if (outcome == Restored::no_room) {
+        ++without_room_;
+    } else {
         touch(agent);
     }
 }
@@ -78,11 +102,35 @@ StoreChange SavedAgents::change_of(const AgentId& agent) const {
     return stored_from(rib_, *record, ports_);
 }
 
-void SavedAgents::turn() {
+bool SavedAgents::may_defer(const AgentId& agent) const {
+    const routing::AgentRecord* const record =
+        deferred_.size() < deferred_max_ && !store_.failing() ? rib_.find_agent(agent) : nullptr;
+    return record != nullptr && !record->registration.credentials.owner.is_none() &&
+           !awaited_.contains(agent);
+}
+
+void SavedAgents::take_changes() {
     for (const AgentId& agent : rib_.take_persist_changes()) {
+        observer_(agent);
         touch(agent);
     }
-    while (!pending_.empty() && store_.has_room()) {
+    for (const AgentId& agent : minor_changes_) {
+        observer_(agent);
+        if (!may_defer(agent)) {
+            touch(agent);
+        } else if (std::exchange(last_deferred_, agent) != agent) {
+            deferred_.push_back(agent);
+            std::ranges::push_heap(deferred_, std::greater());
+            herd_goes_on_ = true;
+        }
+    }
+    minor_changes_.clear();
+}
+
+bool SavedAgents::turn(std::size_t budget) {
+    take_changes();
+    std::size_t to_hand = budget;
+    for (; to_hand > 0 && !pending_.empty() && store_.has_room(); --to_hand) {
         Ticket ticket = pending_.front();
         ticket.change = store_.put(change_of(ticket.agent));
         handed_ = ticket.number;
@@ -90,7 +138,9 @@ void SavedAgents::turn() {
         handed_over_.push_back(ticket);
     }
     const std::uint64_t durable = store_.durable();
-    while (!handed_over_.empty() && handed_over_.front().change <= durable) {
+    std::size_t to_settle = 4 * budget;
+    for (; to_settle > 0 && !handed_over_.empty() && handed_over_.front().change <= durable;
+         --to_settle) {
         const Ticket& ticket = handed_over_.front();
         settled_ = ticket.number;
         const auto last = awaited_.find(ticket.agent);
@@ -99,6 +149,37 @@ void SavedAgents::turn() {
         }
         handed_over_.pop_front();
     }
+    return to_hand == 0 || to_settle == 0;
+}
+
+void SavedAgents::write_deferred(std::uint64_t now_ms) {
+    if (now_ms >= herd_until_ms_) {
+        deferred_max_ = 0;
+    }
+    if (std::exchange(herd_goes_on_, false)) {
+        quiet_since_ms_ = now_ms;
+    }
+    // Under a steady load the store is never idle. So it is enough that few changes wait.
+    if (now_ms - quiet_since_ms_ < kHerdQuietMs ||
+        pending_.size() + handed_over_.size() >= kDeferredPerCommit) {
+        return;
+    }
+    last_deferred_ = {};
+    for (std::size_t i = 0; i < kDeferredPerCommit && !deferred_.empty(); ++i) {
+        std::ranges::pop_heap(deferred_, std::greater());
+        save_unawaited(deferred_.back());
+        deferred_.pop_back();
+    }
+}
+
+Unwritten SavedAgents::unwritten() const {
+    Unwritten all{.deferred = deferred_};
+    for (const auto* const tickets : {&handed_over_, &pending_}) {
+        for (const Ticket& ticket : *tickets) {
+            all.awaited.push_back(ticket.agent);
+        }
+    }
+    return all;
 }
 
 std::uint64_t SavedAgents::awaited(const AgentId& agent) const {
@@ -117,7 +198,8 @@ SavedAgentsCounts SavedAgents::counts() const noexcept {
     return {.loaded = loaded_,
             .skipped = skipped_,
             .pending = pending_.size(),
-            .awaited = awaited_.size()};
+            .awaited = awaited_.size(),
+            .deferred = deferred_.size()};
 }
 
 }  // namespace posthaste::controlplane

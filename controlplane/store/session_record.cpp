@@ -2,7 +2,7 @@
 #include "controlplane/store/session_record.h"
 
 #include <algorithm>
-#include <iterator>
+#include <array>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -17,19 +17,18 @@ namespace {
 
 // The source that a port's name alone stands for.
 std::uint8_t unnamed_source(const SavedPort& port, const routing::IpAddress& agent) {
-    std::vector<routing::IpAddress> own;
-    std::ranges::copy_if(port.link_addresses, std::back_inserter(own), [&agent](const auto& ip) {
-        return ip.family == agent.family;
-    });
-    return own.empty() ? 0 : port.sources.number_of(own[dataplane::nearest_address(own, agent)]);
-}
-
-std::string stored_port(const SavedPort& port, const routing::Endpoint& agent) {
-    const routing::IpAddress& used = port.sources.of(agent.ip.family)[agent.source];
-    const bool is_link = std::ranges::count(port.link_addresses, used) > 0;
-    return used.is_none() || (is_link && agent.source == unnamed_source(port, agent.ip))
-               ? port.name
-               : port.name + "@" + used.to_text();
+    std::array<routing::IpAddress, routing::kPortAddressesMax> own;
+    std::size_t count = 0;
+    for (const routing::IpAddress& ip : port.link_addresses) {
+        if (ip.family == agent.family && count < own.size()) {
+            own[count++] = ip;
+        }
+    }
+    if (count == 0) {
+        return 0;
+    }
+    return port.sources.number_of(
+        own[count == 1 ? 0 : dataplane::nearest_address(std::span(own).first(count), agent)]);
 }
 
 // nullopt: the port does not have that address any more.
@@ -50,6 +49,14 @@ std::optional<std::uint8_t> stored_source(const SavedPort& port, const StoredAge
 }
 
 }  // namespace
+
+std::string stored_port(const SavedPort& port, const routing::Endpoint& agent) {
+    const routing::IpAddress& used = port.sources.of(agent.ip.family)[agent.source];
+    const bool is_link = std::ranges::count(port.link_addresses, used) > 0;
+    return used.is_none() || (is_link && agent.source == unnamed_source(port, agent.ip))
+               ? port.name
+               : port.name + "@" + used.to_text();
+}
 
 StoredAgent stored_from(const routing::Rib& rib,
                         const routing::AgentRecord& session,
@@ -115,6 +122,18 @@ Restored restore(routing::Rib& rib,
     const bool full =
         !outcome.has_value() && outcome.error().code == routing::ErrorCode::overloaded;
     return full ? Restored::no_room : Restored::no_place;
+}
+
+void forget_sessions(routing::Rib& rib) {
+    std::vector<routing::AgentId> agents;
+    for (const auto& [agent, session] : rib.agents()) {
+        if (session.registration.origin == Origin::registered) {
+            agents.push_back(agent);
+        }
+    }
+    for (const routing::AgentId& agent : agents) {
+        static_cast<void>(rib.deregister_agent(agent, nullptr));
+    }
 }
 
 }  // namespace posthaste::controlplane

@@ -25,6 +25,9 @@ struct SavedPort {
     std::vector<routing::IpAddress> link_addresses{};
 };
 
+// NAME or NAME@ADDRESS, for an agent behind this port.
+[[nodiscard]] std::string stored_port(const SavedPort& port, const routing::Endpoint& agent);
+
 // `ports` is indexed by port.
 [[nodiscard]] StoredAgent stored_from(const routing::Rib& rib,
                                       const routing::AgentRecord& session,
@@ -41,5 +44,8 @@ enum class Restored : std::uint8_t {
                                StoredAgent& stored,
                                std::span<const SavedPort> ports,
                                std::uint64_t now_ms);
+
+// Removes all registered agents from the Rib. Not for a router that runs: it takes long.
+void forget_sessions(routing::Rib& rib);
 
 }  // namespace posthaste::controlplane

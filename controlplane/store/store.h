@@ -51,6 +51,9 @@ class Store {
     // agents follow in take_late().
     [[nodiscard]] tl::expected<void, std::string> load(const Take& take);
 
+    // Call it before load(), which then passes no agents and does not check the file.
+    void skip_agents() { thread_->skip_agents(); }
+
     // Some of the agents that could not be read before load() returned.
     [[nodiscard]] std::vector<StoredAgent> take_late() { return thread_->take_late(); }
 
@@ -92,6 +95,9 @@ class Store {
     [[nodiscard]] StoreCounts counts();
 
     [[nodiscard]] std::uint64_t unreadable() const noexcept { return thread_->unreadable; }
+
+    // Drops the changes that are not being written yet. Only close() may follow.
+    void drop_queued() { thread_->drop_queued(); }
 
     // Writes the queued changes, unless the disk fails. No put() is allowed after it. False: the
     // disk does not answer. Then the kernel keeps the process, with the file and its lock, until it

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <limits>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "controlplane/store/database.h"
@@ -30,8 +31,38 @@ std::optional<routing::IpAddress> ip_of(Bytes bytes) {
     return ip;
 }
 
+// A table with more about agents. It is read beside the table `agent`, both in the order of the
+// ids, so no row is searched for. The first columns are the id and the UDP port.
+struct SideTable {
+    Statement rows;
+    int state = SQLITE_OK;  // of the last step; SQLITE_OK: before the first row
+
+    // The row of the agent's present session; null: there is none.
+    const Statement* row_of(Bytes id, std::int64_t udp_port) {
+        while (state == SQLITE_OK ||
+               (state == SQLITE_ROW && std::ranges::lexicographical_compare(rows.bytes(0), id))) {
+            state = rows.step();
+        }
+        return state == SQLITE_ROW && std::ranges::equal(rows.bytes(0), id) &&
+                       rows.integer(1) == udp_port
+                   ? &rows
+                   : nullptr;
+    }
+
+    [[nodiscard]] bool has_failed() const { return state != SQLITE_ROW && state != SQLITE_DONE; }
+
+    void reset() {
+        rows.reset();
+        state = SQLITE_OK;
+    }
+};
+
+// Of the tables session, owner and secret.
+using SideRows = std::array<const Statement*, 3>;
+
 // nullopt: the row is invalid. The Rib decides whether the agent may be attached.
-std::optional<StoredAgent> agent_of(const Statement& row) {
+std::optional<StoredAgent> agent_of(const Statement& row, const SideRows& sides) {
+    const auto [session, owner, secret] = sides;
     StoredAgent agent;
     const Bytes id = row.bytes(0);
     const auto ip = ip_of(row.bytes(2));
@@ -42,8 +73,8 @@ std::optional<StoredAgent> agent_of(const Statement& row) {
     auto offers = unpack_offers(row.bytes(8));
     const std::int64_t epoch = row.integer(9);
     const std::int64_t multi = row.integer(10);
-    const std::int64_t moves = row.integer(11);
-    const std::int64_t since = row.integer(12);
+    const std::int64_t moves = session == nullptr ? 0 : session->integer(2);
+    const std::int64_t since = session == nullptr ? 0 : session->integer(3);
     if (id.size() != agent.agent.bytes.size() || !ip || mac.size() != agent.mac.bytes.size() ||
         udp_port < 1 || udp_port > std::numeric_limits<std::uint16_t>::max() || state < 1 ||
         state > 3 || lease_ms < 0 || lease_ms > std::numeric_limits<std::uint32_t>::max() ||
@@ -65,10 +96,10 @@ std::optional<StoredAgent> agent_of(const Statement& row) {
     agent.multi = multi == 1;
     agent.moves = static_cast<std::uint32_t>(moves);
     agent.since = static_cast<std::uint64_t>(since);
-    if (const Bytes owner = row.bytes(13); owner.size() == agent.owner.bytes.size()) {
-        std::ranges::copy(owner, agent.owner.bytes.begin());
-        agent.tenant = static_cast<std::uint64_t>(row.integer(14));
-        agent.secret = static_cast<std::uint64_t>(row.integer(15));
+    if (owner != nullptr && owner->bytes(2).size() == agent.owner.bytes.size()) {
+        std::ranges::copy(owner->bytes(2), agent.owner.bytes.begin());
+        agent.tenant = static_cast<std::uint64_t>(owner->integer(3));
+        agent.secret = secret == nullptr ? 0 : static_cast<std::uint64_t>(secret->integer(2));
     }
     return agent;
 }
@@ -77,6 +108,25 @@ bool run_once(Statement& statement) {
     const bool done = statement.step() == SQLITE_DONE;
     statement.reset();
     return done;
+}
+
+const AgentId& id_of_change(const StoreChange& change) {
+    const auto* const agent = std::get_if<StoredAgent>(&change);
+    return agent != nullptr ? agent->agent : std::get<AgentId>(change);
+}
+
+// In the order of the ids, each page of the file is fetched and written once.
+std::vector<const StoreChange*> in_order_of_ids(std::span<const StoreChange> changes) {
+    std::vector<const StoreChange*> sorted;
+    sorted.reserve(changes.size());
+    for (const StoreChange& change : changes) {
+        sorted.push_back(&change);
+    }
+    std::ranges::sort(sorted, [](const StoreChange* one, const StoreChange* other) {
+        return std::tie(id_of_change(*one).bytes, one) <
+               std::tie(id_of_change(*other).bytes, other);
+    });
+    return sorted;
 }
 
 bool remove_row(Statement& statement, const AgentId& agent) {
@@ -100,6 +150,7 @@ struct StoreFile::Handles {
     Statement remove_secret;
     Statement remove_agent;
     Statement agents;
+    std::array<SideTable, 3> sides;  // as SideRows
     Statement last_counter;
     Statement next_counter;
 };
@@ -159,12 +210,11 @@ tl::expected<void, std::string> StoreFile::prepare_reading() {
     Handles& h = *handles_;
     return prepare(std::array{
         Row{&h.agents,
-            "SELECT agent.id, port, ip, mac, agent.udp_port, state, lease_ms, name, offers, epoch,"
-            " multi, coalesce(moves, 0), coalesce(since, 0), fingerprint, tenant, secret"
-            " FROM agent"
-            " LEFT JOIN session ON session.id = agent.id AND session.udp_port = agent.udp_port"
-            " LEFT JOIN owner ON owner.id = agent.id AND owner.udp_port = agent.udp_port"
-            " LEFT JOIN secret ON secret.id = agent.id AND secret.udp_port = agent.udp_port"},
+            "SELECT id, port, ip, mac, udp_port, state, lease_ms, name, offers, epoch, multi"
+            " FROM agent ORDER BY id"},
+        Row{&h.sides[0].rows, "SELECT id, udp_port, moves, since FROM session ORDER BY id"},
+        Row{&h.sides[1].rows, "SELECT id, udp_port, fingerprint, tenant FROM owner ORDER BY id"},
+        Row{&h.sides[2].rows, "SELECT id, udp_port, secret FROM secret ORDER BY id"},
         Row{&h.last_counter, "SELECT max(counter) FROM life WHERE cluster = ? AND node = ?"},
     });
 }
@@ -181,9 +231,14 @@ tl::expected<void, std::string> StoreFile::prepare_writing() {
         Row{&h.put_agent, "INSERT OR REPLACE INTO agent VALUES(?,?,?,?,?,?,?,?,?,?,?)"},
         Row{&h.put_session, "INSERT OR REPLACE INTO session VALUES(?,?,?,?)"},
         Row{&h.remove_session, "DELETE FROM session WHERE id = ?"},
-        Row{&h.put_owner, "INSERT OR REPLACE INTO owner VALUES(?,?,?,?)"},
+        Row{&h.put_owner,
+            "INSERT INTO owner VALUES(?1,?2,?3,?4) ON CONFLICT DO UPDATE"
+            " SET fingerprint = ?2, tenant = ?3, udp_port = ?4"
+            " WHERE (fingerprint, tenant, udp_port) <> (?2, ?3, ?4)"},
         Row{&h.remove_owner, "DELETE FROM owner WHERE id = ?"},
-        Row{&h.put_secret, "INSERT OR REPLACE INTO secret VALUES(?,?,?)"},
+        Row{&h.put_secret,
+            "INSERT INTO secret VALUES(?1,?2,?3) ON CONFLICT DO UPDATE"
+            " SET secret = ?2, udp_port = ?3 WHERE (secret, udp_port) <> (?2, ?3)"},
         Row{&h.remove_secret, "DELETE FROM secret WHERE id = ?"},
         Row{&h.remove_agent, "DELETE FROM agent WHERE id = ?"},
         Row{&h.next_counter,
@@ -236,22 +291,32 @@ tl::expected<std::vector<StoredAgent>, std::string> StoreFile::read_agents(std::
     if (std::exchange(agents_read_, false)) {
         return agents;
     }
+    const auto end_reading = [&] {
+        rows.reset();
+        std::ranges::for_each(handles_->sides, &SideTable::reset);
+    };
     agents.reserve(count_max);
     while (agents.size() < count_max) {
-        const int code = rows.step();
+        int code = rows.step();
         if (code == SQLITE_DONE) {
             agents_read_ = !agents.empty();
-            rows.reset();
+            end_reading();
             break;
+        }
+        SideRows sides{};
+        for (std::size_t i = 0; i < sides.size() && code == SQLITE_ROW; ++i) {
+            SideTable& side = handles_->sides[i];
+            sides[i] = side.row_of(rows.bytes(0), rows.integer(4));
+            code = side.has_failed() ? side.state : code;
         }
         if (code != SQLITE_ROW) {
             auto why =
                 tl::unexpected(code == SQLITE_CORRUPT ? no_access(path_, handles_->database.get())
                                                       : error("cannot read the agents"));
-            rows.reset();
+            end_reading();
             return why;
         }
-        if (auto agent = agent_of(rows)) {
+        if (auto agent = agent_of(rows, sides)) {
             agents.push_back(std::move(*agent));
         } else {
             ++unreadable_;
@@ -345,8 +410,8 @@ tl::expected<void, std::string> StoreFile::write(std::span<const StoreChange> ch
     if (!run_once(h.begin)) {
         return tl::unexpected(error("cannot write"));
     }
-    const bool applied =
-        std::ranges::all_of(changes, [this](const StoreChange& change) { return apply(change); });
+    const bool applied = std::ranges::all_of(
+        in_order_of_ids(changes), [this](const StoreChange* change) { return apply(*change); });
     if (!applied || !run_once(h.commit)) {
         auto why = tl::unexpected(error("cannot write"));
         // After some errors SQLite has already rolled back.

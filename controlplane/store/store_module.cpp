@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/store/store_module.h"
 
+#include <algorithm>
 #include <array>
+#include <filesystem>
+#include <functional>
+#include <system_error>
 #include <utility>
 
 #include "controlplane/config/port_addresses.h"
@@ -10,10 +14,14 @@
 #include "controlplane/process/log.h"
 #include "controlplane/store/kept_sessions.h"
 #include "controlplane/store/settled_answer.h"
+#include "controlplane/workers/source_numbers.h"
 
 namespace posthaste::controlplane {
 
 namespace {
+
+constexpr std::size_t kChangesPerTicket = 4;  // the others follow at the end of the cycle
+constexpr std::size_t kHeldAnswersPerCycle = 512;
 
 // By port, for files with agents.
 std::vector<SavedPort> saved_ports(const StoreModule::Parts& parts) {
@@ -23,6 +31,8 @@ std::vector<SavedPort> saved_ports(const StoreModule::Parts& parts) {
         SavedPort saved{.name = port.name, .edge = port.role == dataplane::Role::edge};
         if (known.size() < views.size()) {
             saved.sources = views[known.size()].rules.sources;
+        } else {
+            saved.sources = number_sources(port);  // as the first ForwardingState will have them
         }
         for (const routing::Prefix& own : link_addresses(port)) {
             if (own.address != shared_address_of(port, own.address.family)) {
@@ -77,11 +87,17 @@ const ModuleInterface StoreModule::kInterface{.commands = kStoreCommands,
                                               .health = judge_store,
                                               .findings = kStoreFindings};
 
-tl::expected<std::unique_ptr<StoreModule>, std::string> StoreModule::open(const Parts& parts) {
-    std::unique_ptr<StoreModule> module(new StoreModule(parts));
-    const Config& config = parts.config;
+std::string absolute_store_path(const Config& config) {
+    std::error_code empty;
+    return std::filesystem::absolute(config.store.path, empty).lexically_normal().string();
+}
+
+StoreModule::StoreModule(const Parts& parts) : parts_(parts), ports_(saved_ports(parts)) {}
+
+tl::expected<void, std::string> StoreModule::open_file() {
+    const Config& config = parts_.config;
     if (config.store.path.empty()) {
-        return module;
+        return {};
     }
     StoreOptions options;
     options.path = config.store.path;
@@ -92,9 +108,17 @@ tl::expected<std::unique_ptr<StoreModule>, std::string> StoreModule::open(const 
     if (!opened.has_value()) {
         return tl::unexpected(opened.error());
     }
-    module->store_ = std::move(*opened);
-    module->saved_ = std::make_unique<SavedAgents>(parts.rib, *module->store_, saved_ports(parts));
-    return module;
+    store_ = std::move(*opened);
+    saved_ = std::make_unique<SavedAgents>(parts_.rib, *store_, ports_);
+    saved_->on_change([this](const routing::AgentId& agent) { observer_(agent); });
+    if (adoption_ && store_->generation_counter() == adoption_->generation + 1) {
+        saved_->adopt(std::move(*adoption_));
+    } else if (adoption_) {
+        // The file cannot be read now, or it is not the one that the other process had.
+        forget_sessions(parts_.rib);
+    }
+    adoption_.reset();
+    return {};
 }
 
 tl::expected<void, std::string> StoreModule::configure(const Config& config,
@@ -103,19 +127,30 @@ tl::expected<void, std::string> StoreModule::configure(const Config& config,
     return {};
 }
 
+void StoreModule::start_without_store(std::uint64_t now_ms) {
+    if (const auto adoption = std::exchange(adoption_, std::nullopt)) {
+        if (const auto left = adoption->without_place + adoption->without_room; left > 0) {
+            log_warning(std::to_string(left) +
+                        " agents were not taken over: port or address removed, or a table full");
+        }
+        return;
+    }
+    const auto taken =
+        take_sessions(sessions_path(parts_.config), parts_.rib, ports_, now_ms, [this, now_ms] {
+            parts_.publisher.publish_routes(now_ms);
+        });
+    if (!taken.has_value()) {
+        log_warning("agents of the last run must register again: " + taken.error());
+    } else if (*taken > 0) {
+        log_notice(std::to_string(*taken) + " agents are still registered from the last run");
+    }
+}
+
 tl::expected<void, std::string> StoreModule::start(std::uint64_t now_ms) {
     // Publish the next hops first, because routes use them.
     parts_.publisher.publish(now_ms);
     if (saved_ == nullptr) {
-        const auto taken = take_sessions(
-            sessions_path(parts_.config), parts_.rib, saved_ports(parts_), now_ms, [this, now_ms] {
-                parts_.publisher.publish_routes(now_ms);
-            });
-        if (!taken.has_value()) {
-            log_warning("agents of the last run must register again: " + taken.error());
-        } else if (*taken > 0) {
-            log_notice(std::to_string(*taken) + " agents are still registered from the last run");
-        }
+        start_without_store(now_ms);
         return {};
     }
     const auto loaded =
@@ -134,8 +169,7 @@ tl::expected<void, std::string> StoreModule::start(std::uint64_t now_ms) {
 bool StoreModule::poll(Phase phase, std::uint64_t now_ms) {
     switch (phase) {
         case Phase::answer:
-            serve_store(now_ms);
-            break;
+            return serve_store(now_ms);
         case Phase::upkeep:
             watch_store();
             break;
@@ -152,8 +186,9 @@ void StoreModule::add_wakers(std::vector<Waker>& wakers) const {
 }
 
 void StoreModule::note_published() {
+    ports_ = saved_ports(parts_);
     if (saved_ != nullptr) {
-        saved_->set_ports(saved_ports(parts_));
+        saved_->set_ports(ports_);
     }
 }
 
@@ -165,17 +200,52 @@ void StoreModule::report(Json& snapshot) {
 }
 
 void StoreModule::save() {
-    if (store_ != nullptr) {
-        return;  // it has them
+    if (!parts_.config.store.path.empty() || handed_over_) {
+        return;  // the store or the new process has them
     }
-    const auto kept = keep_sessions(sessions_path(parts_.config), parts_.rib, saved_ports(parts_));
+    const auto kept = keep_sessions(sessions_path(parts_.config), parts_.rib, ports_);
     if (!kept.has_value()) {
         log_warning("agents must register again after a restart: " + kept.error());
     }
 }
 
+void StoreModule::note_changes() {
+    if (saved_ == nullptr) {
+        parts_.rib.note_persist_changes();
+    }
+}
+
+void StoreModule::take_changes() {
+    if (saved_ != nullptr) {
+        saved_->turn(0);
+    } else {
+        std::ranges::for_each(parts_.rib.take_persist_changes(), std::cref(observer_));
+    }
+}
+
+StoreMark StoreModule::mark() const {
+    if (store_ == nullptr || store_->failing() || !saved_->has_all()) {
+        return {};
+    }
+    return {absolute_store_path(parts_.config), store_->generation_counter()};
+}
+
+// No agent has had an answer for the changes that still wait. The new process writes them.
+void StoreModule::hand_over() {
+    handed_over_ = true;
+    if (store_ != nullptr) {
+        store_->drop_queued();
+    }
+}
+
+void StoreModule::take_back() {
+    handed_over_ = false;
+    save();
+}
+
 void StoreModule::release() {
-    if (store_ != nullptr && !store_->close()) {
+    hangs_ = store_ != nullptr && !store_->close();
+    if (hangs_) {
         log_warning("store " + parts_.config.store.path +
                     ": the disk does not answer, and the kernel keeps this process until it does; "
                     "everything else is released, so the router can be started again now");
@@ -188,7 +258,7 @@ std::uint64_t StoreModule::ticket_of(const routing::AgentId& agent) {
     if (saved_ == nullptr) {
         return 0;
     }
-    saved_->turn();
+    saved_->turn(kChangesPerTicket);
     return saved_->awaited(agent);
 }
 
@@ -212,21 +282,26 @@ bool StoreModule::hold_answer(unsigned worker,
 
 // Passes changes from timers and operators to the store too, and sends the acknowledgements
 // whose changes are on disk.
-void StoreModule::serve_store(std::uint64_t now_ms) {
+bool StoreModule::serve_store(std::uint64_t now_ms) {
     if (saved_ == nullptr) {
-        return;
+        take_changes();
+        return false;
     }
     saved_->load_late(now_ms);
-    saved_->turn();
-    while (const HeldAnswer* const answer = pending_acks_.front()) {
+    saved_->write_deferred(now_ms);
+    const bool more = saved_->turn();
+    std::size_t left = kHeldAnswersPerCycle;
+    for (; left > 0; --left) {
+        const HeldAnswer* const answer = pending_acks_.front();
         // If the worker's ring is full, the answer stays in the queue.
-        if (!saved_->is_settled(answer->ticket) ||
+        if (answer == nullptr || !saved_->is_settled(answer->ticket) ||
             !parts_.io.try_originate(answer->worker, answer->port, answer->frame)) {
             break;
         }
         pending_acks_.pop();
     }
     pending_acks_.give_up_late(now_ms);
+    return more || left == 0;
 }
 
 void StoreModule::watch_store() {
@@ -295,7 +370,8 @@ Outcome StoreModule::show_store() {
                 {"pending", saved.pending},
                 {"awaited", saved.awaited},
                 {"answers_held", pending_acks_.size()},
-                {"answers_given_up", pending_acks_.given_up()}};
+                {"answers_given_up", pending_acks_.given_up()},
+                {"deferred", saved.deferred}};
 }
 
 }  // namespace posthaste::controlplane

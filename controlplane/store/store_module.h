@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
+#include <utility>
 #include <vector>
 
 #include "controlplane/command/streaming_reply.h"
@@ -19,9 +20,13 @@
 #include "controlplane/core/publisher.h"
 #include "controlplane/store/pending_acks.h"
 #include "controlplane/store/saved_agents.h"
+#include "controlplane/store/session_stream.h"
 #include "controlplane/store/store.h"
 
 namespace posthaste::controlplane {
+
+// Empty: there is no [store].
+[[nodiscard]] std::string absolute_store_path(const Config& config);
 
 class StoreModule final : public Module {
   public:
@@ -35,8 +40,10 @@ class StoreModule final : public Module {
 
     static const ModuleInterface kInterface;
 
-    [[nodiscard]] static tl::expected<std::unique_ptr<StoreModule>, std::string> open(
-        const Parts& parts);
+    explicit StoreModule(const Parts& parts);
+
+    // Opens the file of the [store], if there is one. Call it before configure().
+    [[nodiscard]] tl::expected<void, std::string> open_file();
 
     [[nodiscard]] tl::expected<void, std::string> configure(const Config& config,
                                                             std::uint64_t now_ms) override;
@@ -58,6 +65,34 @@ class StoreModule final : public Module {
     void stop() override { pending_acks_.give_up_all(); }
 
     void release() override;
+
+    // --- replacement of the process: the new one ---
+    // The Rib has the sessions of the process before. Call it before open_file().
+    void adopt(Adoption adoption) { adoption_ = std::move(adoption); }
+
+    // By port.
+    [[nodiscard]] std::span<const SavedPort> ports() const noexcept { return ports_; }
+
+    // --- replacement of the process: the running one ---
+    // `observer` learns of each agent whose session has changed, at the latest in take_changes().
+    void on_change(SavedAgents::Observer observer) { observer_ = std::move(observer); }
+
+    // Without a store, changes are noted only after this call.
+    void note_changes();
+    void take_changes();
+    [[nodiscard]] StoreMark mark() const;
+
+    [[nodiscard]] Unwritten unwritten() const {
+        return saved_ == nullptr ? Unwritten{} : saved_->unwritten();
+    }
+
+    // The new process has the sessions, so save() does nothing.
+    void hand_over();
+    // The new process has failed. Saves the sessions after all; release() may have come before.
+    void take_back();
+
+    // After release(): the store's thread waits for the disk, and holds the file.
+    [[nodiscard]] bool hangs() const noexcept { return hangs_; }
 
     // Of this router's claims. 1 without a store.
     [[nodiscard]] auto generation_counter() const {
@@ -89,6 +124,7 @@ class StoreModule final : public Module {
 
     // See SavedAgents::save_unawaited().
     void save_unawaited(const routing::AgentId& agent) {
+        observer_(agent);
         if (saved_ != nullptr) {
             saved_->save_unawaited(agent);
         }
@@ -119,18 +155,23 @@ class StoreModule final : public Module {
     // {path, generation: of this router's claims, file_bytes, written: changes, commits, errors,
     // queued: changes not yet on disk, commit_us_max: the longest since the last call, loaded:
     // agents at the start, skipped, pending: changes for which the queue has no room, awaited:
-    // agents whose acknowledgement waits, answers_held, answers_given_up}
+    // agents whose acknowledgement waits, answers_held, answers_given_up, deferred: changes
+    // that are written after the herd of a start}
     //
     // refused: there is no store.
     [[nodiscard]] Outcome show_store();
 
   private:
-    explicit StoreModule(const Parts& parts) : parts_(parts) {}
-
-    void serve_store(std::uint64_t now_ms);
+    void start_without_store(std::uint64_t now_ms);
+    [[nodiscard]] bool serve_store(std::uint64_t now_ms);
     void watch_store();
 
     Parts parts_;
+    std::vector<SavedPort> ports_;
+    SavedAgents::Observer observer_ = [](const routing::AgentId&) {};
+    std::optional<Adoption> adoption_;  // until the start
+    bool handed_over_ = false;
+    bool hangs_ = false;
     std::unique_ptr<Store> store_;  // null like saved_ if no [store] is configured
     std::unique_ptr<SavedAgents> saved_;
     PendingAcks pending_acks_;         // acknowledgements that wait for saved_

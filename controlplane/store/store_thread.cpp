@@ -127,6 +127,16 @@ std::vector<StoredAgent> StoreThread::take_late() {
     return next;
 }
 
+void StoreThread::skip_agents() {
+    const Lock lock(mutex_);
+    skips_ = true;
+}
+
+void StoreThread::drop_queued() {
+    const Lock lock(mutex_);
+    queue_.clear();
+}
+
 bool StoreThread::has_room() const {
     const Lock lock(mutex_);
     return queue_.size() < kQueueMax;
@@ -273,6 +283,7 @@ void StoreThread::refuse(const std::string& why) {
 // True: changes can be written. With load(), the agents have been read before, and this run is
 // counted.
 bool StoreThread::make_ready(Lock& lock) {
+    read_ = read_ || skips_;
     if (file_ != nullptr && wanted_ && !read_) {
         if (const auto done = read_agents(lock); !done) {
             note(done.error());

@@ -52,6 +52,8 @@ class StoreThread : public std::enable_shared_from_this<StoreThread> {
 
     // Agents that could be read only after the start; at most kLateBatch.
     [[nodiscard]] std::vector<StoredAgent> take_late();
+    void skip_agents();
+    void drop_queued();
     [[nodiscard]] bool has_room() const;
     [[nodiscard]] std::uint64_t put(StoreChange change);
     [[nodiscard]] std::string failure() const;
@@ -120,6 +122,7 @@ class StoreThread : public std::enable_shared_from_this<StoreThread> {
     std::string refusal_;  // ends the start
     bool opened_ = false;  // it has been tried
     bool wanted_ = false;  // the agents are to be read
+    bool skips_ = false;   // the control thread has them already
     bool loaded_ = false;  // it has been tried
     bool late_ = false;    // the start no longer waits for agents
     bool stop_ = false;

@@ -112,9 +112,10 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
         return tl::unexpected(std::move(offers.error()));
     }
     const bool reoffered = *offers != record.offers;
-    const bool changed = restated || held.name != wanted.name || held.origin != wanted.origin ||
-                         held.epoch != wanted.epoch || held.multi != wanted.multi || reoffered ||
-                         !held.credentials.has_owner_of(wanted.credentials);
+    const bool recast = restated || held.name != wanted.name || held.origin != wanted.origin ||
+                        held.multi != wanted.multi || reoffered ||
+                        !held.credentials.has_owner_of(wanted.credentials);
+    const bool changed = recast || held.epoch != wanted.epoch;
     const bool rekeyed = held.credentials.session != wanted.credentials.session;
     if (left.port != wanted.endpoint.port) {
         if (auto full = check_port(wanted)) {
@@ -135,8 +136,8 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     if (moved || restated || reoffered || rekeyed || judged) {
         look_again(held.agent);
     }
-    if (moved || changed || held.lease_ms != old_lease_ms) {
-        touch(held.agent, old_origin, held.origin);
+    if (const bool major = moved || recast || held.lease_ms != old_lease_ms; major || changed) {
+        touch(held.agent, old_origin, held.origin, !major);
     }
     if (moved || record.update == ClaimUpdate::restored) {
         note_update(record, ClaimUpdate::begun);
@@ -307,14 +308,10 @@ void Rib::withdraw(const AgentId& agent) {
 }
 
 // Records changes of registered agents only. Others are not saved across restarts.
-void Rib::touch(const AgentId& agent, Origin before, Origin now) {
-    if (notes_persist_changes_ && (before == Origin::registered || now == Origin::registered)) {
-        persist_changes_.push_back(agent);
+void Rib::touch(const AgentId& agent, Origin before, Origin now, bool minor) {
+    if (minor_changes_ != nullptr && (before == Origin::registered || now == Origin::registered)) {
+        (minor ? *minor_changes_ : persist_changes_).push_back(agent);
     }
-}
-
-std::vector<AgentId> Rib::take_persist_changes() {
-    return std::exchange(persist_changes_, {});
 }
 
 bool Rib::holds(const Registration& wanted) const {
@@ -352,7 +349,9 @@ void Rib::look_again(const AgentId& agent) {
 }
 
 void Rib::track_claims() {
-    tracks_claims_ = true;
+    if (std::exchange(tracks_claims_, true)) {
+        return;
+    }
     for (auto& [agent, record] : agents_) {
         note_update(record, first_update_);
     }
@@ -388,7 +387,7 @@ void Rib::set_claimed(const AgentId& agent, std::uint32_t moves, std::uint64_t s
     Registration& registration = held->second.registration;
     const bool moved = std::exchange(registration.moves, moves) != moves;
     if (std::exchange(registration.since, since) != since || moved) {
-        touch(agent, registration.origin, registration.origin);
+        touch(agent, registration.origin, registration.origin, true);
     }
 }
 

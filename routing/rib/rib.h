@@ -20,6 +20,7 @@
 #include <string_view>
 #include <tl/expected.hpp>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "routing/base/agent_id.h"
@@ -194,9 +195,14 @@ class Rib {
 
     // Agents whose registration was added, changed or removed since the last call, in order. An
     // agent may occur more than once. Nothing is recorded before note_persist_changes().
-    [[nodiscard]] std::vector<AgentId> take_persist_changes();
+    [[nodiscard]] std::vector<AgentId> take_persist_changes() {
+        return std::exchange(persist_changes_, {});
+    }
 
-    void note_persist_changes() noexcept { notes_persist_changes_ = true; }
+    // With `minor`, changes of nothing but epoch, moves and since are added there instead.
+    void note_persist_changes(std::vector<AgentId>* minor = nullptr) noexcept {
+        minor_changes_ = minor != nullptr ? minor : &persist_changes_;
+    }
 
     // Whether register_agent() would change nothing but the end of the lease.
     [[nodiscard]] bool holds(const Registration& wanted) const;
@@ -304,7 +310,7 @@ class Rib {
     static void note_move(AgentRecord& record, const Endpoint& left, std::uint64_t now_ms);
     [[nodiscard]] bool judge(AgentRecord& record, std::uint64_t now_ms) const;
     void set_reachable(AgentRecord& record, bool reachable);
-    void touch(const AgentId& agent, Origin before, Origin now);
+    void touch(const AgentId& agent, Origin before, Origin now, bool minor = false);
     void count_token(const Registration& agent, int change);
     void replace_registration(AgentRecord& record, Registration&& wanted);
     void withdraw(const AgentId& agent);
@@ -361,7 +367,7 @@ class Rib {
     bool tracks_claims_ = false;
     bool behind_with_leases_ = false;
     std::vector<AgentId> persist_changes_;
-    bool notes_persist_changes_ = false;
+    std::vector<AgentId>* minor_changes_ = nullptr;  // null: no changes are recorded
     std::uint64_t version_ = 0;
 };
 

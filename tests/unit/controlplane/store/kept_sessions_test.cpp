@@ -14,7 +14,7 @@
 namespace posthaste::controlplane {
 namespace {
 
-constexpr routing::RibLimits kRoomForAll{.routes_max = 10'000};
+constexpr routing::RibLimits kRoomForAll{.routes_max = 20'000};
 
 class kept_sessions : public ::testing::Test {
   protected:
@@ -51,6 +51,33 @@ TEST_F(kept_sessions, are_taken_once_and_as_they_were) {
     EXPECT_EQ(stored_from(after_, *agent, ports_), stored_agent(7));
     EXPECT_FALSE(std::filesystem::exists(path_));
     EXPECT_EQ(take(), 0U);
+}
+
+TEST_F(kept_sessions, are_a_store_for_earlier_releases_while_they_are_few) {
+    add(1);
+    ASSERT_TRUE(keep_sessions(path_, before_, ports_));
+    EXPECT_EQ(agents_in(path_), std::vector{stored_agent(1)});
+}
+
+TEST_F(kept_sessions, are_a_stream_when_they_are_many_and_outlive_its_damaged_end) {
+    for (unsigned number = 0; number <= kKeptAsStoreMax; ++number) {
+        add(number, number == 1 ? kLeaseKeptMinMs - 1 : 30'000);
+    }
+    ASSERT_TRUE(keep_sessions(path_, before_, ports_));
+    EXPECT_FALSE(StoreFile::open(path_));
+    EXPECT_EQ(take(), kKeptAsStoreMax);
+    const routing::AgentRecord* const agent = after_.find_agent(support::numbered_id(7));
+    ASSERT_NE(agent, nullptr);
+    EXPECT_EQ(stored_from(after_, *agent, ports_), stored_agent(7));
+
+    forget_sessions(after_);
+    ASSERT_TRUE(keep_sessions(path_, before_, ports_));
+    std::filesystem::resize_file(path_, std::filesystem::file_size(path_) / 2);
+    const auto taken = take_sessions(path_, after_, ports_, 5, [] {});
+    ASSERT_FALSE(taken);
+    EXPECT_EQ(taken.error(), path_ + ": the file is not complete");
+    EXPECT_GT(after_.agents().size(), 0U);
+    EXPECT_FALSE(std::filesystem::exists(path_));
 }
 
 TEST_F(kept_sessions, with_a_short_lease_are_left_out) {
