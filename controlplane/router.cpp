@@ -309,6 +309,7 @@ bool Router::settle_tables() {
     builder_.collect();
     spare_threads_.collect();
     publisher_->publish_routes(now_ms);
+    agents.capabilities().publish_all(now_ms);
     agents.patterns().turn(now_ms);
     return builder_.pending() + spare_threads_.pending() > 0 ||
            get<RoutesModule>().is_work_pending() || agents.is_work_pending();

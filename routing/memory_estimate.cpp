@@ -21,8 +21,8 @@ template <typename Record>
 constexpr std::uint64_t kNodeBytes = sizeof(void*) + sizeof(std::pair<const AgentId, Record>);
 
 std::uint64_t chunked_bytes(std::uint64_t count, std::uint64_t each) noexcept {
-    constexpr std::uint64_t kChunk = Chunked<void*>::kChunk;
-    return (count / kChunk + 1) * kChunk * each;
+    constexpr std::uint64_t kElements = Chunked<void*>::kChunk;
+    return (count + kElements - 1) / kElements * kElements * each;
 }
 
 std::uint64_t bucket_bytes(std::uint64_t count) noexcept {

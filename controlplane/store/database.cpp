@@ -258,7 +258,7 @@ tl::expected<Database, OpenError> open_database(const std::string& path,
             return tl::unexpected(OpenError{sound.error()});
         }
     }
-    // 16 MB each for the page cache and for the WAL before a checkpoint.
+    // 16 MB each for the page cache and for the WAL of a small file before a checkpoint.
     if (ask(opened, "PRAGMA journal_mode = WAL") != "wal" ||
         !run(opened, "PRAGMA synchronous = FULL") || !run(opened, "PRAGMA cache_size = -16384") ||
         sqlite3_wal_autocheckpoint(opened, kCheckpointPages) != SQLITE_OK ||

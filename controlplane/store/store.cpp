@@ -5,12 +5,6 @@
 
 namespace posthaste::controlplane {
 
-namespace {
-
-constexpr std::size_t kAgentBytesMin = 40;  // smallest row: id, addresses and header
-
-}  // namespace
-
 tl::expected<std::unique_ptr<Store>, std::string> Store::open(const StoreOptions& options) {
     std::unique_ptr<Store> store(new Store(StoreThread::start(options)));
     if (auto opened = store->thread_->await_open(); !opened) {
@@ -35,10 +29,6 @@ tl::expected<void, std::string> Store::load(const Take& take) {
         }
         take(*agents);
     }
-}
-
-std::size_t Store::agents_at_most() const {
-    return thread_->file_bytes / kAgentBytesMin;
 }
 
 std::uint64_t Store::put(StoreChange change) {

@@ -57,10 +57,6 @@ class Store {
     // Some of the agents that could not be read before load() returned.
     [[nodiscard]] std::vector<StoredAgent> take_late() { return thread_->take_late(); }
 
-    // Upper bound for the number of agents in the file, from its size. Room for so many is
-    // enough for load().
-    [[nodiscard]] std::size_t agents_at_most() const;
-
     // The generation counter of this run, higher than in any earlier run that could write the file;
     // 1 if it cannot be read now. Do not send it to others before load() has returned.
     [[nodiscard]] std::uint64_t generation_counter() const noexcept { return counter_; }

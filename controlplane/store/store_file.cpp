@@ -407,6 +407,7 @@ bool StoreFile::apply(const StoreChange& change) {
 
 tl::expected<void, std::string> StoreFile::write(std::span<const StoreChange> changes) {
     Handles& h = *handles_;
+    plan_checkpoints();
     if (!run_once(h.begin)) {
         return tl::unexpected(error("cannot write"));
     }
@@ -441,6 +442,7 @@ tl::expected<std::uint64_t, std::string> StoreFile::freeze() {
         return tl::unexpected(error("cannot prepare a copy"));
     }
     sqlite3_wal_autocheckpoint(database, 0);
+    frozen_ = true;
     return static_cast<std::uint64_t>(size);
 }
 
@@ -457,7 +459,21 @@ tl::expected<std::string, std::string> StoreFile::read_frozen(std::uint64_t offs
 }
 
 void StoreFile::thaw() {
-    sqlite3_wal_autocheckpoint(handles_->database.get(), kCheckpointPages);
+    frozen_ = false;
+    plan_checkpoints();
+}
+
+// Random ids put each change on other pages. With a WAL as large as the file, a checkpoint writes a
+// page once for several changes.
+void StoreFile::plan_checkpoints() {
+    constexpr sqlite3_int64 kPageBytes = 4'096;
+    sqlite3_file* const file = main_file();
+    sqlite3_int64 size = 0;
+    if (!frozen_ && file->pMethods->xFileSize(file, &size) == SQLITE_OK) {
+        sqlite3_wal_autocheckpoint(handles_->database.get(),
+                                   static_cast<int>(std::clamp<sqlite3_int64>(
+                                       size / kPageBytes, kCheckpointPages, kCheckpointPagesMax)));
+    }
 }
 
 std::uint64_t StoreFile::bytes() const {

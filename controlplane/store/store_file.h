@@ -81,6 +81,7 @@ class StoreFile {
     [[nodiscard]] tl::expected<void, std::string> prepare_writing();
     [[nodiscard]] std::string error(std::string_view doing) const;
     [[nodiscard]] sqlite3_file* main_file() const;
+    void plan_checkpoints();
     [[nodiscard]] bool apply(const StoreChange& change);
     [[nodiscard]] bool put(const StoredAgent& agent);
     [[nodiscard]] bool remove(const routing::AgentId& agent);
@@ -96,6 +97,7 @@ class StoreFile {
     bool any_sessions_ = true;  // the table of sessions may have rows
     bool any_owners_ = false;
     bool any_secrets_ = false;
+    bool frozen_ = false;
     std::uint64_t unreadable_ = 0;
 };
 

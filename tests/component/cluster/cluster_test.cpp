@@ -344,7 +344,7 @@ TEST(cluster, an_ack_that_waits_behind_other_datagrams_is_no_silence) {
     static_cast<void>(other.turn(now_ms));  // it answers
     now_ms += 5'000;
     for (int turn = 0; turn < 20; ++turn) {
-        static_cast<void>(busy.turn(now_ms += 10));
+        static_cast<void>(busy.turn(++now_ms));
     }
     EXPECT_EQ(counters.probes_failed, failed);
     EXPECT_EQ(busy.membership().member_counts().suspect, 0U);

@@ -19,7 +19,7 @@ from lab.router import AdminError, Router
 
 DRAIN_MS = 2_000  # the router's default; the laboratory has another
 HOME_ADDRESS = "10.9.0.1"
-FILL_WINDOW = 1_024
+FILL_WINDOW = 12_000  # fewer than the answers that may wait for the store
 
 
 class Kind(NamedTuple):
