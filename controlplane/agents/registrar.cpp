@@ -145,6 +145,9 @@ Registrar::Served Registrar::serve(ControlRequest& request, std::uint64_t now_ms
     if (draining_ && type == Type::register_agent) {
         return tl::unexpected(Refusal{ErrorCode::draining, "this router is shutting down"});
     }
+    if (type == Type::register_agent && awaits_store(request)) {
+        return ControlOutcome{};
+    }
     if (authenticator_ != nullptr) {
         if (auto read = request.read_proofs(); !read) {
             return tl::unexpected(Refusal{ErrorCode::malformed, std::move(read.error())});
@@ -172,6 +175,18 @@ ControlOutcome Registrar::receive_kept(KeptRequest& kept,
     const ControlOutcome outcome = receive(kept.ingress, port, kept.frame, now_ms, &none);
     kept_ = nullptr;
     return outcome;
+}
+
+// Whether it repeats a register whose ack waits for the disk. Its cookie is spent, so to serve it
+// would cost a new cookie and a signature check, and make that ack worthless.
+bool Registrar::awaits_store(const ControlRequest& request) const {
+    if (!no_changes_.empty() || !is_unsaved_(request.header.source) ||
+        !is_by_holder(rib_, request)) {
+        return false;
+    }
+    const routing::Registration& held = rib_.find_agent(request.header.source)->registration;
+    return held.endpoint == request.from &&
+           held.credentials.session.last_message == request.header.message;
 }
 
 bool Registrar::within_rate(std::uint16_t ingress, std::uint64_t now_ms) {

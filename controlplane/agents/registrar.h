@@ -161,6 +161,7 @@ class Registrar {
     [[nodiscard]] tl::expected<bool, Refusal> judge(const ControlRequest& request,
                                                     routing::Registration& wanted,
                                                     std::uint64_t now_ms);
+    [[nodiscard]] bool awaits_store(const ControlRequest& request) const;
     [[nodiscard]] bool within_rate(std::uint16_t ingress, std::uint64_t now_ms);
     [[nodiscard]] tl::unexpected<Refusal> too_many_registrations() const;
     // The Rib's error as the agent gets it.
