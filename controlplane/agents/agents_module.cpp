@@ -117,7 +117,44 @@ AgentsModule::AgentsModule(const Parts& parts)
     receive_frames();
 }
 
+// With a million agents, most of a registration's time is spent waiting for memory.
+void AgentsModule::prefetch_senders(std::span<const Punted> requests) const {
+    std::array<const routing::AgentId*, routing::FibWriter::kPrefetchMax> senders{};
+    std::size_t count = 0;
+
+    for (const Punted& punted : requests) {
+        routing::FrameView view;
+        const routing::WireHeader* const header =
+            header_of(punted.frame, parts_.publisher.state().ports[punted.ingress].rules, view);
+        if (header != nullptr) {
+            senders[count++] = &header->source;
+        }
+        if (count == senders.size() || (count > 0 && &punted == &requests.back())) {
+            parts_.fib_writer.prefetch(std::span(senders).first(std::exchange(count, 0)));
+        }
+    }
+}
+
+// A crowded router has many agents on each host, and need not learn the host from each of them.
+bool AgentsModule::was_host_learnt_lately(const routing::Endpoint& host, std::uint64_t now_ms) {
+    constexpr std::size_t kPlaces = 1U << 17;
+    constexpr std::uint64_t kPeriodMs = 16'384;
+    if (told_heartbeat_ms() == 0) {
+        return false;
+    }
+    hosts_learnt_.resize(kPlaces);
+    std::uint64_t hash = host.port;
+    for (const std::uint8_t byte : host.mac.bytes) {
+        hash = hash << 8 | byte;
+    }
+    hash = routing::mix(routing::mix(hash) ^ routing::AgentIdHash{}({host.ip.bytes}));
+    const auto mark = static_cast<std::uint32_t>((hash >> 32) + now_ms / kPeriodMs);
+    return std::exchange(hosts_learnt_[hash % kPlaces], mark) == mark;
+}
+
 void AgentsModule::receive_frames() {
+    parts_.io.preview_registrations(
+        [this](std::span<const Punted> requests) { prefetch_senders(requests); });
     parts_.io.receive(
         dataplane::PuntClass::registration,
         [this](unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms) {
@@ -268,7 +305,9 @@ void AgentsModule::note_registered(const ControlOutcome& outcome, std::uint64_t 
     registered_(outcome.agent);
     if (outcome.registered.has_value()) {
         const routing::Endpoint& endpoint = *outcome.registered;
-        parts_.neighbours.neighbours().learn(endpoint.port, endpoint.ip, endpoint.mac, now_ms);
+        if (!was_host_learnt_lately(endpoint, now_ms)) {
+            parts_.neighbours.neighbours().learn(endpoint.port, endpoint.ip, endpoint.mac, now_ms);
+        }
         if (outcome.moved_from.has_value()) {
             log_at(LogLevel::notice,
                    "moved",

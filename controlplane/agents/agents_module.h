@@ -76,6 +76,8 @@ class AgentsModule final : public Module {
 
   private:
     void receive_frames();
+    void prefetch_senders(std::span<const dataplane::Punted> requests) const;
+    [[nodiscard]] bool was_host_learnt_lately(const routing::Endpoint& host, std::uint64_t now_ms);
     void note_refusal();
     [[nodiscard]] routing::RouterCondition condition_for_newcomers() const;
     void serve_registration(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms);
@@ -103,6 +105,7 @@ class AgentsModule final : public Module {
     Registered registered_ = [](const routing::AgentId&) {};
     std::array<TableAlarm, 3> alarms_;  // in the order of watch_names()
     ShareReports shares_;
+    std::vector<std::uint32_t> hosts_learnt_;      // by hash: the rest of it, plus the time
     std::vector<std::uint32_t> herds_back_at_ms_;  // as last read, by worker and port
     bool draining_ = false;
 };

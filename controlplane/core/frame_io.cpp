@@ -72,6 +72,9 @@ unsigned FrameIo::serve_punts(std::uint64_t now_ms) {
             const auto of = static_cast<PuntClass>(c);
             for (unsigned left = of == PuntClass::path_reply ? kPathReplyBatches : 1; left > 0;) {
                 const unsigned count = parts_.workers[w].punts(of).pop(batch);
+                if (count > 1 && static_cast<PuntClass>(c) == PuntClass::registration) {
+                    preview_(std::span(batch).first(count));
+                }
                 for (unsigned i = 0; i < count; ++i) {
                     serve(static_cast<unsigned>(w), batch[i], now_ms);
                 }

@@ -126,6 +126,12 @@ class FrameIo final : public Module {
         return counters_;
     }
 
+    // `preview` sees each batch of registrations before they are served, to prefetch what they
+    // need.
+    using Preview = std::function<void(std::span<const dataplane::Punted>)>;
+
+    void preview_registrations(Preview preview) { preview_ = std::move(preview); }
+
   private:
     [[nodiscard]] unsigned serve_punts(std::uint64_t now_ms);
     void serve(unsigned worker, const dataplane::Punted& punted, std::uint64_t now_ms);
@@ -136,6 +142,7 @@ class FrameIo final : public Module {
                               dataplane::InjectKind kind);
 
     Parts parts_;
+    Preview preview_ = [](std::span<const dataplane::Punted>) {};
     std::array<std::vector<Receiver>, dataplane::kPuntClassCount> receivers_;
     ErrorReply error_reply_ = [](rte_mbuf*, std::uint16_t, routing::Drop, std::uint64_t) {
         return std::size_t{0};

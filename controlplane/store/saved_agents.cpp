@@ -11,7 +11,6 @@ using routing::Origin;
 
 namespace {
 
-constexpr std::size_t kBucketsAtStart = 64;
 constexpr std::size_t kDeferredPerCommit = 512;  // so that other changes wait little for them
 
 }  // namespace
@@ -20,8 +19,7 @@ SavedAgents::SavedAgents(routing::Rib& rib, Store& store, std::vector<SavedPort>
     : rib_(rib),
       store_(store),
       ports_(std::move(ports)),
-      awaited_(kBucketsAtStart,
-               routing::KeyedIdHash{routing::KeyHash(routing::KeyHash::random_key())}) {}
+      awaited_(routing::KeyedIdHash{routing::KeyHash(routing::KeyHash::random_key())}) {}
 
 SavedAgents::~SavedAgents() {
     rib_.note_persist_changes();

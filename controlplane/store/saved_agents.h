@@ -17,12 +17,12 @@
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "controlplane/store/session_record.h"
 #include "controlplane/store/store.h"
+#include "routing/base/growing_map.h"
 #include "routing/lookup/keyed_id_hash.h"
 #include "routing/rib/rib.h"
 
@@ -137,7 +137,7 @@ class SavedAgents {
     std::deque<Ticket> handed_over_;
     // The last ticket of each agent that is not yet settled. Keyed hash, because agents choose
     // their ids.
-    std::unordered_map<routing::AgentId, std::uint64_t, routing::KeyedIdHash> awaited_;
+    routing::GrowingMap<routing::AgentId, std::uint64_t, routing::KeyedIdHash> awaited_;
     std::uint64_t loaded_ = 0;
     std::uint64_t skipped_ = 0;
     std::uint64_t without_room_ = 0;  // of these

@@ -7,14 +7,18 @@
 // ones. So a walk by buckets may pause between two of them, and misses no element that stays.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
+#include <span>
 #include <type_traits>
 #include <utility>
 
 #include "routing/base/check.h"
 #include "routing/base/linear_buckets.h"
+#include "routing/base/prefetch.h"
 
 namespace posthaste::routing {
 
@@ -121,6 +125,29 @@ class GrowingMap {
         const const_iterator found = find(key);
         CHECK(found != end());
         return found->second;
+    }
+
+    // Fetches the elements of these keys into the processor's cache, side by side.
+    void prefetch(std::span<const Key* const> keys) const noexcept {
+        constexpr std::size_t kLineBytes = 64;
+        constexpr std::size_t kKeysMax = 32;
+        keys = keys.first(std::min(keys.size(), kKeysMax));
+        std::array<Node* const*, kKeysMax> links{};
+        for (std::size_t i = 0; i < keys.size(); ++i) {
+            links[i] = &buckets_.of(hash_(*keys[i]));
+            prefetch_line(links[i]);
+        }
+        for (unsigned depth = 0; depth < 2; ++depth) {
+            for (std::size_t i = 0; i < keys.size(); ++i) {
+                const Node* node = *links[i];
+                node = depth == 0 || node == nullptr     ? node
+                       : node->element.first == *keys[i] ? nullptr
+                                                         : node->next;
+                for (std::size_t at = 0; node != nullptr && at < sizeof(Node); at += kLineBytes) {
+                    prefetch_line(reinterpret_cast<const char*>(node) + at);
+                }
+            }
+        }
     }
 
     Value& operator[](const Key& key) {

@@ -31,7 +31,7 @@ class ProviderUpdates {
     static constexpr std::size_t kWithoutLayerMax = 256;  // providers
     static constexpr std::size_t kLayerRowsMax = 16'384;
     static constexpr std::size_t kStepChangesMax = 1'024;  // that one step puts into a layer
-    static constexpr std::size_t kStepMergeMax = 32'768;   // work of a merge within a step
+    static constexpr std::size_t kStepMergeMax = 16'384;   // work of a merge within a step
 
     struct Step {
         std::unique_ptr<const ProviderSet> set;  // null: the set stays as it is

@@ -36,7 +36,7 @@ struct CapabilityIndexOptions {
     // Changes of a set within this time are published together, unless there are very many.
     std::uint32_t publish_ms = 5;
     // The work of one turn, in providers copied. The step that exceeds it is completed.
-    std::uint32_t providers_per_turn = 25'000;
+    std::uint32_t providers_per_turn = 8'000;
     std::size_t retired_max = 1'024;  // sets that may wait for their grace period
 };
 

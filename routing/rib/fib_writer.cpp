@@ -9,7 +9,6 @@ namespace posthaste::routing {
 
 namespace {
 
-constexpr std::size_t kAhead = 32;            // agents prefetched together
 constexpr std::size_t kClaimsLookedAt = 128;  // to find one that gives way
 
 bool is_same(const FibEntry& one, const FibEntry& other) noexcept {
@@ -35,7 +34,7 @@ void change(std::vector<std::uint32_t>& counts, std::uint16_t index, bool more) 
 bool FibWriter::write_some(std::deque<AgentId>& agents, std::size_t count) {
     for (std::size_t ahead = 0; count > 0; --count, --ahead) {
         if (ahead == 0) {
-            std::array<const AgentId*, kAhead> next;
+            std::array<const AgentId*, kPrefetchMax> next;
             ahead = std::min(next.size(), count);
             for (std::size_t i = 0; i < ahead; ++i) {
                 next[i] = &agents[i];
@@ -54,6 +53,9 @@ bool FibWriter::write_some(std::deque<AgentId>& agents, std::size_t count) {
 
 void FibWriter::prefetch(std::span<const AgentId* const> agents) const {
     fib_.prefetch(agents);
+    if (!rib_.agents().empty()) {
+        rib_.agents().prefetch(agents);
+    }
     if (claims_ != nullptr) {
         claims_->prefetch(agents);
     }

@@ -98,6 +98,9 @@ class FibWriter {
     // Looks at the first `count` agents of the queue, and removes them. False: as above; the rest
     // is still in the queue.
     bool write_some(std::deque<AgentId>& agents, std::size_t count);
+    // These agents will be looked at soon; at most kPrefetchMax.
+    static constexpr std::size_t kPrefetchMax = 32;
+    void prefetch(std::span<const AgentId* const> agents) const;
     // Looks at one agent. False: as above.
     bool write(const AgentId& agent);
 
@@ -170,7 +173,6 @@ class FibWriter {
                            FibEntry& next,
                            AgentRecord* session,
                            const RouteRecord* route);
-    void prefetch(std::span<const AgentId* const> agents) const;
     void leave(const FibEntry& entry, std::size_t offers);
     void count(const FibEntry& entry, std::size_t offers, bool more);
     void put_offers(std::uint32_t agent_slot, OfferList offers);

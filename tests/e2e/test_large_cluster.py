@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A router that learns of 999 others at once, and one whose tables have no room for their agents."""
+"""A router that learns of 999 others at once, and one that has no room for their agents."""
 import resource
 import socket
 import struct
@@ -22,7 +22,8 @@ def packed(value):
     if isinstance(value, int):
         return b"\xcd" + struct.pack("!H", value)
     if isinstance(value, dict):
-        return bytes([0x80 + len(value)]) + b"".join(packed(k) + packed(v) for k, v in value.items())
+        pairs = b"".join(packed(k) + packed(v) for k, v in value.items())
+        return bytes([0x80 + len(value)]) + pairs
     data = value.encode() if isinstance(value, str) else value
     return b"\xda" + struct.pack("!H", len(data)) + data
 
