@@ -22,9 +22,10 @@ class RouterNews {
         if (!forwarding.draining && forwarding.condition != routing::RouterCondition::well) {
             put(routing::Tlv::router_condition, forwarding.condition);
         }
-        if (bytes_ == 0 && forwarding.heartbeat_ms != 0) {
-            tlvs_ = interval_tlv(forwarding.heartbeat_ms);
-            bytes_ = tlvs_.size();
+        if (forwarding.heartbeat_ms != 0) {
+            for (const std::uint8_t byte : interval_tlv(forwarding.heartbeat_ms)) {
+                tlvs_[bytes_++] = byte;
+            }
         }
     }
 
@@ -42,7 +43,7 @@ class RouterNews {
         tlvs_[bytes_++] = static_cast<std::uint8_t>(value);
     }
 
-    IntervalTlv tlvs_{};
+    std::array<std::uint8_t, 6 + sizeof(IntervalTlv)> tlvs_{};
     std::size_t bytes_ = 0;
     std::size_t basic_bytes_ = 0;
 };

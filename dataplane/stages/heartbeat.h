@@ -16,7 +16,7 @@ namespace posthaste::dataplane {
 
 using IntervalTlv = std::array<std::uint8_t, routing::kTlvHeadBytes + sizeof(std::uint32_t)>;
 
-// For the ack of an extended heartbeat, unless the router has other news.
+// For the ack of an extended heartbeat.
 [[nodiscard]] inline IntervalTlv interval_tlv(std::uint32_t heartbeat_ms) noexcept {
     IntervalTlv tlv{};
     routing::TlvWriter(tlv).put_u32(routing::Tlv::heartbeat_ms, heartbeat_ms);

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "routing/base/retry_schedule.h"
+#include "routing/frame/answer_flags.h"
 #include "tests/component/dataplane/fast_path_frames.h"
 
 using namespace posthaste;
@@ -69,4 +70,21 @@ TEST_F(herd, half_of_the_ring_stays_for_registers_that_have_a_cookie) {
     using routing::Tlv;
     EXPECT_EQ(send(register_with({Tlv::public_key}), 40).size(), 9U);
     EXPECT_EQ(send(register_with({Tlv::public_key, Tlv::cookie}), 20).size(), 0U);
+}
+
+// Otherwise a million idle agents would beat once a second as soon as the router has trouble.
+TEST_F(herd, an_ack_tells_the_interval_beside_other_news) {
+    dataplane::ForwardingState state = small_world();
+    state.heartbeat_ms = 0x1234;
+    state.condition = routing::RouterCondition::no_moves;
+    CapabilityRouter router(with_small_ring());
+    router.publish(state);
+    FrameSpec heartbeat = control_spec(routing::Type::heartbeat, std::vector<std::uint8_t>(64));
+    heartbeat.flags = routing::flag::extended;
+    router.arrive(kEdge, build(heartbeat));
+    router.turn();
+    const FrameBytes ack = router.leave(kEdge).at(0);
+    const auto tlvs = static_cast<std::ptrdiff_t>(message_offset(ack) + routing::kHeaderBytesMin);
+    EXPECT_EQ(FrameBytes(ack.begin() + tlvs, ack.end()),
+              (FrameBytes{49, 1, 1, 50, 4, 0, 0, 0x12, 0x34}));
 }
