@@ -48,7 +48,7 @@ bool MemberStreams::accepts_from(const SocketAddress& caller) const {
 bool MemberStreams::is_full() const {
     const auto open = std::ranges::count_if(
         streams_, [](const auto& entry) { return entry.second.caller && !entry.second.closing; });
-    return static_cast<std::size_t>(open) >= gossip::membership::MembershipLimits{}.accepted_max();
+    return static_cast<std::size_t>(open) >= membership_.options().limits.accepted_max();
 }
 
 void MemberStreams::watch_listener(const Descriptor& listener) {

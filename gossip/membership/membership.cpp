@@ -69,6 +69,10 @@ void Membership::join(std::span<const SocketAddress> seeds, std::uint64_t now_ms
     state_->join(seeds, now_ms);
 }
 
+const MembershipOptions& Membership::options() const {
+    return state_->options();
+}
+
 void Membership::set_options(const MembershipOptions& next) {
     state_->set_options(next);
 }

@@ -67,6 +67,7 @@ class Membership {
     // Changes options at run time. Only the seeds and reap_ms are used. New seeds are contacted at
     // once if no other member is known.
     void set_options(const MembershipOptions& next);
+    [[nodiscard]] const MembershipOptions& options() const;
     // Tells the others that this router will leave; it remains a member until leave(). Cannot be
     // undone.
     void announce_leave(std::uint64_t now_ms);

@@ -180,6 +180,7 @@ Json agent_settings(LiveRouter& router) {
                   rib.lease_min_ms,
                   rib.lease_max_ms,
                   rib.lease_default_ms,
+                  rib.heartbeats_per_second,
                   rib.sharing.reserve_percent}},
                 {"requests", of(agents.registrar().requests_)},
                 {"regexes", agents.registrar().regexes_},
@@ -341,15 +342,21 @@ class reload_keys : public testing::Test {
         return *config;
     }
 
+    [[nodiscard]] static NextConfig compared(const ReloadModule& module, const Config& next) {
+        const Config& running = module.parts_.config;
+        return {next, compare_configs(running, next), static_changes(running, next)};
+    }
+
     // The steps of a reload after it has read the file, which could not have the loopback address.
     [[nodiscard]] Outcome reload(LiveRouter& router, const Ini& ini) const {
         auto& module = router.module<ReloadModule>();
-        Config next = config_of(ini);
-        next.system.run_dir = module.parts_.config.system.run_dir;
+        Config config = config_of(ini);
+        config.system.run_dir = module.parts_.config.system.run_dir;
+        NextConfig next = compared(module, config);
         if (const auto why = module.refusal(next)) {
             return tl::unexpected(*why);
         }
-        return module.replace_config(next, build_policies(policy_source(next)).value());
+        return module.replace_config(next, build_policies(policy_source(config)).value());
     }
 
     support::ScratchDirectory folder_;
@@ -415,7 +422,8 @@ TEST_F(reload_keys, the_largest_value_of_a_number_is_refused_or_has_its_buffers)
         Config next = router.module<ReloadModule>().parts_.config;
         const Target target = single_sections(next)[static_cast<std::size_t>(key.section)];
         ASSERT_EQ(key.read(key, std::to_string(key.max), target), "");
-        if (const auto why = router.module<ReloadModule>().refusal(next)) {
+        const auto& module = router.module<ReloadModule>();
+        if (const auto why = module.refusal(compared(module, next))) {
             refused.push_back(why->details.at(0));
         } else {
             EXPECT_GE(pool.size, plan_memory(next).frame_mbufs) << key.name;

@@ -171,7 +171,7 @@ TEST(path_tests, a_change_of_the_list_keeps_what_is_known) {
 TEST(path_tests, a_busy_router_keeps_healthy_paths_and_finds_a_dead_one_in_time) {
     constexpr std::uint64_t kCycleMs = 40;
     constexpr std::size_t kRoom = 200;
-    constexpr std::uint16_t kDead = 777;
+    constexpr std::uint16_t kBrokenPath = 777;
     std::vector<Path> paths;
     for (std::uint16_t adjacency = 0; adjacency < 1'000; ++adjacency) {
         paths.push_back({.adjacency = adjacency, .timeout_ms = 700, .answers = true});
@@ -184,13 +184,13 @@ TEST(path_tests, a_busy_router_keeps_healthy_paths_and_finds_a_dead_one_in_time)
         const auto due = tests.take_due(now_ms, kRoom);
         ASSERT_LE(due.size(), kRoom);
         for (const PathTests::Test& test : due) {
-            if (test.adjacency != kDead || now_ms < broken_ms) {
+            if (test.adjacency != kBrokenPath || now_ms < broken_ms) {
                 tests.replies()->note(kSession, {test.number, true});
             }
         }
         for (const PathTests::Change& change : tests.take_changes()) {
             if (change.now == PathState::down) {
-                ASSERT_EQ(change.adjacency, kDead);
+                ASSERT_EQ(change.adjacency, kBrokenPath);
                 down_ms = now_ms;
             }
         }
