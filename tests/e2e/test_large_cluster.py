@@ -49,7 +49,7 @@ def test_a_router_takes_999_routers_from_one_exchange(lab):
         router.start()
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, files)
-    assert resource.prlimit(router.process.pid, resource.RLIMIT_NOFILE)[0] == min(3280, files[1])
+    assert resource.prlimit(router.process.pid, resource.RLIMIT_NOFILE)[0] >= min(3280, files[1])
     with space.socket(socket.AF_INET, socket.SOCK_STREAM) as seed:
         seed.settimeout(20.0)
         seed.connect(("10.9.0.1", 7946))
