@@ -5,6 +5,7 @@
 
 #include "dataplane/stages/answer.h"
 #include "dataplane/stages/error_text.h"
+#include "dataplane/stages/segments.h"
 
 namespace posthaste::dataplane {
 

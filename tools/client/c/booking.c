@@ -6,11 +6,16 @@ enum { TLV_RETRY = 51 };
 static const uint64_t kRetryMin = 20 * MS, kRetryMax = 30000 * MS;
 static const uint64_t kRetryJitterMax = 250 * MS; /* is added to a wait, and at most an eighth */
 
+bool is_long_wait(uint64_t at, uint64_t now) {
+    return at > now + 1000 * MS;
+}
+
 bool booking_take(
     struct booking* booking, unsigned router, uint64_t at, ph_error refusal, uint64_t now) {
     booking->refusal = refusal;
     ++booking->times;
-    if (router != booking->router && now < booking->at && booking->at <= at && is_long(at, now)) {
+    if (router != booking->router && now < booking->at && booking->at <= at &&
+        is_long_wait(at, now)) {
         return false;
     }
     booking->router = router;
@@ -25,7 +30,7 @@ bool booking_holds_back(struct booking* booking, unsigned router, uint64_t now) 
 }
 
 bool booking_begins_tour(struct booking* booking, uint64_t now) {
-    const bool begins = !booking->toured && is_long(booking->at, now);
+    const bool begins = !booking->toured && is_long_wait(booking->at, now);
     booking->toured |= begins;
     return begins;
 }

@@ -17,9 +17,7 @@ struct booking {
 };
 
 /* A longer wait would delay the notice of a dead router. */
-static inline bool is_long(uint64_t at, uint64_t now) {
-    return at > now + 1000 * MS;
-}
+bool is_long_wait(uint64_t at, uint64_t now);
 
 /* False: the wait is long, and another router has named an earlier time. */
 bool booking_take(

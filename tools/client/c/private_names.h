@@ -67,6 +67,7 @@
 #define is_current ph_private_is_current
 #define is_for_a_while ph_private_is_for_a_while
 #define is_holder_down ph_private_is_holder_down
+#define is_long_wait ph_private_is_long_wait
 #define is_name ph_private_is_name
 #define is_received ph_private_is_received
 #define is_repeatable ph_private_is_repeatable

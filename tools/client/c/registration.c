@@ -345,7 +345,7 @@ static void repeat_at(struct registration* r, uint8_t asked, uint64_t at) {
 
 /* Closing does not wait long for a full router. The lease ends the registration then. */
 static void deregistered(ph_core* core, uint64_t retry_at, uint64_t now) {
-    if (retry_at != 0 && !is_long(retry_at, now) && ++core->registration.delays < DELAYS_MAX) {
+    if (retry_at != 0 && !is_long_wait(retry_at, now) && ++core->registration.delays < DELAYS_MAX) {
         repeat_at(&core->registration, TYPE_DEREGISTER, retry_at);
     } else {
         changed(core, PH_ENDED, PH_OK);
@@ -365,7 +365,7 @@ static void booked(ph_core* core, const struct frame* frame, uint64_t at, uint64
     }
     if (!stays) {
         ask_next(core, 0, now);
-    } else if (may_beat(r) && is_long(at, now) && !adds) {
+    } else if (may_beat(r) && is_long_wait(at, now) && !adds) {
         heartbeat(core, now); /* the router has the agent, so heartbeats go on meanwhile */
     } else {
         repeat_at(r, TYPE_REGISTER, at);

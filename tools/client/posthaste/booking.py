@@ -31,7 +31,7 @@ class Booking:
         """False: the wait is long, and another router has named an earlier time."""
         self.refusal = refusal
         self.times += 1
-        if router != self.router and now < self.at <= at and is_long(at, now):
+        if router != self.router and now < self.at <= at and is_long_wait(at, now):
             return False
         self.router, self.at, self.waits = router, at, True
         return True
@@ -42,7 +42,7 @@ class Booking:
         return self.waits
 
     def begins_tour(self, now: float) -> bool:
-        begins = not self.toured and is_long(self.at, now)
+        begins = not self.toured and is_long_wait(self.at, now)
         self.toured |= begins
         return begins
 
@@ -56,7 +56,7 @@ class Booking:
         self.times = 0
 
 
-def is_long(at: float, now: float) -> bool:
+def is_long_wait(at: float, now: float) -> bool:
     return at > now + LONG_SECONDS
 
 

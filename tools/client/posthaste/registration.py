@@ -9,7 +9,7 @@ from posthaste_client import (
     REGISTER, REGISTER_BYTES_MAX, ROUTER_ID, STATES, TLV_LEASE, TLV_LOAD, TLV_STATE, decode_tlvs,
     encode_tlvs)
 
-from .booking import Booking, is_long, retry_at_of
+from .booking import Booking, is_long_wait, retry_at_of
 from .errors import Closed, IdInUse, NoAnswer, PosthasteError, Refused
 from .frame import DATAGRAM_MIN, DRAINING, EXTENDED, SUPERSEDED, TAG_ROOM, TOO_LARGE, Frame
 from .identity import PROOF_ROOM, Identity, Session
@@ -409,7 +409,7 @@ class Registration:
     def _deregistered(self, request: bytes, retry_at: float, now: float) -> None:
         """Closing does not wait long for a full router. The lease ends the registration then."""
         self.delays += 1
-        if retry_at and not is_long(retry_at, now) and self.delays < DELAYS_MAX:
+        if retry_at and not is_long_wait(retry_at, now) and self.delays < DELAYS_MAX:
             self._repeat_at(request, retry_at)
         else:
             self._close("closed", None)
@@ -425,7 +425,7 @@ class Registration:
                 self.epoch = epoch
         if not stays:
             self._ask_next(now)
-        elif self._may_beat() and is_long(at, now) and not self.tlvs.startswith(ADDS):
+        elif self._may_beat() and is_long_wait(at, now) and not self.tlvs.startswith(ADDS):
             self._heartbeat(now)  # the router has the agent, so heartbeats go on meanwhile
         else:
             self._repeat_at(request, at)
