@@ -174,7 +174,7 @@ def run(plan: Plan, options: argparse.Namespace, report: Report) -> None:
     for kind, steps in itertools.groupby(chosen, lambda step: step.kind):
         sized = plan.with_agents(sizes.get(kind, plan.agents))
         if sized.agents > 2 * plan.agents:
-            sized = dataclasses.replace(sized, patience=5 * plan.patience)
+            sized = dataclasses.replace(sized, patience=5 * plan.patience, tight=True)
             report.say_settings(sized)
         run_steps(sized, kind, list(steps), report)
     smaller = [step for step in chosen if step.row not in AT_ONE_SIZE and not options.one_size]
@@ -209,7 +209,7 @@ def parse_arguments() -> argparse.Namespace:
                         help="replace and stop only the router that has a store")
     parser.add_argument("--seconds", type=float, default=4.0,
                         help="of idle and churn (%(default)s)")
-    parser.add_argument("--patience", type=float, default=120.0,
+    parser.add_argument("--patience", type=float, default=300.0,
                         help="seconds after which a wait fails its row (%(default)s)")
     parser.add_argument("--cores", type=int, nargs=2, default=[cpus[0], cpus[1 % len(cpus)]],
                         help="of the control thread and of the worker (%(default)s)")

@@ -38,10 +38,14 @@ class Plan:
     seconds: float  # of the rows that measure a steady state
     patience: float  # seconds that one wait may take
     changes: tuple[tuple[str, str, str], ...] = ()  # section, key and value
+    # The memory plan takes all agents for local ones. Ten million and a third would not fit 24 GB.
+    tight: bool = False
 
     def settings(self) -> Settings:
         """All that differs from the defaults, but for names, addresses and paths."""
         settings = production(self.agents)
+        if self.tight:
+            settings["agents"]["agents_max"] = max(TABLE_MIN, self.agents * 51 // 50)
         settings["eal"] = {"hugepages": "no", "share_cores": "yes", "cores": list(self.cores)}
         settings["dataplane"]["idle_sleep_us"] = 250
         for section, key, value in self.changes:
