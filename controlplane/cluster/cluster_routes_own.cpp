@@ -19,7 +19,7 @@ using routing::RibError;
 
 namespace {
 
-constexpr std::size_t kSessionsPerTurn = 256;
+constexpr std::size_t kSessionsPerTurn = 512;
 constexpr std::size_t kRefusedPerTurn = 256;
 
 RibError error_of(Refusal refusal) {
