@@ -88,7 +88,14 @@ class GrowingMap {
     using iterator = Iterator<false>;
     using const_iterator = Iterator<true>;
 
-    explicit GrowingMap(const Hash& hash) : hash_(hash) {}
+    // A page of a command has whole buckets. So even a small table has enough to keep them short.
+    static constexpr std::uint32_t kBucketsMin = 256;
+
+    explicit GrowingMap(const Hash& hash) : hash_(hash) {
+        while (buckets_.size() < kBucketsMin) {
+            static_cast<void>(buckets_.split());
+        }
+    }
 
     ~GrowingMap() {
         for (std::uint32_t bucket = 0; bucket < buckets_.size(); ++bucket) {

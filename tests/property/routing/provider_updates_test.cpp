@@ -294,6 +294,9 @@ TEST(provider_updates, a_union_follows_the_changes_of_its_parts) {
                     part.put(provider);
                 }
             }
+            if (round == 0) {  // so many changes take more than one step
+                part.settle();
+            }
             feeder.note(std::make_shared<const std::vector<ProviderChange>>(part.step().shown));
             sets.push_back(part.set.get());
         }
