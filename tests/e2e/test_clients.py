@@ -7,12 +7,11 @@ import shutil
 import struct
 import subprocess
 import sys
-import time
 
 import pytest
 
 from lab.hosts import CLIENT, TwoHosts
-from lab.namespaces import rounds_until_below, wait_until
+from lab.namespaces import wait_until
 
 EXAMPLES = CLIENT / "examples"
 sys.path.insert(0, str(CLIENT / "conformance"))
@@ -95,10 +94,8 @@ with posthaste.blocking.Agent(sys.argv[1], lease=1, on_state=lambda s, e: states
 
 
 def test_an_agent_stays_registered_while_its_program_computes(hosts):
-    """A router that stands still for a second is lost too, so the program gets several runs."""
-    assert any(hosts.script("a", BUSY).communicate(timeout=20)[0] == "['registered']\n"
-               for _ in range(3))
-    wait_until(lambda: not hosts.router.agents())
+    assert hosts.script("a", BUSY).communicate(timeout=20)[0] == "['registered']\n"
+    assert hosts.router.agents() == {}
 
 
 STATES = """
@@ -114,14 +111,9 @@ asyncio.run(main())
 def test_an_agent_is_back_two_seconds_after_its_router(hosts):
     agent = hosts.start("a", sys.executable, "-c", STATES, "ROUTER")
     assert agent.stdout.readline() == "registered\n"
-
-    def seconds_away(_):
-        hosts.router.kill()
-        hosts.router.start()
-        began = time.monotonic()
-        wait_until(hosts.router.agents, what="the agent is registered again")
-        return time.monotonic() - began
-    rounds_until_below(2.0, seconds_away)
+    hosts.router.kill()
+    hosts.router.start()
+    wait_until(hosts.router.agents, 2.0, "the agent is registered again")
 
 
 def test_agents_follow_a_new_address_of_their_host(hosts):

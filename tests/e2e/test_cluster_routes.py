@@ -134,7 +134,7 @@ def test_nobody_is_sent_to_a_router_that_is_dead(lab):
     assert providers() == (1, ["r3"])
     cluster.routers[3].kill()
     cluster.await_status(3, "failed", [1, 2])
-    wait_until(lambda: cluster.route_of(1, three.id) is None, 10, "its routes count for nothing")
+    wait_until(lambda: cluster.route_of(1, three.id) is None, 2.0, "its routes count for nothing")
     one.call("only/three", want_error=True)
     assert client.error_name(one.receive(2.0).error[0]) == "no-available-provider"
     assert providers() == (0, []), "nobody is told of whom no frame reaches"
@@ -144,7 +144,7 @@ def test_nobody_is_sent_to_a_router_that_is_dead(lab):
     again = cluster.agent(2, agent=three.id, capabilities=["only/three"])
     cluster.await_route(three.id, 2, by=[1])
     exchange(one, again, 5)
-    wait_until(lambda: providers() == (1, ["r2"]), 10, "it is available again")
+    wait_until(lambda: providers() == (1, ["r2"]), 2.0, "it is available again")
     cluster.routers[3].start()
     cluster.await_peers()
     cluster.await_route(three.id, 2)
@@ -164,7 +164,7 @@ def test_a_router_with_an_old_view_is_told_by_the_one_it_sends_to(lab):
     assert cluster.route_of(1, agent.id) == "r2", "nobody has told it"
 
     exchange(sender, moved)  # redirected by r2
-    cluster.await_route(agent.id, 3, by=[1])
+    cluster.await_route(agent.id, 3, by=[1], timeout=2.0)
     assert feed(cluster, 2)["hints_told"] == 1
     told = [row["received"] for row in cluster.routers[1].command("show", "gossip")["messages"]
             if row["message"] == "not-here"]
@@ -189,14 +189,14 @@ def test_a_capability_is_found_where_it_is_before_anybody_was_told_of_it(lab):
         if answer is None:
             continue
         assert client.error_name(answer.error[0]) == "unknown-capability"
-        wait_until(lambda: feed(cluster, 1)["discoveries_found"] > before, 10, "r2 says so")
+        wait_until(lambda: feed(cluster, 1)["discoveries_found"] > before, 2.0, "r2 says so")
         assert feed(cluster, 2)["questions_answered"] > 0
-        wait_until(lambda: cluster.route_of(1, provider.id) == "r2", 10, "it is a route")
+        wait_until(lambda: cluster.route_of(1, provider.id) == "r2", 2.0, "it is a route")
 
         def arrives():
             sender.call(name, b"it is you")
             return provider.receive(0.1)
-        assert wait_until(arrives, 10, "it gets messages").payload == b"it is you"
+        assert wait_until(arrives, 2.0, "it gets messages").payload == b"it is you"
         return
     raise AssertionError("pushes always came first")
 
@@ -250,8 +250,8 @@ def test_who_asks_for_a_capability_nobody_has_here_has_it_looked_for(lab):
             cluster.agent(2, capabilities=[name])
             if found(name):
                 continue
-            wait_until(lambda: feed(cluster, 1)["discoveries_found"] > before, 10, "r2 says so")
-            wait_until(lambda: found(name), 10, "and so does r1")
+            wait_until(lambda: feed(cluster, 1)["discoveries_found"] > before, 2.0, "r2 says so")
+            wait_until(lambda: found(name), 2.0, "and so does r1")
             break
         else:
             raise AssertionError("pushes always came first")

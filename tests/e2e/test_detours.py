@@ -7,7 +7,7 @@ import pytest
 
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client, port, program
-from lab.namespaces import link, rounds_until_below, wait_until
+from lab.namespaces import link, wait_until
 from test_trace import Recorder
 
 GAP_SECONDS = 1.0
@@ -38,10 +38,9 @@ def await_row(router, name, **wanted):
                lambda: f"{wanted}: {row(router, name)}")
 
 
-def numbers_at(agent, timeout=0.2, count=0):
-    """It waits long for the first `count` messages."""
+def numbers_at(agent, timeout=0.2):
     numbers = []
-    while (message := agent.receive(timeout if len(numbers) >= count else 2.0)) is not None:
+    while (message := agent.receive(timeout)) is not None:
         assert message.type == client.MESSAGE
         numbers.append(int.from_bytes(message.payload[:4], "big"))
     return numbers
@@ -57,8 +56,6 @@ def stream(sender, receiver, change, until):
         times.append(time.monotonic())
         sender.send(receiver.id, (len(times) - 1).to_bytes(4, "big"))
         numbers += numbers_at(receiver, 0.005)
-    while len(times) - 1 not in numbers and (more := numbers_at(receiver, 0.005, 1)):
-        numbers += more
     numbers += numbers_at(receiver)
     assert len(set(numbers)) == len(numbers), "a message came twice"
     came = [times[0], *(times[number] for number in sorted(numbers)), times[-1]]
@@ -72,18 +69,15 @@ def test_messages_go_round_a_dead_link_and_return(lab, both_ways):
     sender, receiver = cluster.agent(1), cluster.agent(3)
     cluster.await_route(receiver.id, 3)
     cluster.await_route(sender.id, 1)
+    await_row(first, "r3", path="up", detour=None)
 
-    def gap(again):
-        if again:
-            mend(cluster)
-        await_row(first, "r3", path="up", detour=None)
-        return stream(sender, receiver, lambda: cut(cluster, 1, 3, both_ways),
-                      lambda: row(first, "r3")["path"] == "down")[2]
-    rounds = rounds_until_below(GAP_SECONDS, gap)
+    _, _, gap = stream(sender, receiver, lambda: cut(cluster, 1, 3, both_ways),
+                       lambda: row(first, "r3")["path"] == "down")
+    assert gap < GAP_SECONDS
     await_row(first, "r3", detour="r2", reached=True)
     await_row(last, "r1", detour="r2", reached=True)
     exchange(receiver, sender, 10)
-    first.await_logged("messages to router r3 take a detour through router r2", rounds)
+    first.await_logged("messages to router r3 take a detour through router r2")
     wait_until(lambda: 'posthaste_peer_detour{peer="r3"} 1' in first.http("/metrics")[1])
     steps = first.command("lookup", str(receiver.id))["steps"]
     assert ("detour", "r2") in [(step["step"], step["result"]) for step in steps]
@@ -91,8 +85,7 @@ def test_messages_go_round_a_dead_link_and_return(lab, both_ways):
     count, numbers, _ = stream(sender, receiver, lambda: mend(cluster),
                                lambda: row(first, "r3")["detour"] is None)
     assert sorted(numbers) == list(range(count)), "the return loses nothing"
-    first.await_logged("the detour to router r3 has ended: messages take the direct path again",
-                       rounds)
+    first.await_logged("the detour to router r3 has ended: messages take the direct path again")
     assert not middle.drops("not_here")
 
 
@@ -107,14 +100,7 @@ def test_capabilities_errors_and_sizes_on_a_detour(lab):
     def shares():
         for number in range(40):
             sender.call("work", number.to_bytes(4, "big"), conversation=1000 + number)
-        found = [], []
-
-        def all_came():
-            for numbers, provider in zip(found, (between, far)):
-                numbers += numbers_at(provider, 0)
-            return sum(map(len, found)) >= 40
-        wait_until(all_came)
-        return found
+        return numbers_at(between), numbers_at(far)
     before = wait_until(lambda: all(found := shares()) and found)
     cut(cluster, 1, 3)
     await_row(cluster.routers[1], "r3", detour="r2", path="down")
@@ -122,7 +108,7 @@ def test_capabilities_errors_and_sizes_on_a_detour(lab):
     assert shares() == before, "each conversation keeps its provider"
 
     sender.call("work", bytes(4), to_all=True)
-    assert (numbers_at(between, count=1), numbers_at(far, count=1)) == ([0], [0])
+    assert (numbers_at(between), numbers_at(far)) == ([0], [0])
     sender.send(far.id, bytes(1408))
     assert len(far.receive(2.0).payload) == 1408
     sender.send(stopped.id, b"hello", want_error=True)

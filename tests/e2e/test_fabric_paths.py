@@ -7,7 +7,6 @@ import pytest
 
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client
-from lab.namespaces import rounds_until_below
 
 NOTICED_SECONDS = 1.0  # a dead path is left within this time
 
@@ -15,27 +14,14 @@ UP = ("up", None, False)
 DOWN = ("down", None, False)
 
 
-def received(agent, timeout=0.2, last=None):
-    """The numbers of the messages that came, in order. It waits long for the `last` one."""
+def received(agent, timeout=0.2):
+    """The numbers of the messages that came, in order."""
     numbers = []
-    while (message := agent.receive(timeout if last in (None, *numbers) else 2.0)) is not None:
+    while (message := agent.receive(timeout)) is not None:
         if message.type == client.MESSAGE:
             numbers.append(int.from_bytes(message.payload, "big"))
     assert numbers == sorted(set(numbers)), "a message was overtaken or came twice"
     return numbers
-
-
-def seconds_to_notice(cluster, again, at_least=0.0):
-    """Cuts the fabric of r2, until r1 knows it."""
-    if again:
-        cluster.mend_fabric(2)
-        cluster.await_path(1, 2, UP)
-    began = time.monotonic()
-    cluster.cut_fabric(2)
-    cut = time.monotonic()
-    cluster.await_path(1, 2, DOWN)
-    assert time.monotonic() - began > at_least
-    return time.monotonic() - cut
 
 
 def test_a_dead_path_gets_no_messages_and_another_provider_does(lab):
@@ -47,19 +33,22 @@ def test_a_dead_path_gets_no_messages_and_another_provider_does(lab):
         cluster.await_route(agent.id, number)
         cluster.await_path(1, number, UP)
     watcher = cluster.routers[1]
-    rounds = rounds_until_below(NOTICED_SECONDS, lambda again: seconds_to_notice(cluster, again))
-    watcher.await_logged("router r2 has not answered at 10.0.0.2 on port fabric", rounds)
+    cluster.cut_fabric(2)
+    cut = time.monotonic()
+    cluster.await_path(1, 2, DOWN)
+    assert time.monotonic() - cut < NOTICED_SECONDS
+    watcher.await_logged("router r2 has not answered at 10.0.0.2 on port fabric")
     assert cluster.peers(1)["r2"] == "linked"
 
     for number in range(50):  # each a conversation of its own
         sender.call("work", number.to_bytes(4, "big"), conversation=1000 + number)
-    assert received(alive, last=49) == list(range(50))
+    assert received(alive) == list(range(50))
     sender.send(dead.id, b"hello", want_error=True)
     assert client.error_name(sender.receive(2.0).error[0]) == "unknown-agent"
 
     cluster.mend_fabric(2)
     cluster.await_path(1, 2, UP)
-    watcher.await_logged("router r2 answers at 10.0.0.2 on port fabric", rounds)
+    watcher.await_logged("router r2 answers at 10.0.0.2 on port fabric")
     exchange(sender, dead, 10)
 
 
@@ -76,7 +65,7 @@ def test_messages_go_on_without_the_management_network(lab):
         numbers = list(range(first, first + 50))
         for number in numbers:
             sender.send(receiver.id, number.to_bytes(4, "big"))
-        assert received(receiver, last=numbers[-1]) == numbers
+        assert received(receiver) == numbers
     # Without the management network, silence on the fabric means that the router is gone.
     cluster.cut_fabric(2)
     cluster.await_path(1, 2, DOWN)
@@ -88,19 +77,19 @@ def test_messages_go_on_without_the_management_network(lab):
     exchange(sender, receiver, 10)
 
 
-def gap_at_a_cut(cluster, sender, receiver, again):
-    """Cuts the first fabric under a stream of messages, and then the second one."""
-    if again:
-        cluster.mend_fabric(2, "fabric2")
+def test_the_second_fabric_port_takes_over_and_order_is_kept(lab):
+    cluster = Cluster(lab, 2, second_fabric=True).start()
+    sender, receiver = cluster.agent(1), cluster.agent(2)
+    cluster.await_route(receiver.id, 2)
     cluster.await_path(1, 2, ("up", "up", False))
     cluster.cut_fabric(2)
     times, numbers = [], []
-    while not numbers or times[-1] - times[0] < 1.5:
+    while not times or times[-1] - times[0] < 1.5:
         times.append(time.monotonic())
-        assert times[-1] - times[0] < 20, "no message comes"
         sender.send(receiver.id, (len(times) - 1).to_bytes(4, "big"))
         numbers += received(receiver, 0.002)
-    numbers += received(receiver, last=None if len(times) - 1 in numbers else len(times) - 1)
+    numbers += received(receiver)
+    assert times[numbers[0]] - times[0] < NOTICED_SECONDS
     assert numbers == list(range(numbers[0], len(times))), "all arrive once the path has changed"
     assert cluster.path_to(1, 2) == ("down", "up", True)
 
@@ -109,15 +98,6 @@ def gap_at_a_cut(cluster, sender, receiver, again):
     cluster.cut_fabric(2, "fabric2")
     cluster.await_path(1, 2, ("up", "down", False))
     exchange(sender, receiver, 10)
-    return times[numbers[0]] - times[0]
-
-
-def test_the_second_fabric_port_takes_over_and_order_is_kept(lab):
-    cluster = Cluster(lab, 2, second_fabric=True).start()
-    sender, receiver = cluster.agent(1), cluster.agent(2)
-    cluster.await_route(receiver.id, 2)
-    rounds_until_below(NOTICED_SECONDS,
-                       lambda again: gap_at_a_cut(cluster, sender, receiver, again))
 
 
 def test_a_smaller_mtu_between_two_routers_is_told(lab):
@@ -142,8 +122,10 @@ def test_the_timeout_can_be_changed_and_tests_switched_off(lab, timeout_ms):
             keys["path_timeout_ms"] = timeout_ms
     router.configure(sections)
     router.command("reload")
+    cluster.cut_fabric(2)
+    cut = time.monotonic()
     if timeout_ms == 0:
-        cluster.cut_fabric(2)
         cluster.await_path(1, 2, ("untested", None, False))
     else:
-        rounds_until_below(3.0, lambda again: seconds_to_notice(cluster, again, 1.4))
+        cluster.await_path(1, 2, DOWN)
+        assert 1.4 < time.monotonic() - cut < 3.0

@@ -10,7 +10,7 @@ import pytest
 from lab.cluster import Cluster
 from lab.hosts import CLIENT
 from lab.laboratory import client, port
-from lab.namespaces import link, rounds_until_below, wait_until
+from lab.namespaces import link, wait_until
 
 sys.path.insert(0, str(CLIENT))
 import posthaste  # noqa: E402
@@ -171,31 +171,25 @@ def stream_to_one(cluster):
 
 
 def test_an_agent_at_one_router_is_away_only_while_that_starts(cluster):
-    def gap_beyond_the_start(_):
-        agent, stream = stream_to_one(cluster)
-        assert cluster.routers[1].stop() == 0
-        ended = time.monotonic()
-        cluster.routers[1].start()
-        took = time.monotonic() - ended
-        stream.flows()
-        stream.stop()
-        agent.heartbeat()
-        return stream.longest_gap() - took
-    rounds_until_below(BEYOND_SECONDS, gap_beyond_the_start)
+    agent, stream = stream_to_one(cluster)
+    assert cluster.routers[1].stop() == 0
+    ended = time.monotonic()
+    cluster.routers[1].start()
+    took = time.monotonic() - ended
+    stream.flows()
+    assert stream.stop().longest_gap() < took + BEYOND_SECONDS
+    agent.heartbeat()
 
 
 def test_a_new_process_takes_over_from_the_running_one(cluster):
-    def gap(_):
-        agent, stream = stream_to_one(cluster)
-        router = cluster.routers[1]
-        before = router.process
-        router.start("--replace")
-        assert before.wait(10) == 0
-        stream.flows()
-        stream.stop()
-        agent.heartbeat()
-        return stream.longest_gap()
-    rounds_until_below(BEYOND_SECONDS, gap)
+    agent, stream = stream_to_one(cluster)
+    router = cluster.routers[1]
+    before = router.process
+    router.start("--replace")
+    assert before.wait(10) == 0
+    stream.flows()
+    assert stream.stop().longest_gap() < BEYOND_SECONDS
+    agent.heartbeat()
 
 
 def test_an_agent_that_registered_elsewhere_is_told_so_at_its_old_router(cluster):

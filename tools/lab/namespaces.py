@@ -9,12 +9,11 @@ import socket
 import struct
 import subprocess
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 
 CLONE_NEWNET = 0x40000000
 SIOCGIFFLAGS, SIOCSIFFLAGS = 0x8913, 0x8914
 IFF_UP = 1
-ROUNDS_MAX = 4  # of a measurement that a busy machine may spoil
 libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -32,30 +31,19 @@ def run(*command, check=True, text=True, **options):
     return done
 
 
-def wait_until(condition, timeout=15.0, what="the condition", pause=0.01):
+def wait_until(condition, timeout=5.0, what="the condition", pause=0.01):
     """Polls where nothing can be awaited; returns the first true value of condition().
 
     what: is said where it never comes; a function is asked then. pause: seconds between two calls,
     longer where a call takes much of a CPU."""
     deadline = time.monotonic() + timeout
     while True:
-        is_last = time.monotonic() >= deadline  # before the look, since this process may stall
         value = condition()
         if value:
             return value
-        if is_last:
+        if time.monotonic() >= deadline:
             raise TimeoutError(f"{what() if callable(what) else what}: not within {timeout} s")
         _pause(pause)
-
-
-def rounds_until_below(limit: float, measure: Callable[[int], float]) -> int:
-    """For a time that has a goal. A busy machine makes some rounds longer, and a fault makes all
-    of them longer. `measure` gets the number of earlier rounds. Returns the number of rounds."""
-    times: list[float] = []
-    while not times or times[-1] >= limit:
-        assert len(times) < ROUNDS_MAX, f"no round took less than {limit} s: {times}"
-        times.append(measure(len(times)))
-    return len(times)
 
 
 def _pause(seconds):

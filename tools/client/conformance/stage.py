@@ -31,7 +31,6 @@ OTHER, WORK = (uuid.uuid5(NAMESPACE, name).bytes for name in (OTHER_NAME, WORK_N
 INCARNATION = 9
 PATIENCE = 10.0  # seconds for what must happen
 LONG_MS = 25_000  # the timeout of a call that must not end by it
-LATE_SECONDS = 0.04  # a client may take a stage that is slower for a silent agent
 SO_TIMESTAMPNS = 35  # of Linux; the module socket lacks it
 
 Item = TypeVar("Item")
@@ -60,8 +59,6 @@ class Stage:
         self.arrivals: dict[int, tuple[float, int]] = {}  # time and router, by the frame's id()
         self.silent = False  # the routers answer no register and no heartbeat
         self.lease_ms, self.told = 3_000, b""  # in the acks of registers, and of heartbeats
-        self.read_at = 0.0  # by time.time(), when the stage last looked for frames
-        self.lateness = 0.0  # the longest time for which a frame or the next look has waited
         self.message = 5_000
 
     def start(self) -> None:
@@ -69,18 +66,11 @@ class Stage:
         self.order("note ready")
         self.printed("note ready")
 
-    def was_late(self) -> bool:
-        """Whether the stage has kept the client waiting, which makes a failure mean nothing."""
-        return self.lateness > LATE_SECONDS
-
     # What the client sends and prints.
 
     def read(self, timeout: float) -> None:
         sources: list[Any] = [*self.bench.sockets, self.output]
-        self.lateness = max(self.lateness, time.time() - (self.read_at or time.time()))
-        ready = select.select(sources, [], [], max(0.0, timeout))[0]
-        self.read_at = time.time()
-        for source in ready:
+        for source in select.select(sources, [], [], max(0.0, timeout))[0]:
             if isinstance(source, socket.socket):
                 self.read_frame(source)
             else:
@@ -98,7 +88,6 @@ class Stage:
         seconds, nanoseconds = struct.unpack("ll", stamps[0][2]) if stamps else (time.time(), 0)
         self.history.append(frame)
         self.arrivals[id(frame)] = seconds + nanoseconds / 1e9, self.bench.sockets.index(router)
-        self.lateness = max(self.lateness, self.read_at - self.time_of(frame))
         self.bench.router, self.bench.client, self.bench.agent = router, client, frame.source
         if frame.type in (REGISTER, HEARTBEAT) and not self.silent:
             self.bench.acknowledge(frame, self.lease_ms, self.told)

@@ -438,8 +438,9 @@ def identity_cookie_with_a_bad_key_is_ignored(bench: Bench) -> None:
     assert cookie in bench.expect("a new request", lambda frame: frame != first).data
 
 
-def run_extended(command: list[str], cache: str, name: str, runs: int = 3) -> str:
-    """The reason of the failure; empty if it passed. If the stage was late, it runs again."""
+def run_extended(command: list[str], cache: str, name: str) -> str:
+    """The reason of the failure; empty if the scenario passed."""
+    # Without a cache, an adapter in Python spends most of its time on compiling its modules.
     stage = Stage(command, {"PYTHONPYCACHEPREFIX": cache, "PYTHONDONTWRITEBYTECODE": ""},
                   1 if EXTENDED_SCENARIOS[name] in WITH_ONE_ROUTER else 2)
     try:
@@ -449,10 +450,9 @@ def run_extended(command: list[str], cache: str, name: str, runs: int = 3) -> st
     except (AssertionError, KeyError, ValueError, struct.error) as error:  # or a field is missing
         places = [f"{place.name}:{place.lineno}"
                   for place in traceback.extract_tb(error.__traceback__)[1:3]]
-        reason = f"{error} ({', '.join(places)})".lstrip()
+        return f"{error} ({', '.join(places)})".lstrip()
     finally:
         stage.bench.close()
-    return run_extended(command, cache, name, runs - 1) if runs > 1 and stage.was_late() else reason
 
 
 def run(command: list[str], only: str = "", skip: str = "") -> dict[str, str]:
@@ -475,7 +475,7 @@ def run(command: list[str], only: str = "", skip: str = "") -> dict[str, str]:
     names = [*filter(is_chosen, EXTENDED_SCENARIOS)]
     with tempfile.TemporaryDirectory() as cache, ThreadPoolExecutor(THREADS) as pool:
         run_one = functools.partial(run_extended, command, cache)
-        for batch in names[:1], names[1:]:  # the first fills the cache of a Python adapter
+        for batch in names[:1], names[1:]:  # the first one fills the cache
             results.update(zip(batch, pool.map(run_one, batch)))
     return results
 
@@ -491,8 +491,8 @@ def main() -> int:
     options = parser.parse_args()
     results = run(options.program, options.only, options.skip)
     for name, reason in results.items():
-        title = name.replace("_", " ")
-        print(f"failed  {title}: {reason}" if reason else f"passed  {title}")
+        print(f"{'failed' if reason else 'passed'}  {name.replace('_', ' ')}"
+              f"{': ' if reason else ''}{reason}")
     return 1 if any(results.values()) else 0
 
 
