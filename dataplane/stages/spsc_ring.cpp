@@ -18,10 +18,11 @@ namespace posthaste::dataplane {
 template <typename T>
 SpscRing<T>::SpscRing(unsigned capacity) {
     const unsigned slots = std::bit_ceil(capacity + 1);  // one slot always stays free
-    const ssize_t bytes = rte_ring_get_memsize_elem(sizeof(T), slots);
-    CHECK(bytes > 0);
-    void* memory = std::aligned_alloc(RTE_CACHE_LINE_SIZE,
-                                      RTE_ALIGN_CEIL(static_cast<std::size_t>(bytes), 64));
+    // The slots follow the ring. rte_ring_get_memsize_elem() would tell the size, but C++ cannot
+    // link with it in DPDK 24.11, whose header declares it outside `extern "C"`.
+    static_assert(sizeof(T) % 4 == 0, "a ring copies its elements in words of 4 bytes");
+    const std::size_t bytes = sizeof(rte_ring) + std::size_t{slots} * sizeof(T);
+    void* memory = std::aligned_alloc(RTE_CACHE_LINE_SIZE, RTE_CACHE_LINE_ROUNDUP(bytes));
     CHECK(memory != nullptr);
     ring_ = static_cast<rte_ring*>(memory);
     CHECK(rte_ring_init(ring_, "posthaste", slots, RING_F_SP_ENQ | RING_F_SC_DEQ) == 0);

@@ -2,6 +2,7 @@
 #include "tools/ctl/render.h"
 
 #include <algorithm>
+#include <string_view>
 #include <vector>
 
 #include "tools/ctl/text.h"
@@ -43,7 +44,7 @@ std::string trimmed(std::string line) {
     return line + '\n';
 }
 
-const Json& value_of(const Json& row, const std::string& key) {
+const Json& value_of(const Json& row, std::string_view key) {
     static const Json none;
     const auto found = row.find(key);
     return found == row.end() ? none : *found;

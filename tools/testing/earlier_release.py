@@ -10,6 +10,7 @@ import argparse
 import fcntl
 import os
 import pathlib
+import shlex
 import shutil
 import signal
 import subprocess
@@ -26,6 +27,9 @@ LIBRARY_FLAGS = ("-std=c11", "-O3", "-DNDEBUG", "-D_GNU_SOURCE", "-pthread", "-f
                  "-Wl,-soname,libposthaste.so.1")
 # These would make a kept build depend on who asked for it first.
 COMPILER_VARIABLES = ("CC", "CXX", "CC_LD", "CXX_LD", "CFLAGS", "CXXFLAGS", "CPPFLAGS", "LDFLAGS")
+# Earlier commits call this function, which later releases of DPDK declare outside `extern "C"`.
+# The first declaration decides the linkage, so their sources need no change.
+FIRST_HEADER = 'extern "C" long rte_ring_get_memsize_elem(unsigned, unsigned);\n'
 
 
 class MissingCommit(Exception):
@@ -92,7 +96,9 @@ def compile_into(folder: pathlib.Path, name: str, optimized: bool, jobs: int, lo
     shutil.rmtree(tree, ignore_errors=True)
     tree.mkdir()
     env = {key: value for key, value in os.environ.items() if key not in COMPILER_VARIABLES}
-    env.update(CCACHE_BASEDIR=str(tree), CCACHE_NOHASHDIR="1")
+    (tree / "first.h").write_text(FIRST_HEADER, encoding="utf-8")
+    env.update(CCACHE_BASEDIR=str(tree), CCACHE_NOHASHDIR="1",
+               CXXFLAGS=shlex.join(["-include", str(tree / "first.h")]))
 
     def run(*command: str | pathlib.Path, cwd: pathlib.Path = tree) -> None:
         # The command inherits the lock: if it outlives this process, the next build waits for it.
