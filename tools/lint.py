@@ -293,7 +293,7 @@ def clang_tidy(files: Sequence[str]) -> set[Finding]:
     configure_dev_build()
     flags = CompileFlags(DEVELOPMENT.folder)
     passed = PassedFiles(DEVELOPMENT.folder / "lint-passed.json")
-    commands = {path: ["clang-14", *flags.of(path), "-c", str(ROOT / path)] for path in units}
+    commands = {path: ["clang", *flags.of(path), "-c", str(ROOT / path)] for path in units}
     fingerprints = {path: passed.fingerprint(path, [*commands[path], *headers])
                     for path, headers in units.items()}
     pending = [path for path in units if passed.fingerprints.get(path) != fingerprints[path]]
@@ -323,11 +323,11 @@ def compile_errors(files: Sequence[str]) -> set[Finding]:
 def check_file(path: str, headers: Sequence[str], database: str) -> set[Finding]:
     """What clang-tidy finds in a file and in these headers of it."""
     reported = "|".join(map(re.escape, headers)) or "$^"  # the latter matches nothing
-    output = run(["clang-tidy-14", "--quiet", "-p", database,
+    output = run(["clang-tidy", "--quiet", "-p", database,
                   f"--header-filter=(^|/)({reported})$", str(ROOT / path)], good=(0, 1))
     found = parse_findings(output)
     if output.strip() and not found:
-        raise ToolFailure(f"clang-tidy-14: {path}: {output.strip().splitlines()[0]}")
+        raise ToolFailure(f"clang-tidy: {path}: {output.strip().splitlines()[0]}")
     return found
 
 

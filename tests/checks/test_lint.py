@@ -70,8 +70,8 @@ def test_a_record_that_is_too_old_or_garbled_is_a_failure(tree: Repository) -> N
 
 
 def test_a_clang_tidy_that_fails_without_findings_does_not_pass(tree: Repository) -> None:
-    tree.write({"build-bin/clang-tidy-14": "#!/bin/sh\necho broken >&2\nexit 1\n",
+    tree.write({"build-bin/clang-tidy": "#!/bin/sh\necho broken >&2\nexit 1\n",
                 "a.cpp": "\n" + GOOD})
-    (tree.root / "build-bin/clang-tidy-14").chmod(0o755)
+    (tree.root / "build-bin/clang-tidy").chmod(0o755)
     done = tree.run("lint", PATH=f"{tree.root}/build-bin:{os.environ['PATH']}")
     assert done.returncode == 2 and "broken" in done.stdout

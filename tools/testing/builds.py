@@ -18,7 +18,7 @@ CACHE = {"CCACHE_BASEDIR": str(ROOT), "CCACHE_NOHASHDIR": "1"}
 BEHIND_TESTS = ("nice", "-n", "15")
 # More compilers than processors would only push each other out of the caches.
 PROCESSORS = len(os.sched_getaffinity(0))
-C_COMPILER = {"g++": "gcc", "clang++-14": "clang-14"}  # of the same kind, for the same sanitizers
+C_COMPILER = {"g++": "gcc", "clang++": "clang"}  # of the same kind, for the same sanitizers
 # Many sources in one translation unit: their headers are read once.
 UNITY = ("--unity=on", "--unity-size=20")
 
@@ -111,16 +111,16 @@ OPTIMIZED = Build(
 # To compile with optimisation takes twice as long, which the tests do not win back. Line numbers
 # are all that the report of a sanitizer needs.
 ADDRESS = Build(
-    ROOT / "build-asan", "clang++-14",
+    ROOT / "build-asan", "clang++",
     (*UNITY, "-Db_sanitize=address,undefined", "-Db_lundef=false", "-Doptimization=0",
      "-Ddebug=false", "-Dcpp_args=-gline-tables-only -Wthread-safety"),
     ("unit", "component"))
 THREAD = Build(
-    ROOT / "build-tsan", "clang++-14",
+    ROOT / "build-tsan", "clang++",
     (*UNITY, "-Db_sanitize=thread", "-Db_lundef=false", "-Doptimization=0",
      "-Ddebug=false", "-Dcpp_args=-gline-tables-only"),
     ("threads",))
 # Each source on its own, without optimisation: quick to compile again after a change.
 DEVELOPMENT = Build(
-    ROOT / "build-dev", "clang++-14", ("-Doptimization=0", "-Dcpp_args=-Wthread-safety"), (),
+    ROOT / "build-dev", "clang++", ("-Doptimization=0", "-Dcpp_args=-Wthread-safety"), (),
     sanitized=False)

@@ -104,7 +104,7 @@ def check_sources(report: Report) -> None:
     listed = subprocess.run(["git", "ls-files", "*.cpp", "*.c", "*.h"], cwd=ROOT, check=True,
                             capture_output=True, text=True).stdout.split()
     report.run(f"sources: format ({len(listed)} files)",
-               ["clang-format-14", "--dry-run", "--Werror", *listed],
+               ["clang-format", "--dry-run", "--Werror", *listed],
                OPTIMIZED.folder / "log/format.txt")
     for tool in ("tidy", "lint"):
         log = OPTIMIZED.folder / f"log/{tool}.txt"
