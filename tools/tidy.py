@@ -75,6 +75,18 @@ BANNED_EVERYWHERE = (
     (r"\b(not imple[m]ented|unimple[m]ented|place[h]older|for no[w])\b", "unfinished work"),
     (r"(?<![\w.])/(wor[k]|hom[e]|roo[t])/", "a path of one machine"),
 )
+# Scripts and the files of the packages run on each release of Debian. Comments may name versions.
+VERSIONS = (
+    (r"(?<![\w-])(lib)?(clang|llvm|lld|gcc|g\+\+)[a-z+-]*-\d+|\bpython3\.\d+",
+     "names the version of a tool; leave the version out"),
+    (r"DPDK_ABI\s*[:?]?=\s*\W?\d+|\bpmds-\d+|\blibrte[-_][\w.%-]*(?<!\d)\d\d\b",
+     "names DPDK's ABI; ask the router or pkg-config for it"),
+    (r"\b(bullsey[e]|bookwor[m]|trixi[e]|fork[y])\b", "names a release; ask the machine for it"),
+)
+NAMES_VERSIONS = {
+    "tests/checks/test_tidy.py",  # plants them
+    "tools/packaging/debian_system.py",  # lists the releases that are tested in a chroot
+}
 BANNED_ON_LCORES = (
     (r"\bnew\b(?!\s*\()", "allocates"),
     (r"\b(malloc|calloc|realloc|strdup)\s*\(", "allocates"),
@@ -199,6 +211,8 @@ class Tree:
         self.check_order()
         for path in self.files:
             kind = self.kind_of(path)
+            if kind not in (None, "cpp", "prose") or path.startswith("tools/packaging/"):
+                self.check_versions(path)
             if kind is None:
                 continue
             text = self.text(path)
@@ -260,6 +274,11 @@ class Tree:
         if kind != "meson" and not any("SPDX-License-Identifier: BSD-3-Clause" in line
                                        for line in lines[:2]):
             self.report(path, 1, "licence", "no SPDX line at the top")
+
+    def check_versions(self, path: str) -> None:
+        if path not in NAMES_VERSIONS and not path.endswith(".md"):
+            code = re.sub(r"(^|[ \t])#(?!!).*", "", self.text(path), flags=re.M)
+            self.search(path, code, "versions", VERSIONS)
 
     def check_cpp(self, path: str, text: str) -> None:
         code = without_comments_and_strings(text)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The packages on an empty Debian 12 with systemd. The last test removes them."""
+"""The packages on an empty Debian with systemd. The last test removes them."""
 from __future__ import annotations
 
 import concurrent.futures

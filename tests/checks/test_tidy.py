@@ -51,3 +51,15 @@ def test_a_long_class_gains_nothing_by_a_second_file(tmp_path: pathlib.Path, fol
     tree.write({f"{folder}/table.cpp": f"void Table::add() {body}" * 8,
                 f"{folder}/more.cpp": f"std::string {second}::name() const {body}"})
     assert len(violations(tree, "classes")) == found
+
+
+def test_scripts_and_packaging_name_no_version(tmp_path: pathlib.Path) -> None:
+    named = ["clang++-14 a.cpp", "install libclang-rt-19-dev", "g++-12", "/usr/bin/python3.11",
+             "DPDK_ABI = 23", "librte-net-i40e25", "librte_eal.so.23", "pmds-25.0", "trixie"]
+    others = ["clang++ -std=c++20  # clang-14 warns", "librte-net-e1000-$(DPDK_ABI)", "python3 -B"]
+    files = ["tools/packaging/debian/control", "tools/script"]
+    text = "\n".join(["#!/bin/sh", *named, *others])
+    tree = Repository(tmp_path)
+    tree.write(dict.fromkeys([*files, "tools/README.md"], text))
+    assert {line.split(": ")[0] for line in violations(tree, "versions")} == {
+        f"{name}:{number}" for name in files for number in range(2, 2 + len(named))}

@@ -1,27 +1,39 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Installs a small Debian 12 into a folder, from the mirrors that this machine uses."""
+"""Installs a small Debian into a folder, from the mirrors that this machine uses."""
 from __future__ import annotations
 
 import os
 import pathlib
+import platform
 import shlex
 from collections.abc import Sequence
 
 from build_steps import Failed, run
 
-SUITE = "bookworm"
+# The releases that tools/test can run in a chroot. All else asks the machine for its release.
+RELEASES = {"debian12": "bookworm", "debian13": "trixie"}
 
 
-def machine_mirrors(components: str = "main") -> list[str]:
-    """Lines for sources.list: Debian and its updates, as apt has them here."""
+def machine_suite() -> str:
+    """The code name of this machine's release. Packages and images are made for the same one,
+    since the programs need the libraries that they were linked with."""
+    if suite := platform.freedesktop_os_release().get("VERSION_CODENAME"):
+        return suite
+    raise Failed("/etc/os-release has no VERSION_CODENAME; this needs a release of Debian")
+
+
+def machine_mirrors(components: str = "main", suite: str | None = None) -> list[str]:
+    """Lines for sources.list: a release and its updates, from where apt gets those of this
+    machine."""
+    own = machine_suite()
     listed = run("apt-get", "indextargets", "--format", "$(CODENAME) $(REPO_URI)",
                  "Origin: Debian", "Component: main", "Identifier: Packages")
-    mirrors = {suite: f"deb {address} {suite} {components}"
-               for suite, _, address in (line.partition(" ") for line in listed.splitlines())
-               if suite in (SUITE, f"{SUITE}-updates", f"{SUITE}-security")}
-    if SUITE not in mirrors:
-        raise Failed("apt knows no mirror of Debian 12; run apt-get update, or give --mirror")
-    return list(mirrors.values())
+    addresses = dict(line.split(" ", 1) for line in listed.splitlines())
+    if own not in addresses:
+        raise Failed(f"apt knows no mirror of Debian {own}; run apt-get update, or give "
+                     "tools/image a --mirror")
+    return [f"deb {addresses[own + part]} {suite or own}{part} {components}"
+            for part in ("", "-updates", "-security") if own + part in addresses]
 
 
 def proxy_variables() -> dict[str, str]:
@@ -33,12 +45,14 @@ def proxy_variables() -> dict[str, str]:
 
 
 def install_debian(root: pathlib.Path, packages: Sequence[str], mirrors: Sequence[str] = (),
-                   options: Sequence[str] = ()) -> None:
+                   options: Sequence[str] = (), suite: str | None = None) -> None:
+    """Installs the release `suite`, by default that of this machine."""
     firmware = any(package.startswith("firmware-") for package in packages)
     components = "main non-free-firmware" if firmware else "main"
     # Mounts and processes end with these namespaces, also if the installation is interrupted.
     run("unshare", "--mount", "--pid", "--kill-child", "--mount-proc",
         "mmdebstrap", "--mode=root", "--variant=apt", "--architectures=amd64",
         *(f"--include={package}" for package in packages), *options,
-        f"--components={components}", SUITE, root, *(mirrors or machine_mirrors(components)),
+        f"--components={components}", suite or machine_suite(), root,
+        *(mirrors or machine_mirrors(components, suite)),
         env={**proxy_variables(), **os.environ, "DPKG_FORCE": "unsafe-io"})

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Makes a disk image of a small Debian 12 with the router, for UEFI and BIOS. Needs root."""
+"""Makes a disk image of a small Debian with the router, for UEFI and BIOS. Needs root. The image
+has the same release of Debian as this machine."""
 from __future__ import annotations
 
 import argparse
@@ -12,7 +13,7 @@ import sys
 import tempfile
 
 from build_steps import HERE, ROOT, Failed, exit_status, run, step
-from debian_system import install_debian
+from debian_system import install_debian, machine_suite
 from disk import write_disk
 from machine_settings import read_machine
 from make_package import OUTPUT, make_packages
@@ -30,7 +31,8 @@ UNUSED_UNITS = ("apt-daily.timer", "apt-daily-upgrade.timer", "man-db.timer", "d
 DPKG_OPTIONS = ("path-exclude=/usr/share/locale/*", "path-exclude=/usr/share/doc/*",
                 "path-include=/usr/share/doc/*/copyright",
                 "path-include=/usr/share/doc/*posthaste*",
-                *(f"path-exclude=/lib/modules/*/kernel/{folder}/*" for folder in UNUSED_MODULES))
+                *(f"path-exclude={top}/modules/*/kernel/{folder}/*"
+                  for top in ("/lib", "/usr/lib") for folder in UNUSED_MODULES))
 # Files that tell of the machine that made the image, or that each machine must make for itself.
 PRIVATE_FILES = ("etc/*resolv.conf*", "etc/ssh/ssh_host_*", "run/**/*resolv*",
                  "var/lib/dbus/machine-id", "var/lib/systemd/random-seed", "var/log/**/*")
@@ -84,7 +86,7 @@ def configure_system(root: pathlib.Path, options: argparse.Namespace) -> None:
                 path.unlink()
     if not options.keep_mirror:
         (root / "etc/apt/sources.list").write_text(
-            "# For updates, name a mirror of Debian 12 here: deb ADDRESS bookworm main\n")
+            f"# For updates, name a mirror of Debian here: deb ADDRESS {machine_suite()} main\n")
     for file in (HERE / "image").rglob("*"):
         if file.is_file():
             run("install", "-D", "-m", "755" if os.access(file, os.X_OK) else "644", file,

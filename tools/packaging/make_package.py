@@ -6,6 +6,7 @@ import argparse
 import email.utils
 import os
 import pathlib
+import platform
 import re
 import shutil
 import sys
@@ -13,6 +14,7 @@ import tempfile
 import time
 
 from build_steps import HERE, ROOT, Failed, exit_status, run, step
+from debian_system import machine_suite
 
 OUTPUT = ROOT / "build-packages"
 TARGETS = ("controlplane/posthaste", "tools/posthastectl", "tools/client/c/libposthaste.so.1.0.0")
@@ -33,15 +35,23 @@ def package_version(release: str, changed: int) -> str:
     return f"{number}+{stamp}.{commit}".rstrip(".")
 
 
+def release_suffix() -> str:
+    """Sorts the packages of one commit by their release of Debian, so that apt replaces them when
+    the machine is upgraded. A Debian that is not released yet has no number, and sorts last."""
+    number = platform.freedesktop_os_release().get("VERSION_ID")
+    return f"~deb{number}" if number else ""
+
+
 def write_debian_folder(folder: pathlib.Path, build: pathlib.Path, version: str | None) -> None:
     shutil.copytree(HERE / "debian", folder)
     shutil.copy(ROOT / "LICENSE", folder / "copyright")
     changed = source_time()
     release = run(build / TARGETS[0], "--version").split()[1]
-    version = version or package_version(release, changed)
+    version = version or package_version(release, changed) + release_suffix()
     maintainer, = re.findall(r"^Maintainer: (.*)", (folder / "control").read_text(), flags=re.M)
     (folder / "changelog").write_text(
-        f"posthaste ({version}) bookworm; urgency=medium\n\n  * Packages of Posthaste {release}."
+        f"posthaste ({version}) {machine_suite()}; urgency=medium\n"
+        f"\n  * Packages of Posthaste {release}."
         "\n    See /usr/share/doc/posthaste/release-notes.md."
         f"\n\n -- {maintainer}  {email.utils.formatdate(changed)}\n")
 
@@ -88,7 +98,8 @@ def main() -> None:
     parser.add_argument("--build", type=pathlib.Path, metavar="FOLDER",
                         help="take the programs of this build folder, and compile nothing")
     parser.add_argument("--version",
-                        help="of the packages (the release, the last commit's time, the commit)")
+                        help="of the packages (the release, the last commit's time, the commit, "
+                        "the release of Debian)")
     options = parser.parse_args()
     for package in make_packages(options.output, options.build, options.version):
         print(package)
