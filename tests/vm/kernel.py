@@ -2,6 +2,7 @@
 """Debian's kernel as files in a build folder. No kernel package is installed on this machine."""
 from __future__ import annotations
 
+import lzma
 import pathlib
 import re
 import shutil
@@ -18,6 +19,7 @@ IMAGE = "vmlinuz"
 # one, and the driver of a card that stays with the kernel.
 MODULES = ("uio.ko", "uio_pci_generic.ko", "irqbypass.ko", "vfio.ko", "vfio_iommu_type1.ko",
            "vfio_virqfd.ko", "vfio-pci-core.ko", "vfio-pci.ko", "e1000.ko")
+REQUIRED = (IMAGE, *(name for name in MODULES if name != "vfio_virqfd.ko"))  # later part of vfio.ko
 # As root, apt becomes a user who may not be allowed to write to the build folder.
 AS_CALLER = ("-o", "APT::Sandbox::User=root")
 
@@ -29,7 +31,7 @@ class NoKernel(RuntimeError):
 def kernel_folder() -> pathlib.Path:
     """The folder with the image and the modules. The first call downloads them."""
     folder = ROOT / "build/kernel"
-    if not all((folder / name).exists() for name in (IMAGE, *MODULES)):
+    if not all((folder / name).exists() for name in REQUIRED):
         folder.parent.mkdir(exist_ok=True)
         with tempfile.TemporaryDirectory(prefix="kernel-", dir=folder.parent) as name:
             files = pathlib.Path(name) / "files"
@@ -67,10 +69,12 @@ def unpack(package: pathlib.Path, folder: pathlib.Path) -> None:
                           stdout=subprocess.PIPE) as unpacked, \
             tarfile.open(fileobj=unpacked.stdout, mode="r|") as archive:
         for member in archive:
-            name = pathlib.PurePath(member.name).name
-            member.name = IMAGE if name.startswith(f"{IMAGE}-") else name
-            if member.isfile() and member.name in (IMAGE, *MODULES):
-                archive.extract(member, folder)
-    missing = [name for name in (IMAGE, *MODULES) if not (folder / name).exists()]
+            packed = pathlib.PurePath(member.name).name
+            name = IMAGE if packed.startswith(f"{IMAGE}-") else packed.removesuffix(".xz")
+            if member.isfile() and name in (IMAGE, *MODULES):
+                data = archive.extractfile(member).read()
+                (folder / name).write_bytes(lzma.decompress(data) if packed.endswith(".xz")
+                                            else data)
+    missing = [name for name in REQUIRED if not (folder / name).exists()]
     if missing:
         raise NoKernel(f"{package.name} has no {', '.join(missing)}")

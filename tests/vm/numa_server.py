@@ -142,7 +142,8 @@ def python_files() -> list[pathlib.Path]:
 def guest_files(folder: pathlib.Path, kernel: pathlib.Path, cases: Sequence[Case]) -> pathlib.Path:
     """Writes the initramfs, and returns its path."""
     work = folder / "cases.json"
-    work.write_text(json.dumps({"modules": MODULES, "cases": [
+    modules = [name for name in MODULES if (kernel / name).exists()]
+    work.write_text(json.dumps({"modules": modules, "cases": [
         {**dataclasses.asdict(case), "ini": case.ini()} for case in cases]}))
     build = pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build"))
     further = {str(path.relative_to("/")): path for path in (PYTHON, *python_files())}
