@@ -115,7 +115,7 @@ class KeyedAgent(PatientAgent):
 
 def keyed(plain: client.Agent, prover: Prover, key_id: bool = False) -> KeyedAgent:
     """An agent with a key on the socket of one without."""
-    return KeyedAgent(plain.router[0], plain.socket, prover, None if key_id else plain.id)
+    return KeyedAgent(str(plain.router[0]), plain.socket, prover, None if key_id else plain.id)
 
 
 def keyed_at(cluster: Cluster, number: int, before: KeyedAgent | None = None,

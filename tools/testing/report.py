@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import json
 import os
 import pathlib
 import re
@@ -121,18 +122,26 @@ class Report:
         """Prints the times and the sums; the exit status."""
         self._ended.set()
         self._print_times()
-        skipped = [skip for cases in self._cases for skip in cases.skipped]
-        passed = sum(cases.passed for cases in self._cases)
-        failed = sum(cases.failed for cases in self._cases)
-        if skipped:
-            self.say(f"{len(skipped)} cases skipped:")
-            show_reasons(skipped)
+        sums = self._sums()
+        if sums.skipped:
+            self.say(f"{len(sums.skipped)} cases skipped:")
+            show_reasons(sums.skipped)
         if self._failed:
             self.say(f"failed: {', '.join(self._failed)}")
-        for failure in [each for cases in self._cases for each in cases.failures][:FAILURES_SHOWN]:
+        for failure in sums.failures[:FAILURES_SHOWN]:
             print(f"    {failure}")
-        print(f"{passed} passed, {failed} failed", flush=True)
-        return 1 if failed else 0
+        print(f"{sums.passed} passed, {sums.failed} failed", flush=True)
+        return 1 if sums.failed else 0
+
+    def write_counts(self, path: pathlib.Path) -> None:
+        """Writes the sums for counts() of another process."""
+        path.write_text(json.dumps(dataclasses.asdict(self._sums())), encoding="utf-8")
+
+    def _sums(self) -> Cases:
+        return Cases(sum(cases.passed for cases in self._cases),
+                     sum(cases.failed for cases in self._cases),
+                     tuple(skip for cases in self._cases for skip in cases.skipped),
+                     tuple(each for cases in self._cases for each in cases.failures))
 
     def _print_times(self) -> None:
         """Commands whose names begin alike, up to a colon, are one part."""
@@ -220,5 +229,17 @@ def junit(path: pathlib.Path) -> Callable[[], Cases]:
                 else:
                     passed += 1
         return Cases(passed, failed, tuple(skipped), tuple(failures))
+    path.unlink(missing_ok=True)
+    return read
+
+
+def counts(path: pathlib.Path) -> Callable[[], Cases]:
+    """A reader of what Report.write_counts() writes. A run that leaves no file has failed."""
+    def read() -> Cases:
+        if not path.exists():
+            return Cases(failed=1)
+        sums = json.loads(path.read_text(encoding="utf-8"))
+        return Cases(sums["passed"], sums["failed"],
+                     tuple(Skip(**skip) for skip in sums["skipped"]), tuple(sums["failures"]))
     path.unlink(missing_ok=True)
     return read

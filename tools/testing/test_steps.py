@@ -22,6 +22,7 @@ from typing import Any
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from testing.builds import ADDRESS, OPTIMIZED, THREAD  # noqa: E402
 from testing.one import run_one  # noqa: E402
+from testing.releases import FIRST_STEPS, RELEASES, run_release, skip_release  # noqa: E402
 from testing.report import ROOT, Cases, Report, Skip, junit  # noqa: E402
 from testing.suites import (PYTEST, build_earlier_release, fuzz_targets,  # noqa: E402
                             run_appliance, run_fuzzer, run_history, run_numa_matrix, run_pytest,
@@ -32,6 +33,8 @@ HISTORY_SECONDS = 3600
 END_TO_END = ("-n", "3", "--dist", "loadgroup", "tests/e2e", "tests/scapy")
 PARTS = ("sources", "build", "e2e", "vm", "asan", "fuzz", "tsan")
 APPLIANCE = ("package", "image")  # they download a Debian system, so they run only by name
+NAMED = ("release", *APPLIANCE, "numa", "history")
+CHROOT_STEPS = (*FIRST_STEPS, *PARTS, *APPLIANCE)  # unless others are named
 FAST = {"sources", "asan"}
 
 
@@ -98,14 +101,28 @@ def skip_named_parts(report: Report) -> None:
     report.count("release", Cases(skipped=(Skip("release: compile", reason),)))
     reason = "it takes an hour (run: sudo tools/test --only history)"
     report.count("history", Cases(skipped=(Skip("history: goals", reason),)))
+    for release in RELEASES:
+        skip_release(report, release, "it builds and tests everything again in a chroot")
 
 
-def check_sources(report: Report) -> None:
+def check_format(report: Report) -> None:
+    """Each version of clang-format breaks some lines in its own way, so only one can judge."""
+    wanted, = re.findall(r"^# .*clang-format (\d+)", (ROOT / ".clang-format").read_text(), re.M)
+    said = subprocess.run(["clang-format", "--version"], check=True, capture_output=True,
+                          text=True).stdout
+    if f"version {wanted}." not in said:
+        reason = f"the sources are formatted by clang-format {wanted}; this is {said.strip()}"
+        report.count("sources: format", Cases(skipped=(Skip("sources: format", reason),)))
+        return
     listed = subprocess.run(["git", "ls-files", "*.cpp", "*.c", "*.h"], cwd=ROOT, check=True,
                             capture_output=True, text=True).stdout.split()
     report.run(f"sources: format ({len(listed)} files)",
                ["clang-format", "--dry-run", "--Werror", *listed],
                OPTIMIZED.folder / "log/format.txt")
+
+
+def check_sources(report: Report) -> None:
+    check_format(report)
     for tool in ("tidy", "lint"):
         log = OPTIMIZED.folder / f"log/{tool}.txt"
         report.run(f"sources: {tool}", [sys.executable, f"tools/{tool}.py"], log)
@@ -131,21 +148,34 @@ def parse_arguments() -> argparse.Namespace:
                         help="run only the tests of this file, or those with this in their name")
     parser.add_argument("--fast", action="store_true",
                         help="only the checks of the sources, unit and component tests")
-    parser.add_argument("--only", choices=(*PARTS, "release", *APPLIANCE, "numa", "history"),
-                        help="one part: checks of the sources; property tests, simulations and "
+    parser.add_argument("--only", choices=(*PARTS, *NAMED, *RELEASES), metavar="PART",
+                        help="one of %(choices)s: "
+                        "checks of the sources; property tests, simulations and "
                         "benchmarks; end to end; a virtual machine with emulated network cards; "
                         "unit and component tests with AddressSanitizer; fuzzing; thread tests "
                         "with ThreadSanitizer. Only by name: whether a release compiles; the "
                         "Debian packages in a container; the disk image in virtual machines; "
                         "starts in emulated servers with up to eight NUMA nodes; "
-                        "an hour of faults on a whole site, with goals for the gaps")
+                        "an hour of faults on a whole site, with goals for the gaps; "
+                        "bootstrap, quickstart, tests, packages and image on that release of "
+                        "Debian, in a chroot")
+    parser.add_argument("--step", action="append", choices=(*FIRST_STEPS, *PARTS, *NAMED),
+                        metavar="STEP", help="in the chroot, run only bootstrap, quickstart or "
+                        "this part; may be repeated")
+    parser.add_argument("--chroot", type=pathlib.Path, metavar="FOLDER",
+                        help="keep the chroot in this folder, and use the one that is there")
+    parser.add_argument("--counts", type=pathlib.Path, metavar="FILE",
+                        help="also write the sums, the skipped and the failed cases there, as JSON")
     parser.add_argument("--fuzz-seconds", type=int, default=FUZZ_SECONDS,
                         help="per fuzz target (%(default)s)")
     parser.add_argument("--history-seconds", type=int, default=HISTORY_SECONDS,
                         help="of --only history (%(default)s)")
     parser.add_argument("--history-seed", type=int, default=1,
                         help="of the faults of --only history (%(default)s)")
-    return parser.parse_args()
+    options = parser.parse_args()
+    if (options.step or options.chroot) and options.only not in RELEASES:
+        parser.error(f"--step and --chroot need --only {' or --only '.join(RELEASES)}")
+    return options
 
 
 def main() -> int:
@@ -155,6 +185,11 @@ def main() -> int:
     try:
         if options.subject:
             run_one(report, options.subject)
+        elif options.only in RELEASES:
+            run_release(report, options.only, options.step or CHROOT_STEPS, options.chroot,
+                        [f"--fuzz-seconds={options.fuzz_seconds}",
+                         f"--history-seconds={options.history_seconds}",
+                         f"--history-seed={options.history_seed}"])
         elif options.only == "history":
             if OPTIMIZED.compile(report, files=OPTIMIZED.programs):
                 run_history(report, OPTIMIZED, f"--seconds={options.history_seconds}",
@@ -165,6 +200,8 @@ def main() -> int:
     except KeyboardInterrupt:
         report.stop()
         return 130
+    if options.counts:
+        report.write_counts(options.counts)
     return report.end()
 
 
