@@ -3,12 +3,6 @@
  * something else. */
 #include "agent.h"
 
-#include <poll.h>
-#include <pthread.h>
-#include <sys/socket.h>
-#include <time.h>
-#include <unistd.h>
-
 static void take_events(ph_agent* agent) {
     struct stored_list* const arrived = &agent->core->messages;
     if (arrived->first != NULL) {
@@ -34,22 +28,19 @@ static void take_events(ph_agent* agent) {
     }
 }
 
-/* Does what is due, with the lock. Returns when to do it again. */
-static uint64_t work(ph_agent* agent, uint64_t now) {
+void work(ph_agent* agent, uint64_t now) {
     const struct output* const out = &agent->core->out;
     const bool was_blocked = out->blocked;
     if (!agent->routers.started) {
         const uint64_t start_at = routers_due(agent, now);
         if (!agent->routers.started) {
-            return earlier(start_at, waiters_due(agent, now));
+            agent->polling.due_at = earlier(start_at, waiters_due(agent, now));
+            return;
         }
     }
     const uint64_t due = ph_core_due(agent->core, now);
-    sockets_send(agent);
+    sockets_send(agent, now);
     routers_due(agent, now); /* after the sockets have followed the core's index of the router */
-    if (out->blocked && !was_blocked) {
-        signal_fd(agent->wake); /* the thread must watch for room in the socket */
-    }
     take_events(agent);
     const size_t on_the_way = ph_core_unreported(agent->core);
     if (all_sent(agent)) {
@@ -61,18 +52,18 @@ static uint64_t work(ph_agent* agent, uint64_t now) {
         agent->core->deliveries.has_room = false;
         waiters_wake(agent, FOR_ROOM);
     }
-    return earlier(due, waiters_due(agent, now));
-}
-
-void wake_at(ph_agent* agent, uint64_t at) {
-    if (at < agent->next) {
-        agent->next = at;
-        signal_fd(agent->wake);
-    }
+    atomic_store_explicit(
+        &agent->holds_back,
+        agent->polling.stage_at != NEVER || !list_is_empty(&agent->core->deliveries.packing),
+        memory_order_relaxed);
+    /* sockets_send() may have begun a heartbeat. */
+    agent->polling.due_at =
+        earlier(earlier(due, agent->core->registration.next_at), waiters_due(agent, now));
 }
 
 void settle(ph_agent* agent, uint64_t now) {
-    wake_at(agent, work(agent, now));
+    work(agent, now);
+    polling_plan(agent, now);
 }
 
 ph_error unstage(ph_agent* agent) {
@@ -82,7 +73,9 @@ ph_error unstage(ph_agent* agent) {
         return PH_OK;
     }
     pthread_mutex_lock(&agent->lock);
-    const uint64_t now = now_us();
+    /* The sender of a stream takes the reports itself. */
+    const bool streams = stage->used > STAGE_BYTES / 2 && agent->core->deliveries.bytes != 0;
+    const uint64_t now = streams ? read_in_passing(agent) : now_us();
     for (size_t at = 0; at < stage->used;) {
         uint32_t bytes;
         memcpy(&bytes, stage->bytes + at, sizeof bytes);
@@ -96,81 +89,34 @@ ph_error unstage(ph_agent* agent) {
         at += bytes;
     }
     stage->used = 0;
+    agent->polling.stage_at = NEVER;
     settle(agent, now);
     pthread_mutex_unlock(&agent->lock);
     return error;
 }
 
-/* For how long a datagram has been in the socket, by the time that the kernel has noted. */
-static uint64_t waited(const struct msghdr* message, uint64_t real_now) {
-    const struct cmsghdr* const noted = CMSG_FIRSTHDR(message);
-    struct timeval at;
-    if (noted == NULL || noted->cmsg_level != SOL_SOCKET || noted->cmsg_type != SCM_TIMESTAMP) {
-        return 0;
-    }
-    memcpy(&at, CMSG_DATA(noted), sizeof at);
-    return real_now - earlier(real_now, (uint64_t)at.tv_sec * 1000000 + (uint64_t)at.tv_usec);
-}
-
-static void receive_all(ph_agent* agent, int socket) {
-    uint8_t(*const buffer)[DATAGRAM_MAX] = agent->buffer;
-    struct mmsghdr message[BATCH];
-    struct iovec part[BATCH];
-    _Alignas(struct cmsghdr) uint8_t control[BATCH][CMSG_SPACE(sizeof(struct timeval))];
-    const bool stale = now_us() > agent->empty_at + STALE_MS * MS;
-    for (unsigned i = 0; i < BATCH; ++i) {
-        part[i] = (struct iovec){buffer[i], DATAGRAM_MAX};
-        message[i] = (struct mmsghdr){.msg_hdr = {.msg_iov = &part[i],
-                                                  .msg_iovlen = 1,
-                                                  .msg_control = stale ? control[i] : NULL,
-                                                  .msg_controllen = stale ? sizeof *control : 0}};
-    }
-    const int count = recvmmsg(socket, message, BATCH, MSG_DONTWAIT, NULL);
-    pthread_mutex_lock(&agent->lock);
-    const uint64_t now = now_us(), real_now = stale ? clock_us(CLOCK_REALTIME) : 0;
-    for (int i = 0; i < count; ++i) {
-        const uint64_t late = earlier(waited(&message[i].msg_hdr, real_now), now - agent->empty_at);
-        ph_core_input_late(agent->core, buffer[i], message[i].msg_len, now - late, now);
-    }
-    agent->empty_at = count < BATCH ? now : agent->empty_at;
-    settle(agent, now);
+static void send_stage(ph_agent* agent, uint64_t now) {
+    /* If another thread has the stage now, it is looked at again soon. */
+    agent->polling.stage_at = now + STAGE_US;
     pthread_mutex_unlock(&agent->lock);
+    if (pthread_mutex_trylock(&agent->staging) == 0) {
+        unstage(agent);
+        pthread_mutex_unlock(&agent->staging);
+    }
+    pthread_mutex_lock(&agent->lock);
 }
 
 void* serve(void* argument) {
     ph_agent* const agent = argument;
-    struct pollfd ready[] = {{.fd = agent->sockets.fd[0], .events = POLLIN},
-                             {.fd = agent->sockets.fd[1], .events = POLLIN},
-                             {.fd = agent->wake, .events = POLLIN}};
-    bool staged = false; /* another thread has the stage now: it is looked at soon */
     pthread_mutex_lock(&agent->lock);
     while (!agent->closing) {
-        agent->next = 0; /* the thread is awake: nobody needs to wake it */
-        uint64_t due = work(agent, now_us());
-        agent->next = due;
-        for (unsigned i = 0; i < 2; ++i) {
-            const bool full = agent->core->out.blocked && i == agent->sockets.joined;
-            ready[i].events = full ? POLLIN | POLLOUT : POLLIN;
-        }
-        pthread_mutex_unlock(&agent->lock);
         const uint64_t now = now_us();
-        due = staged && due > now + STAGE_US ? now + STAGE_US : due;
-        const struct timespec wait = time_of(due > now ? due - now : 0);
-        ppoll(ready, 3, due == NEVER ? NULL : &wait, NULL);
-        if (ready[2].revents != 0) {
-            clear_fd(agent->wake);
+        if (now >= agent->polling.stage_at) {
+            send_stage(agent, now);
+        } else {
+            settle(agent, now);
+            polling_sleep(agent);
         }
-        for (unsigned i = 0; i < 2; ++i) {
-            if ((ready[i].revents & ~POLLOUT) != 0) {
-                receive_all(agent, ready[i].fd);
-            }
-        }
-        staged = pthread_mutex_trylock(&agent->staging) != 0;
-        if (!staged) {
-            unstage(agent);
-            pthread_mutex_unlock(&agent->staging);
-        }
-        pthread_mutex_lock(&agent->lock);
     }
     pthread_mutex_unlock(&agent->lock);
     return NULL;

@@ -10,16 +10,15 @@
 #include <unistd.h>
 
 #include "internal.h"
+#include "trains.h"
 
 enum {
-    NAMES_MAX = 16,    /* of routers */
-    ADDRESSES_MAX = 8, /* of one name */
-    BATCH = 64,        /* datagrams of one system call */
-    DATAGRAM_MAX = 9216,
+    NAMES_MAX = 16,         /* of routers */
+    ADDRESSES_MAX = 8,      /* of one name */
     SOCKET_BYTES = 4 << 20, /* asked for; the system may grant less */
-    STAGE_BYTES = 16 << 10,
-    STAGE_US = 200, /* a message that follows another one sooner waits for others */
-    STALE_MS = 50,  /* since the socket was empty; then a request's deadline may be near */
+    STAGE_BYTES = 56 << 10, /* its messages make about one train */
+    STAGE_US = 200,         /* a message that follows another one sooner waits for others */
+    STALE_MS = 50,          /* since the socket was empty; then a request's deadline may be near */
     OPEN_MS = 10000,
     ADDRESS_MS = 1250, /* a silent router is left after 1 s */
     SILENCE_MS =
@@ -44,7 +43,8 @@ struct waiter {
     uint64_t ticket;
     uint64_t deadline;
     bool ignores_signals;
-    bool listed; /* it has not been woken */
+    bool listed;  /* it has not been woken */
+    bool counted; /* among the sleepers */
     sem_t woken;
     ph_error error; /* with the ticket */
     ph_message* answer;
@@ -57,7 +57,7 @@ struct stage {
     ph_flags flags;
     uint64_t sent_at;
     size_t used;
-    uint8_t bytes[STAGE_BYTES]; /* the length of each, and its data */
+    uint8_t* bytes; /* the length of each, and its data; NULL until the first one */
 };
 
 union endpoint {
@@ -98,6 +98,27 @@ struct sockets {
     unsigned joined;       /* index of the one that carries messages */
     bool moving;           /* the other one carries the registers */
     unsigned moves, joins; /* as last seen in the registration */
+    struct trains trains;  /* to the router that has the registration */
+    size_t buffer_bytes;   /* that the kernel has granted for receiving */
+    bool long_trains;      /* came with the last read */
+    uint64_t empty_at;     /* when a read last found no more datagrams */
+};
+
+/* See polling.c. */
+struct polling {
+    int set;            /* the epoll instance of the agent's thread */
+    uint32_t events[2]; /* of the sockets in it */
+    int alarm;          /* a timerfd in it */
+    uint64_t alarm_at;
+    uint64_t due_at;       /* of the next work() */
+    uint64_t stage_at;     /* then the agent's thread sends what is on the stage */
+    bool lent;             /* that thread does not watch the socket for messages */
+    uint64_t read_at;      /* when a caller last read it */
+    struct waiter* reader; /* the caller that watches it now */
+    bool reader_sleeps;
+    uint64_t reader_until; /* then it wakes by itself */
+    uint64_t last_wait;    /* for how long the previous one has waited */
+    unsigned sleepers;     /* callers that wait, and do not read */
 };
 
 enum { STATES_MAX = 16 };
@@ -117,11 +138,9 @@ struct ph_agent {
     ph_agent* next_open; /* in this process */
     bool forked; /* this is the copy in a child: it has no thread, and its locks may be held */
     bool interruptible;
-    uint8_t (*buffer)[DATAGRAM_MAX]; /* the thread's, for one batch */
-    uint64_t empty_at;               /* when it last found no more datagrams */
     struct sockets sockets;
-    int wake;  /* for the thread */
-    int ready; /* readable while messages wait */
+    int wake;  /* for the thread, and for the caller that reads */
+    int ready; /* readable while messages wait; -1 until ph_fd() */
     struct routers routers;
     pthread_t thread;
     pthread_mutex_t staging; /* taken before `lock` */
@@ -131,6 +150,7 @@ struct ph_agent {
     atomic_bool ended;
     atomic_bool polled;       /* the program has called ph_fd() */
     atomic_bool ending;       /* only answers are sent; set with `staging`, too */
+    atomic_bool holds_back;   /* messages may wait for others, on the stage or in packs */
     atomic_bool has_taken;    /* there are messages in `taken` */
     struct stored_list inbox; /* messages for the program */
     pthread_mutex_t taking;   /* of `taken`, so that receiving threads seldom take the other lock */
@@ -139,7 +159,7 @@ struct ph_agent {
     struct waiter* waiters;
     struct observer observer;
     uint64_t alarm_at; /* no waiter has an earlier deadline */
-    uint64_t next;     /* when the thread wakes up */
+    struct polling polling;
     ph_state state;
     ph_error cause; /* of the state */
     bool closing;   /* the thread ends */
@@ -175,7 +195,7 @@ static inline bool all_sent(const ph_agent* agent) {
 
 static inline void signal_fd(int fd) {
     const uint64_t one = 1;
-    if (write(fd, &one, sizeof one) < 0) {
+    if (fd >= 0 && write(fd, &one, sizeof one) < 0) {
         return; /* it is readable already */
     }
 }
@@ -189,7 +209,7 @@ static inline void close_fd(int* fd) {
 
 static inline void clear_fd(int fd) {
     uint64_t count;
-    if (read(fd, &count, sizeof count) < 0) {
+    if (fd >= 0 && read(fd, &count, sizeof count) < 0) {
         return; /* it was not readable */
     }
 }
@@ -208,7 +228,45 @@ const union endpoint* routers_address(const struct routers* routers, unsigned in
 bool sockets_open(struct sockets* sockets);
 void sockets_close(struct sockets* sockets);
 /* Sends the datagrams of the core. Never waits: what does not fit stays in its output. */
-void sockets_send(ph_agent* agent);
+void sockets_send(ph_agent* agent, uint64_t now);
+
+/* --- reading.c --- */
+/* Gives one batch of datagrams to the core, with the lock. Never waits. Returns the time. */
+uint64_t read_socket(ph_agent* agent, unsigned index);
+/* Frees the buffers that no agent uses now. */
+void buffers_release(void);
+
+/* --- polling.c: all with the lock, but for the first two --- */
+/* After sockets_open(). False: failed, see errno. */
+bool polling_open(ph_agent* agent);
+void polling_close(ph_agent* agent);
+/* For a socket that is replaced. */
+bool polling_add(ph_agent* agent, unsigned index);
+void polling_remove(ph_agent* agent, unsigned index);
+/* Tells the kernel what the agent's thread is to wake for. */
+void polling_plan(ph_agent* agent, uint64_t now);
+/* Has work() called at this time, or before. */
+void wake_at(ph_agent* agent, uint64_t at);
+/* The agent's thread gives up the lock until it has work, and reads what has come. */
+void polling_sleep(ph_agent* agent);
+/* That thread watches the socket again, unless a caller does. */
+void polling_recall(ph_agent* agent);
+/* A caller that does not wait reads the socket, if it may borrow it. Returns the time. settle()
+ * must follow. */
+uint64_t read_in_passing(ph_agent* agent);
+/* Does the work of the agent's thread until the waiter is woken, or until it had better sleep on
+ * its semaphore. Gives up the lock meanwhile. False: a signal came first. */
+bool read_until_woken(struct waiter* waiter);
+/* Ends the sleep of the caller that reads. */
+void polling_rouse(ph_agent* agent);
+
+/* --- signals.c --- */
+enum { INTERRUPTING = 1, RESTARTING = 2 };
+
+/* The kinds that the process has, or had a few milliseconds ago. */
+unsigned signal_handlers(uint64_t now);
+/* A handler has run. Returns whether it may have been one without SA_RESTART. */
+bool signal_interrupts(unsigned handlers_before);
 
 /* --- waiting.c: all with the lock --- */
 void waiter_add(ph_agent* agent, struct waiter* waiter);
@@ -257,8 +315,8 @@ void refuse_requests(ph_agent* agent);
 /* --- agent.c --- */
 /* The agent's thread. */
 void* serve(void* argument);
-/* Has the thread work at this time, or before. With the lock. */
-void wake_at(ph_agent* agent, uint64_t at);
+/* Does what is due, and notes when to do it again. With the lock. */
+void work(ph_agent* agent, uint64_t now);
 /* After every use of the core by a thread of the program. */
 void settle(ph_agent* agent, uint64_t now);
 /* Sends the messages of the stage. With the lock `staging`. */

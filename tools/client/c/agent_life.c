@@ -19,9 +19,9 @@ static void delete_agent(ph_agent* agent) {
         ph_free(message);
     }
     sockets_close(&agent->sockets);
-    close_fd(&agent->wake);
+    polling_close(agent);
     close_fd(&agent->ready);
-    free(agent->buffer);
+    free(agent->stage.bytes);
     pthread_mutex_destroy(&agent->lock);
     pthread_mutex_destroy(&agent->taking);
     pthread_mutex_destroy(&agent->staging);
@@ -47,11 +47,7 @@ static int start(ph_agent* agent,
     if (agent->core == NULL) {
         return EINVAL;
     }
-    agent->buffer = malloc(BATCH * sizeof *agent->buffer);
-    agent->wake = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    agent->ready = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    if (agent->buffer == NULL || agent->wake < 0 || agent->ready < 0 ||
-        !sockets_open(&agent->sockets) ||
+    if (!sockets_open(&agent->sockets) || !polling_open(agent) ||
         !routers_open(agent, routers, options != NULL ? options->port : 0)) {
         return errno;
     }
@@ -102,6 +98,7 @@ static ph_agent* open_agent(const char* routers,
     agent->interruptible = interruptible;
     agent->alarm_at = NEVER;
     agent->wake = agent->ready = agent->sockets.fd[0] = agent->sockets.fd[1] = -1;
+    agent->polling.set = agent->polling.alarm = -1;
     pthread_mutex_init(&agent->lock, NULL);
     pthread_mutex_init(&agent->taking, NULL);
     pthread_mutex_init(&agent->staging, NULL);
@@ -148,7 +145,24 @@ ph_id ph_agent_id(const ph_agent* agent) {
     return ph_core_id(agent->core);
 }
 
+/* Without it, an agent saves a descriptor, and two system calls for each message. */
+static void open_ready(ph_agent* agent) {
+    pthread_mutex_lock(&agent->lock);
+    if (agent->ready < 0) {
+        const bool has_messages = agent->inbox.first != NULL || atomic_load(&agent->has_taken);
+        agent->ready = eventfd(has_messages ? 1 : 0, EFD_NONBLOCK | EFD_CLOEXEC);
+        atomic_store(&agent->polled, agent->ready >= 0);
+        polling_recall(agent);
+    }
+    pthread_mutex_unlock(&agent->lock);
+}
+
 int ph_fd(const ph_agent* agent) {
-    atomic_store(&((ph_agent*)agent)->polled, true);
-    return agent->forked ? -1 : agent->ready;
+    if (agent->forked) {
+        return -1;
+    }
+    if (!atomic_load(&agent->polled)) {
+        open_ready((ph_agent*)agent);
+    }
+    return atomic_load(&agent->polled) ? agent->ready : -1;
 }

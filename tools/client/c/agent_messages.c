@@ -2,6 +2,7 @@
 /* How the threads of a program send and receive messages through an agent with a socket. */
 #include <errno.h>
 #include <limits.h>
+#include <stdlib.h>
 
 #include "agent.h"
 
@@ -106,7 +107,9 @@ ph_error ph_request_in(ph_agent* agent,
 /* The thread sends what is left in the stage soon. */
 static void wake_soon(ph_agent* agent, uint64_t now) {
     pthread_mutex_lock(&agent->lock);
-    wake_at(agent, now + STAGE_US);
+    agent->polling.stage_at = now + STAGE_US;
+    atomic_store_explicit(&agent->holds_back, true, memory_order_relaxed);
+    polling_plan(agent, now);
     pthread_mutex_unlock(&agent->lock);
 }
 
@@ -118,6 +121,9 @@ static bool put_on_stage(
     if (to->addressing != TO_AGENT || is_for_offer(to) || is_for_offer(&stage->to) ||
         bytes > STAGE_BYTES / 8 || stage->used + sizeof length + bytes > STAGE_BYTES ||
         flags != stage->flags || !same_id(&to->id, &stage->to.id)) {
+        return false;
+    }
+    if (stage->bytes == NULL && (stage->bytes = malloc(STAGE_BYTES)) == NULL) {
         return false;
     }
     memcpy(stage->bytes + stage->used, &length, sizeof length);
@@ -140,12 +146,13 @@ ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes,
         pthread_mutex_unlock(&agent->staging);
         return open ? PH_OK : PH_CLOSED;
     }
-    const uint64_t now = now_us();
+    const bool streams = stage->used > STAGE_BYTES / 2;
     error = unstage(agent);
+    const uint64_t now = now_us();
     stage->to = to;
     stage->flags = flags;
     /* A single message does not wait. */
-    if (error == PH_OK && now - stage->sent_at < STAGE_US &&
+    if (error == PH_OK && (streams || now - stage->sent_at < STAGE_US) &&
         put_on_stage(stage, &to, data, bytes, flags)) {
         wake_soon(agent, now);
     } else if (error == PH_OK) {
@@ -188,12 +195,27 @@ ph_error ph_send_in(ph_agent* agent,
     return error;
 }
 
+/* The program is about to wait, so no further message will join those that wait for one. */
+static void send_held_back(ph_agent* agent) {
+    pthread_mutex_lock(&agent->staging);
+    agent->stage.sent_at = 0;
+    if (atomic_load_explicit(&agent->holds_back, memory_order_relaxed)) {
+        unstage(agent);
+        pthread_mutex_lock(&agent->lock);
+        const uint64_t now = now_us();
+        packs_due(agent->core, NEVER, now);
+        settle(agent, now);
+        pthread_mutex_unlock(&agent->lock);
+    }
+    pthread_mutex_unlock(&agent->staging);
+}
+
 ph_error ph_flush(ph_agent* agent, int timeout_ms) {
     if (agent->forked) {
         return PH_FORKED;
     }
     const uint64_t deadline = deadline_in(timeout_ms);
-    unstage_all(agent);
+    send_held_back(agent);
     pthread_mutex_lock(&agent->lock);
     ph_error waited = PH_OK;
     while (waited == PH_OK && !all_sent(agent)) {
@@ -250,13 +272,32 @@ int ph_remaining_ms(const ph_message* request) {
     return deadline > now ? (int)earlier((deadline - now + MS - 1) / MS, INT_MAX) : 0;
 }
 
+/* While the socket is lent, only a caller finds what has come. */
+static ph_message* take_without_waiting(ph_agent* agent) {
+    pthread_mutex_lock(&agent->lock);
+    const bool lent = agent->polling.lent;
+    if (lent) {
+        settle(agent, read_in_passing(agent));
+    }
+    pthread_mutex_unlock(&agent->lock);
+    return lent ? take(agent, 0) : NULL;
+}
+
 ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
     if (agent->forked) {
         errno = ESHUTDOWN;
         return NULL;
     }
     ph_message* message = take(agent, timeout_ms);
-    const uint64_t deadline = message == NULL ? deadline_in(timeout_ms) : 0;
+    if (message != NULL) {
+        return message;
+    }
+    const uint64_t deadline = deadline_in(timeout_ms);
+    if (timeout_ms == 0) {
+        message = take_without_waiting(agent);
+    } else {
+        send_held_back(agent);
+    }
     ph_error waited = timeout_ms != 0 ? PH_OK : PH_NO_ANSWER;
     while (message == NULL && waited == PH_OK) {
         pthread_mutex_lock(&agent->lock);

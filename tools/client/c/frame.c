@@ -64,7 +64,7 @@ uint8_t* output_frame(ph_core* core, const struct frame* frame) {
     struct output* const output = &core->out;
     const size_t tag = tag_room(&core->identity, frame->type);
     const size_t header = HEADER + tag + padded(frame->tlv_bytes);
-    const size_t bytes = sizeof(uint32_t) + header + frame->bytes;
+    const size_t bytes = header + frame->bytes;
     core->registration.pace.stirred |= frame->type == TYPE_MESSAGE;
     if (output->used + bytes > output->size) {
         const size_t size = output->size * 2 + bytes + 4096;
@@ -77,9 +77,6 @@ uint8_t* output_frame(ph_core* core, const struct frame* frame) {
     }
     uint8_t* at = output->bytes + output->used;
     output->used += bytes;
-    const uint32_t length = (uint32_t)(header + frame->bytes);
-    memcpy(at, &length, sizeof length);
-    at += sizeof length;
     memset(at, 0, header);
     write16(at, 0x5048);
     at[2] = (uint8_t)(1 << 4 | header / 16);
@@ -113,21 +110,20 @@ size_t ph_core_output(ph_core* core, const uint8_t** datagram) {
         out->taken = out->used = 0;
         return 0;
     }
-    uint32_t length;
-    memcpy(&length, out->bytes + out->taken, sizeof length);
-    uint8_t* const next = out->bytes + out->taken + sizeof length;
+    uint8_t* const next = out->bytes + out->taken;
+    const size_t length = datagram_length(next);
     if ((next[2] & 15) * 16 > HEADER && next[HEADER] == TLV_TAG) {
         memset(next + HEADER + 2, 0, TAG_BYTES); /* it may have been put back */
         identity_tag(&core->identity, next, length);
     }
     *datagram = next;
-    out->taken += sizeof length + length;
+    out->taken += length;
     return length;
 }
 
 void output_put_back(ph_core* core, const uint8_t* datagram) {
     struct output* const out = &core->out;
-    out->taken = (size_t)(datagram - out->bytes) - sizeof(uint32_t);
+    out->taken = (size_t)(datagram - out->bytes);
     if (out->taken > out->used / 2) {
         out->used -= out->taken;
         memmove(out->bytes, out->bytes + out->taken, out->used);

@@ -146,6 +146,11 @@ static inline uint64_t read64(const uint8_t* at) {
     return __builtin_bswap64(value);
 }
 
+/* Of a datagram that this agent has written. */
+static inline size_t datagram_length(const uint8_t* datagram) {
+    return (size_t)(datagram[2] & 15) * 16 + read16(datagram + 10);
+}
+
 static inline uint8_t* write16(uint8_t* at, uint16_t value) {
     at[0] = (uint8_t)(value >> 8);
     at[1] = (uint8_t)value;

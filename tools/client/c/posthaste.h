@@ -329,7 +329,7 @@ ph_error ph_reply_part(ph_agent* agent,
 int ph_remaining_ms(const ph_message* request);
 /* Answers a request with an error text. */
 ph_error ph_fail(ph_agent* agent, const ph_message* request, const char* reason);
-/* A file descriptor that is readable while messages wait. -1 in a child of fork(). */
+/* A descriptor that is readable while messages wait. -1 in a child of fork(), or see errno. */
 int ph_fd(const ph_agent* agent);
 
 /* Adds an offer, written as in ph_options, or changes its priority and weight. Waits until the

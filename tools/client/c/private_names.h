@@ -23,6 +23,7 @@
 #define booking_cancel ph_private_booking_cancel
 #define booking_holds_back ph_private_booking_holds_back
 #define booking_take ph_private_booking_take
+#define buffers_release ph_private_buffers_release
 #define call ph_private_call
 #define close_attempt ph_private_close_attempt
 #define condition_in ph_private_condition_in
@@ -138,6 +139,14 @@
 #define pattern_matches ph_private_pattern_matches
 #define pin ph_private_pin
 #define ping ph_private_ping
+#define polling_add ph_private_polling_add
+#define polling_close ph_private_polling_close
+#define polling_open ph_private_polling_open
+#define polling_plan ph_private_polling_plan
+#define polling_recall ph_private_polling_recall
+#define polling_remove ph_private_polling_remove
+#define polling_rouse ph_private_polling_rouse
+#define polling_sleep ph_private_polling_sleep
 #define prepare_request ph_private_prepare_request
 #define probe_new ph_private_probe_new
 #define process_add ph_private_process_add
@@ -148,6 +157,9 @@
 #define query_for_searches ph_private_query_for_searches
 #define query_forget ph_private_query_forget
 #define random_id ph_private_random_id
+#define read_in_passing ph_private_read_in_passing
+#define read_socket ph_private_read_socket
+#define read_until_woken ph_private_read_until_woken
 #define redirect ph_private_redirect
 #define refit ph_private_refit
 #define refuse_requests ph_private_refuse_requests
@@ -193,6 +205,8 @@
 #define serve ph_private_serve
 #define settle ph_private_settle
 #define share_of ph_private_share_of
+#define signal_handlers ph_private_signal_handlers
+#define signal_interrupts ph_private_signal_interrupts
 #define size_divided ph_private_size_divided
 #define size_lower ph_private_size_lower
 #define size_of ph_private_size_of
@@ -224,6 +238,11 @@
 #define tlv_find ph_private_tlv_find
 #define trace_from_frame ph_private_trace_from_frame
 #define trace_from_text ph_private_trace_from_text
+#define train_add ph_private_train_add
+#define trains_failed ph_private_trains_failed
+#define trains_follow ph_private_trains_follow
+#define trains_take_heartbeat ph_private_trains_take_heartbeat
+#define trains_want_probe ph_private_trains_want_probe
 #define transfer_end ph_private_transfer_end
 #define transfer_find ph_private_transfer_find
 #define transfer_fragment ph_private_transfer_fragment
@@ -254,6 +273,7 @@
 #define window_arrived ph_private_window_arrived
 #define window_lost ph_private_window_lost
 #define window_restart ph_private_window_restart
+#define work ph_private_work
 #define write_headers ph_private_write_headers
 #define write_load ph_private_write_load
 #define write_name ph_private_write_name

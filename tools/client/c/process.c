@@ -30,7 +30,7 @@ static void disown_agents(void) {
     for (ph_agent* agent = open_agents; agent != NULL; agent = agent->next_open) {
         agent->forked = true;
         sockets_close(&agent->sockets);
-        close_fd(&agent->wake);
+        polling_close(agent);
     }
     unlock_list();
 }
@@ -56,6 +56,9 @@ void process_remove(ph_agent* agent) {
     }
     if (*at != NULL) {
         *at = agent->next_open;
+    }
+    if (open_agents == NULL) {
+        buffers_release();
     }
     unlock_list();
 }

@@ -11,6 +11,7 @@ enum {
 };
 
 static const double kBurst = 4 * MS;
+static const double kNear = 1 * MS; /* a round trip in which nearly all of a window is in queues */
 static const uint64_t kPace = 1 * MS;     /* the shortest pause */
 static const uint64_t kIdle = 10000 * MS; /* then a window is as small as at first (RFC 7661) */
 static const uint64_t kTimeoutMax = 1000 * MS; /* unless the round trip is longer */
@@ -58,6 +59,16 @@ static uint64_t backed_off(const ph_core* core, const struct path* path) {
     return earlier(first << earlier(path->timeouts, 8), latest(kTimeoutMax, 2 * first));
 }
 
+/* On a short path, the frames on their way lie in the socket buffer of the router or the receiver.
+ * A burst that overflows it loses its end, which only a timeout reveals. This host's buffer stands
+ * for theirs. */
+static bool fills_buffers(const ph_core* core, const struct delivery* delivery) {
+    const struct path* const path = delivery->path;
+    const unsigned most = core->deliveries.burst_frames;
+    return most != 0 && path->flying >= most && path->trip.least < kNear &&
+           delivery->payload_bytes > DATAGRAM_MIN;
+}
+
 void stir(ph_core* core, struct path* path) {
     if (!is_listed(&path->stirred)) {
         list_append(&core->deliveries.stirred, &path->stirred);
@@ -78,7 +89,7 @@ void enqueue(ph_core* core, struct delivery* delivery, bool first) {
 void transmit_first(ph_core* core, struct delivery* delivery, uint64_t now) {
     struct path* const path = delivery->path;
     if (!list_is_empty(&path->ready) || path->scout != NULL || path->flying >= path->window.size ||
-        path->trip.smoothed > kBurst) {
+        path->trip.smoothed > kBurst || fills_buffers(core, delivery)) {
         enqueue(core, delivery, false);
         return;
     }
@@ -139,6 +150,9 @@ static void pump(ph_core* core, struct path* path, uint64_t now) {
             break;
         }
         struct delivery* const delivery = OWNER(path->ready.next, struct delivery, ready);
+        if (fills_buffers(core, delivery)) {
+            break;
+        }
         const int index = next_index(delivery);
         if (index < 0) {
             list_remove(&delivery->ready);
@@ -320,6 +334,7 @@ static void find_losses(ph_core* core, struct path* path, uint64_t now) {
 /* Nothing was reported for too long. A copy of the oldest message's first frame makes the receiver
  * tell what it has. */
 static void time_out(ph_core* core, struct path* path, uint64_t now) {
+    ++core->deliveries.timeouts;
     if (++path->timeouts == PERSISTENT) {
         window_restart(&path->window, WINDOW_MIN);
         path->trip.least = 0;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How the program's threads wait. Each sleeps on a semaphore without a timeout, and the agent's
- * thread keeps the deadlines. Of the usual waits only this one ends at a signal and also honours
- * SA_RESTART: condition variables ignore signals, and timed waits ignore the flag. */
+/* How the program's threads wait. One of them reads the socket meanwhile: see polling.c. The others
+ * sleep on a semaphore without a timeout, and whoever reads keeps their deadlines. Of the usual
+ * waits only this one ends at a signal and also honours SA_RESTART: condition variables ignore
+ * signals, and timed waits ignore the flag. */
 #include <errno.h>
 
 #include "agent.h"
@@ -30,26 +31,53 @@ void waiter_remove(struct waiter* waiter) {
     sem_destroy(&waiter->woken);
 }
 
+/* The observer of states is in no hurry, and the thread that opens the agent waits only once. */
+static bool wants_datagrams(const struct waiter* waiter) {
+    return waiter->topic != FOR_STATE && waiter->agent->state != PH_NEW;
+}
+
+static void end_wait(struct waiter* waiter) {
+    waiter->agent->polling.sleepers -= waiter->counted ? 1 : 0;
+    waiter_remove(waiter);
+}
+
 /* The list must not keep a pointer into the stack of a thread that pthread_cancel() has ended. */
 static void cancelled(void* argument) {
     struct waiter* const waiter = argument;
     pthread_mutex_lock(&waiter->agent->lock);
-    waiter_remove(waiter);
+    end_wait(waiter);
     pthread_mutex_unlock(&waiter->agent->lock);
     ph_free(waiter->answer);
 }
 
-bool waiter_sleep(struct waiter* waiter) {
-    volatile bool woken = false;
-    pthread_mutex_unlock(&waiter->agent->lock);
-    pthread_cleanup_push(cancelled, waiter);
+static bool sleep_until_woken(struct waiter* waiter) {
+    ph_agent* const agent = waiter->agent;
+    bool woken = false;
+    waiter->counted = wants_datagrams(waiter);
+    if (waiter->counted) {
+        ++agent->polling.sleepers;
+        polling_recall(agent);
+    }
+    pthread_mutex_unlock(&agent->lock);
     do {
         woken = sem_wait(&waiter->woken) == 0;
-    } while (!woken && (waiter->ignores_signals || !waiter->agent->interruptible));
-    pthread_cleanup_pop(0);
-    pthread_mutex_lock(&waiter->agent->lock);
-    waiter_remove(waiter);
+    } while (!woken && (waiter->ignores_signals || !agent->interruptible));
+    pthread_mutex_lock(&agent->lock);
     return woken;
+}
+
+bool waiter_sleep(struct waiter* waiter) {
+    volatile bool calm = true;
+    pthread_cleanup_push(cancelled, waiter);
+    if (waiter->listed && waiter->agent->polling.reader == NULL && wants_datagrams(waiter)) {
+        calm = read_until_woken(waiter);
+    }
+    if (calm && waiter->listed) {
+        calm = sleep_until_woken(waiter);
+    }
+    pthread_cleanup_pop(0);
+    end_wait(waiter);
+    return calm;
 }
 
 static ph_error await_as(ph_agent* agent, struct waiter waiter) {
@@ -78,7 +106,11 @@ static void wake(struct waiter** at) {
     struct waiter* const waiter = *at;
     *at = waiter->next;
     waiter->listed = false;
-    sem_post(&waiter->woken);
+    if (waiter == waiter->agent->polling.reader) {
+        polling_rouse(waiter->agent);
+    } else {
+        sem_post(&waiter->woken);
+    }
 }
 
 void waiters_wake(ph_agent* agent, enum topic topic) {

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Who watches the socket and the time: the agent's thread, or a thread of the program that waits.
+ *
+ * A caller that waits borrows the socket, so what it waits for wakes no other thread. When its call
+ * returns, the socket stays lent for a moment, because most programs soon wait again. The alarm of
+ * the agent's thread ends the loan if they do not. Changing the alarm or the thread's set of
+ * descriptors does not wake the thread. */
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/timerfd.h>
+
+#include "agent.h"
+
+enum { NO_SOCKET = 2 }; /* in the data of an event, where a socket has its index */
+
+static const uint64_t kLoan = 1 * MS;    /* after a caller has last read the socket */
+static const uint64_t kSoon = 100;       /* a needless alarm is put off when it is this near */
+static const uint64_t kQuiet = 100 * MS; /* without a datagram; then a caller stops reading */
+static const uint64_t kSlice = 20 * MS; /* then it looks whether the signal handlers have changed */
+
+static bool control(
+    const struct polling* polling, int change, int fd, uint32_t events, unsigned data) {
+    return epoll_ctl(polling->set, change, fd, &(struct epoll_event){events, {.u32 = data}}) == 0;
+}
+
+bool polling_open(ph_agent* agent) {
+    struct polling* const polling = &agent->polling;
+    polling->set = epoll_create1(EPOLL_CLOEXEC);
+    polling->alarm = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
+    agent->wake = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    polling->alarm_at = polling->due_at = polling->stage_at = NEVER;
+    return polling->set >= 0 && polling->alarm >= 0 && agent->wake >= 0 &&
+           control(polling, EPOLL_CTL_ADD, polling->alarm, EPOLLIN | EPOLLET, NO_SOCKET) &&
+           control(polling, EPOLL_CTL_ADD, agent->wake, EPOLLIN | EPOLLET, NO_SOCKET) &&
+           polling_add(agent, 0) && polling_add(agent, 1);
+}
+
+void polling_close(ph_agent* agent) {
+    close_fd(&agent->polling.set);
+    close_fd(&agent->polling.alarm);
+    close_fd(&agent->wake);
+}
+
+bool polling_add(ph_agent* agent, unsigned index) {
+    agent->polling.events[index] = EPOLLIN;
+    return control(&agent->polling, EPOLL_CTL_ADD, agent->sockets.fd[index], EPOLLIN, index);
+}
+
+void polling_remove(ph_agent* agent, unsigned index) {
+    control(&agent->polling, EPOLL_CTL_DEL, agent->sockets.fd[index], 0, index);
+}
+
+/* --- the agent's thread --- */
+
+static void polling_sockets(ph_agent* agent) {
+    struct polling* const polling = &agent->polling;
+    for (unsigned i = 0; i < 2; ++i) {
+        const bool joined = i == agent->sockets.joined;
+        const uint32_t events = (joined && polling->lent ? 0U : (uint32_t)EPOLLIN) |
+                                (joined && agent->core->out.blocked ? (uint32_t)EPOLLOUT : 0U);
+        if (events != polling->events[i]) {
+            polling->events[i] = events;
+            control(polling, EPOLL_CTL_MOD, agent->sockets.fd[i], events, i);
+        }
+    }
+}
+
+/* An alarm that is too early does no harm. It is put off only if it would ring before `horizon`. */
+static void arrange(ph_agent* agent, uint64_t horizon) {
+    struct polling* const polling = &agent->polling;
+    uint64_t at = polling->stage_at;
+    if (polling->reader == NULL) {
+        at =
+            earlier(at, earlier(polling->due_at, polling->lent ? polling->read_at + kLoan : NEVER));
+    } else if (polling->due_at < polling->reader_until) {
+        at = earlier(at, polling->due_at);
+    }
+    if (at < polling->alarm_at || (at > polling->alarm_at && polling->alarm_at < horizon)) {
+        const struct itimerspec when = {.it_value = time_of(at != NEVER ? latest(at, 1) : 0)};
+        polling->alarm_at = at;
+        timerfd_settime(polling->alarm, TFD_TIMER_ABSTIME, &when, NULL);
+    }
+    polling_sockets(agent);
+}
+
+void polling_plan(ph_agent* agent, uint64_t now) {
+    arrange(agent, now + kSoon);
+}
+
+void wake_at(ph_agent* agent, uint64_t at) {
+    agent->polling.due_at = earlier(agent->polling.due_at, at);
+    arrange(agent, 0);
+}
+
+void polling_sleep(ph_agent* agent) {
+    struct polling* const polling = &agent->polling;
+    struct epoll_event event[4];
+    pthread_mutex_unlock(&agent->lock);
+    const int count = epoll_wait(polling->set, event, sizeof event / sizeof *event, -1);
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    polling->alarm_at = polling->alarm_at > now ? polling->alarm_at : NEVER;
+    if (polling->lent && polling->reader == NULL && now >= polling->read_at + kLoan) {
+        polling->lent = false;
+        read_socket(agent, agent->sockets.joined); /* before a timer takes its reports for lost */
+    }
+    for (int i = 0; i < count; ++i) {
+        if (event[i].data.u32 != NO_SOCKET && (event[i].events & ~(uint32_t)EPOLLOUT) != 0) {
+            read_socket(agent, event[i].data.u32);
+        }
+    }
+}
+
+/* --- the program's threads --- */
+
+/* Whether nobody else needs a datagram at once. */
+static bool may_keep(const ph_agent* agent) {
+    return agent->polling.sleepers == 0 && agent->ready < 0;
+}
+
+void polling_recall(ph_agent* agent) {
+    agent->polling.lent = agent->polling.reader != NULL;
+    arrange(agent, 0);
+}
+
+uint64_t read_in_passing(ph_agent* agent) {
+    struct polling* const polling = &agent->polling;
+    if (polling->reader != NULL || !may_keep(agent)) {
+        return now_us();
+    }
+    polling->lent = true;
+    return polling->read_at = read_socket(agent, agent->sockets.joined);
+}
+
+/* One wait of a caller that reads. */
+struct turn {
+    ph_agent* agent;
+    unsigned handlers;
+    /* While the thread is awake, it blocks signals. Else one could pass without ending the call. */
+    bool masked;
+    sigset_t mask; /* the program's */
+    int cancel_state;
+    uint64_t now, heard_at;
+};
+
+static void end_turn(struct turn* turn) {
+    struct polling* const polling = &turn->agent->polling;
+    polling->reader = NULL;
+    polling->lent = may_keep(turn->agent);
+    polling->read_at = turn->now;
+    polling_plan(turn->agent, turn->now);
+}
+
+/* False: the handlers are of both kinds, so only the semaphore can tell what a signal means. */
+static bool prepare_signals(struct turn* turn) {
+    turn->handlers = signal_handlers(turn->now);
+    if (turn->handlers == INTERRUPTING && !turn->masked) {
+        sigset_t all;
+        sigfillset(&all);
+        turn->masked = pthread_sigmask(SIG_BLOCK, &all, &turn->mask) == 0;
+    }
+    return turn->handlers != (INTERRUPTING | RESTARTING);
+}
+
+static void cancelled(void* argument) {
+    struct turn* const turn = argument;
+    pthread_mutex_lock(&turn->agent->lock);
+    end_turn(turn);
+    pthread_mutex_unlock(&turn->agent->lock);
+}
+
+/* The only place where the thread can be cancelled, since it has no lock there. False: a signal. */
+static bool poll_unlocked(struct turn* turn, struct pollfd* ready, uint64_t time) {
+    const struct timespec wait = time_of(time);
+    volatile bool signalled = false;
+    pthread_mutex_unlock(&turn->agent->lock);
+    pthread_cleanup_push(cancelled, turn);
+    pthread_setcancelstate(turn->cancel_state, NULL);
+    signalled = ppoll(ready, 2, &wait, turn->masked ? &turn->mask : NULL) < 0 && errno == EINTR;
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
+    pthread_cleanup_pop(0);
+    pthread_mutex_lock(&turn->agent->lock);
+    return !signalled;
+}
+
+/* Sleeps until a datagram comes or something is due, and does the work. False: a signal came. */
+static bool sleep_and_work(struct turn* turn, uint64_t longest) {
+    ph_agent* const agent = turn->agent;
+    struct polling* const polling = &agent->polling;
+    const unsigned index = agent->sockets.joined;
+    struct pollfd ready[] = {{.fd = agent->sockets.fd[index], .events = POLLIN},
+                             {.fd = agent->wake, .events = POLLIN}};
+    polling->reader_until = latest(turn->now, earlier(polling->due_at, turn->now + longest));
+    arrange(agent, turn->now + kSoon + 2 * polling->last_wait);
+    polling->reader_sleeps = true;
+    const bool calm = poll_unlocked(turn, ready, polling->reader_until - turn->now);
+    polling->reader_sleeps = false;
+    if (ready[1].revents != 0) {
+        clear_fd(agent->wake);
+    }
+    if (ready[0].revents != 0) {
+        turn->now = turn->heard_at = read_socket(agent, index);
+    } else {
+        turn->now = now_us();
+    }
+    work(agent, turn->now);
+    return calm;
+}
+
+bool read_until_woken(struct waiter* waiter) {
+    ph_agent* const agent = waiter->agent;
+    struct polling* const polling = &agent->polling;
+    const bool heeds_signals = agent->interruptible && !waiter->ignores_signals;
+    const uint64_t begun = now_us();
+    struct turn turn;
+    turn.agent = agent;
+    turn.masked = false;
+    turn.now = turn.heard_at = begun;
+    bool calm = true;
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &turn.cancel_state);
+    polling->reader = waiter;
+    polling->lent = true;
+    while (calm && waiter->listed && turn.now < turn.heard_at + kQuiet &&
+           (!heeds_signals || prepare_signals(&turn))) {
+        calm = sleep_and_work(&turn, heeds_signals ? kSlice : kQuiet) || !heeds_signals ||
+               !signal_interrupts(turn.handlers);
+    }
+    polling->last_wait = turn.now - begun;
+    end_turn(&turn);
+    if (turn.masked) { /* without the lock, as a handler may run now */
+        pthread_mutex_unlock(&agent->lock);
+        pthread_sigmask(SIG_SETMASK, &turn.mask, NULL);
+        pthread_mutex_lock(&agent->lock);
+    }
+    pthread_setcancelstate(turn.cancel_state, NULL);
+    return calm;
+}
+
+void polling_rouse(ph_agent* agent) {
+    if (agent->polling.reader != NULL && agent->polling.reader_sleeps) {
+        agent->polling.reader_sleeps = false;
+        signal_fd(agent->wake);
+    }
+}
