@@ -92,6 +92,7 @@ controlplane_lib = static_library(
     'config/config_policies.cpp',
     'config/config_print.cpp',
     'config/config_references.cpp',
+    'config/config_sockets.cpp',
     'config/config_table.cpp',
     'config/config_values.cpp',
     'config/config_words.cpp',

@@ -21,6 +21,7 @@
 #include "controlplane/cluster/keyring_file.h"
 #include "controlplane/config/key_lines.h"
 #include "controlplane/config/memory_plan.h"
+#include "controlplane/config/port_addresses.h"
 #include "controlplane/config/port_cards.h"
 #include "controlplane/config/port_devices.h"
 #include "controlplane/config/queue_owners.h"
@@ -163,9 +164,28 @@ class StartCheck {
             for (const std::string& device : written_devices(port)) {
                 check_device(port, dataplane::DeviceString(device));
             }
+            if (port.is_socket()) {
+                check_socket_port(port);
+            }
             add("port " + port.name,
                 "kernel_interface",
                 check_tun(port.kernel_interface, machine_ == Machine::running));
+        }
+    }
+
+    void check_socket_port(const PortConfig& port) {
+        for (const routing::Prefix& own : port.addresses) {
+            const SocketAddress local = socket_address(own.address, udp_port_of(config_, port));
+            if (const auto why = not_an_own_address(local)) {
+                add("port " + port.name,
+                    "addresses",
+                    tl::unexpected(own.address.to_text() + ": " + *why));
+            } else if (machine_ == Machine::free && is_in_use(local, SocketKind::udp)) {
+                add("port " + port.name,
+                    "addresses",
+                    tl::unexpected("another process uses " + text_of(local) +
+                                   "; stop that process, or choose another UDP port"));
+            }
         }
     }
 

@@ -41,6 +41,15 @@ Json text_or_null(const std::string& text) {
 // The reason why the port cannot reach an agent at that address; nullopt: it can.
 std::optional<std::string> unreachable(const PortConfig& port, const AgentAddition& addition) {
     const routing::IpAddress& address = addition.address;
+    if (port.is_socket()) {
+        if (addition.mac.has_value()) {
+            return "port " + port.name + " is a socket and knows no MAC addresses; leave out --mac";
+        }
+        return has_route_to(port, address)
+                   ? std::nullopt
+                   : std::optional("port " + port.name + " (" + prefixes_text(port) +
+                                   ") cannot send to " + address.to_text());
+    }
     if (!address.is_unicast_host() || is_own(port, address)) {
         return address.to_text() + " is not the address of another host";
     }

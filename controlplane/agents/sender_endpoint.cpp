@@ -29,7 +29,8 @@ tl::expected<Endpoint, std::string> sender_endpoint(std::uint16_t ingress,
         from.mac == port.rules.shared_mac || from.mac == port.rules.shared_mac6) {
         return tl::unexpected(std::string("the source MAC is no host's"));
     }
-    if (!from.ip.is_unicast_host() || is_own(port, from.ip)) {
+    if (port.rules.on_socket ? !from.ip.is_host_or_loopback()
+                             : !from.ip.is_unicast_host() || is_own(port, from.ip)) {
         return tl::unexpected(std::string("the source address is no host's"));
     }
     if (from.udp_port == 0) {

@@ -66,7 +66,7 @@ bool is_in_use(const SocketAddress& local, SocketKind kind, const std::filesyste
             continue;
         }
         const std::string host = address.substr(0, colon);
-        if (port == local.port && (host == own || host == any) &&
+        if (port == local.port && (host == own || host == any || own == any) &&
             (kind == SocketKind::udp || state == kListens)) {
             return true;
         }

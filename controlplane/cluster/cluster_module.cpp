@@ -37,10 +37,10 @@ constexpr std::uint64_t kSessionDueMs = 3'000;
 // The address at which other machines reach the status page; nullopt: they do not.
 std::optional<std::string> status_page_address(const Config& config) {
     const std::optional<EndpointText> local = endpoint_from_text(config.http.listen);
-    if (!local || is_loopback_address(local->address)) {
+    if (!local || local->address.is_loopback()) {
         return std::nullopt;
     }
-    const bool is_any = local->address.bytes == routing::IpAddress{}.bytes;
+    const bool is_any = local->address.is_any();
     return text_of(is_any ? *config.cluster.address : local->address,
                    local->port.value_or(HttpConfig::kPort));
 }
@@ -250,7 +250,7 @@ tl::expected<std::unique_ptr<ClusterModule>, std::string> ClusterModule::open(co
         *cluster_fabric_address(config);  // a configuration without this address is refused
     const std::vector<routing::IpAddress> further = further_fabric_addresses(config);
     start.second_fabric = further.empty() ? std::nullopt : std::optional(further.front());
-    start.fabric_port = config.dataplane.udp_port;
+    start.fabric_port = cluster_fabric_udp_port(config);
     start.random_seed = routing::KeyHash::random_key().words[0];
     start.wall_ahead_ms = parts.clock.wall_ahead_ms();
     start.tags = {{kPeerQuestionsTag, "1"}};

@@ -24,6 +24,7 @@ RouterConfig next_hop_of(const RouterMember& member) {
     router.udp_port = member.fabric_port;
     router.second_address = member.second_fabric;
     router.more_addresses = member.more_fabric;
+    router.takes_gso = member.takes_gso;
     router.answers_path_tests = member.answers_path_tests;
     return router;
 }
@@ -36,7 +37,7 @@ tl::expected<std::uint16_t, std::string> ClusterRoutes::place(const RouterMember
         return tl::unexpected(std::string("another router has this name"));
     }
     const bool has_section = named && parts_.router_table.routers()[*named].configured;
-    if (!has_section && (!member.fabric.is_unicast_host() || member.fabric_port == 0)) {
+    if (!has_section && (!member.fabric.is_host_or_loopback() || member.fabric_port == 0)) {
         return tl::unexpected(std::string("it announces no fabric address"));
     }
     return parts_.router_table.join(next_hop_of(member), parts_.config, now_ms_);

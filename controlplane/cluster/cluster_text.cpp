@@ -45,8 +45,4 @@ SocketAddress socket_address(const IpAddress& address, std::uint16_t port) {
     return socket;
 }
 
-bool is_loopback_address(const routing::IpAddress& ip) {
-    return ip.family == routing::Family::ipv4 ? ip.bytes[0] == 127 : ip.to_text() == "::1";
-}
-
 }  // namespace posthaste::controlplane

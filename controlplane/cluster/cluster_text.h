@@ -13,7 +13,6 @@ namespace posthaste::controlplane {
 
 // "10.9.0.1:7946"
 [[nodiscard]] std::string text_of(const gossip::membership::SocketAddress& address);
-[[nodiscard]] bool is_loopback_address(const routing::IpAddress& ip);
 [[nodiscard]] gossip::membership::SocketAddress socket_address(const routing::IpAddress& address,
                                                                std::uint16_t port);
 [[nodiscard]] routing::IpAddress ip_of(const gossip::membership::SocketAddress& address);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A router as its member tags describe it: role=posthaste, rid (16 hex digits), rp (port of the
-// route plane), dp (ADDRESS:PORT of the fabric), dp2 (a second address there, optional), pt=1 (it
-// answers path tests), hq=1 (it answers questions about the holder of an id), hb=1 (also those for
-// a stray heartbeat), pq=1 (it answers the questions of controlplane/peers/), http (ADDRESS:PORT of
-// its status page, unless that is off or on loopback), ver (its version; routers of 0.1.0 have no
-// such tag).
+// route plane), dp (ADDRESS:PORT of the fabric), dp2 (a second address there, optional), gso=1
+// (its fabric takes GSO trains in one piece), pt=1 (it answers path tests), hq=1 (it answers
+// questions about the holder of an id), hb=1 (also those for a stray heartbeat), pq=1 (it answers
+// the questions of controlplane/peers/), http (ADDRESS:PORT of its status page, unless that is off
+// or on loopback), ver (its version; routers of 0.1.0 have no such tag).
 #pragma once
 
 #include <array>
@@ -34,6 +34,7 @@ struct RouterMember {
     std::uint16_t fabric_port = 0;
     std::optional<routing::IpAddress> second_fabric{};
     std::vector<routing::IpAddress> more_fabric{};
+    bool takes_gso = false;
     bool answers_path_tests = false;
     bool answers_holder_questions = false;
     bool answers_peer_questions = false;

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "dataplane/burst/forwarding_state.h"
+#include "dataplane/ports/vdev.h"
 #include "routing/base/address.h"
 #include "routing/base/agent_id.h"
 #include "routing/policy/policy.h"
@@ -197,7 +198,8 @@ struct PortConfig {  // [port NAME]
     BondMode bond = BondMode::none;
     LacpRate lacp_rate = LacpRate::fast;
     dataplane::Role role = dataplane::Role::edge;
-    std::vector<routing::Prefix> addresses;
+    std::vector<routing::Prefix> addresses;     // those of a socket port have the length 0
+    std::uint16_t udp_port = 0;                 // of a socket port; 0: [dataplane] udp_port
     std::optional<routing::IpAddress> gateway;  // IPv4
     std::optional<routing::IpAddress> gateway6;
     std::vector<IpRoute> routes;
@@ -227,6 +229,8 @@ struct PortConfig {  // [port NAME]
     std::string kernel_interface;              // for BGP and BFD; empty: none
     FileLine line;
 
+    [[nodiscard]] bool is_socket() const { return device == dataplane::kSocketDevice; }
+
     [[nodiscard]] bool wants_tags() const { return source_check == dataplane::SourceCheck::tag; }
 
     // Whether agents without a key are refused.
@@ -244,7 +248,8 @@ struct RouterConfig {  // [router NAME]
     std::uint16_t udp_port = 0;  // 0: dataplane.udp_port
     std::optional<routing::IpAddress> second_address;  // of its second fabric port
     std::vector<routing::IpAddress> more_addresses;    // of its third and fourth
-    bool answers_path_tests = false;                   // as a member of the cluster says of itself
+    bool takes_gso = false;           // not a key: only members of the cluster say so
+    bool answers_path_tests = false;  // as a member of the cluster says of itself
     FileLine line;
 
     friend bool operator==(const RouterConfig&, const RouterConfig&) = default;
@@ -364,6 +369,8 @@ inline constexpr std::size_t kStaticAgentsMax = 32'768;
 // always exists if parse_config() returned a configuration with a cluster.
 [[nodiscard]] std::string cluster_node(const Config& config);
 [[nodiscard]] std::optional<routing::IpAddress> cluster_fabric_address(const Config& config);
+// The UDP port at that address.
+[[nodiscard]] std::uint16_t cluster_fabric_udp_port(const Config& config);
 // The first address of each other fabric port, at most three. Other routers send there, too.
 [[nodiscard]] std::vector<routing::IpAddress> further_fabric_addresses(const Config& config);
 

@@ -95,7 +95,7 @@ class DeviceChecker {
         for (const std::string& text : devices) {
             const std::string name = dataplane::DeviceString(text).name();
             const auto [user, first] = users_.emplace(name, &port);
-            if (first) {
+            if (first || port.is_socket()) {
                 continue;
             }
             const PortConfig& other = *user->second;

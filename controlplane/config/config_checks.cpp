@@ -21,6 +21,11 @@ using routing::RouteCache;
 
 constexpr std::uint16_t kMtuIpv6Min = 1'280;
 
+// False also after a length was forgotten, which check_socket_ports() reports.
+bool has_prefixes(const PortConfig& port) {
+    return !port.is_socket() && std::ranges::count(port.addresses, 0, &Prefix::length) == 0;
+}
+
 class Checker {
   public:
     Checker(const Config& config, Findings& findings) : config_(config), findings_(findings) {}
@@ -174,8 +179,10 @@ class Checker {
                  std::to_string(kMtuIpv6Min) + " to 9000 bytes, or only IPv4 addresses");
         }
         check_port_workers(port);
-        check_addresses(port, index);
-        check_site_keys(config_, index, findings_);
+        if (has_prefixes(port)) {
+            check_addresses(port, index);
+            check_site_keys(config_, index, findings_);
+        }
     }
 
     void check_port_workers(const PortConfig& port) {
@@ -233,7 +240,7 @@ class Checker {
         const auto serves = [&own](const PortConfig& at) {
             return std::ranges::count(service_addresses(at), own.address) > 0;
         };
-        if (broken(other) || (serves(port) && serves(other))) {
+        if (broken(other) || !has_prefixes(other) || (serves(port) && serves(other))) {
             return;
         }
         for (const Prefix& theirs : other.addresses) {
@@ -270,6 +277,7 @@ void check_memory(const Config& config, Findings& findings) {
 
 void check_together(const Config& config, Findings& findings) {
     check_port_devices(config, findings);
+    check_socket_ports(config, findings);
     Checker(config, findings).run();
     check_references(config, findings);
     check_cluster(config, findings);

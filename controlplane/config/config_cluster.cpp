@@ -6,6 +6,7 @@
 #include "controlplane/config/config_values.h"
 #include "controlplane/config/endpoint_text.h"
 #include "controlplane/config/ip_routes.h"
+#include "controlplane/config/port_addresses.h"
 
 namespace posthaste::controlplane {
 
@@ -13,12 +14,15 @@ namespace {
 
 using dataplane::Role;
 
-bool is_fabric_address(const Config& config, const routing::IpAddress& address) {
-    return std::ranges::any_of(config.ports, [&](const PortConfig& port) {
-        return port.role == Role::fabric &&
-               std::ranges::find(port.addresses, address, &routing::Prefix::address) !=
-                   port.addresses.end();
+// The first fabric port that receives at the address; null: none.
+const PortConfig* fabric_port_at(const Config& config, const routing::IpAddress& address) {
+    const auto has_it = [&address](const routing::Prefix& own) {
+        return sockets_overlap(own.address, address);
+    };
+    const auto port = std::ranges::find_if(config.ports, [&](const PortConfig& one) {
+        return one.role == Role::fabric && std::ranges::any_of(one.addresses, has_it);
     });
+    return port == config.ports.end() ? nullptr : &*port;
 }
 
 void check_seeds(const ClusterConfig& cluster, Findings& findings) {
@@ -36,7 +40,7 @@ void check_seeds(const ClusterConfig& cluster, Findings& findings) {
 
 void check_fabric(const Config& config, Findings& findings) {
     const auto& wanted = config.cluster.fabric_address;
-    if (wanted && !is_fabric_address(config, *wanted)) {
+    if (wanted && fabric_port_at(config, *wanted) == nullptr) {
         findings.add(SectionKind::cluster,
                      "fabric_address",
                      "not an address of a fabric port",
@@ -70,18 +74,35 @@ std::optional<routing::IpAddress> cluster_fabric_address(const Config& config) {
         return config.cluster.fabric_address;
     }
     for (const PortConfig& port : config.ports) {
-        if (port.role == Role::fabric && !port.addresses.empty()) {
+        if (port.role != Role::fabric || port.addresses.empty()) {
+            continue;
+        }
+        // A socket on all addresses has that of the gossip, too.
+        const auto& gossip = config.cluster.address;
+        if (!port.addresses.front().address.is_any()) {
             return port.addresses.front().address;
+        }
+        if (gossip && fabric_port_at(config, *gossip) == &port) {
+            return gossip;
         }
     }
     return std::nullopt;
 }
 
+std::uint16_t cluster_fabric_udp_port(const Config& config) {
+    const auto address = cluster_fabric_address(config);
+    const PortConfig* const port = address ? fabric_port_at(config, *address) : nullptr;
+    return port != nullptr ? udp_port_of(config, *port) : config.dataplane.udp_port;
+}
+
+// Members have one UDP port at all their addresses.
 std::vector<routing::IpAddress> further_fabric_addresses(const Config& config) {
     const auto first = cluster_fabric_address(config);
     std::vector<routing::IpAddress> further;
     for (const PortConfig& port : config.ports) {
         if (first && port.role == Role::fabric && !port.addresses.empty() &&
+            !port.addresses.front().address.is_any() &&
+            udp_port_of(config, port) == cluster_fabric_udp_port(config) &&
             further.size() + 1 < kFabricAddressesMax &&
             std::ranges::find(port.addresses, *first, &routing::Prefix::address) ==
                 port.addresses.end()) {

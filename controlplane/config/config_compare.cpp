@@ -105,6 +105,10 @@ void compare_ports(const Config& running, const Config& next, ConfigDifference& 
         const auto old = std::ranges::find(running.ports, port.name, &PortConfig::name);
         if (old != running.ports.end()) {
             compare_section(SectionKind::port, "port " + port.name, &*old, &port, difference);
+            if (port.is_socket() && old->addresses != port.addresses) {
+                difference.refused.push_back("[port " + port.name +
+                                             "] addresses of a socket port: needs a restart");
+            }
         }
     }
 }

@@ -81,6 +81,8 @@ class Findings {
 void check_together(const Config& config, Findings& findings);
 // Of these, the checks of devices, bonds and VLANs.
 void check_port_devices(const Config& config, Findings& findings);
+// Of these, the checks of what differs between socket ports and others.
+void check_socket_ports(const Config& config, Findings& findings);
 // Of these, the checks of routers, routes and agents.
 void check_references(const Config& config, Findings& findings);
 // Of these, the checks of the cluster.

@@ -13,6 +13,7 @@ constexpr std::int64_t kPathBytesMax = 512;
 
 constexpr KeyRow kClusterKeys[] = {
     field<&ClusterConfig::address>({.name = "address",
+                                    .rule = TextRule::host,
                                     .example = "10.9.0.1",
                                     .help = "Management address of this router, on a kernel "
                                             "interface. Not set: the router joins no cluster."}),
@@ -71,6 +72,7 @@ constexpr KeyRow kClusterKeys[] = {
                  "label. Serf before 0.10 supports none."}),
     field<&ClusterConfig::fabric_address>(
         {.name = "fabric_address",
+         .rule = TextRule::host,
          .example = "198.51.100.1",
          .help = "Address to which other routers send frames for agents of this router. It must "
                  "belong to a fabric port. Not set: the first address of the first fabric port."}),

@@ -20,14 +20,15 @@ consteval KeyRow shared_addresses_row(KeyRow row) {
 }
 
 constexpr KeyRow kNamedSectionKeys[] = {
-    field<&PortConfig::device>({.name = "device",
-                                .min = 1,
-                                .max = 900,
-                                .rule = TextRule::device,
-                                .required = true,
-                                .example = "net_af_packet0,iface=eth1",
-                                .help = "PCI address, or DPDK vdev with its arguments. A bond has "
-                                        "members instead, and a further VLAN has parent."}),
+    field<&PortConfig::device>(
+        {.name = "device",
+         .min = 1,
+         .max = 900,
+         .rule = TextRule::device,
+         .required = true,
+         .example = "net_af_packet0,iface=eth1",
+         .help = "PCI address, or DPDK vdev with its arguments, or socket for an ordinary UDP "
+                 "socket. A bond has members instead, and a further VLAN has parent."}),
     field<&PortConfig::bond>(
         {.name = "bond",
          .words = "none, lacp, active-backup",
@@ -67,7 +68,15 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .example = "192.0.2.1/24, 2001:db8::1/64",
          .help = "IP addresses of the port with prefix length, separated by commas. A /32 or /128 "
                  "on an edge port is a service address, which other ports and routers may have "
-                 "too. An agent gets all frames from the address that it sends to."}),
+                 "too. A socket port has addresses of this machine without a length, or 0.0.0.0 "
+                 "and :: for all; changing them needs a restart. An agent gets all frames from the "
+                 "address that it sends to."}),
+    field<&PortConfig::udp_port>(
+        {.name = "udp_port",
+         .min = 0,
+         .max = 65'535,
+         .help = "UDP port of a socket port. 0: [dataplane] udp_port. An edge port and a fabric "
+                 "port on one address need different ones."}),
     field<&PortConfig::gateway>({.name = "gateway",
                                  .rule = TextRule::ipv4,
                                  .reloadable = true,
@@ -224,6 +233,7 @@ constexpr KeyRow kNamedSectionKeys[] = {
              "more messages, until it answers. 0: no tests."}),
 
     field<&RouterConfig::address>({.name = "address",
+                                   .rule = TextRule::host,
                                    .required = true,
                                    .reloadable = true,
                                    .example = "198.51.100.2",
@@ -283,6 +293,7 @@ constexpr KeyRow kNamedSectionKeys[] = {
                                .example = "edge0",
                                .help = "Name of the edge port that the agent is attached to."}),
     field<&AgentConfig::address>({.name = "address",
+                                  .rule = TextRule::host,
                                   .required = true,
                                   .reloadable = true,
                                   .example = "192.0.2.20",

@@ -48,6 +48,7 @@ class References {
     References(const Config& config, Findings& findings) : config_(config), findings_(findings) {
         for (const PortConfig& port : config.ports) {
             port_names_.push_back(port.name);
+            shares_hosts_ = shares_hosts_ || (port.is_socket() && port.role == Role::fabric);
             ports_complete_ = ports_complete_ && !broken(port);
         }
         for (const RouterConfig& router : config.routers) {
@@ -206,8 +207,9 @@ class References {
     void check_router(const RouterConfig& router) {
         const std::vector<NamedAddress> addresses = named_addresses(router);
         for (const NamedAddress& address : addresses) {
-            const auto [first, added] =
-                router_addresses_.emplace(address.ip, std::string_view(router.name));
+            const auto [first, added] = router_addresses_.emplace(
+                std::pair(address.ip, shares_hosts_ ? router.udp_port : 0),
+                std::string_view(router.name));
             // A link-local address may be on several links.
             if (!added && (address.key == "address" || !is_link_local(address.ip))) {
                 fail(SectionKind::router,
@@ -228,6 +230,16 @@ class References {
         }
     }
 
+    // `udp_port` 0: that of the port.
+    [[nodiscard]] bool listens_at(const PortConfig& port,
+                                  const IpAddress& ip,
+                                  std::uint16_t udp_port) const {
+        const bool has_number =
+            udp_port == 0 ? port.role == Role::fabric : udp_port == udp_port_of(config_, port);
+        return port.is_socket() && has_number &&
+               std::ranges::count(port.addresses, ip, &routing::Prefix::address) > 0;
+    }
+
     void check_reach(const RouterConfig& router, const NamedAddress& address) {
         const auto refuse = [&](const std::string& why, const std::string& allowed) {
             const bool is_item = address.key == "more_addresses";
@@ -240,8 +252,9 @@ class References {
         const bool is_first = address.key == "address";
         const std::vector<FabricPath> paths = paths_to_address(config_, router, address.ip);
         const std::string ports = "fabric ports: " + names_of(Role::fabric);
-        if (std::ranges::any_of(config_.ports,
-                                [&](const PortConfig& port) { return is_own(port, address.ip); })) {
+        if (std::ranges::any_of(config_.ports, [&](const PortConfig& port) {
+                return is_own(port, address.ip) || listens_at(port, address.ip, router.udp_port);
+            })) {
             refuse("an address of this router", "the address of another router");
         } else if (paths.empty() && is_first && !router.port.empty()) {
             const PortConfig& port = *find_port(router.port);
@@ -323,6 +336,12 @@ class References {
             fail_at("address",
                     "[port " + port.name + "] has no address of this family",
                     "a host in " + prefixes_text(port));
+        } else if (port.is_socket() && agent.mac) {
+            fail_at("mac", "[port " + port.name + "] is a socket", "no mac");
+        } else if (!port.is_socket() && agent.address.is_loopback()) {
+            fail_at("address",
+                    "only a socket port reaches loopback",
+                    "a host in " + prefixes_text(port));
         } else if (is_own(port, agent.address)) {
             fail_at("address", "the port's own address", "a host in " + prefixes_text(port));
         } else if (!is_on_link(port, agent.address) && !agent.mac &&
@@ -337,10 +356,11 @@ class References {
     const Config& config_;
     Findings& findings_;
     bool ports_complete_ = true;
+    bool shares_hosts_ = false;  // routers on sockets may have one address and different UDP ports
     std::vector<std::string_view> port_names_;
     std::vector<std::string_view> router_names_;
     std::unordered_set<std::string_view> router_set_;
-    std::map<IpAddress, std::string_view> router_addresses_;
+    std::map<std::pair<IpAddress, int>, std::string_view> router_addresses_;
     std::unordered_map<routing::AgentId, int, routing::AgentIdHash> routed_;
 };
 

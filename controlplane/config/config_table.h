@@ -73,6 +73,7 @@ enum class TextRule : std::uint8_t {
     device,  // a PCI address or a vdev string
     ipv4,    // for addresses: only this family
     ipv6,
+    host,        // for addresses: loopback, too
     offer,       // for lists: a capability name, then optionally @PRIORITY and *WEIGHT
     capability,  // a capability name
     node,        // [A-Za-z0-9.-]

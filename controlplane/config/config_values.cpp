@@ -7,6 +7,7 @@
 
 #include "controlplane/config/endpoint_text.h"
 #include "controlplane/config/member_list.h"
+#include "controlplane/config/port_addresses.h"
 #include "controlplane/config/saved_text.h"
 #include "routing/base/text.h"
 #include "routing/capability/capability_name.h"
@@ -79,11 +80,11 @@ bool is_pci_address(std::string_view text) {
 // A PCI address or the name of a vdev, optionally followed by a comma and arguments.
 bool is_device(std::string_view text) {
     const std::string_view device = text.substr(0, text.find(','));
-    return is_pci_address(device) || (device.starts_with("net_") && device.size() > 4 &&
-                                      std::all_of(device.begin(), device.end(), [](char c) {
-                                          return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ||
-                                                 c == '_' || c == '-';
-                                      }));
+    return text == dataplane::kSocketDevice || is_pci_address(device) ||
+           (device.starts_with("net_") && device.size() > 4 &&
+            std::all_of(device.begin(), device.end(), [](char c) {
+                return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_' || c == '-';
+            }));
 }
 
 Why check_text(const KeyRow& key, std::string_view text) {
@@ -110,6 +111,7 @@ Why check_text(const KeyRow& key, std::string_view text) {
         case TextRule::none:
         case TextRule::ipv4:
         case TextRule::ipv6:
+        case TextRule::host:
         case TextRule::offer:
         case TextRule::seed:
         case TextRule::ip_route:
@@ -237,7 +239,8 @@ Why read_value(const KeyRow& key, std::string_view text, IpAddress& out) {
         (key.rule == TextRule::ipv6 && address->family != Family::ipv6)) {
         return "wrong address family";
     }
-    if (!address->is_unicast_host()) {
+    if (key.rule == TextRule::host ? !address->is_host_or_loopback()
+                                   : !address->is_unicast_host()) {
         return "not a unicast address";
     }
     out = *address;
@@ -256,12 +259,14 @@ Why read_value(const KeyRow& key, std::string_view text, std::optional<IpAddress
 Why read_value(const KeyRow& key, std::string_view text, std::vector<Prefix>& out) {
     std::vector<Prefix> prefixes;
     for (const std::string_view item : items_of(text)) {
-        const std::optional<Prefix> prefix = Prefix::from_text(item);
+        // The device decides whether a length is needed, and it may stand in a later line.
+        const std::optional<IpAddress> alone = IpAddress::from_text(item);
+        const std::optional<Prefix> prefix = alone ? Prefix{*alone, 0} : Prefix::from_text(item);
         const std::string shown = "'" + std::string(item.substr(0, 60)) + "'";
-        if (!prefix || prefix->length == 0) {
+        if (!prefix || (prefix->length == 0 && !alone)) {
             return shown + " is not ADDRESS/LENGTH";
         }
-        if (!prefix->address.is_unicast_host()) {
+        if (!prefix->address.is_host_or_loopback() && !(alone && alone->is_any())) {
             return shown + " is not a unicast address";
         }
         prefixes.push_back(*prefix);
@@ -387,7 +392,7 @@ std::string write_value(const std::optional<IpAddress>& value) {
 }
 
 std::string write_value(const std::vector<Prefix>& value) {
-    return join(value, [](const Prefix& prefix) { return prefix.to_text(); });
+    return join(value, address_text);
 }
 
 std::string write_value(const std::vector<unsigned>& value) {

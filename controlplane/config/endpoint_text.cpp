@@ -52,7 +52,7 @@ std::optional<EndpointText> endpoint_from_text(std::string_view text) noexcept {
 
 std::optional<EndpointText> host_endpoint_from_text(std::string_view text) noexcept {
     const auto endpoint = endpoint_from_text(text);
-    return endpoint && endpoint->address.is_unicast_host() ? endpoint : std::nullopt;
+    return endpoint && endpoint->address.is_host_or_loopback() ? endpoint : std::nullopt;
 }
 
 std::string text_of(const routing::IpAddress& address, std::uint16_t port) {

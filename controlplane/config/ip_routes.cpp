@@ -53,6 +53,14 @@ bool has_routable_address(const PortConfig& port, Family family) {
     });
 }
 
+// The kernel routes for a socket port, but not from loopback to other machines.
+bool socket_reaches(const PortConfig& port, const IpAddress& address) {
+    return port.is_socket() && std::ranges::any_of(port.addresses, [&address](const Prefix& own) {
+               return own.address.family == address.family &&
+                      (address.is_loopback() || !own.address.is_loopback());
+           });
+}
+
 // `port` of the section is for `address`. The other addresses take the other ports.
 bool may_lead_to(const PortConfig& port, const RouterConfig& router, const IpAddress& address) {
     return port.role == dataplane::Role::fabric &&
@@ -71,6 +79,9 @@ std::vector<FabricPath> routed_paths(const Config& config,
         if (!may_lead_to(port, router, address) || !has_routable_address(port, address.family) ||
             (address != router.address && std::ranges::any_of(addresses, is_on_its_link))) {
             continue;
+        }
+        if (longest == 0 && socket_reaches(port, address)) {  // like a default route
+            paths.push_back({static_cast<std::uint16_t>(i), address});
         }
         const RouteMatch match = match_routes(all_routes(port), address);
         if (match.length < longest) {
@@ -185,7 +196,7 @@ RouteMatch match_routes(std::span<const IpRoute> routes, const IpAddress& addres
     for (const IpRoute& route : routes) {
         const int length = route.destination.length;
         if (length < match.length || !route.destination.contains(address) ||
-            is_link_local(address)) {
+            is_link_local(address) || address.is_loopback()) {
             continue;
         }
         if (length > match.length) {
@@ -201,8 +212,9 @@ RouteMatch match_routes(std::span<const IpRoute> routes, const IpAddress& addres
 }
 
 bool has_route_to(const PortConfig& port, const IpAddress& address) {
-    return has_routable_address(port, address.family) &&
-           !match_routes(all_routes(port), address).gateways.empty();
+    return socket_reaches(port, address) ||
+           (has_routable_address(port, address.family) &&
+            !match_routes(all_routes(port), address).gateways.empty());
 }
 
 std::vector<IpAddress> addresses_of(const RouterConfig& router) {

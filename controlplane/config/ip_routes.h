@@ -46,7 +46,7 @@ struct RouteMatch {
 // none. The caller must ask first whether the address is on the link.
 [[nodiscard]] RouteMatch match_routes(std::span<const IpRoute> routes,
                                       const routing::IpAddress& address);
-// Whether a gateway of the port leads to the address.
+// Whether a gateway of the port, or the kernel behind a socket port, leads to the address.
 [[nodiscard]] bool has_route_to(const PortConfig& port, const routing::IpAddress& address);
 
 // One way to another router.

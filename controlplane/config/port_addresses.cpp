@@ -20,13 +20,15 @@ bool has_family(const PortConfig& port, Family family) {
 }
 
 bool is_on_link(const PortConfig& port, const IpAddress& address) {
-    return std::ranges::any_of(port.addresses,
-                               [&](const Prefix& own) { return own.contains(address); });
+    return !port.is_socket() && std::ranges::any_of(port.addresses, [&](const Prefix& own) {
+        return own.contains(address);
+    });
 }
 
 bool is_own(const PortConfig& port, const IpAddress& address) {
-    return std::ranges::any_of(port.addresses,
-                               [&](const Prefix& own) { return own.address == address; });
+    return !port.is_socket() && std::ranges::any_of(port.addresses, [&](const Prefix& own) {
+        return own.address == address;
+    });
 }
 
 bool is_network_or_broadcast(const Prefix& prefix, const IpAddress& address) {
@@ -92,10 +94,22 @@ std::uint8_t virtual_router_id(const PortConfig& port) {
     return port.shared_address_id != 0 ? port.shared_address_id : first.bytes[first.size() - 1];
 }
 
+std::uint16_t udp_port_of(const Config& config, const PortConfig& port) {
+    return port.udp_port != 0 ? port.udp_port : config.dataplane.udp_port;
+}
+
+bool sockets_overlap(const IpAddress& a, const IpAddress& b) {
+    return a.family == b.family && (a == b || a.is_any() || b.is_any());
+}
+
+std::string address_text(const Prefix& own) {
+    return own.length == 0 ? own.address.to_text() : own.to_text();
+}
+
 std::string prefixes_text(const PortConfig& port) {
     std::string text;
     for (const Prefix& prefix : port.addresses) {
-        text += (text.empty() ? "" : ", ") + prefix.to_text();
+        text += (text.empty() ? "" : ", ") + address_text(prefix);
     }
     return text;
 }

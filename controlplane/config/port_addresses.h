@@ -22,6 +22,8 @@ inline constexpr std::uint16_t kNoPort = 0xffff;
 [[nodiscard]] std::uint16_t port_index(const Config& config, const std::string& name) noexcept;
 [[nodiscard]] bool is_link_local(const routing::IpAddress& address);
 [[nodiscard]] bool has_family(const PortConfig& port, routing::Family family);
+// Both are false on a socket port. The router knows nothing of the kernel's links, and other
+// programs have the port's addresses, too.
 [[nodiscard]] bool is_on_link(const PortConfig& port, const routing::IpAddress& address);
 [[nodiscard]] bool is_own(const PortConfig& port, const routing::IpAddress& address);
 // Whether all host bits are zero or all are one: the IPv4 network or broadcast address.
@@ -45,6 +47,15 @@ inline constexpr std::uint16_t kNoPort = 0xffff;
 // 00-00-5E-00-01-{VRID}, or 00-00-5E-00-02-{VRID} for IPv6
 [[nodiscard]] routing::Mac virtual_router_mac(
     std::uint8_t id, routing::Family family = routing::Family::ipv4) noexcept;
+// The UDP port on which the port receives.
+[[nodiscard]] std::uint16_t udp_port_of(const Config& config, const PortConfig& port);
+
+// Whether sockets on these addresses cannot have the same UDP port.
+[[nodiscard]] bool sockets_overlap(const routing::IpAddress& a, const routing::IpAddress& b);
+
+// One of a port's `addresses`, as the file has it.
+[[nodiscard]] std::string address_text(const routing::Prefix& own);
+
 // "10.0.0.1/24, 2001:db8::1/64"
 [[nodiscard]] std::string prefixes_text(const PortConfig& port);
 

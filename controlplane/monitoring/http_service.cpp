@@ -39,7 +39,7 @@ HttpService::HttpService(const HttpConfig& config,
             [&admin, words, named] { return admin.execute(words, named, {.read_only = true}); });
     };
     backend_.metrics = monitoring.metrics();
-    backend_.on_loopback = address_ && is_loopback_address(ip_of(*address_));
+    backend_.on_loopback = address_ && ip_of(*address_).is_loopback();
 }
 
 std::optional<Outcome> HttpService::call_in_slices(std::function<Reply()> begin) {

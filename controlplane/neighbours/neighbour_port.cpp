@@ -10,7 +10,8 @@ namespace posthaste::controlplane {
 using routing::IpAddress;
 
 bool NeighbourPort::is_on_link(const IpAddress& ip) const {
-    return std::ranges::any_of(addresses, [&ip](const auto& own) { return own.contains(ip); });
+    return !is_socket &&
+           std::ranges::any_of(addresses, [&ip](const auto& own) { return own.contains(ip); });
 }
 
 bool NeighbourPort::is_service(const IpAddress& ip) const {

@@ -22,6 +22,7 @@ struct NeighbourPort {
     // Those of `addresses` that other routers have too. They are not announced or defended.
     std::vector<routing::IpAddress> service_addresses{};
     std::optional<routing::IpAddress> shared_address6{};  // for MLD, whether it is served or not
+    bool is_socket = false;  // the kernel finds the neighbours, and speaks ARP and ND
 
     [[nodiscard]] bool is_on_link(const routing::IpAddress& ip) const;
     [[nodiscard]] bool is_service(const routing::IpAddress& ip) const;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "controlplane/neighbours/own_addresses.h"
+#include "dataplane/sockets/socket_macs.h"
 
 namespace posthaste::controlplane {
 
@@ -54,7 +55,8 @@ tl::expected<std::uint16_t, std::string> Neighbours::acquire(
     if (port >= ports_.size()) {
         return tl::unexpected("there is no port " + std::to_string(port));
     }
-    if (!ip.is_unicast_host() || ports_[port].is_own(ip)) {
+    if (ports_[port].settings.is_socket ? !ip.is_host_or_loopback()
+                                        : !ip.is_unicast_host() || ports_[port].is_own(ip)) {
         return tl::unexpected(ip.to_text() + " is not the address of another host");
     }
     const Wanted wanted{port, udp_port, ip, gateway.value_or(IpAddress{})};
@@ -166,6 +168,9 @@ void Neighbours::set_port_up(std::uint16_t port, bool up, std::uint64_t now_ms) 
         return;
     }
     ports_[port].up = up;
+    if (ports_[port].settings.is_socket) {
+        return;
+    }
     ports_[port].announcements_left = up ? kAnnouncements : 0;
     ports_[port].report_at_ms = 0;
     if (up) {
@@ -237,7 +242,7 @@ void Neighbours::set_port(std::uint16_t port, NeighbourPort next, std::uint64_t 
     ports_[port].settings = std::move(next);
     ports_[port].sweep_from = IpAddress{};
     sweep(port, now_ms);
-    if (ports_[port].up) {
+    if (ports_[port].up && !ports_[port].settings.is_socket) {
         ports_[port].announcements_left = kAnnouncements;
         announce(port, now_ms);
     }
@@ -344,6 +349,11 @@ std::vector<NeighbourRow> Neighbours::rows(const NeighbourKey& from, std::size_t
 void Neighbours::attach(std::uint16_t adjacency, std::uint64_t now_ms) {
     Slot& slot = slots_[adjacency];
     const Wanted& wanted = slot.wanted;
+    if (ports_[wanted.port].settings.is_socket) {
+        adjacencies_[adjacency].has_other_gateways = true;  // the MAC address of its frames varies
+        update_adjacency(adjacency, dataplane::kSocketPeerWithoutGsoMac);
+        return;
+    }
     const auto hops = ports_[wanted.port].settings.next_hops(wanted.ip, wanted.gateway);
     output_.adjacencies_changed |= std::exchange(adjacencies_[adjacency].has_other_gateways,
                                                  hops.size() > 1) != (hops.size() > 1);

@@ -68,6 +68,7 @@ constexpr std::array kNeighbourCommands{
 NeighbourPort neighbour_port(const PortConfig& config, const routing::Mac& mac, std::uint16_t mtu) {
     NeighbourPort port;
     port.mac = mac;
+    port.is_socket = config.is_socket();
     port.vlan = config.vlan;
     port.mtu = mtu;
     port.addresses = config.addresses;

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "controlplane/config/port_addresses.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/ports/bond_options.h"
 #include "controlplane/ports/port_metrics.h"
@@ -207,7 +208,7 @@ Json PortCommands::port_row(std::size_t index, const CounterBase& base) const {
     const ControlPortCounters& control = parts_.io.counters()[index];
     Json addresses = Json::array();
     for (const routing::Prefix& prefix : config.addresses) {
-        addresses.push_back(prefix.to_text());
+        addresses.push_back(address_text(prefix));
     }
     Json gateways = Json::array();
     for (const auto& gateway : {config.gateway, config.gateway6}) {

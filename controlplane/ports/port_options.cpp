@@ -52,6 +52,10 @@ dataplane::PortOptions port_options(const Config& config,
     options.rx_checksum = port.verify_checksum;
     options.link_wait_ms = port.link_wait_ms;
     options.reconnect = port.reconnect;
+    options.udp_port = udp_port_of(config, port);
+    for (const routing::Prefix& own : port.addresses) {
+        options.addresses.push_back(own.address);
+    }
     for (const PortConfig* const sharing : ports_on_device(config, port)) {
         add_needs(*sharing, options);
     }

@@ -16,6 +16,9 @@ bool PortSlot::has_link() const noexcept {
 }
 
 std::optional<std::uint32_t> PortSlot::link_mbps() const noexcept {
+    if (applied.is_socket()) {
+        return std::nullopt;
+    }
     return bond != nullptr ? bond->link_mbps() : dataplane::link_mbps_of(*device);
 }
 

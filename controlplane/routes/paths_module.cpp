@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "controlplane/core/punted_frame.h"
+#include "dataplane/sockets/socket_macs.h"
 #include "dataplane/stages/rewrite.h"
 #include "routing/frame/path_test.h"
 
@@ -36,10 +37,10 @@ std::optional<std::uint16_t> router_in(const routing::DetourQuestion& question,
                                        const RouterTable& table) {
     const std::vector<RouterSlot>& routers = table.routers();
     for (const routing::IpAddress& ip : question.addresses) {
-        const auto slot = std::ranges::find_if(
-            routers, [&ip](const RouterSlot& router) { return router.has_address(ip); });
-        if (slot != routers.end()) {
-            return static_cast<std::uint16_t>(slot - routers.begin());
+        const auto has_it = [&ip](const RouterSlot& router) { return router.has_address(ip); };
+        if (std::ranges::count_if(routers, has_it) == 1) {  // routers on sockets may share one
+            return static_cast<std::uint16_t>(std::ranges::find_if(routers, has_it) -
+                                              routers.begin());
         }
     }
     return table.find_router(question.name);
@@ -90,8 +91,14 @@ std::uint16_t PathsModule::bytes_max_to(const RouterSlot& router) const {
     return static_cast<std::uint16_t>(least);
 }
 
-dataplane::Adjacency PathsModule::way_of(const RouterPath& path, std::uint16_t bytes_max) const {
+dataplane::Adjacency PathsModule::way_of(const RouterSlot& router,
+                                         const RouterPath& path,
+                                         std::uint16_t bytes_max) const {
     dataplane::Adjacency way = parts_.neighbours.adjacencies()[path.adjacency];
+    if (way.mac == dataplane::kSocketPeerWithoutGsoMac && router.member &&
+        router.member->takes_gso && parts_.config.ports[way.port].is_socket()) {
+        way.mac = dataplane::kSocketPeerMac;
+    }
     way.bytes_max = bytes_max;
     way.udp_source = path.facts.working_port;
     return way;
@@ -102,10 +109,10 @@ void PathsModule::spread_over_paths(const RouterSlot& router,
     const std::uint16_t bytes_max = bytes_max_to(router);
     std::vector<dataplane::SpreadPath> used;
     dataplane::Adjacency& first = state.adjacencies[router.adjacency];
-    first = way_of(router.paths.direct(), bytes_max);
+    first = way_of(router, router.paths.direct(), bytes_max);
     for (const RouterPath& path : router.paths.all()) {
         if (path.in_use()) {
-            state.adjacencies[path.adjacency] = way_of(path, bytes_max);
+            state.adjacencies[path.adjacency] = way_of(router, path, bytes_max);
             used.emplace_back(path.adjacency, path.generation);
         }
     }
@@ -136,7 +143,7 @@ void PathsModule::contribute(dataplane::ForwardingState& state) const {
         }
         const RouterSlot& via = routers[slot.detour->via];
         dataplane::Adjacency& way = state.adjacencies[slot.adjacency];
-        way = way_of(via.paths.direct(), std::min(bytes_max_to(via), slot.detour->bytes_max));
+        way = way_of(via, via.paths.direct(), std::min(bytes_max_to(via), slot.detour->bytes_max));
         way.detour = slot.detour->label;
         way.relay = via.adjacency;
     }

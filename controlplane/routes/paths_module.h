@@ -96,7 +96,8 @@ class PathsModule final : public Module {
     // The longest UDP payload that all paths in use take, so that no limit depends on the
     // conversation.
     [[nodiscard]] std::uint16_t bytes_max_to(const RouterSlot& router) const;
-    [[nodiscard]] dataplane::Adjacency way_of(const RouterPath& path,
+    [[nodiscard]] dataplane::Adjacency way_of(const RouterSlot& router,
+                                              const RouterPath& path,
                                               std::uint16_t bytes_max) const;
     void spread_over_paths(const RouterSlot& router, dataplane::ForwardingState& state) const;
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "controlplane/config/port_addresses.h"
 #include "controlplane/routes/router_table.h"
 
 namespace posthaste::controlplane {
@@ -10,10 +11,10 @@ namespace posthaste::controlplane {
 tl::expected<RouterTable::Hop, std::string> RouterTable::acquire(const Config& config,
                                                                  const RouterConfig& router,
                                                                  std::uint64_t now_ms) {
-    const std::uint16_t udp_port =
-        router.udp_port != 0 ? router.udp_port : config.dataplane.udp_port;
     Hop hop;
     for (const FabricPath& path : fabric_paths_to(config, router)) {
+        const std::uint16_t udp_port =
+            router.udp_port != 0 ? router.udp_port : udp_port_of(config, config.ports[path.port]);
         const auto adjacency =
             neighbours_.acquire(path.port, path.address, udp_port, now_ms, path.gateway);
         if (adjacency.has_value()) {

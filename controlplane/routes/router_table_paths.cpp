@@ -16,11 +16,12 @@ std::vector<Path> RouterTable::paths(const Config& config, std::uint32_t ports_u
         for (const RouterPath& path : slot.paths.all()) {
             const std::uint32_t timeout_ms = config.ports[path.to.port].path_timeout_ms;
             if ((ports_up >> path.to.port & 1) != 0 && timeout_ms != 0) {
-                paths.push_back({.adjacency = path.adjacency,
-                                 .timeout_ms = timeout_ms,
-                                 .answers = answers,
-                                 .varies_port = has_our_port,
-                                 .is_spare = path.to.gateway && path.adjacency != slot.adjacency});
+                paths.push_back(
+                    {.adjacency = path.adjacency,
+                     .timeout_ms = timeout_ms,
+                     .answers = answers,
+                     .varies_port = has_our_port && !config.ports[path.to.port].is_socket(),
+                     .is_spare = path.to.gateway && path.adjacency != slot.adjacency});
             }
         }
     }

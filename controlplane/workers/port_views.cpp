@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "controlplane/config/port_addresses.h"
 #include "controlplane/config/port_devices.h"
 #include "controlplane/workers/source_numbers.h"
 
@@ -12,7 +13,6 @@ namespace {
 
 dataplane::PortView view_of(const Config& all, std::size_t index, const PortStatus& status) {
     const PortConfig& config = all.ports[index];
-    const DataplaneConfig& dataplane = all.dataplane;
     dataplane::PortView view;
     view.role = config.role;
     view.source_check = config.source_check;
@@ -25,7 +25,8 @@ dataplane::PortView view_of(const Config& all, std::size_t index, const PortStat
     routing::PortRules& rules = view.rules;
     rules.mac = status.mac;
     rules.vlan = config.vlan;
-    rules.udp_port = dataplane.udp_port;
+    rules.udp_port = udp_port_of(all, config);
+    rules.on_socket = config.is_socket();
     rules.edge = config.role == dataplane::Role::edge;
     rules.verify_checksum = config.verify_checksum;
     rules.partial_checksums = status.partial_checksums;

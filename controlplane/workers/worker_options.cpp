@@ -25,9 +25,11 @@ std::vector<int> sockets_of(const dataplane::WorkerOptions& worker,
                             std::span<const DeviceQueues> devices) {
     const bool is_handed_frames = std::ranges::any_of(
         worker.tx, [](const dataplane::TxQueue& tx) { return tx.owner && tx.handoff != nullptr; });
-    std::set<int> sockets;  // queues of one port share them
+    std::set<int> sockets;  // queues of one port may share them
     for (const dataplane::RxQueue& queue : worker.rx) {
-        const std::vector<int>& of_port = devices[queue.port].sockets;
+        const DeviceQueues& device = devices[queue.port];
+        const std::vector<int>& of_port =
+            device.queue_sockets.empty() ? device.sockets : device.queue_sockets[queue.queue];
         if (of_port.empty() || is_handed_frames) {
             return {};
         }
@@ -51,7 +53,8 @@ std::vector<dataplane::VlanPort> further_ports(const Config& config, std::size_t
 DeviceQueues device_queues(const dataplane::Port& port, unsigned workers) {
     DeviceQueues queues{.rx_queues = port.rx_queues(),
                         .rx_ring_frames = port.rx_ring_frames(),
-                        .sockets = port.sockets()};
+                        .sockets = port.sockets(),
+                        .queue_sockets = port.queue_sockets()};
     for (unsigned worker = 0; worker < workers; ++worker) {
         queues.tx.push_back(port.tx_assignment(worker));
     }

@@ -21,8 +21,9 @@ namespace posthaste::controlplane {
 struct DeviceQueues {
     std::uint16_t rx_queues = 1;
     std::uint32_t rx_ring_frames = 0;
-    std::vector<dataplane::TxAssignment> tx{};  // by worker
-    std::vector<int> sockets{};                 // empty: the device must be polled
+    std::vector<dataplane::TxAssignment> tx{};      // by worker
+    std::vector<int> sockets{};                     // empty: the device must be polled
+    std::vector<std::vector<int>> queue_sockets{};  // instead, by receive queue
 };
 
 [[nodiscard]] DeviceQueues device_queues(const dataplane::Port& port, unsigned workers);

@@ -4,7 +4,6 @@
 #include <rte_eth_bond.h>
 #include <rte_eth_bond_8023ad.h>
 #include <rte_ethdev.h>
-#include <rte_malloc.h>
 
 #include <array>
 #include <bit>
@@ -56,12 +55,9 @@ std::uint16_t discard_from_backups(std::uint16_t bond,
 
 bool QueueHooks::ask_for_fast_rate(std::uint16_t member, std::uint16_t tx_queues) {
     for (std::uint16_t queue = 0; queue < tx_queues; ++queue) {
-        const auto* const added =
-            rte_eth_add_tx_callback(member, queue, set_short_timeout, nullptr);
-        if (added == nullptr) {
+        if (!callbacks_.on_transmit(member, queue, set_short_timeout, nullptr)) {
             return false;
         }
-        hooks_.push_back({added, member, queue, false});
     }
     return true;
 }
@@ -70,25 +66,11 @@ bool QueueHooks::empty_backups(std::uint16_t bond,
                                std::uint16_t rx_queues,
                                std::atomic<std::uint64_t>& members) {
     for (std::uint16_t queue = 0; queue < rx_queues; ++queue) {
-        const auto* const added =
-            rte_eth_add_rx_callback(bond, queue, discard_from_backups, &members);
-        if (added == nullptr) {
+        if (!callbacks_.on_receive(bond, queue, discard_from_backups, &members)) {
             return false;
         }
-        hooks_.push_back({added, bond, queue, true});
     }
     return true;
-}
-
-void QueueHooks::clear() noexcept {
-    for (const Hook& hook : hooks_) {
-        const auto remove = hook.receives ? rte_eth_remove_rx_callback : rte_eth_remove_tx_callback;
-        if (remove(hook.ethdev, hook.queue, hook.callback) == 0) {
-            // DPDK leaves that to the caller, who knows when no lcore reads it.
-            rte_free(const_cast<rte_eth_rxtx_callback*>(hook.callback));
-        }
-    }
-    hooks_.clear();
 }
 
 }  // namespace posthaste::dataplane

@@ -7,21 +7,13 @@
 
 #include <atomic>
 #include <cstdint>
-#include <vector>
 
-struct rte_eth_rxtx_callback;
+#include "dataplane/ports/queue_callbacks.h"
 
 namespace posthaste::dataplane {
 
 class QueueHooks {
   public:
-    QueueHooks() = default;
-
-    ~QueueHooks() { clear(); }
-
-    QueueHooks(const QueueHooks&) = delete;
-    QueueHooks& operator=(const QueueHooks&) = delete;
-
     // For a member: its LACP frames ask the switch to send one each second. False: DPDK refuses.
     [[nodiscard]] bool ask_for_fast_rate(std::uint16_t member, std::uint16_t tx_queues);
     // For an active-backup bond: discards what its backup members receive. `members` has a bit for
@@ -29,17 +21,11 @@ class QueueHooks {
     [[nodiscard]] bool empty_backups(std::uint16_t bond,
                                      std::uint16_t rx_queues,
                                      std::atomic<std::uint64_t>& members);
-    void clear() noexcept;
+
+    void clear() noexcept { callbacks_.clear(); }
 
   private:
-    struct Hook {
-        const rte_eth_rxtx_callback* callback;
-        std::uint16_t ethdev;
-        std::uint16_t queue;
-        bool receives;
-    };
-
-    std::vector<Hook> hooks_;
+    QueueCallbacks callbacks_;
 };
 
 }  // namespace posthaste::dataplane

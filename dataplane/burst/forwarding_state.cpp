@@ -27,6 +27,10 @@ void ForwardingState::prepare() {
     open_ports = direct_ports = direct_ipv6_ports = one_source_ports = edge_ports = 0;
     has_detours = std::ranges::any_of(
         adjacencies, [](const Adjacency& to) { return to.detour != routing::kNoDetour; });
+    has_other_udp_ports = std::ranges::any_of(adjacencies, [this](const Adjacency& to) {
+        return to.udp_port != 0 && to.port < ports.size() &&
+               to.udp_port != ports[to.port].rules.udp_port;
+    });
     auto host = host_mtus.begin();
     for (std::size_t i = 0; i < ports.size(); ++i) {
         const auto has_policy = [&](routing::PolicyDirection direction) {

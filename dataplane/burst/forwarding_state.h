@@ -117,6 +117,7 @@ struct ForwardingState {
     // By router number: the label with which other routers send frames through this one to it.
     std::vector<std::uint16_t> detour_labels;
     bool has_detours = false;              // some adjacency has one
+    bool has_other_udp_ports = false;      // some router receives on another one than its port here
     std::vector<HostMtu> host_mtus;        // sorted
     std::vector<SpreadPath> spread_paths;  // those of one router are sorted by generation
     // Null, unless conversations wait to move to a new path. Shared like `policies`.

@@ -68,9 +68,10 @@ class SenderCheck {
 
     [[nodiscard]] bool is_from_host(unsigned lane) const noexcept {
         namespace outer = routing::outer;
-        return kFamily == routing::Family::ipv4
-                   ? outer::is_ipv4_host(ip_header(lane) + outer::kIpv4Source)
-                   : outer::is_ipv6_host(ip_header(lane) + outer::kIpv6Source);
+        const bool is_host = kFamily == routing::Family::ipv4
+                                 ? outer::is_ipv4_host(ip_header(lane) + outer::kIpv4Source)
+                                 : outer::is_ipv6_host(ip_header(lane) + outer::kIpv6Source);
+        return is_host || fast_.port.rules.on_socket;
     }
 
     // Not needed for a registered sender: nobody can register these ids.

@@ -89,6 +89,9 @@ tl::expected<void, std::string> check_card(const std::string& address, const fs:
 
 tl::expected<void, std::string> check_driver(const DeviceString& device,
                                              const fs::path& pci_devices) {
+    if (device.name() == kSocketDevice) {
+        return check_driver(DeviceString("net_null"), pci_devices);
+    }
     std::vector<std::string> cards = device.pci_parts();
     if (device.pci()) {
         cards.push_back(device.name());

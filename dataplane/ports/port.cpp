@@ -21,6 +21,7 @@
 #include "dataplane/ports/interrupt_thread.h"
 #include "dataplane/ports/pool.h"
 #include "dataplane/ports/port_text.h"
+#include "dataplane/sockets/socket_device.h"
 
 namespace posthaste::dataplane {
 namespace {
@@ -60,7 +61,7 @@ std::uint64_t steady_ms() noexcept {
 
 Port::Port(const PortOptions& options)
     : options_(options),
-      device_(options.device),
+      device_(is_socket() ? "net_null_socket_" + options.name + ",no-rx=1" : options.device),
       traits_(&traits_of(device_.name())),
       habits_(&traits_->habits),
       workers_(std::max<std::uint16_t>(options.tx_queues, 1)),
@@ -160,6 +161,9 @@ tl::expected<void, std::string> Port::make() {
     if (done) {
         done = set_addresses();
     }
+    if (done && is_socket()) {
+        done = open_sockets();
+    }
     if (done && handoff_.empty()) {
         done = create_handoff();
     }
@@ -248,6 +252,26 @@ tl::expected<void, std::string> Port::set_up_queues() {
     return {};
 }
 
+tl::expected<void, std::string> Port::open_sockets() {
+    auto opened = SocketDevice::open({.addresses = options_.addresses,
+                                      .udp_port = options_.udp_port,
+                                      .ethdev = ethdev_,
+                                      .rx_queues = rx_queues_,
+                                      .tx_queues = tx_queues_,
+                                      .pool = options_.pool,
+                                      .mac = mac_});
+    if (!opened) {
+        return tl::unexpected(named(opened.error()));
+    }
+    udp_ = std::move(*opened);
+    driver_ = kSocketDevice;
+    return {};
+}
+
+std::vector<std::vector<int>> Port::queue_sockets() const {
+    return udp_ != nullptr ? udp_->descriptors() : std::vector<std::vector<int>>{};
+}
+
 tl::expected<void, std::string> Port::create_handoff() {
     handoff_.assign(tx_queues_, nullptr);
     for (std::uint16_t queue = 0; queue < tx_queues_; ++queue) {
@@ -273,7 +297,9 @@ TxAssignment Port::tx_assignment(unsigned worker) const noexcept {
 
 std::uint32_t Port::rx_ring_frames() const {
     const bool is_card = traits_of(driver_).cards.vendor != 0;
-    return is_card ? rx_descriptors_ : receive_ring_frames(device_, rx_descriptors_);
+    return is_card ? rx_descriptors_
+                   : receive_ring_frames(is_socket() ? DeviceString(kSocketDevice) : device_,
+                                         rx_descriptors_);
 }
 
 bool Port::link_up() const noexcept {
@@ -389,6 +415,7 @@ void Port::close() {
     if (ethdev_ == kNoEthdev) {
         return;
     }
+    udp_.reset();
     unwatch_device(ethdev_);
     (void)call_device(rte_eth_dev_close);
     if (!device_.pci()) {
@@ -399,6 +426,9 @@ void Port::close() {
 }
 
 PortStats Port::stats() noexcept {
+    if (udp_ != nullptr) {
+        return udp_->stats();
+    }
     if (ethdev_ != kNoEthdev && device_state(ethdev_) == DeviceState::works) {
         counters_.update(ethdev_, *habits_, sockets_.dropped());
     }

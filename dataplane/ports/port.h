@@ -31,6 +31,8 @@ struct rte_ring;
 
 namespace posthaste::dataplane {
 
+class SocketDevice;
+
 inline constexpr std::uint16_t kNoEthdev = 0xffff;
 inline constexpr unsigned kHandoffFrames = 1024;  // capacity of one handoff ring
 
@@ -55,6 +57,8 @@ struct PortOptions {
     std::uint32_t link_wait_ms = 2'000;
     bool reconnect = true;  // an absent peer of memif, vhost or virtio_user is no error
     bool bond_member = false;
+    std::vector<routing::IpAddress> addresses;  // used only by a socket port, like `udp_port`
+    std::uint16_t udp_port = 0;
 };
 
 // How a worker sends on a port: directly (`handoff` is null), or through a ring that the owner of
@@ -86,7 +90,11 @@ class Port {
 
     [[nodiscard]] PeerLoss peer_loss() const noexcept { return peer_loss_; }
 
-    [[nodiscard]] bool partial_checksums() const noexcept { return traits_->partial_checksums; }
+    [[nodiscard]] bool is_socket() const noexcept { return options_.device == kSocketDevice; }
+
+    [[nodiscard]] bool partial_checksums() const noexcept {
+        return traits_->partial_checksums || is_socket();
+    }
 
     [[nodiscard]] bool offers_rss() const noexcept { return rss_; }
 
@@ -145,6 +153,9 @@ class Port {
         return sockets_.descriptors();
     }
 
+    // The same for a socket port, whose queues have sockets of their own. By receive queue.
+    [[nodiscard]] std::vector<std::vector<int>> queue_sockets() const;
+
     // `worker` counts from 0 and is below the tx_queues given to open().
     [[nodiscard]] TxAssignment tx_assignment(unsigned worker) const noexcept;
 
@@ -169,6 +180,7 @@ class Port {
         return {ethdev_, options_, *habits_, traits_->takes_all};
     }
 
+    [[nodiscard]] tl::expected<void, std::string> open_sockets();
     [[nodiscard]] tl::expected<void, std::string> create_handoff();
     [[nodiscard]] tl::expected<void, std::string> reset_device();
     // Closes the device and makes it again, with the transmit queues that workers were set up with.
@@ -203,6 +215,7 @@ class Port {
     DeviceCounters counters_;
     PacketSockets sockets_;                    // only for af_packet ports
     LearnedMtu learned_mtu_;                   // from the same
+    std::unique_ptr<SocketDevice> udp_;        // only for socket ports
     std::optional<InterfaceWatch> interface_;  // only for ports on an existing kernel interface
     std::uint32_t interface_life_ = 0;         // of the interface that the device has open
     std::vector<rte_ring*> handoff_;           // by transmit queue; null: only one worker uses it

@@ -15,6 +15,9 @@
 
 namespace posthaste::dataplane {
 
+// The `device` of a port on UDP sockets; see dataplane/sockets/.
+inline constexpr std::string_view kSocketDevice = "socket";
+
 class DeviceString {
   public:
     // "net_af_packet0,iface=veth0" or "0000:03:00.0".

@@ -6,6 +6,7 @@
 #include "dataplane/stages/error_text.h"
 #include "dataplane/stages/segments.h"
 #include "routing/frame/answer_flags.h"
+#include "routing/frame/outer_layout.h"
 
 namespace posthaste::dataplane {
 
@@ -18,6 +19,38 @@ bool wants_answer(const Burst& burst, unsigned lane) noexcept {
     const routing::FrameView& view = burst.view[lane];
     return view.message != 0 && error_of(burst.reason[lane]) != ErrorCode::none &&
            wants_error(header_of(bytes_of(burst.frame[lane]), view));
+}
+
+// An error for another router is addressed to the UDP port of this one. If that router receives on
+// another port, this puts it in. Routers that share an address are sockets, and send from the port
+// on which they receive.
+void send_to_port_of_router(Burst& burst,
+                            unsigned lane,
+                            const ForwardingState& forwarding) noexcept {
+    namespace outer = routing::outer;
+    std::uint8_t* const frame = bytes_of(burst.frame[lane]);
+    const routing::FrameView& view = burst.view[lane];
+    const routing::IpAddress ip = routing::outer_destination(frame, view);
+    const bool four = view.family == routing::Family::ipv4;
+    std::uint8_t* const udp = frame + view.l3 + (four ? outer::kIpv4Bytes : outer::kIpv6Bytes);
+    const std::uint16_t sent_from = outer::load_be16(udp + outer::kUdpSource);
+    std::uint16_t port = 0;
+    for (const Adjacency& to : forwarding.adjacencies) {
+        if (to.used && to.port == burst.ingress && to.ip == ip &&
+            (port == 0 || to.udp_port == sent_from)) {
+            port = to.udp_port;
+        }
+    }
+    if (port == 0) {
+        return;
+    }
+    const auto old = outer::load<std::uint16_t>(udp + outer::kUdpDestination);
+    outer::store_be16(udp + outer::kUdpDestination, port);
+    if (const auto checksum = outer::load<std::uint16_t>(udp + outer::kUdpChecksum);
+        checksum != 0) {
+        const std::uint64_t sum = (checksum ^ 0xffffU) + (old ^ 0xffffU) + __builtin_bswap16(port);
+        outer::store(udp + outer::kUdpChecksum, outer::udp_checksum_of(sum));  // RFC 1624
+    }
 }
 
 }  // namespace
@@ -53,8 +86,11 @@ void answer(Burst& burst,
         const std::uint16_t reasons = error_flags(burst, lane, forwarding, tables) |
                                       (text.says_taken() ? routing::answer_flag::taken : 0);
         turn_into_error(burst, lane, text.tlvs(), reasons);
-        if (forwarding.has_detours && tables != nullptr &&
-            forwarding.ports[burst.ingress].role == Role::fabric) [[unlikely]] {
+        const bool is_fabric = forwarding.ports[burst.ingress].role == Role::fabric;
+        if (forwarding.has_other_udp_ports && is_fabric) [[unlikely]] {
+            send_to_port_of_router(burst, lane, forwarding);
+        }
+        if (forwarding.has_detours && tables != nullptr && is_fabric) [[unlikely]] {
             return_by_detour(burst, lane, forwarding, tables->fib);
         }
     }

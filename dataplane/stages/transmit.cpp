@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/stages/transmit.h"
+#include "dataplane/sockets/socket_limits.h"
 
 #include <rte_ethdev.h>
 #include <rte_ring.h>
@@ -68,17 +69,18 @@ unsigned hand_over(TxBacklog& backlog, rte_ring* handoff) noexcept {
 }
 
 unsigned send(TxBacklog& backlog,
-              std::uint16_t ethdev,
+              const PortView& port,
               std::uint16_t queue,
               PortCounters& counters) noexcept {
+    // A socket port makes longer trains if it sees all frames at once.
+    const std::size_t most = port.rules.on_socket ? kSocketFramesPerSend : kBurstMax;
     unsigned total = 0;
     while (backlog.size() > 0) {
         const std::span<rte_mbuf*> all = backlog.front();
-        const auto offered =
-            static_cast<std::uint16_t>(std::min<std::size_t>(all.size(), kBurstMax));
+        const auto offered = static_cast<std::uint16_t>(std::min<std::size_t>(all.size(), most));
         const std::span<rte_mbuf*> frames = all.first(offered);
         std::uint64_t bytes = total_bytes(frames);  // the driver owns sent frames
-        const std::uint16_t sent = rte_eth_tx_burst(ethdev, queue, frames.data(), offered);
+        const std::uint16_t sent = rte_eth_tx_burst(port.ethdev, queue, frames.data(), offered);
         bytes -= total_bytes(frames.subspan(sent));
         backlog.pop(sent);
         counters.transmitted.add(sent);
@@ -158,7 +160,7 @@ unsigned relieve(TxBacklog& backlog,
         moved = hand_over(backlog, to.handoff);
         counters.handed_over.add(moved);
     } else {
-        moved = send(backlog, port.ethdev, to.queue, counters);
+        moved = send(backlog, port, to.queue, counters);
     }
     counters.backlog.set(backlog.size());
     return moved;

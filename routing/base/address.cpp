@@ -71,6 +71,11 @@ bool IpAddress::is_unicast_host() const noexcept {
     return false;
 }
 
+bool IpAddress::is_loopback() const noexcept {
+    constexpr std::array<std::uint8_t, 16> kOne{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1};
+    return family == Family::ipv4 ? bytes[0] == 127 : family == Family::ipv6 && bytes == kOne;
+}
+
 std::optional<IpAddress> IpAddress::from_text(std::string_view text) noexcept {
     std::array<char, kIpTextBytesMax> zero_ended{};
     if (text.size() >= zero_ended.size() || text.find('\0') != std::string_view::npos) {

@@ -38,6 +38,15 @@ struct IpAddress {
 
     // False for loopback, unspecified, broadcast and multicast addresses: no frame is sent to them.
     [[nodiscard]] bool is_unicast_host() const noexcept;
+    [[nodiscard]] bool is_loopback() const noexcept;
+
+    // A socket can send to it.
+    [[nodiscard]] bool is_host_or_loopback() const noexcept {
+        return is_unicast_host() || is_loopback();
+    }
+
+    // 0.0.0.0 or ::
+    [[nodiscard]] bool is_any() const noexcept { return !is_none() && bytes == IpAddress{}.bytes; }
 
     [[nodiscard]] std::size_t size() const noexcept { return family == Family::ipv4 ? 4 : 16; }
 

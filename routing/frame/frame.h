@@ -29,6 +29,9 @@ struct PortRules {
     // The sender may be a kernel that leaves the UDP checksum to a device: see
     // is_partial_checksum().
     bool partial_checksums = false;
+    // The frames come from a UDP socket. The kernel has checked their source, which may be a
+    // loopback address or one of the port's own.
+    bool on_socket = false;
     std::uint8_t ipv4_count = 0;
     std::uint8_t ipv6_count = 0;
     std::array<IpAddress, kPortAddressesMax> ipv4{};

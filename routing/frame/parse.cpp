@@ -216,13 +216,15 @@ POSTHASTE_HOT Drop parse_udp(Reading& in, std::uint32_t ip_payload) noexcept {
 
 // Whether the checksum is right and the source can be answered: not 0/8, 127/8, multicast or
 // reserved. `bytes`: length of the header.
-[[nodiscard]] inline bool sound_ipv4(const std::uint8_t* ip, std::uint32_t bytes) noexcept {
+[[nodiscard]] inline bool sound_ipv4(const PortRules& rules,
+                                     const std::uint8_t* ip,
+                                     std::uint32_t bytes) noexcept {
     std::uint64_t sum = halves(load<std::uint64_t>(ip)) + halves(load<std::uint64_t>(ip + 8)) +
                         load<std::uint32_t>(ip + 16);
     for (std::uint32_t option = kIpv4Bytes; option < bytes; option += 4) {
         sum += load<std::uint32_t>(ip + option);
     }
-    return fold(sum) == 0xffff && is_ipv4_host(ip + kIpv4Source);
+    return fold(sum) == 0xffff && (is_ipv4_host(ip + kIpv4Source) || rules.on_socket);
 }
 
 // For a datagram to this port of which only the start was received.
@@ -232,7 +234,7 @@ POSTHASTE_HOT Drop parse_udp(Reading& in, std::uint32_t ip_payload) noexcept {
     constexpr std::uint16_t kOffset = 0x1fff;
     const std::uint32_t at = in.view.l3;
     const std::uint8_t* const ip = in.bytes + at;
-    if (at + header_bytes > in.first || !sound_ipv4(ip, header_bytes) ||
+    if (at + header_bytes > in.first || !sound_ipv4(in.rules, ip, header_bytes) ||
         (load_be16(ip + 6) & kOffset) != 0 || ip[9] != kProtocolUdp ||
         !is_port_ipv4(in.rules, ip + kIpv4Destination)) {
         return otherwise;
@@ -260,7 +262,7 @@ POSTHASTE_HOT Drop parse_ipv4(Reading& in) noexcept {
     if (const Drop why = in.reach(at + header_bytes); why != Drop::none) {
         return why;
     }
-    if (!sound_ipv4(ip, header_bytes)) {
+    if (!sound_ipv4(in.rules, ip, header_bytes)) {
         return Drop::bad_ip_header;
     }
     constexpr std::uint16_t kMoreOrOffset = 0x3fff;
@@ -278,6 +280,11 @@ POSTHASTE_HOT Drop parse_ipv4(Reading& in) noexcept {
     return ip[9] == kProtocolIcmp
                ? parse_icmp(in, total - header_bytes, kEchoRequest, true)
                : parse_for_kernel(in, ip[9], total - header_bytes, Drop::wrong_protocol);
+}
+
+[[nodiscard]] inline bool is_from_ipv6_host(const PortRules& rules,
+                                            const std::uint8_t* ip) noexcept {
+    return is_ipv6_host(ip + kIpv6Source) || rules.on_socket;
 }
 
 [[nodiscard]] bool is_ipv6_extension(std::uint8_t next_header) noexcept {
@@ -303,7 +310,7 @@ POSTHASTE_HOT Drop parse_ipv4(Reading& in) noexcept {
                                     std::uint32_t extension,
                                     Drop otherwise) noexcept {
     const std::uint8_t* const ip = in.bytes + in.view.l3;
-    if (protocol != kProtocolUdp || !is_ipv6_host(ip + kIpv6Source) ||
+    if (protocol != kProtocolUdp || !is_from_ipv6_host(in.rules, ip) ||
         !is_port_ipv6(in.rules, ip + kIpv6Destination)) {
         return otherwise;
     }
@@ -344,7 +351,7 @@ POSTHASTE_HOT Drop parse_ipv6(Reading& in) noexcept {
             return Drop::wrong_address;
         }
         return parse_icmp(
-            in, payload_bytes, kEchoRequest, to_port && is_ipv6_host(ip + kIpv6Source));
+            in, payload_bytes, kEchoRequest, to_port && is_from_ipv6_host(in.rules, ip));
     }
     if (!to_port) [[unlikely]] {
         return parse_vrrp(in);
@@ -352,7 +359,7 @@ POSTHASTE_HOT Drop parse_ipv6(Reading& in) noexcept {
     if (next_header != kProtocolUdp) [[unlikely]] {
         return parse_for_kernel(in, next_header, payload_bytes, Drop::wrong_protocol);
     }
-    if (!is_ipv6_host(ip + kIpv6Source)) {
+    if (!is_from_ipv6_host(in.rules, ip)) {
         return Drop::bad_ip_header;
     }
     return in.group ? Drop::wrong_mac : parse_udp(in, payload_bytes);

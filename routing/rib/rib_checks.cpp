@@ -96,7 +96,7 @@ std::optional<RibError> check_registration(const Registration& registration,
         return rib_error(ErrorCode::malformed,
                          registration.agent.to_text() + " cannot be the id of an agent");
     }
-    if (!registration.endpoint.ip.is_unicast_host()) {
+    if (!registration.endpoint.ip.is_host_or_loopback()) {
         return rib_error(
             ErrorCode::malformed,
             "address " + registration.endpoint.ip.to_text() + " is not that of a host");

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/sockets/socket_device.h"
+
+#include <rte_ethdev.h>
+
+#include "dataplane/ports/queue_callbacks.h"
+#include "dataplane/sockets/socket_reader.h"
+#include "dataplane/sockets/socket_writer.h"
+
+namespace posthaste::dataplane {
+
+namespace {
+
+std::uint16_t read_from_sockets(std::uint16_t /*ethdev*/,
+                                std::uint16_t /*queue*/,
+                                rte_mbuf** frames,
+                                std::uint16_t /*count*/,
+                                std::uint16_t most,
+                                void* reader) {
+    return static_cast<std::uint16_t>(static_cast<SocketReader*>(reader)->receive({frames, most}));
+}
+
+std::uint16_t write_to_sockets(std::uint16_t /*ethdev*/,
+                               std::uint16_t /*queue*/,
+                               rte_mbuf** frames,
+                               std::uint16_t count,
+                               void* writer) {
+    return static_cast<std::uint16_t>(static_cast<SocketWriter*>(writer)->send({frames, count}));
+}
+
+}  // namespace
+
+struct SocketDevice::Parts {
+    std::vector<std::unique_ptr<UdpSocket>> sockets;
+    std::vector<std::vector<UdpSocket*>> by_queue;
+    LocalAddresses locals;
+    std::vector<std::unique_ptr<SocketReader>> readers;
+    std::vector<std::unique_ptr<SocketWriter>> writers;
+    QueueCallbacks callbacks;
+};
+
+SocketDevice::SocketDevice(std::uint16_t ethdev)
+    : ethdev_(ethdev), parts_(std::make_unique<Parts>()) {}
+
+SocketDevice::~SocketDevice() = default;
+
+tl::expected<std::unique_ptr<SocketDevice>, std::string> SocketDevice::open(
+    const Options& options) {
+    std::unique_ptr<SocketDevice> device(new SocketDevice(options.ethdev));
+    if (auto opened = device->open_sockets(options); !opened) {
+        return tl::unexpected(std::move(opened).error());
+    }
+    if (!device->add_queues(options)) {
+        return tl::unexpected(std::string("no memory for its queues"));
+    }
+    return device;
+}
+
+tl::expected<void, std::string> SocketDevice::open_sockets(const Options& options) {
+    parts_->by_queue.resize(options.rx_queues);
+    const bool is_shared = options.rx_queues > 1;
+    for (const routing::IpAddress& address : options.addresses) {
+        // SO_REUSEPORT would also let the sockets join those of another router of this user.
+        if (is_shared) {
+            if (auto alone = UdpSocket::open(address, options.udp_port, false); !alone) {
+                return tl::unexpected(std::move(alone).error());
+            }
+        }
+        for (std::vector<UdpSocket*>& of_queue : parts_->by_queue) {
+            auto socket = UdpSocket::open(address, options.udp_port, is_shared);
+            if (!socket) {
+                return tl::unexpected(std::move(socket).error());
+            }
+            of_queue.push_back(parts_->sockets.emplace_back(std::move(*socket)).get());
+        }
+    }
+    return {};
+}
+
+bool SocketDevice::add_queues(const Options& options) {
+    Parts& parts = *parts_;
+    for (std::uint16_t queue = 0; queue < options.rx_queues; ++queue) {
+        const auto& reader = parts.readers.emplace_back(std::make_unique<SocketReader>(
+            parts.by_queue[queue], parts.locals, options.pool, options.mac));
+        if (!parts.callbacks.on_receive(ethdev_, queue, read_from_sockets, reader.get())) {
+            return false;
+        }
+    }
+    for (std::uint16_t queue = 0; queue < options.tx_queues; ++queue) {
+        const auto& writer = parts.writers.emplace_back(std::make_unique<SocketWriter>(
+            parts.by_queue[queue % options.rx_queues], parts.locals));
+        if (!parts.callbacks.on_transmit(ethdev_, queue, write_to_sockets, writer.get())) {
+            return false;
+        }
+    }
+    return true;
+}
+
+std::vector<std::vector<int>> SocketDevice::descriptors() const {
+    std::vector<std::vector<int>> all;
+    for (const std::vector<UdpSocket*>& of_queue : parts_->by_queue) {
+        std::vector<int>& descriptors = all.emplace_back();
+        for (const UdpSocket* const socket : of_queue) {
+            descriptors.push_back(socket->fd());
+        }
+    }
+    return all;
+}
+
+PortStats SocketDevice::stats() const noexcept {
+    PortStats stats;
+    for (const auto& socket : parts_->sockets) {
+        stats.rx_missed += socket->dropped();
+    }
+    for (const auto& reader : parts_->readers) {
+        stats.rx_frames += reader->counters().frames.read();
+        stats.rx_bytes += reader->counters().bytes.read();
+        stats.rx_no_mbuf += reader->counters().no_mbuf.read();
+    }
+    for (const auto& writer : parts_->writers) {
+        stats.tx_frames += writer->counters().frames.read();
+        stats.tx_bytes += writer->counters().bytes.read();
+        stats.tx_errors += writer->counters().errors.read();
+    }
+    return stats;
+}
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/sockets/socket_writer.h"
+
+#include <netinet/udp.h>
+#include <rte_mbuf.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+
+#include "dataplane/sockets/socket_macs.h"
+#include "routing/frame/frame.h"
+#include "routing/frame/outer_layout.h"
+
+namespace posthaste::dataplane {
+
+using routing::Family;
+namespace outer = routing::outer;
+
+namespace {
+
+constexpr std::uint32_t kTrainBytesMax = 65'507;  // of any UDP payload
+constexpr std::uint32_t kTrainSegmentsMax = 64;   // UDP_MAX_SEGMENTS before Linux 6.9
+
+template <typename T>
+void add_control(msghdr& message, int level, int type, const T& value) noexcept {
+    std::uint8_t* const at =
+        static_cast<std::uint8_t*>(message.msg_control) + message.msg_controllen;
+    outer::store(
+        at, cmsghdr{.cmsg_len = CMSG_LEN(sizeof value), .cmsg_level = level, .cmsg_type = type});
+    outer::store(at + CMSG_LEN(0), value);
+    message.msg_controllen += CMSG_SPACE(sizeof value);
+}
+
+// Returns the number of messages sent, or -1 if the kernel has refused the first one. An ICMP error
+// for an earlier datagram fails the next call as well, once (sock_error()). So a failure counts
+// only if it recurs.
+int send_messages(int fd, std::span<mmsghdr> messages) noexcept {
+    constexpr unsigned kTries = 2;
+    constexpr unsigned kTriesAfterRefusal = 16;  // never the fault of this datagram
+    for (unsigned tries = 1;; ++tries) {
+        const int sent = sendmmsg(fd, messages.data(), static_cast<unsigned>(messages.size()), 0);
+        if (sent >= 0 || errno == EAGAIN ||
+            tries >= (errno == ECONNREFUSED ? kTriesAfterRefusal : kTries)) {
+            return sent;
+        }
+    }
+}
+
+}  // namespace
+
+SocketWriter::SocketWriter(std::vector<UdpSocket*> sockets, const LocalAddresses& locals)
+    : sockets_(std::move(sockets)),
+      locals_(locals),
+      uses_gso_(std::ranges::all_of(sockets_, &UdpSocket::has_gso)) {}
+
+unsigned SocketWriter::send(std::span<rte_mbuf*> frames) noexcept {
+    // A chain of mbufs goes alone, since it needs `joined_`.
+    frames = frames.first(std::min<std::size_t>(frames.size(), kFramesMax));
+    const auto chain =
+        std::ranges::find_if(frames, [](const rte_mbuf* frame) { return frame->nb_segs > 1; });
+    if (chain != frames.end()) [[unlikely]] {
+        frames = frames.first(std::max<std::size_t>(chain - frames.begin(), 1));
+    }
+    form_trains(frames);
+    refused_ = 0;
+    const unsigned trains = send_trains();
+    const auto done =
+        static_cast<unsigned>(trains == train_count_ ? frames.size() : trains_[trains].first);
+    std::copy_n(ordered_.begin(), frames.size(), frames.begin());
+    for (const rte_mbuf* const frame : frames.first(done)) {
+        counters_.bytes.add(frame->pkt_len);
+    }
+    counters_.frames.add(done - refused_);
+    counters_.errors.add(refused_);
+    return done;
+}
+
+// The router has written these headers: they have no tag, no option and no extension.
+SocketWriter::Way SocketWriter::way_of(const rte_mbuf& frame) const noexcept {
+    const auto* const bytes = rte_pktmbuf_mtod(&frame, const std::uint8_t*);
+    const std::uint8_t* const ip = bytes + outer::kEthernetBytes;
+    const std::uint16_t ethertype = outer::load_be16(bytes + outer::kEthertype);
+    const bool four = ethertype == outer::kEthertypeIpv4;
+    Way way;
+    if ((!four && ethertype != outer::kEthertypeIpv6) || ip[four ? 9 : 6] != outer::kProtocolUdp) {
+        return way;
+    }
+    if (four) {
+        way.peer.family = Family::ipv4;
+        std::memcpy(way.peer.bytes.data(), ip + outer::kIpv4Destination, 4);
+    } else {
+        way.peer.family = Family::ipv6;
+        std::memcpy(way.peer.bytes.data(), ip + outer::kIpv6Destination, 16);
+    }
+    const std::uint8_t* const udp = ip + (four ? outer::kIpv4Bytes : outer::kIpv6Bytes);
+    std::memcpy(way.peer_mac.bytes.data(), bytes, way.peer_mac.bytes.size());
+    way.peer_port = outer::load_be16(udp + outer::kUdpDestination);
+    way.traffic_class = outer::traffic_class_of(ip, way.peer.family);
+    for (UdpSocket* const socket : sockets_) {
+        if (outer::has_source(ip, way.peer.family, socket->address())) {
+            way.socket = socket;
+        }
+    }
+    return way;
+}
+
+// A datagram joins only the newest train to its peer, so it overtakes none.
+std::uint16_t SocketWriter::join_train(const Way& way, std::uint32_t bytes) noexcept {
+    const std::uint32_t peer = outer::load<std::uint32_t>(way.peer.bytes.data()) ^
+                               outer::load<std::uint32_t>(&way.peer.bytes[12]) ^ way.peer_port;
+    std::uint16_t& last = last_train_[(peer * 0x9e37'79b1U >> 16) % last_train_.size()];
+    if (last < train_count_) {
+        Train& train = trains_[last];
+        if (train.room > 0 && bytes > 0 && bytes <= train.segment_bytes && train.way == way) {
+            train.room = bytes < train.segment_bytes ? 0 : train.room - 1;
+            ++train.count;
+            return last;
+        }
+    }
+    last = static_cast<std::uint16_t>(train_count_++);
+    Train& train = trains_[last];
+    train.way = way;
+    train.segment_bytes = bytes;
+    train.count = 1;
+    const bool grows = uses_gso_ && bytes > 0 && way.peer_mac != kSocketPeerWithoutGsoMac;
+    train.room = static_cast<std::uint16_t>(
+        grows ? std::min(kTrainSegmentsMax, kTrainBytesMax / bytes) - 1 : 0);
+    return last;
+}
+
+void SocketWriter::form_trains(std::span<rte_mbuf* const> frames) noexcept {
+    std::array<iovec, kFramesMax> payloads;
+    std::array<std::uint16_t, kFramesMax> train_of;
+    std::array<std::uint16_t, kFramesMax> place;  // in its train
+    train_count_ = 0;
+    for (std::size_t i = 0; i < frames.size(); ++i) {
+        Way way = way_of(*frames[i]);
+        payloads[i] = {};
+        if (way.socket != nullptr) [[likely]] {
+            // By the UDP header, since a short frame may be padded.
+            const auto at =
+                static_cast<std::uint32_t>(routing::outer_bytes(way.peer.family, false));
+            const auto* const udp =
+                rte_pktmbuf_mtod_offset(frames[i], const std::uint8_t*, at - outer::kUdpBytes);
+            const std::uint32_t bytes =
+                outer::load_be16(udp + outer::kUdpLength) - outer::kUdpBytes;
+            const void* const payload =
+                bytes > joined_.size() ? nullptr
+                                       : rte_pktmbuf_read(frames[i], at, bytes, joined_.data());
+            payloads[i] = {const_cast<void*>(payload), payload == nullptr ? 0 : bytes};
+            way.socket = payload == nullptr ? nullptr : way.socket;
+        }
+        train_of[i] = join_train(way, static_cast<std::uint32_t>(payloads[i].iov_len));
+        place[i] = trains_[train_of[i]].count - 1;
+    }
+    std::uint16_t next = 0;
+    for (unsigned i = 0; i < train_count_; ++i) {
+        Train& train = trains_[i];
+        train.first = next;
+        next += train.count;
+        address(train, std::span(parts_).subspan(train.first, train.count), messages_[i].msg_hdr);
+    }
+    for (std::size_t i = 0; i < frames.size(); ++i) {
+        const unsigned at = trains_[train_of[i]].first + place[i];
+        parts_[at] = payloads[i];
+        ordered_[at] = frames[i];
+    }
+}
+
+void SocketWriter::address(Train& train, std::span<iovec> parts, msghdr& message) const noexcept {
+    const Way& way = train.way;
+    const bool four = way.peer.family == Family::ipv4;
+    const bool on_all = way.socket != nullptr && way.socket->address().is_any();
+    const std::optional<LocalAddress> local =
+        on_all ? locals_.address_of(way.peer_mac) : std::nullopt;
+    train.to = SocketName::of(way.peer, way.peer_port, local ? local->interface : 0);
+    message = {.msg_name = &train.to,
+               .msg_namelen = train.to.size(),
+               .msg_iov = parts.data(),
+               .msg_iovlen = parts.size(),
+               .msg_control = train.control.data(),
+               .msg_controllen = 0,
+               .msg_flags = 0};
+    if (parts.size() > 1) {
+        add_control(message, SOL_UDP, UDP_SEGMENT, static_cast<std::uint16_t>(train.segment_bytes));
+    }
+    if (way.traffic_class != 0) {
+        add_control(
+            message, four ? SOL_IP : SOL_IPV6, four ? IP_TOS : IPV6_TCLASS, int{way.traffic_class});
+    }
+    if (local && four) {
+        in_pktinfo info{};
+        std::memcpy(&info.ipi_spec_dst, local->ip.bytes.data(), sizeof info.ipi_spec_dst);
+        add_control(message, SOL_IP, IP_PKTINFO, info);
+    } else if (local) {
+        in6_pktinfo info{};
+        std::memcpy(&info.ipi6_addr, local->ip.bytes.data(), sizeof info.ipi6_addr);
+        info.ipi6_ifindex = local->interface;
+        add_control(message, SOL_IPV6, IPV6_PKTINFO, info);
+    }
+}
+
+unsigned SocketWriter::send_trains() noexcept {
+    unsigned done = 0;
+    while (done < train_count_) {
+        Train& train = trains_[done];
+        if (train.way.socket == nullptr) [[unlikely]] {
+            refused_ += train.count;
+            ++done;
+            continue;
+        }
+        unsigned end = done + 1;
+        while (end < train_count_ && trains_[end].way.socket == train.way.socket) {
+            ++end;
+        }
+        const int sent =
+            send_messages(train.way.socket->fd(), std::span(messages_).subspan(done, end - done));
+        if (sent > 0) {
+            done += static_cast<unsigned>(sent);
+            continue;
+        }
+        const int error = errno;
+        if (error == EAGAIN) {
+            break;
+        }
+        // udp_send_skb() refuses a train whose segments exceed the route's MTU. It gives EIO if the
+        // route cannot have trains: with IPsec, or before Linux 6.11 without checksum offload.
+        if (train.count > 1 && (error == EINVAL || error == EMSGSIZE || error == EIO)) {
+            uses_gso_ = uses_gso_ && error != EIO;
+            send_singly(train);
+        } else {
+            count_refused(train.way, error, train.count);
+        }
+        ++done;
+    }
+    return done;
+}
+
+void SocketWriter::send_singly(Train& train) noexcept {
+    for (iovec& part : std::span(parts_).subspan(train.first, train.count)) {
+        mmsghdr one{};
+        address(train, {&part, 1}, one.msg_hdr);
+        if (send_messages(train.way.socket->fd(), {&one, 1}) < 0) {
+            count_refused(train.way, errno, 1);
+        }
+    }
+}
+
+void SocketWriter::count_refused(const Way& way, int error, unsigned frames) noexcept {
+    refused_ += frames;
+    if (error == EMSGSIZE) {
+        std::uint64_t peer = std::uint64_t{way.peer_port} << 48;
+        std::memcpy(&peer, way.peer_mac.bytes.data(), way.peer_mac.bytes.size());
+        way.socket->last_refused.store(peer, std::memory_order_relaxed);
+    }
+}
+
+}  // namespace posthaste::dataplane

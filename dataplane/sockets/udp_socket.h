@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// UdpSocket: one bound UDP socket of a socket port. The control thread opens it. One worker reads
+// it, and any worker may send on it.
+#pragma once
+
+#include <netinet/in.h>
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <tl/expected.hpp>
+
+#include "routing/base/address.h"
+
+namespace posthaste::dataplane {
+
+// An address as the kernel takes and gives it.
+union SocketName {
+    sockaddr_in6 six;
+    sockaddr_in four;
+
+    [[nodiscard]] static SocketName of(const routing::IpAddress& ip,
+                                       std::uint16_t port,
+                                       std::uint32_t interface = 0) noexcept;
+    [[nodiscard]] routing::IpAddress ip() const noexcept;  // none: of another family
+    [[nodiscard]] std::uint16_t port() const noexcept;
+    [[nodiscard]] socklen_t size() const noexcept;
+};
+
+class UdpSocket {
+  public:
+    // Asked for in each direction. The kernel grants at most net.core.rmem_max and wmem_max.
+    static constexpr int kBufferBytes = 4 << 20;
+
+    // `is_shared`: further sockets of this process will have the address, one for each queue.
+    [[nodiscard]] static tl::expected<std::unique_ptr<UdpSocket>, std::string> open(
+        const routing::IpAddress& address, std::uint16_t port, bool is_shared);
+
+    ~UdpSocket();
+    UdpSocket(const UdpSocket&) = delete;
+    UdpSocket& operator=(const UdpSocket&) = delete;
+
+    [[nodiscard]] int fd() const noexcept { return fd_; }
+
+    [[nodiscard]] const routing::IpAddress& address() const noexcept { return address_; }
+
+    [[nodiscard]] std::uint16_t port() const noexcept { return port_; }
+
+    // Whether the kernel knows UDP_SEGMENT. One that does not would send a train as one datagram.
+    [[nodiscard]] bool has_gso() const noexcept { return has_gso_; }
+
+    // What the kernel has dropped since the receive buffer was full. A train counts once.
+    [[nodiscard]] std::uint32_t dropped() const noexcept;
+
+    // The kernel's own report of a datagram that is too long for its route lacks the destination's
+    // UDP port (ip_local_error()). So the sender leaves it here, with the MAC address of the frame.
+    std::atomic<std::uint64_t> last_refused{0};
+
+  private:
+    UdpSocket(int fd, const routing::IpAddress& address, std::uint16_t port) noexcept
+        : fd_(fd), address_(address), port_(port) {}
+
+    void set_options(bool is_shared) noexcept;
+
+    int fd_;
+    routing::IpAddress address_;
+    std::uint16_t port_;
+    bool has_gso_ = false;
+};
+
+}  // namespace posthaste::dataplane
