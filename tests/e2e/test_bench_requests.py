@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The benchmarks beside nats-server as their user sees them: tiny runs, a refusal."""
+"""`tools/bench requests` as its user sees it: a tiny run, a refusal."""
 import json
 import pathlib
 import subprocess
 import sys
 
-BENCHMARK = pathlib.Path(__file__).resolve().parents[2] / "tools/benchmark"
+PROGRAM = pathlib.Path(__file__).resolve().parents[2] / "tools/benchmark/bench_requests.py"
 
 
-def bench(build, *words, program="bench_requests.py", **options):
-    return subprocess.run([sys.executable, BENCHMARK / program, "--build", build, *words],
+def bench(build, *words, **options):
+    return subprocess.run([sys.executable, PROGRAM, "--build", build, *words],
                           capture_output=True, text=True, timeout=120, check=False, **options)
 
 
@@ -20,14 +20,6 @@ def test_every_request_through_the_router_is_timed(build):
     rows = [case["posthaste"] for case in json.loads(done.stdout).values()]
     assert [(row["requests"], row["lost"]) for row in rows] == [(20, 0), (3, 0)]
     assert all(0 < row["median_us"] <= row["p99_us"] for row in rows)
-
-
-def test_the_clients_are_measured(build):
-    done = bench(build, "--alone", "--repeat", "1", "--messages", "5000", "--requests", "50",
-                 "--json", program="bench_messages.py")
-    assert done.returncode == 0, done.stderr
-    figures = json.loads(done.stdout)
-    assert all(figures[case]["posthaste"] > 0 for case in ("messages_per_second", "request_us"))
 
 
 def test_without_nats_server_it_says_how_to_install_it(build, tmp_path):

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What the client libraries send takes the fast path, and overload drops low priorities only."""
+import json
 import socket
 import subprocess
 import sys
@@ -48,11 +49,13 @@ def test_frames_of_both_client_libraries_take_it_with_default_settings(lab, buil
     assert_fast(hosts.router, ["edge0", "edge1"])
 
     hosts.router.command("clear", "counters")
-    stream = build / "tools/benchmark/message-stream"
-    receiver = hosts.start("b", stream, "posthaste-receive", "ROUTER", 2000)
+    load = [build / "tools/benchmark/messages/message-load", "posthaste"]
+    stream = ["to=agent", "bytes=3000", "count=2000", "patience_ms=20000"]
+    receiver = hosts.start("b", *load, "receive", f"host={hosts.addresses['b']}", *stream,
+                           stdin=subprocess.PIPE)
     agent = receiver.stdout.readline().strip()
-    hosts.run("a", stream, "posthaste-send", "ROUTER", agent, 2000, 3000)
-    assert receiver.wait(60) == 0
+    hosts.run("a", *load, "send", f"host={hosts.addresses['a']}", f"name={agent}", *stream)
+    assert json.loads(receiver.communicate("2000\n", 60)[0])["received"] == 2000
     assert_fast(hosts.router, ["edge0", "edge1"])
 
 

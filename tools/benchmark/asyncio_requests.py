@@ -1,19 +1,19 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Request and reply of asyncio programs: with the posthaste package, and with a small NATS client
-that offers the same. For bench_messages.py:
+that offers the same. For bench_messages.py, with the words and the output of message-load:
 
-    (posthaste|nats) (answer|ask) ADDRESS [REQUESTS]"""
+    (posthaste|nats) (answer|ask) host=ADDRESS port=PORT name=NAME bytes=BYTES [count=REQUESTS]"""
 from __future__ import annotations
 
 import asyncio
-import statistics
+import contextlib
+import json
+import resource
 import sys
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 
 import posthaste
-
-DATA = bytes(100)
 
 
 class Nats:
@@ -28,8 +28,8 @@ class Nats:
         self.task: asyncio.Future[None] | None = None
 
     @classmethod
-    async def connect(cls, address: str, subject: str) -> Nats:
-        nats = cls(*await asyncio.open_connection(address, 4222))
+    async def connect(cls, address: str, port: int, subject: str) -> Nats:
+        nats = cls(*await asyncio.open_connection(address, port))
         nats.writer.write(f'CONNECT {{"verbose":false}}\r\nSUB {subject} 1\r\nPING\r\n'.encode())
         while await nats.reader.readline() != b"PONG\r\n":
             pass
@@ -65,38 +65,68 @@ class Nats:
             self.publish(reply, handler(data))
 
 
-async def measure(request: Callable[[], Awaitable[object]], count: int) -> None:
-    """Prints the median of the microseconds that a request takes."""
+def processor_us() -> int:
+    return time.process_time_ns() // 1000
+
+
+def sleeps() -> int:
+    return resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw
+
+
+@contextlib.contextmanager
+def reported() -> Iterator[dict[str, int]]:
+    """Prints the figures at its end, with what the process has used within it."""
+    figures = {"began_ns": time.monotonic_ns(), "processor_us": -processor_us(),
+               "sleeps": -sleeps()}
+    yield figures
+    figures["processor_us"] += processor_us()
+    figures["sleeps"] += sleeps()
+    print(json.dumps(figures), flush=True)
+
+
+async def ask(request: Callable[[bytes], Awaitable[bytes]], count: int, size: int) -> None:
+    """A request that fails ends the program."""
     times = []
-    for _ in range(count):
-        start = time.perf_counter()
-        await request()
-        times.append(time.perf_counter() - start)
-    print(statistics.median(times) * 1e6)
+    with reported() as figures:
+        for number in range(count):
+            data = number.to_bytes(size, "little")
+            start = time.monotonic_ns()
+            if await request(data) == data:
+                times.append(time.monotonic_ns() - start)
+        ordered = sorted(times) or [0]
+        figures |= {"sent": count, "received": len(times), "damaged": count - len(times),
+                    "repeated": 0, "errors": 0, "last_ns": time.monotonic_ns(),
+                    "median_ns": ordered[len(ordered) // 2],
+                    "p99_ns": ordered[len(ordered) * 99 // 100]}
 
 
-async def main(way: str, what: str, address: str, requests: str = "0") -> None:
-    if way == "posthaste":
-        agent = posthaste.Agent(address)
-        if what == "answer":
-            agent.serve("bench/echo", lambda message: message.data)
-        async with agent:
-            if what == "answer":
-                print("ready", flush=True)
-                await asyncio.Event().wait()
-            while True:
-                try:
-                    await agent.request("bench/echo")
-                    break
-                except posthaste.NoProvider:
-                    continue  # its registration is on its way to the workers
-            await measure(lambda: agent.request("bench/echo", DATA), int(requests))
+async def await_end(name: str) -> None:
+    with reported():
+        print(name, flush=True)
+        await asyncio.to_thread(sys.stdin.readline)
+
+
+async def main(library: str, role: str, *words: str) -> None:
+    keys = dict(word.split("=", 1) for word in words)
+    name, port = keys["name"], int(keys["port"])
+    count, size = int(keys.get("count", 0)), int(keys["bytes"])
+    if library == "nats":
+        nats = await Nats.connect(keys["host"], port, name if role == "answer" else "inbox.*")
+        if role == "answer":
+            serving = asyncio.ensure_future(nats.serve(lambda data: data))
+            await await_end(name)
+            serving.cancel()
+        else:
+            await ask(lambda data: nats.request(name, data), count, size)
         return
-    nats = await Nats.connect(address, "echo" if what == "answer" else "inbox.*")
-    if what == "answer":
-        print("ready", flush=True)
-        await nats.serve(lambda data: data)
-    await measure(lambda: nats.request("echo", DATA), int(requests))
+    agent = posthaste.Agent(keys["host"], port=port)
+    if role == "answer":
+        agent.serve(name, lambda message: message.data)
+
+    async def request(data: bytes) -> bytes:
+        return (await agent.request(name, data)).data
+    async with agent:
+        await (await_end(name) if role == "answer" else ask(request, count, size))
 
 
 if __name__ == "__main__":

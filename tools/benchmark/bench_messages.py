@@ -1,123 +1,170 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Compares what programs get from the client libraries with NATS, between two hosts.
+"""Compares Posthaste with nats-server on loopback, each with its own C library.
 
-Messages in one direction, with the C library; and requests of Python programs that use asyncio.
-The NATS clients are small programs that do the same, and buffer as much as the official ones. Hosts
-and servers are those of bench_requests.py. Needs root for the namespaces.
+README.md has the rows and their method. Needs no root.
 """
+from __future__ import annotations
+
 import argparse
+import collections
 import json
-import os
 import pathlib
-import statistics
+import resource
+import signal
 import subprocess
 import sys
+from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark.bench_requests import (connect_to_nats, make_hosts, nats_is_there,  # noqa: E402
-                                      start_nats)
-from lab.laboratory import Laboratory, port  # noqa: E402
-from lab.namespaces import Namespace  # noqa: E402
+from benchmark.bench_requests import nats_is_there  # noqa: E402
+from benchmark.messages import rows, servers, table  # noqa: E402
+from benchmark.messages.turns import Runner, Turn  # noqa: E402
+from lab.laboratory import Laboratory  # noqa: E402
 
-TOOLS = pathlib.Path(__file__).resolve().parents[1]
-ROUTERS = ("10.7.1.1", "10.7.2.1")  # as the hosts see the router
-NATS = ("10.8.1.1", "10.8.2.1")
-WAIT_SECONDS = 60
-
-
-def start(host: Namespace, *command: object, pass_fds: tuple[int, ...] = ()
-          ) -> subprocess.Popen[str]:
-    return subprocess.Popen(
-        host.command(*command), stdout=subprocess.PIPE, text=True, pass_fds=pass_fds,
-        env={**os.environ, "PYTHONPATH": str(TOOLS / "client")})
+NAMES = [row.name for row in rows.ROWS]
+SUMMARY = {"agent": "messages_per_second", "asyncio": "request_us"}  # keys of JSON, by their rows
+Tables = dict[int, list[table.Result]]  # by the bytes of socket buffers
 
 
-def rate(receiver: subprocess.Popen[str], sender: subprocess.Popen[str], count: int) -> float:
-    """Messages a second."""
-    output, _ = receiver.communicate(timeout=WAIT_SECONDS)
-    if receiver.returncode or sender.wait(WAIT_SECONDS):
-        raise RuntimeError("messages were lost")
-    return count * 1e9 / int(output)
+def say(text: str) -> None:
+    print(f"bench_messages: {text}", file=sys.stderr)
 
 
-def stream_posthaste(program: pathlib.Path, hosts: list[Namespace], count: int,
-                     size: int) -> float:
-    receiver = start(hosts[1], program, "posthaste-receive", ROUTERS[1], count)
-    assert receiver.stdout is not None
-    agent = receiver.stdout.readline().strip()
-    return rate(receiver, start(hosts[0], program, "posthaste-send", ROUTERS[0], agent, count,
-                                size), count)
+def positive(text: str) -> int:
+    if not text.isdecimal() or int(text) == 0:
+        raise argparse.ArgumentTypeError(f"{text!r} is not a whole number above 0")
+    return int(text)
 
 
-def stream_nats(program: pathlib.Path, hosts: list[Namespace], count: int, size: int) -> float:
-    with connect_to_nats(hosts[1], NATS[1], "stream") as there, \
-            connect_to_nats(hosts[0], NATS[0], "nothing") as here:
-        receiver = start(hosts[1], program, "nats-receive", there.fileno(), count,
-                         pass_fds=(there.fileno(),))
-        return rate(receiver, start(hosts[0], program, "nats-send", here.fileno(), count, size,
-                                    pass_fds=(here.fileno(),)), count)
+def row_names(text: str) -> list[str]:
+    names = [name.strip() for name in text.split(",")]
+    for name in set(names) - set(NAMES):
+        raise argparse.ArgumentTypeError(f"no row {name!r}; the rows are {', '.join(NAMES)}")
+    return names
 
 
-def ask(hosts: list[Namespace], way: str, addresses: tuple[str, str], requests: int) -> float:
-    """The median of the microseconds that a request takes."""
-    answerer = start(hosts[1], sys.executable, TOOLS / "benchmark/asyncio_requests.py", way,
-                     "answer", addresses[1])
-    try:
-        assert answerer.stdout is not None
-        answerer.stdout.readline()
-        asker = start(hosts[0], sys.executable, TOOLS / "benchmark/asyncio_requests.py", way, "ask",
-                      addresses[0], requests)
-        return float(asker.communicate(timeout=WAIT_SECONDS)[0])
-    finally:
-        answerer.terminate()
-        answerer.wait()
+def parse() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    add = parser.add_argument
+    add("--only", type=row_names, action="extend", metavar="ROW,...",
+        help=f"only these of the rows {', '.join(NAMES)}")
+    add("--buffers", choices=("large", "default", "both"), default="both",
+        help="socket buffers of 4 MiB, those of a default Linux, or both in turn (%(default)s)")
+    add("--repeat", "--turns", type=positive, help="turns of each (5)")
+    add("--quick", action="store_true", help="one turn with tiny counts, to test the command")
+    add("--messages", type=positive, help="in a turn of a stream (as many as go in 0.4 s)")
+    add("--bytes", type=positive, help="of a message in the rows agent and capability (100)")
+    add("--requests", type=positive, help="in a turn of one client (as many as go in 0.4 s)")
+    add("--patience", type=positive, default=2, metavar="SECONDS",
+        help="after so long without a message, the missing ones count as lost (%(default)s)")
+    add("--alone", action="store_true", help="without nats-server")
+    add("--json", action="store_true", help="one JSON object")
+    add("--verbose", action="store_true", help="each turn with processor times, on standard error")
+    add("--build", type=pathlib.Path, default="build-release", help="build folder (%(default)s)")
+    add("--router", type=pathlib.Path, metavar="PROGRAM", help="instead of the build's posthaste")
+    add("--library", type=pathlib.Path, metavar="FOLDER",
+        help="has the libposthaste.so.1 to use instead of the build's")
+    add("--load", type=pathlib.Path, metavar="PROGRAM", help="instead of the build's message-load")
+    options = parser.parse_args()
+    options.repeat = options.repeat or (1 if options.quick else 5)
+    options.router = (options.router or options.build / "controlplane/posthaste").resolve()
+    options.library = (options.library or options.build / "tools/client/c").resolve()
+    options.load = (options.load or options.build / "tools/benchmark/messages/message-load"
+                    ).resolve()
+    for path in (options.router, options.library / "libposthaste.so.1", options.load):
+        if not path.is_file():
+            parser.error(f"{path} is missing; tools/bench messages builds it")
+    return options
+
+
+def size_text(size: int) -> str:
+    return next(f"{size // unit} {name}" for unit, name in ((1 << 20, "MiB"), (1 << 10, "KiB"),
+                                                            (1, "bytes")) if size % unit == 0)
+
+
+def heading(buffer: int) -> str:
+    default = " (Linux's default)" if buffer == servers.DEFAULT_BUFFER else ""
+    return f"Socket buffers of {size_text(buffer)}{default}"
+
+
+def buffers_of(choice: str, limit: int) -> list[int]:
+    """The sizes to measure with. Says so if the machine does not allow one."""
+    wanted = {"large": [servers.LARGE_BUFFER], "default": [servers.DEFAULT_BUFFER],
+              "both": [servers.LARGE_BUFFER, servers.DEFAULT_BUFFER]}[choice]
+    if limit < wanted[0]:
+        say(f"this machine limits socket buffers to {size_text(limit)}, so there is no table for "
+            f"{size_text(wanted[0])}. To raise the limit: sudo sysctl -w "
+            f"net.core.rmem_max={servers.LARGE_BUFFER} net.core.wmem_max={servers.LARGE_BUFFER}")
+    return list(dict.fromkeys(min(size, limit) for size in wanted))
+
+
+def measure(lab: Laboratory, options: argparse.Namespace) -> Tables:
+    routers = {buffer: servers.start_router(lab, options.router, buffer)
+               for buffer in buffers_of(options.buffers, servers.buffer_limit())}
+    nats = None if options.alone else servers.start_nats_server(lab)
+    runner = Runner(options.load, options.library, 1000 * options.patience)
+    tables: Tables = {buffer: [] for buffer in routers}
+
+    def turn(row: rows.Row, who: str, server: servers.Server, *words: str) -> Turn:
+        done = runner.turn(row, server, words)
+        if options.verbose:
+            print(f"{row.name}, {who}: {done.text()}", file=sys.stderr)
+        return done
+
+    for usual in rows.ROWS:
+        if options.only and usual.name not in options.only:
+            continue
+        row = rows.resized(rows.quick(usual) if options.quick else usual, options.messages,
+                           options.requests, options.bytes)
+        ours: dict[int, list[Turn]] = collections.defaultdict(list)
+        theirs: dict[str, list[Turn]] = collections.defaultdict(list)
+        for _ in range(options.repeat):
+            for buffer, router in routers.items():
+                ours[buffer].append(turn(row, f"posthaste, {size_text(buffer)}", router))
+            if nats is not None:
+                for way, words in row.nats_ways().items():
+                    theirs[way].append(turn(row, f"nats-server, {way}", nats, *words))
+        for buffer, lines in tables.items():
+            lines += table.results(row, ours[buffer], theirs)
+    return tables
+
+
+def for_json(tables: Tables, version: str | None) -> dict[str, Any]:
+    shown: dict[str, Any] = {
+        "nats_server": version,
+        "tables": [{"socket_buffer": buffer, "lines": [line.for_json() for line in lines]}
+                   for buffer, lines in tables.items()]}
+    for line in next(iter(tables.values())):
+        if line.row in SUMMARY:
+            sides = {"posthaste": line.ours, "nats-server": line.theirs}
+            shown[SUMMARY[line.row]] = {name: side.median() for name, side in sides.items() if side}
+    return shown
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--build", default="build-release", help="build folder (%(default)s)")
-    parser.add_argument("--repeat", type=int, default=5, help="turns of each (%(default)s)")
-    parser.add_argument("--messages", type=int, default=2_000_000, help="in a turn (%(default)s)")
-    parser.add_argument("--bytes", type=int, default=100, help="of a message (%(default)s)")
-    parser.add_argument("--requests", type=int, default=3_000, help="in a turn (%(default)s)")
-    parser.add_argument("--alone", action="store_true", help="without nats-server")
-    parser.add_argument("--json", action="store_true", help="one JSON object")
-    options = parser.parse_args()
+    options = parse()
     if not (options.alone or nats_is_there()):
         return 1
-    program = (pathlib.Path(options.build) / "tools/benchmark/message-stream").resolve()
-    with Laboratory(options.build) as lab:
-        servers, hosts = make_hosts(lab)
-        lab.router("posthaste", [port(f"edge{net}", "edge", [f"10.7.{net}.1/24"])
-                                 for net in (1, 2)], servers).start()
-        cases = {
-            "messages_per_second": {
-                "posthaste": lambda: stream_posthaste(program, hosts, options.messages,
-                                                      options.bytes)},
-            "request_us": {
-                "posthaste": lambda: ask(hosts, "posthaste", ROUTERS, options.requests)},
-        }
-        if not options.alone:
-            start_nats(lab, servers)
-            cases["messages_per_second"]["nats-server"] = lambda: stream_nats(
-                program, hosts, options.messages, options.bytes)
-            cases["request_us"]["nats-server"] = lambda: ask(hosts, "nats", NATS, options.requests)
-        figures: dict[str, dict[str, list[float]]] = {
-            case: {name: [] for name in ways} for case, ways in cases.items()}
-        for _ in range(options.repeat):
-            for case, measures in cases.items():
-                for name, measure in measures.items():
-                    figures[case][name].append(measure())
-    medians = {case: {name: statistics.median(values) for name, values in ways.items()}
-               for case, ways in figures.items()}
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the servers are stopped
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))  # for 400 clients in one process
+    try:
+        with Laboratory(options.build) as lab:
+            tables = measure(lab, options)
+    except (AssertionError, OSError, RuntimeError, subprocess.TimeoutExpired) as error:
+        say(str(error))
+        return 1
+    version = None if options.alone else servers.nats_version()
     if options.json:
-        print(json.dumps(medians))
-        return 0
-    for case, ways in medians.items():
-        shown = ", ".join(f"{name} {value:.0f}" for name, value in ways.items())
-        ratio = f", ratio {ways['posthaste'] / ways['nats-server']:.2f}" if len(ways) > 1 else ""
-        print(f"{case.replace('_', ' ')}: {shown}{ratio}")
+        print(json.dumps(for_json(tables, version)))
+    else:
+        rival = f"nats-server {version or ''}".strip()
+        print("\n\n".join(table.markdown(heading(buffer), rival, lines)
+                          for buffer, lines in tables.items()))
+    if any(line.ours.total("damaged") for lines in tables.values() for line in lines):
+        say("messages arrived with wrong contents")
+        return 1
     return 0
 
 

@@ -22,8 +22,9 @@ import uuid
 from typing import NamedTuple
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark.messages.servers import start_nats  # noqa: E402
 from lab.laboratory import Laboratory, client, port  # noqa: E402  (its folder is no package)
-from lab.namespaces import Namespace, link, wait_until  # noqa: E402
+from lab.namespaces import Namespace, link  # noqa: E402
 
 HOSTS = ("asker", "answerer")  # on networks 10.7.1 and 10.7.2; to nats-server 10.8.1 and 10.8.2
 NATS_PORT = 4222
@@ -107,21 +108,9 @@ def nats_is_there() -> bool:
     return there
 
 
-def start_nats(lab: Laboratory, servers: Namespace) -> None:
-    log = lab.folder / "nats-server.log"
-    with open(log, "wb") as output:
-        server = lab.spawn(servers.command("nats-server", "--port", NATS_PORT), output)
-
-    def listens() -> bool:
-        if server.poll() is not None:
-            raise RuntimeError(f"nats-server ended\n{log.read_text()}")
-        return b"Server is ready" in log.read_bytes()
-    wait_until(listens, 20.0, "nats-server listens")
-
-
 def through_nats(lab: Laboratory, servers: Namespace, hosts: list[Namespace]) -> Ends:
     """Starts nats-server and connects a client on each host."""
-    start_nats(lab, servers)
+    start_nats(lab, servers.command("nats-server", "--port", NATS_PORT))
     asker, answerer = (connect_to_nats(host, f"10.8.{net}.1", subject)
                        for net, host, subject in zip((1, 2), hosts, ("reply", "request")))
     size = len(NUMBER)

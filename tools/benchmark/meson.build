@@ -60,14 +60,10 @@ request_timer = executable(
   override_options: control_optimization,
 )
 executable(
-  'message-stream',
-  'message_stream.cpp',
-  dependencies: client,
-)
-executable(
   'client-agents',
   'client_agents.cpp',
   dependencies: [client, threads],
 )
 executable('path-relay', 'path_relay.cpp')
 subdir('crowd')
+subdir('messages')

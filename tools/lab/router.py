@@ -91,6 +91,7 @@ class Router:
         self.card = card
         self.card_orders = self.folder / "card-orders"
         self.cpus = next_cpus()
+        self.environment: dict[str, str] = {}  # beside that of this process
         self.idle_sleep_us = idle_sleep_us
         self.configure(sections)
 
@@ -125,7 +126,8 @@ class Router:
             command = self.namespace.command(*command)
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log, cwd=self.folder, start_new_session=True)
+                                            stderr=log, cwd=self.folder, start_new_session=True,
+                                            env={**os.environ, **self.environment})
         return self
 
     def start(self, *arguments):

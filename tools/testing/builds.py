@@ -100,7 +100,7 @@ PROGRAMS = ("controlplane/posthaste", "tools/posthastectl", "tests/support/libpr
             "tools/client/examples/example-hello-c", "tools/client/examples/example-hello-cpp",
             "tests/sim/libclient-simulation.so")
 BENCHMARKS = ("tools/benchmark/posthaste-bench", "tools/benchmark/request-timer",
-              "tools/benchmark/message-stream", "tools/benchmark/client-agents",
+              "tools/benchmark/messages/message-load", "tools/benchmark/client-agents",
               "tools/benchmark/path-relay", "tools/benchmark/crowd/posthaste-crowd",
               "tools/benchmark/crowd/crowd-peer")
 # As users run it, but with assertions: the programs, and tests whose worth grows with their number.

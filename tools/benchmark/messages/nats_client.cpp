@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The back end for libnats. A subject stands for an agent, and a queue group for a capability.
+#include <nats/nats.h>
+
+#include <stdexcept>
+
+#include "tools/benchmark/messages/client.h"
+
+namespace message_load {
+namespace {
+
+constexpr const char* kQueueGroup = "providers";
+constexpr std::size_t kNatsPort = 4222;
+constexpr int kNoLimit = -1;
+
+void require(natsStatus status) {
+    if (status != NATS_OK) {
+        throw std::runtime_error(std::string("libnats: ") + natsStatus_GetText(status));
+    }
+}
+
+Bytes data_of(const natsMsg* message) {
+    return {reinterpret_cast<const std::uint8_t*>(natsMsg_GetData(message)),
+            static_cast<std::size_t>(natsMsg_GetDataLength(message))};
+}
+
+class NatsClient final : public Client {
+  public:
+    NatsClient(const Settings& settings, Reader& reader)
+        : settings_(settings), reader_(reader), subject_(settings.name.c_str()) {
+        connect();
+        if (settings.receives) {
+            subscribe();
+        }
+    }
+
+    std::string address() const override { return settings_.name; }
+
+    void serve() override {
+        while (settings_.synchronous && natsSubscription_IsValid(subscription_)) {
+            natsMsg* message = nullptr;
+            while (natsSubscription_NextMsg(&message, subscription_, kTimeoutMs) == NATS_OK) {
+                take(message);
+            }
+        }
+    }
+
+    bool request(Bytes message) override {
+        natsMsg* answer = nullptr;
+        const int bytes = static_cast<int>(message.size());
+        if (natsConnection_Request(
+                &answer, connection_, subject_, message.data(), bytes, kTimeoutMs) != NATS_OK) {
+            return false;
+        }
+        reader_.read(data_of(answer));
+        natsMsg_Destroy(answer);
+        return true;
+    }
+
+    bool send(Bytes message) override { return publish(subject_, message); }
+
+    bool flush() override {
+        return natsConnection_FlushTimeout(connection_, kTimeoutMs) == NATS_OK;
+    }
+
+    void end() override { natsConnection_Close(connection_); }
+
+  private:
+    void connect() {
+        const std::size_t port = settings_.port == 0 ? kNatsPort : settings_.port;
+        const std::string url = "nats://" + settings_.host + ":" + std::to_string(port);
+        natsOptions* options = nullptr;
+        require(natsOptions_Create(&options));
+        require(natsOptions_SetURL(options, url.c_str()));
+        require(natsOptions_SetTimeout(options, kTimeoutMs));
+        require(natsOptions_SetAllowReconnect(options, false));
+        if (settings_.io_buffer != 0) {
+            require(natsOptions_SetIOBufSize(options, static_cast<int>(settings_.io_buffer)));
+        }
+        const bool buffered =
+            !settings_.requests || (settings_.receives && settings_.buffered_replies);
+        require(natsOptions_SetSendAsap(options, !buffered));
+        require(natsConnection_Connect(&connection_, options));
+        natsOptions_Destroy(options);
+    }
+
+    void subscribe() {
+        const natsMsgHandler handler =
+            [](natsConnection*, natsSubscription*, natsMsg* message, void* client) {
+                static_cast<NatsClient*>(client)->take(message);
+            };
+        natsSubscription** const made = &subscription_;
+        if (settings_.to == To::capability) {
+            require(
+                settings_.synchronous
+                    ? natsConnection_QueueSubscribeSync(made, connection_, subject_, kQueueGroup)
+                    : natsConnection_QueueSubscribe(
+                          made, connection_, subject_, kQueueGroup, handler, this));
+        } else {
+            require(settings_.synchronous
+                        ? natsConnection_SubscribeSync(made, connection_, subject_)
+                        : natsConnection_Subscribe(made, connection_, subject_, handler, this));
+        }
+        require(natsSubscription_SetPendingLimits(subscription_, kNoLimit, kNoLimit));
+        require(natsConnection_FlushTimeout(connection_, kTimeoutMs));
+    }
+
+    bool publish(const char* subject, Bytes message) {
+        const int bytes = static_cast<int>(message.size());
+        return natsConnection_Publish(connection_, subject, message.data(), bytes) == NATS_OK;
+    }
+
+    void take(natsMsg* message) {
+        if (settings_.requests) {
+            publish(natsMsg_GetReply(message), data_of(message));
+        } else {
+            reader_.read(data_of(message));
+        }
+        natsMsg_Destroy(message);
+    }
+
+    const Settings& settings_;
+    Reader& reader_;
+    const char* subject_;
+    natsConnection* connection_ = nullptr;
+    natsSubscription* subscription_ = nullptr;
+};
+
+}  // namespace
+
+std::unique_ptr<Client> open_nats(const Settings& settings, Reader& reader) {
+    return std::make_unique<NatsClient>(settings, reader);
+}
+
+}  // namespace message_load
