@@ -67,7 +67,7 @@ pipeline = declare_dependency(
   dependencies: [dpdk, routing],
 )
 
-# Device handling on the control thread.
+# Device handling on the control thread, and the receive callback that it gives af_packet ports.
 ports_lib = static_library(
   'ports',
   [
@@ -95,6 +95,8 @@ ports_lib = static_library(
     'sockets/socket_reader.cpp',
     'sockets/socket_writer.cpp',
     'sockets/udp_socket.cpp',
+    'trains/packet_ring.cpp',
+    'trains/train.cpp',
   ],
   cpp_args: [dataplane_args, steering],
   include_directories: root,

@@ -25,16 +25,17 @@ constexpr std::array kDeviceCounters = {&PortStats::rx_frames,
 
 std::optional<PortStats> read_counters(std::uint16_t ethdev,
                                        const Habits& habits,
-                                       std::uint64_t missed) {
+                                       const PortStats& beside) {
     rte_eth_stats raw{};
     if (rte_eth_stats_get(ethdev, &raw) != 0) {
         return std::nullopt;
     }
+    std::uint64_t missed = beside.rx_missed;
     if (habits.counts_missed_by_queue) {
         missed = std::accumulate(std::begin(raw.q_errors), std::end(raw.q_errors), missed);
     }
-    return PortStats{.rx_frames = raw.ipackets,
-                     .rx_bytes = raw.ibytes,
+    return PortStats{.rx_frames = raw.ipackets + beside.rx_frames,
+                     .rx_bytes = raw.ibytes + beside.rx_bytes,
                      .rx_missed = raw.imissed + missed,
                      .rx_errors = raw.ierrors,
                      .rx_no_mbuf = raw.rx_nombuf,
@@ -48,14 +49,14 @@ std::optional<PortStats> read_counters(std::uint16_t ethdev,
 struct DeviceCounters::Reading {
     std::uint16_t ethdev = 0;
     Habits habits;
-    std::uint64_t kernel_missed = 0;
+    PortStats beside;
     pthread_t thread{};
     std::optional<PortStats> result;
     std::atomic<bool> done{false};
 
     static void* run(void* argument) {
         Reading& reading = *static_cast<Reading*>(argument);
-        reading.result = read_counters(reading.ethdev, reading.habits, reading.kernel_missed);
+        reading.result = read_counters(reading.ethdev, reading.habits, reading.beside);
         reading.done = true;
         return nullptr;
     }
@@ -67,11 +68,9 @@ DeviceCounters::~DeviceCounters() {
     finish_reading();
 }
 
-void DeviceCounters::update(std::uint16_t ethdev,
-                            const Habits& habits,
-                            std::uint64_t kernel_missed) {
+void DeviceCounters::update(std::uint16_t ethdev, const Habits& habits, const PortStats& beside) {
     if (!habits.waits_for_counters) {
-        if (const auto now = read_counters(ethdev, habits, kernel_missed)) {
+        if (const auto now = read_counters(ethdev, habits, beside)) {
             add(*now);
         }
         return;
@@ -83,7 +82,7 @@ void DeviceCounters::update(std::uint16_t ethdev,
     auto next = std::make_unique<Reading>();
     next->ethdev = ethdev;
     next->habits = habits;
-    next->kernel_missed = kernel_missed;
+    next->beside = beside;
     // Without a thread, the next call tries again.
     if (pthread_create(&next->thread, nullptr, Reading::run, next.get()) == 0) {
         reading_ = std::move(next);

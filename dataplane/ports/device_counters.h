@@ -31,8 +31,9 @@ class DeviceCounters {
     DeviceCounters& operator=(const DeviceCounters&) = delete;
 
     // Reads the device, and never waits for its host. If the driver would wait, another thread
-    // reads, and the next call adds the result. `kernel_missed` is added to the driver's count.
-    void update(std::uint16_t ethdev, const Habits& habits, std::uint64_t kernel_missed);
+    // reads, and the next call adds the result. `beside` has the frames received and missed that
+    // the driver does not count.
+    void update(std::uint16_t ethdev, const Habits& habits, const PortStats& beside);
     // Waits until no other thread reads. Call it before the device is stopped, reset or closed.
     void finish_reading();
     // Goes on from the totals of `earlier`, which keeps them but no longer reads.

@@ -4,16 +4,29 @@
 #include <fcntl.h>
 #include <linux/if_packet.h>
 #include <net/if.h>
+#include <rte_errno.h>
+#include <rte_ethdev.h>
+#include <rte_malloc.h>
 #include <sys/eventfd.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <cerrno>
 #include <charconv>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
+#include <span>
 #include <system_error>
 #include <utility>
+
+#include "dataplane/ports/port_text.h"
+#include "dataplane/ports/transmit_rings.h"
+#include "dataplane/trains/packet_ring.h"
 
 // Replaces the C library's setsockopt() in this process, to remove two flags that DPDK's af_packet
 // driver always sets with PACKET_FANOUT. ROLLOVER moves a frame from a full ring to another queue,
@@ -43,27 +56,8 @@ bool is_bound_to(int fd, unsigned interface) noexcept {
            static_cast<unsigned>(address.sll_ifindex) == interface;
 }
 
-}  // namespace
-
-PacketSockets::~PacketSockets() {
-    for (const int fd : sockets_) {
-        close(fd);
-    }
-}
-
-PacketSockets::PacketSockets(PacketSockets&& other) noexcept
-    : sockets_(std::exchange(other.sockets_, {})),
-      rings_(std::exchange(other.rings_, {})),
-      dropped_(other.dropped_) {}
-
-PacketSockets& PacketSockets::operator=(PacketSockets&& other) noexcept {
-    std::swap(sockets_, other.sockets_);
-    std::swap(rings_, other.rings_);
-    std::swap(dropped_, other.dropped_);
-    return *this;
-}
-
-void PacketSockets::attach(const std::string& interface, std::uint32_t slot_bytes) {
+// The packet sockets of this process that are bound to the interface.
+std::vector<int> sockets_bound_to(const std::string& interface) {
     const unsigned index = if_nametoindex(interface.c_str());
     std::vector<int> found;
     std::error_code error;
@@ -75,54 +69,211 @@ void PacketSockets::attach(const std::string& interface, std::uint32_t slot_byte
             found.push_back(fd);
         }
     }
-    for (const int fd : found) {
-        if (auto ring = watch_transmit_ring(fd, slot_bytes)) {
-            rings_.push_back({fd, std::move(ring)});
+    return found;
+}
+
+// The driver's mapping of a socket: the receive ring, then a transmit ring of the same size. Empty
+// if there are two mappings, since another port has taken the socket's ring then.
+std::span<std::uint8_t> mapped_rings(int fd) {
+    struct stat socket {};
+
+    if (fstat(fd, &socket) != 0) {
+        return {};
+    }
+    // BEGIN-END PERMISSIONS OFFSET DEVICE INODE PATH
+    const std::string path = "socket:[" + std::to_string(socket.st_ino) + "]";
+    std::ifstream maps("/proc/self/maps");
+    std::vector<std::span<std::uint8_t>> found;
+    for (std::string line; std::getline(maps, line);) {
+        if (line.ends_with(path)) {
+            std::uintptr_t begin = 0;
+            std::uintptr_t end = 0;
+            const char* const last = line.data() + line.size();
+            const auto dash = std::from_chars(line.data(), last, begin, 16);
+            std::from_chars(dash.ptr + 1, last, end, 16);
+            found.emplace_back(reinterpret_cast<std::uint8_t*>(begin), end - begin);
         }
     }
-    for (std::size_t i = 0; i < found.size(); ++i) {
+    return found.size() == 1 ? found.front() : std::span<std::uint8_t>();
+}
+
+// Maps the receive ring anew, and leaves zero pages to the driver. Empty: errno has the reason.
+std::span<std::uint8_t> take_receive_ring(int fd, std::span<std::uint8_t> rings) noexcept {
+    const std::size_t half = rings.size() / 2;
+    // The kernel maps only both rings together.
+    void* const both = mmap(nullptr, rings.size(), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    if (both == MAP_FAILED) {
+        return {};
+    }
+    const std::span own(static_cast<std::uint8_t*>(both), half);
+    munmap(own.data() + half, half);
+    constexpr int kInPlace = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED;
+    if (mmap(rings.data(), half, PROT_READ, kInPlace, -1, 0) == MAP_FAILED) {
+        munmap(own.data(), half);
+        return {};
+    }
+    return own;
+}
+
+// Makes the kernel queue frames that are longer than a slot. The kernel doubles the size that it is
+// asked for, so there is room for about one train of 64 KiB for each slot.
+void keep_long_frames(int fd, std::size_t slots) noexcept {
+    constexpr std::size_t kBytesPerSlot = 32 << 10;
+    constexpr std::size_t kSlotsMax = 1'024;
+    const int bytes = static_cast<int>(std::min(slots, kSlotsMax) * kBytesPerSlot);
+    // Without CAP_NET_ADMIN of the host, net.core.rmem_max is the limit.
+    if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &bytes, sizeof bytes) != 0) {
+        setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
+    }
+    const int on = 1;
+    setsockopt(fd, SOL_PACKET, PACKET_COPY_THRESH, &on, sizeof on);
+}
+
+// The driver has found no frame.
+std::uint16_t receive_from_ring(std::uint16_t /*ethdev*/,
+                                std::uint16_t /*queue*/,
+                                rte_mbuf** frames,
+                                std::uint16_t /*count*/,
+                                std::uint16_t most,
+                                void* ring) {
+    return static_cast<PacketRing*>(ring)->receive({frames, most});
+}
+
+}  // namespace
+
+struct PacketSockets::Queue {
+    Queue(const PacketRing::Options& options, std::uint16_t queue, std::span<std::uint8_t> sending)
+        : receiving(options),
+          of(options),
+          number(queue),
+          transmitting(watch_transmit_ring(options.socket, sending, options.slot_bytes)),
+          callback(rte_eth_add_rx_callback(options.ethdev, queue, receive_from_ring, &receiving)) {}
+
+    ~Queue() {
+        if (callback != nullptr && rte_eth_remove_rx_callback(of.ethdev, number, callback) == 0) {
+            rte_free(const_cast<rte_eth_rxtx_callback*>(callback));  // no lcore reads it
+        }
+        forget_transmit_ring(of.socket);
+        munmap(of.slots.data(), of.slots.size());
+    }
+
+    Queue(const Queue&) = delete;
+    Queue& operator=(const Queue&) = delete;
+
+    PacketRing receiving;
+    PacketRing::Options of;
+    std::uint16_t number;
+    std::unique_ptr<TransmitRing> transmitting;  // may be null
+    const rte_eth_rxtx_callback* callback;
+};
+
+PacketSockets::PacketSockets() = default;
+
+PacketSockets::~PacketSockets() {
+    for (const int fd : sockets_) {
+        ::close(fd);
+    }
+}
+
+PacketSockets::PacketSockets(PacketSockets&& other) noexcept
+    : sockets_(std::exchange(other.sockets_, {})),
+      queues_(std::exchange(other.queues_, {})),
+      counted_(other.counted_) {}
+
+PacketSockets& PacketSockets::operator=(PacketSockets&& other) noexcept {
+    std::swap(sockets_, other.sockets_);
+    std::swap(queues_, other.queues_);
+    std::swap(counted_, other.counted_);
+    return *this;
+}
+
+tl::expected<void, std::string> PacketSockets::open(std::uint16_t ethdev,
+                                                    const DeviceString& device,
+                                                    rte_mempool* pool) {
+    if (!traits_of(device.name()).has_packet_sockets) {
+        return {};
+    }
+    std::uint32_t slot_bytes = 2'048;  // of the driver, unless `framesz` is given
+    const std::string given = device.value("framesz").value_or("");
+    std::from_chars(given.data(), given.data() + given.size(), slot_bytes);
+    for (const int fd : sockets_bound_to(device.value("iface").value_or(""))) {
+        const std::span rings = mapped_rings(fd);
+        const std::size_t half = rings.size() / 2;
+        if (half == 0 || slot_bytes == 0) {
+            continue;
+        }
+        const std::span slots = take_receive_ring(fd, rings);
+        if (slots.empty()) {
+            return tl::unexpected("cannot map the ring of a packet socket: " + why(errno));
+        }
+        const PacketRing::Options options{fd, slots, slot_bytes, pool, ethdev};
+        const auto number = static_cast<std::uint16_t>(queues_.size());
+        queues_.push_back(std::make_unique<Queue>(options, number, rings.subspan(half)));
+        if (queues_.back()->callback == nullptr) {
+            return tl::unexpected("DPDK refuses a receive callback: " + why(rte_errno));
+        }
+        keep_long_frames(fd, half / slot_bytes);
+    }
+    return {};
+}
+
+void PacketSockets::close() noexcept {
+    counted_ = counted();
+    queues_.clear();
+}
+
+void PacketSockets::attach() {
+    for (std::size_t i = 0; i < queues_.size(); ++i) {
         if (i < sockets_.size()) {
-            dup3(found[i], sockets_[i], O_CLOEXEC);
+            dup3(queues_[i]->of.socket, sockets_[i], O_CLOEXEC);
         } else {
-            sockets_.push_back(fcntl(found[i], F_DUPFD_CLOEXEC, 0));
+            sockets_.push_back(fcntl(queues_[i]->of.socket, F_DUPFD_CLOEXEC, 0));
         }
     }
 }
 
 void PacketSockets::detach() noexcept {
-    for (const Ring& ring : rings_) {
-        forget_transmit_ring(ring.fd);
-    }
-    rings_.clear();
     if (sockets_.empty()) {
         return;
     }
-    static_cast<void>(dropped());
     const int silent = eventfd(0, EFD_CLOEXEC);
     for (const int fd : sockets_) {
         dup3(silent, fd, O_CLOEXEC);
     }
-    close(silent);
+    ::close(silent);
 }
 
 std::uint32_t PacketSockets::take_refused() noexcept {
     std::uint32_t shortest = 0;
-    for (const Ring& ring : rings_) {
-        const std::uint32_t bytes = ring.ring->take_refused();
+    for (const auto& queue : queues_) {
+        const std::uint32_t bytes = queue->transmitting ? queue->transmitting->take_refused() : 0;
         shortest = bytes != 0 && (shortest == 0 || bytes < shortest) ? bytes : shortest;
     }
     return shortest;
 }
 
-std::uint64_t PacketSockets::dropped() noexcept {
-    for (const int fd : sockets_) {
-        tpacket_stats stats{};
-        socklen_t size = sizeof stats;
-        if (getsockopt(fd, SOL_PACKET, PACKET_STATISTICS, &stats, &size) == 0) {
-            dropped_ += stats.tp_drops;
-        }
+PortStats PacketSockets::counted() noexcept {
+    PortStats sum = counted_;
+    for (const auto& queue : queues_) {
+        tpacket_stats kernel{};
+        socklen_t size = sizeof kernel;
+        getsockopt(queue->of.socket, SOL_PACKET, PACKET_STATISTICS, &kernel, &size);
+        counted_.rx_missed += kernel.tp_drops;
+        const PacketRing::Counters& ring = queue->receiving.counters();
+        sum.rx_frames += ring.frames.read();
+        sum.rx_bytes += ring.bytes.read();
+        sum.rx_missed += ring.missed.read() + kernel.tp_drops;
     }
-    return dropped_;
+    return sum;
+}
+
+void PacketSockets::forget_received() noexcept {
+    for (const auto& queue : queues_) {
+        PacketRing::Counters& ring = queue->receiving.counters();
+        ring.frames.set(0);
+        ring.bytes.set(0);
+        ring.missed.set(0);
+    }
 }
 
 }  // namespace posthaste::dataplane

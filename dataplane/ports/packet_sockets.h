@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // PacketSockets: the sockets of an af_packet port, which DPDK's driver keeps to itself. Idle
-// workers wait at them. The class also counts frames that the kernel dropped because a ring was
-// full; the driver does not (eth_stats_get in rte_eth_af_packet.c). One thread at a time.
+// workers wait at them. A PacketRing receives from each in the place of the driver; see
+// dataplane/trains/README.md. The class also counts frames that the kernel dropped because a ring
+// was full; the driver does not (eth_stats_get in rte_eth_af_packet.c). One thread at a time.
 //
 // Workers get duplicates, whose numbers stay the same when the port is opened again.
 //
@@ -12,43 +13,52 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <tl/expected.hpp>
 #include <vector>
 
-#include "dataplane/ports/transmit_rings.h"
+#include "dataplane/ports/device_counters.h"
+#include "dataplane/ports/vdev.h"
+
+struct rte_mempool;
 
 namespace posthaste::dataplane {
 
 class PacketSockets {
   public:
-    PacketSockets() = default;
+    PacketSockets();
     ~PacketSockets();
     PacketSockets(PacketSockets&& other) noexcept;
     PacketSockets& operator=(PacketSockets&& other) noexcept;
 
-    // Finds the packet sockets of this process that are bound to the interface. Their rings have
-    // slots of `slot_bytes`.
-    void attach(const std::string& interface, std::uint32_t slot_bytes);
+    // Finds the sockets of an af_packet device, and receives from them from now on. Call it when
+    // the device's queues are set up, before the first poll. Other devices are left alone.
+    [[nodiscard]] tl::expected<void, std::string> open(std::uint16_t ethdev,
+                                                       const DeviceString& device,
+                                                       rte_mempool* pool);
     // Call it before the driver closes its sockets.
+    void close() noexcept;
+
+    // Between these calls, descriptors() become readable when frames arrive.
+    void attach();
     void detach() noexcept;
 
     [[nodiscard]] const std::vector<int>& descriptors() const noexcept { return sockets_; }
 
-    // Frames dropped since the sockets were opened. The kernel resets its counter on each read, so
-    // nothing else may read it.
-    [[nodiscard]] std::uint64_t dropped() noexcept;
+    // Frames received and missed, which the driver does not count. The kernel resets its counter on
+    // each read, so nothing else may read it.
+    [[nodiscard]] PortStats counted() noexcept;
+    // Forgets the frames received since open(). No lcore may poll meanwhile.
+    void forget_received() noexcept;
 
     // Length of the shortest frame that the interface has refused since the last call; 0: none.
     [[nodiscard]] std::uint32_t take_refused() noexcept;
 
   private:
-    struct Ring {
-        int fd = -1;  // of the driver
-        std::unique_ptr<TransmitRing> ring;
-    };
+    struct Queue;
 
     std::vector<int> sockets_;
-    std::vector<Ring> rings_;
-    std::uint64_t dropped_ = 0;
+    std::vector<std::unique_ptr<Queue>> queues_;
+    PortStats counted_;  // by the kernel, and by queues that are closed
 };
 
 }  // namespace posthaste::dataplane

@@ -163,6 +163,10 @@ tl::expected<void, std::string> Port::make() {
     }
     if (done && is_socket()) {
         done = open_sockets();
+    } else if (done) {
+        done = sockets_.open(ethdev_, device_, options_.pool).map_error([this](const auto& text) {
+            return named(text);
+        });
     }
     if (done && handoff_.empty()) {
         done = create_handoff();
@@ -365,16 +369,12 @@ tl::expected<void, std::string> Port::start() {
         stop();
         return tl::unexpected(named(done.error()));
     }
-    if (traits_->has_packet_sockets) {
-        constexpr std::uint32_t kSlotBytes = 2'048;  // of the driver, unless `framesz` is given
-        sockets_.attach(device_.value("iface").value_or(""),
-                        argument("framesz").value_or(kSlotBytes));
-        if (!stopped_once_) {
-            // Discard frames received before all queues existed: frames of one flow may lie in
-            // several queues.
-            drain(rx_descriptors_);
-            (void)rte_eth_stats_reset(ethdev_);
-        }
+    sockets_.attach();
+    if (traits_->has_packet_sockets && !stopped_once_) {
+        // Discard frames received before all queues existed: frames of one flow may lie in
+        // several queues.
+        drain(rx_descriptors_);
+        sockets_.forget_received();
     }
     return {};
 }
@@ -417,6 +417,7 @@ void Port::close() {
     }
     udp_.reset();
     unwatch_device(ethdev_);
+    sockets_.close();
     (void)call_device(rte_eth_dev_close);
     if (!device_.pci()) {
         (void)rte_eal_hotplug_remove("vdev", device_.name().c_str());
@@ -430,7 +431,7 @@ PortStats Port::stats() noexcept {
         return udp_->stats();
     }
     if (ethdev_ != kNoEthdev && device_state(ethdev_) == DeviceState::works) {
-        counters_.update(ethdev_, *habits_, sockets_.dropped());
+        counters_.update(ethdev_, *habits_, sockets_.counted());
     }
     return counters_.totals();
 }

@@ -3,15 +3,11 @@
 
 #include <linux/if_packet.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <array>
 #include <cerrno>
-#include <charconv>
-#include <fstream>
-#include <string>
 
 namespace posthaste::dataplane {
 
@@ -85,33 +81,16 @@ bool TransmitRing::shorten(tpacket2_hdr& frame) noexcept {
     return true;
 }
 
-std::unique_ptr<TransmitRing> watch_transmit_ring(int fd, std::uint32_t slot_bytes) {
-    struct stat socket {};
-
-    if (static_cast<unsigned>(fd) >= rings.size() || slot_bytes == 0 || fstat(fd, &socket) != 0) {
+std::unique_ptr<TransmitRing> watch_transmit_ring(int fd,
+                                                  std::span<std::uint8_t> slots,
+                                                  std::uint32_t slot_bytes) {
+    if (static_cast<unsigned>(fd) >= rings.size()) {
         return nullptr;
     }
-    // BEGIN-END PERMISSIONS OFFSET DEVICE INODE PATH. Both rings are in one mapping, the one for
-    // receiving first.
-    const std::string path = "socket:[" + std::to_string(socket.st_ino) + "]";
-    std::ifstream maps("/proc/self/maps");
-    for (std::string line; std::getline(maps, line);) {
-        if (!line.ends_with(path)) {
-            continue;
-        }
-        std::uintptr_t begin = 0;
-        std::uintptr_t end = 0;
-        const char* const last = line.data() + line.size();
-        const auto dash = std::from_chars(line.data(), last, begin, 16);
-        std::from_chars(dash.ptr + 1, last, end, 16);
-        const std::size_t half = (end - begin) / 2;
-        auto ring = std::make_unique<TransmitRing>(reinterpret_cast<std::uint8_t*>(begin + half),
-                                                   slot_bytes,
-                                                   static_cast<std::uint32_t>(half / slot_bytes));
-        rings[static_cast<unsigned>(fd)].store(ring.get(), std::memory_order_release);
-        return ring;
-    }
-    return nullptr;
+    auto ring = std::make_unique<TransmitRing>(
+        slots.data(), slot_bytes, static_cast<std::uint32_t>(slots.size() / slot_bytes));
+    rings[static_cast<unsigned>(fd)].store(ring.get(), std::memory_order_release);
+    return ring;
 }
 
 void forget_transmit_ring(int fd) noexcept {

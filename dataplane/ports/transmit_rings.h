@@ -15,6 +15,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <span>
 
 struct tpacket2_hdr;
 
@@ -45,10 +46,11 @@ class TransmitRing {
     std::atomic<std::uint32_t> refused_{0};
 };
 
-// Finds the transmit ring of a packet socket with a ring for each direction, and looks after it
-// from now on. Null: it has none. Forget it before the driver closes the socket, when no lcore
-// sends.
-[[nodiscard]] std::unique_ptr<TransmitRing> watch_transmit_ring(int fd, std::uint32_t slot_bytes);
+// Looks after the transmit ring of a packet socket from now on. Null: the socket's number is too
+// high. Forget it before the driver closes the socket, when no lcore sends.
+[[nodiscard]] std::unique_ptr<TransmitRing> watch_transmit_ring(int fd,
+                                                                std::span<std::uint8_t> slots,
+                                                                std::uint32_t slot_bytes);
 void forget_transmit_ring(int fd) noexcept;
 
 }  // namespace posthaste::dataplane

@@ -196,6 +196,24 @@ int rte_eth_rx_queue_setup(std::uint16_t ethdev,
     return DPDK_OWN(rte_eth_rx_queue_setup)(ethdev, queue, descriptors, socket, conf, pool);
 }
 
+// The card calls it, so that its frames pass the card's filters. DPDK gets one that does nothing.
+const rte_eth_rxtx_callback* rte_eth_add_rx_callback(std::uint16_t ethdev,
+                                                     std::uint16_t queue,
+                                                     rte_rx_callback_fn callback,
+                                                     void* argument) {
+    if (StandInCard* const card = stand_in(ethdev)) {
+        const std::lock_guard guard(card->lock);
+        card->readers[queue] = {callback, argument};
+        callback = [](std::uint16_t,
+                      std::uint16_t,
+                      rte_mbuf**,
+                      std::uint16_t count,
+                      std::uint16_t,
+                      void*) { return count; };
+    }
+    return DPDK_OWN(rte_eth_add_rx_callback)(ethdev, queue, callback, argument);
+}
+
 int rte_eth_dev_start(std::uint16_t ethdev) {
     static constexpr auto kReceive =
         receive_functions(std::make_index_sequence<RTE_MAX_ETHPORTS>());

@@ -114,8 +114,13 @@ std::uint16_t StandInCard::receive(void* queue, rte_mbuf** frames, std::uint16_t
         used -= used > model->refill ? model->refill : 0;
         most = std::min(most, descriptors - 1U - used);
     }
-    const std::uint16_t count =
-        most == 0 ? 0 : poll(queue, frames, static_cast<std::uint16_t>(most));
+    const auto asked = static_cast<std::uint16_t>(most);
+    std::uint16_t count = asked == 0 ? 0 : poll(queue, frames, asked);
+    for (const auto& [number, reader] : readers) {
+        if (rte_eth_fp_ops[ethdev].rxq.data[number] == queue) {
+            count = reader.first(ethdev, number, frames, count, asked, reader.second);
+        }
+    }
     used += count;
     std::uint16_t kept = 0;
     for (std::uint16_t i = 0; i < count; ++i) {

@@ -65,7 +65,10 @@ struct StandInCard {
     std::uint16_t ethdev = 0;
     const CardModel* model = nullptr;
     eth_rx_burst_t poll = nullptr;  // of the software device
-    bool knows_own_mac = false;     // the router does not tell its address to some devices
+    // By queue: the receive callback that takes the place of `poll` for af_packet, with its
+    // argument.
+    std::map<std::uint16_t, std::pair<rte_rx_callback_fn, void*>> readers;
+    bool knows_own_mac = false;  // the router does not tell its address to some devices
     bool started = false;
     bool recovering = false;
     bool resets_fail = false;

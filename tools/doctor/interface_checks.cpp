@@ -65,7 +65,9 @@ void check_offloads(const Interface& interface, const PortNeeds& port, Findings&
     // GRO by itself leaves UDP alone, and XDP runs before it.
     if (has(interface.offloads, "rx-gro") && !is_xdp(port)) {
         for (const char* offload : {"rx-gro-list", "rx-udp-gro-forwarding"}) {
-            refuse(offload, "joins UDP datagrams, which the router then drops");
+            refuse(offload,
+                   "joins UDP datagrams; the router cuts only its own messages apart, and only on "
+                   "af_packet ports");
         }
     }
     if (port.has_vlan && !port.promiscuous) {

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// PacketRing: reads the receive ring of a packet socket (TPACKET_V2), and cuts trains into frames.
+//
+// The kernel truncates a frame at the size of a slot. With PACKET_COPY_THRESH it also queues the
+// whole frame on the socket, in the order of the slots, and marks the slot with TP_STATUS_COPY
+// (tpacket_rcv() in net/packet/af_packet.c).
+//
+// The lcore that polls the queue owns it. Any thread may read the counters.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <span>
+
+#include "dataplane/trains/train.h"
+#include "routing/base/counter.h"
+
+struct rte_mbuf;
+struct rte_mempool;
+struct tpacket2_hdr;
+
+namespace posthaste::dataplane {
+
+class alignas(64) PacketRing {
+  public:
+    struct Options {
+        int socket = -1;
+        std::span<std::uint8_t> slots;
+        std::uint32_t slot_bytes = 0;
+        rte_mempool* pool = nullptr;  // an mbuf holds the frame of a slot
+        std::uint16_t ethdev = 0;
+    };
+
+    // Each segment counts as a frame.
+    struct Counters {
+        routing::Counter frames;
+        routing::Counter bytes;
+        routing::Counter missed;  // the socket's buffer was full
+    };
+
+    explicit PacketRing(const Options& options) noexcept
+        : options_(options), count_(options.slots.size() / options.slot_bytes) {}
+
+    // Returns the number of frames. Without mbufs, frames stay in the ring.
+    [[nodiscard]] std::uint16_t receive(std::span<rte_mbuf*> frames) noexcept;
+
+    [[nodiscard]] Counters& counters() noexcept { return counters_; }
+
+  private:
+    // Of the slot that lies `ahead` of the next one.
+    [[nodiscard]] std::size_t index_of(std::size_t ahead) const noexcept {
+        return next_ + ahead - (next_ + ahead < count_ ? 0 : count_);
+    }
+
+    // Null: the kernel has not filled it.
+    [[nodiscard]] tpacket2_hdr* filled_slot(std::size_t ahead) const noexcept;
+    // Both return the length of the frame in `out`; 0: none.
+    [[nodiscard]] std::uint32_t take_slot(tpacket2_hdr& slot, std::span<std::uint8_t> out) noexcept;
+    [[nodiscard]] std::uint32_t take_segment(std::span<std::uint8_t> out) noexcept;
+    void load_train(const tpacket2_hdr& slot, std::span<const std::uint8_t> head) noexcept;
+    // Takes the oldest whole frame from the socket. False: it had none of `frame_bytes`.
+    bool take_copy(std::span<std::uint8_t> out, std::uint32_t frame_bytes) const noexcept;
+    [[nodiscard]] bool has_room() const noexcept;
+
+    Options options_;
+    std::size_t count_;  // of slots
+    std::size_t next_ = 0;
+    // Of the frame or train that was taken last.
+    std::optional<std::uint16_t> vlan_tag_;
+    std::uint64_t flags_ = 0;
+    Train train_;
+    Counters counters_;
+    std::array<std::uint8_t, Train::kBytesMax> train_bytes_{};
+};
+
+}  // namespace posthaste::dataplane
