@@ -20,12 +20,14 @@ constexpr unsigned kGoes = 0x80;  // marks the class of a frame that take_surplu
 RxBacklog::RxBacklog(std::uint32_t ring_frames)
     : half_(ring_frames / 2),
       look_after_(ring_frames == 0 ? std::numeric_limits<std::uint64_t>::max() : ring_frames / 4),
-      slots_(2 * (half_ + 2 * kBurstMax)),
+      slots_(2 * (2 * half_ + 2 * kBurstMax)),
+      classifier_(ring_frames),
       frames_(std::make_unique<rte_mbuf*[]>(slots_)),
       classes_(std::make_unique<ShedClass[]>(slots_)) {}
 
 void RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept {
-    while (size() < (pool_is_short ? 0 : half_) + kBurstMax) {
+    const std::uint32_t most = pool_is_short ? 0 : half_ + std::min(spared(), half_);
+    while (size() < most + kBurstMax) {
         if (tail_ + kBurstMax > slots_) {
             std::copy(&frames_[head_], frames_.get() + tail_, frames_.get());
             std::copy(&classes_[head_], classes_.get() + classified_, classes_.get());
@@ -51,6 +53,7 @@ std::span<rte_mbuf* const> RxBacklog::take_oldest(unsigned most) noexcept {
     classified_ = std::max(classified_, end);
     if (size() == 0) {
         since_empty_ = head_ = classified_ = tail_ = 0;
+        classifier_.restart();
     }
     return oldest;
 }
@@ -60,7 +63,7 @@ void RxBacklog::classify() noexcept {
         routing::prefetch_line(rte_pktmbuf_mtod(frames_[at], const void*));
     }
     for (; classified_ < tail_; ++classified_) {
-        classes_[classified_] = shed_class_of(*frames_[classified_]);
+        classes_[classified_] = classifier_.next(*frames_[classified_]);
         ++of_class_[static_cast<std::size_t>(classes_[classified_])];
     }
 }
@@ -70,11 +73,12 @@ unsigned RxBacklog::take_surplus(std::span<rte_mbuf*, kBurstMax> taken) noexcept
         return 0;
     }
     classify();
+    const std::uint32_t surplus = std::min(std::max(size() - spared(), half_) - half_, kBurstMax);
     // How many of each class must go, and the first of them.
     ByClass quota{};
     unsigned count = 0;
     for (std::size_t of = 0; of < static_cast<std::size_t>(ShedClass::kept); ++of) {
-        quota[of] = std::min(of_class_[of], std::min(size() - half_, kBurstMax) - count);
+        quota[of] = std::min(of_class_[of], surplus - count);
         of_class_[of] -= quota[of];
         count += quota[of];
     }

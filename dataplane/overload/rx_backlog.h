@@ -5,6 +5,8 @@
 // counts for itself: when a queue has not been empty for a while, it reads ahead into this FIFO
 // until the queue is empty. Frames beyond half the size of the ring are the surplus, which is shed.
 // The ring itself stays nearly empty then, so that no frame of a higher priority is lost in it.
+// Spared frames do not count. They have another half of the ring's size here, and beyond that they
+// wait in the ring.
 //
 // One lcore owns it. Memory is allocated in the constructor only.
 #pragma once
@@ -45,9 +47,14 @@ class alignas(64) RxBacklog {
     [[nodiscard]] unsigned take_surplus(std::span<rte_mbuf*, kBurstMax> taken) noexcept;
 
   private:
-    using ByClass = std::array<std::uint32_t, static_cast<std::size_t>(ShedClass::kept) + 1>;
+    using ByClass = std::array<std::uint32_t, static_cast<std::size_t>(ShedClass::spared) + 1>;
 
     void classify() noexcept;
+
+    // Among the frames that have a class.
+    [[nodiscard]] std::uint32_t spared() const noexcept {
+        return of_class_[static_cast<std::size_t>(ShedClass::spared)];
+    }
 
     std::uint32_t half_;
     std::uint64_t look_after_;  // frames without an empty poll
@@ -57,6 +64,7 @@ class alignas(64) RxBacklog {
     std::uint32_t classified_ = 0;  // frames from head_ up to here have a class
     std::uint32_t tail_ = 0;
     ByClass of_class_{};
+    ShedClassifier classifier_;
     std::unique_ptr<rte_mbuf*[]> frames_;
     std::unique_ptr<ShedClass[]> classes_;
 };

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/overload/shed.h"
 
+#include <algorithm>
+
 #include "dataplane/stages/segments.h"
+#include "dataplane/trains/queue_room.h"
 #include "routing/frame/outer_layout.h"
 
 namespace posthaste::dataplane {
@@ -32,17 +35,53 @@ const routing::WireHeader* apparent_message(const rte_mbuf& frame) noexcept {
     return header->magic == routing::kMagic && is_message ? header : nullptr;
 }
 
+// The wire format names the priorities 1 low, 5 normal, 8 high and 10 critical.
+ShedClass class_by_priority(const routing::WireHeader& header) noexcept {
+    const unsigned level = header.priority_level();
+    return static_cast<ShedClass>((level >= 2 ? 1 : 0) + (level >= 6 ? 1 : 0) +
+                                  (level >= 9 ? 1 : 0));
+}
+
 }  // namespace
 
 ShedClass shed_class_of(const rte_mbuf& frame) noexcept {
     const routing::WireHeader* const header = apparent_message(frame);
-    if (header == nullptr) {
-        return ShedClass::kept;
+    return header == nullptr ? ShedClass::kept : class_by_priority(*header);
+}
+
+ShedClass ShedClassifier::next(const rte_mbuf& frame) noexcept {
+    const routing::WireHeader* const header = apparent_message(frame);
+    const ShedClass of = header == nullptr ? ShedClass::kept : class_by_priority(*header);
+    const bool spared = header != nullptr && spares(*header, of);
+    return spared || (frame.ol_flags & kQueueHasRoom) != 0 ? ShedClass::spared : of;
+}
+
+// Finds the sender by the majority vote of Boyer and Moore, with a bounded lead. Among many senders
+// the lead changes hands all the time, so it must be clear before it counts.
+bool ShedClassifier::spares(const routing::WireHeader& header, ShedClass of) noexcept {
+    // Flags of routing/agent-protocol.md.
+    constexpr std::uint16_t kAcknowledge = 64;
+    constexpr std::uint16_t kReport = 128;
+    const bool waits = (header.flags & kAcknowledge) != 0;
+    if (lead_ == 0) {
+        if (!waits) {
+            return false;
+        }
+        sender_ = header.source;
     }
-    // The wire format names the priorities 1 low, 5 normal, 8 high and 10 critical.
-    const unsigned level = header->priority_level();
-    return static_cast<ShedClass>((level >= 2 ? 1 : 0) + (level >= 6 ? 1 : 0) +
-                                  (level >= 9 ? 1 : 0));
+    outranked_ -= outranked_ != 0 ? 1 : 0;
+    if (header.source != sender_) {
+        lead_ -= waits ? 1 : 0;
+        if (of > of_sender_ && (header.flags & kReport) == 0) {
+            outranked_ = ring_frames_;
+        }
+        return false;
+    }
+    if (waits) {
+        lead_ = std::min(lead_ + 1, ring_frames_);
+        of_sender_ = of;
+    }
+    return waits && lead_ > ring_frames_ / 4 && outranked_ == 0;
 }
 
 void shed(Burst& burst, const PortView& port, routing::TokenBucket errors) noexcept {

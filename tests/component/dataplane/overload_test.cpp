@@ -16,6 +16,7 @@ constexpr std::uint8_t kLow = 0x10;
 constexpr std::uint8_t kNormal = 0x50;
 constexpr std::uint8_t kHigh = 0x80;
 constexpr std::uint8_t kCritical = 0xa0;
+constexpr std::uint16_t kAcknowledge = 64;
 
 struct Polling {
     std::uint16_t burst;
@@ -58,6 +59,13 @@ class overload : public testing::TestWithParam<Polling> {
             router.arrive(kEdge,
                           build({.priority = priority, .flags = flags, .message = ++offered}));
         }
+    }
+
+    // The router does not know its source, so it is dropped unless it is shed.
+    void offer_of_stranger(std::uint8_t priority, std::uint16_t flags, std::uint8_t stranger) {
+        FrameBytes frame = build({.priority = priority, .flags = flags});
+        frame[message_offset(frame) + offsetof(routing::WireHeader, source)] ^= 0x80U | stranger;
+        router.arrive(kEdge, frame);
     }
 
     // One turn of the worker. Returns how many frames it sent, and counts them by priority.
@@ -156,6 +164,32 @@ TEST_P(overload, frames_that_were_read_ahead_do_not_wait_at_a_port_that_is_down)
     step();
     EXPECT_EQ(router.port(kEdge).received.read(), offered);
     EXPECT_EQ(router.in_use(), 0U);
+}
+
+TEST_P(overload, one_sender_that_waits_for_reports_is_spared) {
+    offer(kNormal, kRxRing - 1, kAcknowledge);
+    while (offered < 4 * kRxRing) {
+        offer(kNormal, step(), kAcknowledge);
+    }
+    step_until_idle();
+    EXPECT_EQ(delivered[kNormal], offered);
+}
+
+TEST_P(overload, many_senders_that_wait_for_reports_are_shed) {
+    for (unsigned i = 0; i < kRxRing - 1; ++i) {
+        offer_of_stranger(kNormal, kAcknowledge, static_cast<std::uint8_t>(i % 8));
+    }
+    router.turn();
+    EXPECT_GT(router.drops(kEdge, routing::Drop::shed), 0U);
+}
+
+TEST_P(overload, a_higher_priority_of_another_sender_ends_the_sparing) {
+    for (unsigned i = 0; i < kRxRing / 8 - 1; ++i) {
+        offer(kNormal, 7, kAcknowledge);
+        offer_of_stranger(kHigh, 0, 0);
+    }
+    step_until_idle();
+    EXPECT_GT(router.drops(kEdge, routing::Drop::shed), 0U);
 }
 
 INSTANTIATE_TEST_SUITE_P(
