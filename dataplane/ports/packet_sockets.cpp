@@ -5,8 +5,6 @@
 #include <linux/if_packet.h>
 #include <net/if.h>
 #include <rte_errno.h>
-#include <rte_ethdev.h>
-#include <rte_malloc.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
@@ -25,6 +23,7 @@
 #include <utility>
 
 #include "dataplane/ports/port_text.h"
+#include "dataplane/ports/queue_callbacks.h"
 #include "dataplane/ports/transmit_rings.h"
 #include "dataplane/trains/packet_ring.h"
 
@@ -142,17 +141,12 @@ std::uint16_t receive_from_ring(std::uint16_t /*ethdev*/,
 }  // namespace
 
 struct PacketSockets::Queue {
-    Queue(const PacketRing::Options& options, std::uint16_t queue, std::span<std::uint8_t> sending)
+    Queue(const PacketRing::Options& options, std::span<std::uint8_t> sending)
         : receiving(options),
           of(options),
-          number(queue),
-          transmitting(watch_transmit_ring(options.socket, sending, options.slot_bytes)),
-          callback(rte_eth_add_rx_callback(options.ethdev, queue, receive_from_ring, &receiving)) {}
+          transmitting(watch_transmit_ring(options.socket, sending, options.slot_bytes)) {}
 
     ~Queue() {
-        if (callback != nullptr && rte_eth_remove_rx_callback(of.ethdev, number, callback) == 0) {
-            rte_free(const_cast<rte_eth_rxtx_callback*>(callback));  // no lcore reads it
-        }
         forget_transmit_ring(of.socket);
         munmap(of.slots.data(), of.slots.size());
     }
@@ -162,9 +156,8 @@ struct PacketSockets::Queue {
 
     PacketRing receiving;
     PacketRing::Options of;
-    std::uint16_t number;
     std::unique_ptr<TransmitRing> transmitting;  // may be null
-    const rte_eth_rxtx_callback* callback;
+    QueueCallbacks callback;
 };
 
 PacketSockets::PacketSockets() = default;
@@ -208,8 +201,8 @@ tl::expected<void, std::string> PacketSockets::open(std::uint16_t ethdev,
         }
         const PacketRing::Options options{fd, slots, slot_bytes, pool, ethdev};
         const auto number = static_cast<std::uint16_t>(queues_.size());
-        queues_.push_back(std::make_unique<Queue>(options, number, rings.subspan(half)));
-        if (queues_.back()->callback == nullptr) {
+        Queue& queue = *queues_.emplace_back(std::make_unique<Queue>(options, rings.subspan(half)));
+        if (!queue.callback.on_receive(ethdev, number, receive_from_ring, &queue.receiving)) {
             return tl::unexpected("DPDK refuses a receive callback: " + why(rte_errno));
         }
         keep_long_frames(fd, half / slot_bytes);

@@ -164,9 +164,8 @@ tl::expected<void, std::string> Port::make() {
     if (done && is_socket()) {
         done = open_sockets();
     } else if (done) {
-        done = sockets_.open(ethdev_, device_, options_.pool).map_error([this](const auto& text) {
-            return named(text);
-        });
+        const auto with_name = [this](const std::string& text) { return named(text); };
+        done = sockets_.open(ethdev_, device_, options_.pool).map_error(with_name);
     }
     if (done && handoff_.empty()) {
         done = create_handoff();
