@@ -10,6 +10,7 @@
 #include "dataplane/stages/segments.h"
 #include "dataplane/stages/transmit.h"
 #include "routing/capability/capability_name.h"
+#include "routing/frame/pack.h"
 #include "routing/policy/policy_set.h"
 #include "routing/policy/redirect.h"
 
@@ -134,12 +135,44 @@ void act(Burst& burst,
     counters.acted.add(1);
 }
 
+// Searches each message of a pack for a capability as if it had come alone. False: a policy acts
+// on one, or they cannot be searched. The sender then sends each in a frame of its own.
+bool pack_passes(const Burst& burst,
+                 unsigned lane,
+                 PolicyMask among,
+                 const PolicyTables& tables) noexcept {
+    const PolicySet& set = *tables.forwarding.policies;
+    const routing::FrameView& view = burst.view[lane];
+    const std::uint32_t skip = std::uint32_t{view.message} + view.header_bytes;
+    if ((header_in(burst, lane).flags & routing::flag::fragment) != 0 ||
+        skip + view.payload_bytes > burst.frame[lane]->data_len) {
+        return false;
+    }
+    std::span<const std::uint8_t> records(bytes_of(burst.frame[lane]) + skip, view.payload_bytes);
+    while (!records.empty()) {
+        const auto data = routing::take_record(records);
+        PolicyMask matched = 0;
+        unsigned rank = 0;
+        if (!data || (!data->empty() && !set.scan(tables.worker, among, *data, matched)) ||
+            set.decisive(matched, rank) != nullptr) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void police_lane(Burst& burst,
                  unsigned lane,
                  PolicyMask among,
                  const PolicyTables& tables,
                  Redirected& redirected) noexcept {
     const PolicySet& set = *tables.forwarding.policies;
+    if (routing::is_provider_pack(header_in(burst, lane))) {
+        if (!pack_passes(burst, lane, among, tables)) {
+            burst.drop(lane, routing::Drop::policy);
+        }
+        return;
+    }
     const auto payload = payload_of(burst, lane, set.depth(), set.gather_buffer(tables.worker));
     PolicyMask matched = 0;
     if (!set.scan(tables.worker, among, payload, matched)) [[unlikely]] {

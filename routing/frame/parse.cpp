@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "routing/frame/detour.h"
+#include "routing/frame/pack.h"
 #include "routing/frame/path_test.h"
 #include "routing/frame/reading.h"
 
@@ -89,7 +90,8 @@ POSTHASTE_HOT Drop check_header(const WireHeader& header,
         (source == router && !error)) {
         return Drop::bad_agent_id;
     }
-    if (header.addressing() > kAddressingMax || header.strategy() > kStrategyMax) {
+    if (header.addressing() > kAddressingMax ||
+        (header.strategy() > kStrategyMax && !is_provider_pack(header))) {
         return Drop::bad_addressing;
     }
     const bool request = !message && !error && kind != FrameKind::detour;

@@ -32,6 +32,22 @@ FrameSpec saying(std::string_view text, std::uint32_t receiver = kReceiver) {
     return spec;
 }
 
+// A pack for a capability. Its records have their own ids.
+FrameSpec pack_saying(std::initializer_list<std::string_view> texts) {
+    FrameSpec spec = saying("");
+    spec.addressing_strategy = 0x80;
+    spec.flags = 32;
+    for (const std::string_view text : texts) {
+        spec.payload.push_back(0x80);
+        spec.payload.push_back(static_cast<std::uint8_t>(text.size()));
+        spec.payload.resize(spec.payload.size() + 17);
+        for (const char letter : text) {
+            spec.payload.push_back(static_cast<std::uint8_t>(letter));
+        }
+    }
+    return spec;
+}
+
 Policy policy(std::string expression, PolicyAction action) {
     Policy result;
     result.name = "p";
@@ -96,6 +112,26 @@ TEST_F(policy_stage, the_sender_of_a_dropped_message_is_told_that_it_may_not) {
     const std::size_t at = message_offset(answers[0]);
     EXPECT_EQ(answers[0][at + 3], static_cast<std::uint8_t>(routing::Type::error));
     EXPECT_EQ(answers[0][at + 4], static_cast<std::uint8_t>(routing::ErrorCode::unauthorised));
+}
+
+TEST_F(policy_stage, each_record_of_a_pack_for_a_capability_is_searched_by_itself) {
+    use({policy("^virus$", PolicyAction::drop)});
+    arrive(pack_saying({"no virus", "", "virus?"}));
+    EXPECT_EQ(router.leave(kEdge).size(), 1U);
+    arrive(pack_saying({"no harm", "virus", "no harm"}));
+    EXPECT_EQ(router.leave(kEdge).size(), 0U);
+    EXPECT_EQ(router.drops(kEdge, Drop::policy), 1U);
+}
+
+TEST_F(policy_stage, a_pack_for_a_capability_is_dropped_if_its_records_cannot_be_read) {
+    use({policy("virus", PolicyAction::count)});
+    FrameSpec cut_short = pack_saying({"no harm"});
+    cut_short.payload.pop_back();
+    arrive(cut_short);
+    FrameSpec fragment = pack_saying({"no harm"});
+    fragment.flags |= routing::flag::fragment;
+    arrive(fragment);
+    EXPECT_EQ(router.drops(kEdge, Drop::policy), 2U);
 }
 
 TEST_F(policy_stage, counting_lets_everything_through) {

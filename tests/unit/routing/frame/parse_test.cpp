@@ -341,6 +341,15 @@ TEST(parse, ids_that_name_nobody_are_refused) {
     EXPECT_EQ(verdict([](FrameSpec& spec) { spec.source = kRouterId; }), Drop::bad_agent_id);
 }
 
+TEST(parse, only_a_pack_may_be_marked_for_a_provider) {
+    FrameSpec spec;
+    spec.flags = 32;
+    spec.addressing_strategy = 0x80;
+    EXPECT_EQ(verdict(spec), Drop::none);
+    spec.addressing_strategy = 0x81;
+    EXPECT_EQ(verdict(spec), Drop::bad_addressing);
+}
+
 TEST(parse, addressing_and_strategy_must_be_known) {
     for (unsigned value = 0; value < 256; ++value) {
         FrameSpec spec;
