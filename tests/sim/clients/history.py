@@ -40,6 +40,23 @@ class History:
         self.clock.after(SECONDS, cluster.waits.clear)
         return self
 
+    def stream(self):
+        """Callers also send streams that are long enough for packs."""
+        for _ in range(3):
+            self.clock.after(self.random.uniform(0, SECONDS), self._stream)
+        return self
+
+    def _stream(self):
+        choice = self.random.choice
+        caller, conversation = choice(self.callers), choice((None, None, 1))
+        strategy, pause = choice(("sticky", "weighted")), choice((0, 0.000_1))
+        for number in range(200 if conversation else 700):
+            caller.later(number * pause, caller.call, Call(
+                JOB, choice((8, 100, 100, 400)), is_request=False, timeout=LONG,
+                conversation=conversation, strategy="sticky" if conversation else strategy))
+        if choice((False, True)):
+            self.clock.after(choice((0.001, 0.01, 0.05)), self._fault)
+
     def _start(self, offers=(), like=None):
         return self.world.start(self.random.choice(self.languages), offers, like,
                                 delay=self.random.choice((0.0001, 0.0001, 0.005, 0.03)))

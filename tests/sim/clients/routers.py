@@ -11,7 +11,7 @@ from frames import HEADER, read_tlvs
 from harness import NAMESPACE, ROUTER
 
 MESSAGE, REGISTER, HEARTBEAT, DEREGISTER, QUERY, QUERY_REPLY, ACK, ERROR = 1, *range(16, 23)
-HELLO, COOKIE, OVERLOADED = 23, 24, 10
+HELLO, COOKIE, MALFORMED, OVERLOADED, TO_PROVIDER = 23, 24, 6, 10, 0x80
 UNKNOWN_AGENT, UNKNOWN_CAPABILITY, NO_PROVIDER, UNAUTHORISED, TOO_LARGE = 1, 2, 3, 7, 11
 WANT_ERROR, EXTENDED, UNREACHABLE, UNSETTLED, ATTEMPT = 1, 256, 512, 1024, 0x7000
 FINAL = 32768
@@ -45,6 +45,7 @@ class Cluster:
         self.datagram_bytes = 1_472
         self.tells_limit = False  # in the error too-large
         self.forbidden = None  # a policy drops frames that end so
+        self.knows_packs = True  # for a capability; routers of earlier releases do not
         self.lease = LEASE_SECONDS
         self.idle_seconds = 0  # the interval that routers tell; 0: none
         self.leaving = set()  # routers that say that they shut down
@@ -149,7 +150,10 @@ class Cluster:
         code, flags = 0, self._flags()
         if len(datagram) > self.datagram_bytes:
             code, flags = TOO_LARGE, EXTENDED
-        elif self.forbidden and datagram.endswith(self.forbidden):
+        elif addressing == TO_PROVIDER and not self.knows_packs:
+            code, flags = MALFORMED, EXTENDED
+        elif self.forbidden and (self.forbidden in datagram if addressing == TO_PROVIDER else
+                                 datagram.endswith(self.forbidden)):
             code, flags = UNAUTHORISED, EXTENDED | FINAL
         elif addressing & 15:
             known = [each for each in self.sessions.values() if destination in each.offers]

@@ -52,10 +52,11 @@ void work(ph_agent* agent, uint64_t now) {
         agent->core->deliveries.has_room = false;
         waiters_wake(agent, FOR_ROOM);
     }
-    atomic_store_explicit(
-        &agent->holds_back,
-        agent->polling.stage_at != NEVER || !list_is_empty(&agent->core->deliveries.packing),
-        memory_order_relaxed);
+    atomic_store_explicit(&agent->holds_back,
+                          agent->polling.stage_at != NEVER ||
+                              !list_is_empty(&agent->core->deliveries.packing) ||
+                              !list_is_empty(&agent->core->deliveries.batches),
+                          memory_order_relaxed);
     /* sockets_send() may have begun a heartbeat. */
     agent->polling.due_at =
         earlier(earlier(due, agent->core->registration.next_at), waiters_due(agent, now));

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "agent.h"
+#include "batches.h"
 
 struct losses {
     size_t count;
@@ -55,9 +56,10 @@ static void tell_each(const struct delivery* delivery, ph_undelivered* undeliver
         return;
     }
     for (size_t at = 0; at < delivery->bytes;) {
-        const size_t bytes = read16(delivery->data + at);
-        undelivered(context, &delivery->to, delivery->data + at + 2, bytes, delivery->error);
-        at += 2 + bytes;
+        const size_t bytes = read16(delivery->data + at) & 0x7fff;
+        at += is_batch(delivery) ? RECORD_HEAD : 2;
+        undelivered(context, &delivery->to, delivery->data + at, bytes, delivery->error);
+        at += bytes;
     }
 }
 

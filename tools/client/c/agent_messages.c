@@ -118,7 +118,8 @@ static bool put_on_stage(
     struct stage* stage, const ph_address* to, const void* data, size_t bytes, ph_flags flags) {
     const uint32_t length = (uint32_t)bytes;
     /* What may be refused goes to the core at once. */
-    if (to->addressing != TO_AGENT || is_for_offer(to) || is_for_offer(&stage->to) ||
+    if (to->addressing == TO_ALL || message_error(to, bytes) != PH_OK ||
+        to->addressing != stage->to.addressing || is_for_offer(to) || is_for_offer(&stage->to) ||
         bytes > STAGE_BYTES / 8 || stage->used + sizeof length + bytes > STAGE_BYTES ||
         flags != stage->flags || !same_id(&to->id, &stage->to.id)) {
         return false;

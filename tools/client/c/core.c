@@ -243,6 +243,10 @@ static void take_message(ph_core* core, const struct frame* frame, uint64_t came
     peer->gone = false;
     peer->unpacks |= !peer->basic || ((frame->flags & (PACKED | ACKNOWLEDGE | REPORT)) != 0 &&
                                       same_id(&frame->to, &core->id));
+    size_t bytes = 0;
+    if (frame->tlv_bytes != 0 && !peer->flow.has_led) {
+        peer->flow.has_led = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_LEAD, &bytes) != NULL;
+    }
     if ((frame->flags & REPORT) != 0) {
         reports_frame(core, frame, peer, now);
     } else {

@@ -59,6 +59,12 @@ struct delivery {
     struct job* job;     /* of an answer or a part */
     struct stream* stream;
 
+    bool batched;             /* it is a batch to a capability, or a piece of one */
+    bool once;                /* its program has asked for no acknowledgement */
+    bool leads, overdue;      /* it asks its provider whether that takes packs */
+    struct delivery* partner; /* the followers of a lead, and the lead of followers */
+    struct link leading;      /* while it has followers */
+
     enum progress state;
     bool held;         /* its frames go to an agent, and not to the capability */
     struct path* path; /* of that destination */
@@ -156,6 +162,18 @@ struct pack {
     uint64_t due_at;
 };
 
+/* What is known for packs to a capability. */
+struct flow {
+    /* Of the capability. */
+    uint64_t last_at, count; /* the messages of the present stream */
+    uint64_t alone_until;
+    size_t overdue; /* leads */
+    /* Of an agent. */
+    uint32_t packs_of; /* the incarnation that takes such packs */
+    bool has_packs;    /* it has reported one */
+    bool has_led;      /* it has sent a lead, so reports tell it that packs are taken */
+};
+
 /* A provider, and when a query last had it. */
 struct listed {
     ph_id id;
@@ -202,6 +220,7 @@ struct path {
     struct pack pack[2];                        /* messages without and with acknowledgement */
     struct reports* reports;                    /* for the agent */
 
+    struct flow flow;
     struct sizing sizing;
     struct round_trip trip;
     struct window window;
@@ -236,6 +255,9 @@ struct deliveries {
     struct link open, ended, paths_by_age, sequences_by_age;
     struct link stirred; /* paths; transmit() must be called for them */
     struct link packing; /* paths with packs */
+    struct link batches; /* that still take messages */
+    struct link leads;   /* with followers */
+    uint64_t leads_look_at;
     struct timers timers;
     uint64_t due_at;         /* the first of them, after the last deliveries_due() */
     uint64_t stalled_until;  /* see has_stalled() */
@@ -260,6 +282,7 @@ enum {
     ON_THE_WAY_MAX = 4 << 20,      /* bytes to one destination; ph_send() then waits for half */
     ALL_ON_THE_WAY_MAX = 64 << 20, /* to all */
     PATIENCE_MS = 30000,           /* without a report, for messages that have no deadline */
+    ONCE_MS = 3000,                /* for a batch of messages without acknowledgement */
 };
 
 /* --- paths.c --- */
@@ -350,6 +373,8 @@ struct delivery* delivery_new(
 void delivery_delete(struct delivery* delivery);
 /* Takes over the delivery. False: no memory. */
 bool delivery_start(ph_core* core, struct delivery* delivery, uint64_t now);
+/* The same, but it is neither launched nor put into its sequence. */
+bool delivery_enter(ph_core* core, struct delivery* delivery, uint64_t now);
 /* The first with these ids, or the next after `previous`. Answers have the ids of the request,
  * which another agent chose; so two may have the same. */
 struct delivery* delivery_find(ph_core* core,

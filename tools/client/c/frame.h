@@ -28,6 +28,8 @@ enum { TYPE_QUERY_REPLY = 20, TYPE_ACK, TYPE_ERROR, TYPE_HELLO, TYPE_COOKIE };
 
 enum { TO_AGENT, TO_ANY, TO_ALL, TO_NOWHERE };
 
+enum { TO_PROVIDER = 0x80, TLV_LEAD = 60 }; /* of a pack for a capability, and of its lead */
+
 enum { WANT_ERROR = 1, TRACE = 2, FRAGMENT = 16, PACKED = 32, ACKNOWLEDGE = 64, REPORT = 128 };
 
 enum { EXTENDED = 256, REPEATED = 512, PROBE = 1024, HEADERS = 2048, PART = 32768 };

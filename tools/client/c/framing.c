@@ -2,6 +2,7 @@
 /* Divides messages into fragments, and writes their frames. */
 #include <stdlib.h>
 
+#include "batches.h"
 #include "internal.h"
 
 /* The fragments of an answer have the TLV too, since the next incarnation may answer as well. */
@@ -22,6 +23,10 @@ static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, u
     uint8_t* at = tlvs + (named ? write_name(&delivery->to, tlvs) : 0);
     at += write_trace(&delivery->trace, at);
     at += delivery->role == A_PART ? write_part(core, delivery, at) : 0;
+    if (delivery->leads) {
+        *at++ = TLV_LEAD;
+        *at++ = 0;
+    }
     if (delivery->numbered) {
         *at++ = TLV_ORDER;
         *at++ = ORDER_BYTES;
@@ -35,7 +40,7 @@ static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, u
 unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery) {
     const size_t name = strlen(delivery->to.capability);
     const size_t longest = (name != 0 ? 2 + name : 0) + trace_tlv_bytes(&delivery->trace) +
-                           (has_origin(delivery) ? 2 + PART_BYTES : 0) +
+                           (has_origin(delivery) ? 2 + PART_BYTES : 0) + (delivery->leads ? 2 : 0) +
                            (delivery->sequence != NULL ? 2 + ORDER_BYTES : 0) + 2 + FRAGMENT_BYTES;
     return size_of(core, delivery->path) - HEADER - TAG_ROOM - (unsigned)padded(longest);
 }
@@ -118,6 +123,13 @@ static uint16_t count_attempt(struct delivery* delivery, uint64_t now) {
     return (uint16_t)(path->basic ? flags : flags | attempt << ATTEMPT_SHIFT);
 }
 
+static uint8_t addressing_of(const struct delivery* delivery) {
+    if (!delivery->held) {
+        return delivery->to.addressing;
+    }
+    return is_batch(delivery) ? TO_PROVIDER : TO_AGENT;
+}
+
 void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now) {
     uint8_t tlvs[TLVS_MAX];
     size_t tlv_bytes = write_tlvs(core, delivery, tlvs);
@@ -135,7 +147,7 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64
                           .flags = delivery->flags | trace_flag(&delivery->trace),
                           .type = TYPE_MESSAGE,
                           .performative = delivery->performative,
-                          .addressing = delivery->held ? TO_AGENT : delivery->to.addressing,
+                          .addressing = addressing_of(delivery),
                           .tlvs = tlvs,
                           .bytes = delivery->payload_bytes};
     if (index == 0) {

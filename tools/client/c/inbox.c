@@ -56,6 +56,9 @@ ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
                           offers_withdrawn(&core->offers, &frame->to))) {
         return DRAINING;
     }
+    if (frame->addressing == TO_PROVIDER && arrival->order == NULL && core->offers.draining) {
+        return DRAINING; /* its messages are new conversations */
+    }
     if (arrival->message == NULL && (arrival->name = offers_name_of(core, frame)) == NULL) {
         arrival->name = "";
         return PH_UNKNOWN_CAPABILITY;
@@ -135,6 +138,16 @@ static bool read_record(const struct frame* frame, size_t* at, size_t* bytes, co
     return *at + *bytes <= frame->bytes;
 }
 
+/* The sender may cut a pack for a capability, and send its messages again in other frames. */
+static bool is_new_record(ph_core* core, const ph_message* message, uint64_t now) {
+    const uint64_t hash = hash_key(core, &message->from, message->conversation, message->number);
+    if (seen_before(core, hash)) {
+        return false;
+    }
+    seen_add(core, hash, now);
+    return true;
+}
+
 static bool accept_packed(ph_core* core,
                           const struct frame* frame,
                           const char* name,
@@ -152,6 +165,9 @@ static bool accept_packed(ph_core* core,
     memcpy(data, frame->data, frame->bytes);
     block_name(block, name);
     struct frame one = *frame;
+    if (name[0] != 0 && same_id(&frame->to, &core->id)) {
+        one.to = offers_id_of(core, name);
+    }
     unsigned index = 0;
     for (size_t at = 0, bytes = 0; index < count && read_record(frame, &at, &bytes, &ids);
          at += bytes) {
@@ -161,7 +177,12 @@ static bool accept_packed(ph_core* core,
         message_in(block, index++, &one, data + at, bytes);
     }
     for (index = 0; index < count; ++index) {
-        accept_message(core, &block->stored[index].message, now);
+        ph_message* const message = &block->stored[index].message;
+        if (frame->addressing != TO_PROVIDER || is_new_record(core, message, now)) {
+            accept_message(core, message, now);
+        } else {
+            ph_free(message);
+        }
     }
     return true;
 }

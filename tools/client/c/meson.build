@@ -15,6 +15,8 @@ client_sources = files(
   'agent_state.c',
   'agent_streams.c',
   'answering.c',
+  'batch_cutting.c',
+  'batches.c',
   'booking.c',
   'congestion.c',
   'core.c',

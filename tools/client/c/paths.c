@@ -9,13 +9,15 @@ enum { PATHS_MAX = 10000, SEQUENCES_MAX = 65536 }; /* then those that are idle a
 enum { REORDERING = 3 }; /* later frames that make a missing one a loss (RFC 9002, 6.1.1) */
 
 void paths_open(struct deliveries* all) {
-    all->due_at = NEVER;
+    all->due_at = all->leads_look_at = NEVER;
     struct link* const lists[] = {&all->open,
                                   &all->ended,
                                   &all->paths_by_age,
                                   &all->sequences_by_age,
                                   &all->stirred,
                                   &all->packing,
+                                  &all->batches,
+                                  &all->leads,
                                   &all->failed};
     for (size_t i = 0; i < sizeof lists / sizeof(void*); ++i) {
         list_clear(lists[i]);

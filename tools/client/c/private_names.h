@@ -16,6 +16,13 @@
 #define await ph_private_await
 #define await_answer ph_private_await_answer
 #define await_despite_signals ph_private_await_despite_signals
+#define batch_add ph_private_batch_add
+#define batch_cut ph_private_batch_cut
+#define batch_ended ph_private_batch_ended
+#define batch_refused ph_private_batch_refused
+#define batch_room ph_private_batch_room
+#define batches_due ph_private_batches_due
+#define batches_send_to ph_private_batches_send_to
 #define block_data ph_private_block_data
 #define block_name ph_private_block_name
 #define block_new ph_private_block_new
@@ -39,6 +46,7 @@
 #define deliveries_end ph_private_deliveries_end
 #define deliveries_lost ph_private_deliveries_lost
 #define delivery_delete ph_private_delivery_delete
+#define delivery_enter ph_private_delivery_enter
 #define delivery_fail ph_private_delivery_fail
 #define delivery_find ph_private_delivery_find
 #define delivery_finish ph_private_delivery_finish
@@ -84,6 +92,7 @@
 #define job_release ph_private_job_release
 #define join_path ph_private_join_path
 #define launch ph_private_launch
+#define leads_due ph_private_leads_due
 #define leave_path ph_private_leave_path
 #define leave_sequence ph_private_leave_sequence
 #define lose ph_private_lose

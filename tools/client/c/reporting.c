@@ -28,10 +28,11 @@ static void send_reports(ph_core* core, struct path* peer, uint64_t now) {
         write16(all->bytes + all->offset[i] + 18,
                 (uint16_t)earlier((now - earlier(now, all->at[i])) / DELAY_UNIT, UINT16_MAX));
     }
+    const uint16_t extended = REPORT | EXTENDED | (peer->flow.has_led ? PACKED : 0);
     const struct frame frame = {.to = peer->id,
                                 .from = core->id,
                                 .conversation = all->extended ? core->incarnation : 0,
-                                .flags = all->extended ? REPORT | EXTENDED : REPORT,
+                                .flags = all->extended ? extended : REPORT,
                                 .type = TYPE_MESSAGE,
                                 .bytes = all->used};
     uint8_t* const data = all->count != 0 ? output_frame(core, &frame) : NULL;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What the errors of routers mean for the messages on their way. */
+#include "batches.h"
 #include "internal.h"
 
 static const uint64_t kGrace = 150 * MS; /* for the news of a registration to reach all routers */
@@ -167,6 +168,9 @@ void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
     /* An error does not name the destination, so it could be about any with these ids. */
     if (delivery == NULL || delivery->state == WAITING || delivery->state == IN_HAND ||
         delivery_find(core, frame->conversation, frame->number, delivery) != NULL) {
+        return;
+    }
+    if (delivery->batched && batch_refused(core, delivery, frame, now)) {
         return;
     }
     const unsigned attempt = attempt_of(frame);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Messages without an answer. Small ones to one agent share frames. */
+/* Messages without an answer. Small ones share frames; batches.c has those to a capability. */
 #include <stdlib.h>
 
+#include "batches.h"
 #include "internal.h"
 
 enum { RECORD_ROOM = 20, ORDER_ROOM = 16 };
@@ -112,6 +113,7 @@ void packs_send_to(ph_core* core, const ph_id* agent, uint64_t now) {
     if (peer != NULL) {
         send_packs(core, peer, now);
     }
+    batches_send_to(core, agent, now);
 }
 
 /* A message that is sent once follows the acknowledged ones of its conversation. NULL: it goes to
@@ -191,18 +193,25 @@ static ph_error send_message(ph_core* core,
                              ph_flags flags,
                              uint64_t now) {
     const bool acknowledge = (flags & PH_ACKNOWLEDGE) != 0;
-    /* It is sent once, so it says the name at once, for routers and agents that need it. */
-    uint8_t tlvs[TLVS_MAX];
-    size_t tlv_bytes = write_name(to, tlvs);
-    tlv_bytes += write_trace(trace, tlvs + tlv_bytes);
-    const size_t size =
-        HEADER + padded(tlv_bytes) + tag_room(&core->identity, TYPE_MESSAGE) + bytes;
     if (core->ended) {
         return PH_CLOSED;
     }
     if (message_error(to, bytes) != PH_OK) {
         return message_error(to, bytes);
     }
+    if ((to->addressing & 15) == TO_ANY) {
+        if (trace_tlv_bytes(trace) == 0 &&
+            batch_add(core, to, data, bytes, conversation, acknowledge, now)) {
+            return PH_OK;
+        }
+        batches_send_to(core, &to->id, now);
+    }
+    /* It is sent once, so it says the name at once, for routers and agents that need it. */
+    uint8_t tlvs[TLVS_MAX];
+    size_t tlv_bytes = write_name(to, tlvs);
+    tlv_bytes += write_trace(trace, tlvs + tlv_bytes);
+    const size_t size =
+        HEADER + padded(tlv_bytes) + tag_room(&core->identity, TYPE_MESSAGE) + bytes;
     if (to->addressing == TO_ALL && (acknowledge || size > core->deliveries.datagram_bytes)) {
         return acknowledge ? PH_INVALID : PH_TOO_LARGE;
     }
@@ -282,7 +291,7 @@ ph_error ph_core_send_in(ph_core* core,
 
 uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now) {
     const struct link* const all = &core->deliveries.packing;
-    uint64_t first = NEVER;
+    uint64_t first = batches_due(core, until, now);
     for (struct link *at = all->next, *next; at != all; at = next) {
         struct path* const peer = OWNER(at, struct path, packing);
         uint64_t due = NEVER;

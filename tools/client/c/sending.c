@@ -2,6 +2,7 @@
 /* The life of acknowledged messages and requests: their start, their order, and their end. */
 #include <stdlib.h>
 
+#include "batches.h"
 #include "delivery.h"
 #include "internal.h"
 
@@ -90,7 +91,7 @@ static void set_timer(ph_core* core, struct delivery* delivery, uint64_t now) {
               earlier(earlier(delivery->deadline, delivery->again_at), look_at));
 }
 
-bool delivery_start(ph_core* core, struct delivery* delivery, uint64_t now) {
+bool delivery_enter(ph_core* core, struct delivery* delivery, uint64_t now) {
     struct deliveries* const all = &core->deliveries;
     delivery->origin = path_get(core, &delivery->to.id);
     if (delivery->origin == NULL || !timer_open(&all->timers, &delivery->timer)) {
@@ -106,11 +107,20 @@ bool delivery_start(ph_core* core, struct delivery* delivery, uint64_t now) {
     list_append(&all->open, &delivery->in_core);
     count_unreported(core, delivery, true);
     set_timer(core, delivery, now);
+    if (delivery->sequence != NULL) {
+        ++delivery->sequence->users;
+    }
+    return true;
+}
+
+bool delivery_start(ph_core* core, struct delivery* delivery, uint64_t now) {
     struct sequence* const sequence = delivery->sequence;
+    if (!delivery_enter(core, delivery, now)) {
+        return false;
+    }
     if (sequence == NULL) {
         launch(core, delivery, is_for_any(delivery) ? NULL : &delivery->to.id, now);
     } else {
-        ++sequence->users;
         list_append(&sequence->waiting, &delivery->in_sequence);
         admit(core, sequence, now);
     }
@@ -136,6 +146,10 @@ void admit(ph_core* core, struct sequence* sequence, uint64_t now) {
             sequence->held = !is_for_any(delivery) ||
                              !(peer->basic || (peer->gone && first_open(sequence) == NULL));
         }
+        if (is_batch(delivery) &&
+            batch_cut(core, delivery, sequence->held ? &sequence->holder : NULL, now)) {
+            continue;
+        }
         if (!sequence->basic) {
             delivery->numbered = true;
             delivery->turn = sequence->next_turn++;
@@ -153,6 +167,10 @@ void join_path(struct delivery* delivery, struct path* path) {
 
 /* Without memory for a path or a probe, the message waits until its deadline. */
 void launch(ph_core* core, struct delivery* delivery, const ph_id* holder, uint64_t now) {
+    if (is_batch(delivery) && delivery->sequence == NULL &&
+        batch_cut(core, delivery, holder, now)) {
+        return;
+    }
     struct path* const path =
         holder != NULL && is_for_any(delivery) ? path_get(core, holder) : delivery->origin;
     if (path == NULL) {
@@ -306,8 +324,12 @@ void delivery_finish(
     } else if (delivery->role == TELLS) {
         delivery->origin->ping = delivery->origin->ping != delivery ? delivery->origin->ping : NULL;
     } else {
-        if (error != PH_OK && (delivery->role == FOR_PROGRAM || !has_left(delivery, error))) {
+        if (error != PH_OK &&
+            (delivery->role == FOR_PROGRAM ? !delivery->once : !has_left(delivery, error))) {
             failed(core, delivery, error);
+        }
+        if (delivery->batched) {
+            batch_ended(core, delivery, path, error, now);
         }
         if (delivery->role != FOR_PROGRAM) {
             answer_ended(core, delivery, error, now);
@@ -407,6 +429,7 @@ uint64_t deliveries_due(ph_core* core, uint64_t now) {
     if (now > later(all->due_at, kStall)) {
         all->stalled_until = now + kAfterStall;
     }
+    leads_due(core, now);
     while (true) {
         struct timer* const timer = timers_take(&all->timers, now);
         if (timer != NULL && timer->of_path) {
@@ -423,6 +446,6 @@ uint64_t deliveries_due(ph_core* core, uint64_t now) {
     }
     delete_all(&all->ended);
     paths_tidy(core);
-    all->due_at = timers_first_at(&all->timers);
+    all->due_at = earlier(timers_first_at(&all->timers), all->leads_look_at);
     return all->due_at;
 }

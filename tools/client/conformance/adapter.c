@@ -93,6 +93,12 @@ static void obey_extended(ph_agent* agent, const char* text) {
         free(data);
     } else if (strcmp(text, "flush") == 0) {
         show_outcome(ph_flush(agent, LONG_MS), "delivered");
+    } else if (sscanf(text, "burst %100s %u", name, &count) == 2) {
+        const ph_address to = ph_to(name);
+        while (count-- != 0) {
+            ph_send(agent, to, "0123456789", 10, PH_ACKNOWLEDGE);
+        }
+        show_outcome(ph_flush(agent, LONG_MS), "delivered");
     } else if (sscanf(text, "once %100s", name) == 1) {
         ph_send(agent, ph_to(name), "once", 4, PH_ONCE);
     } else if (sscanf(text, "offer %100s", name) == 1) {
@@ -107,6 +113,9 @@ static void work(ph_agent* agent, const ph_message* request) {
     unsigned count = 0, bytes = 0;
     memcpy(text, request->data, request->bytes < sizeof text ? request->bytes : sizeof text - 1);
     printf("begun %.*s\n", (int)strcspn(text, " "), text);
+    if (!ph_wants_reply(request)) {
+        return;
+    }
     if (strcmp(text, "fail") == 0) {
         ph_fail(agent, request, "as ordered");
     } else if (sscanf(text, "parts %u %u", &count, &bytes) == 2) {

@@ -54,6 +54,10 @@ def obey_extended(agent: posthaste.blocking.Agent, word: str, rest: list[str]) -
         while posts:
             posts.pop(0).result()
         show("delivered")
+    elif word == "burst":
+        for posted in [agent.post(rest[0], bytes(10)) for _ in range(int(rest[1]))]:
+            posted.result()
+        show("delivered")
     elif word == "once":
         agent.send(rest[0], b"once")
     elif word == "offer":
@@ -67,6 +71,8 @@ def obey_extended(agent: posthaste.blocking.Agent, word: str, rest: list[str]) -
 def work(agent: posthaste.blocking.Agent, request: posthaste.Message) -> None:
     word, *rest = request.data.decode().split() or [""]
     show("begun", word)
+    if not request.wants_reply:
+        return
     if word == "fail":
         request.fail("as ordered")
     elif word == "parts":

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator
 from .delivery import Done
 from .errors import Closed, PosthasteError, Undelivered, Unsent
 from .line import Line
+from .timers import NEVER
 
 CLOSE_SECONDS = 1.0  # for each short step, and for all messages when the program is interrupted
 DELIVER_SECONDS = 30.0
@@ -88,6 +89,7 @@ def when_sent(line: Line, done: Done) -> None:
     """Calls done() when all messages have arrived or failed."""
     with line as (core, now):
         core.packs.send_all(now)
+        core.batches.due(NEVER, now)
         core.deliveries.when_idle(lambda: done(None))
 
 

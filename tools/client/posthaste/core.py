@@ -7,9 +7,11 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from posthaste_client import (
-    ACK, AGENT, CAPABILITY_ALL, COOKIE, ERROR, HEADER_BYTES, MESSAGE, QUERY_REPLY, Malformed)
+    ACK, AGENT, CAPABILITY_ALL, CAPABILITY_ANY, COOKIE, ERROR, HEADER_BYTES, MESSAGE, QUERY_REPLY,
+    Malformed)
 
 from .answering import Answers
+from .batching import Batches
 from .delivery import ENDED as DELIVERY_ENDED
 from .delivery import REPEAT_IF_GONE, REPEAT_NEVER, Delivery, Done, ignore
 from .errors import Closed, PosthasteError, TooLarge, with_delivery
@@ -73,7 +75,8 @@ class Core:
                                      lambda delivery, path, now: searches.note(delivery, path, now))
         searches = Searches(self.deliveries, self.queries)
         self.reports = Reports(self.deliveries, searches)
-        self.errors = RouterErrors(self.deliveries, searches)
+        self.batches = Batches(self.deliveries)
+        self.errors = RouterErrors(self.deliveries, searches, self.batches.cutter)
         self.packs = Packs(agent, emit, self.deliveries)
         self.jobs = Jobs()
         self.answers = Answers(self.deliveries, self.jobs, incarnation)
@@ -89,6 +92,7 @@ class Core:
         if state in ENDED and not self.ended:
             self.ended = str(error or "the agent was closed")
             self.packs.end(with_delivery(Closed(self.ended), False))
+            self.batches.end(with_delivery(Closed(self.ended), False))
             self.deliveries.end(lambda: Closed(self.ended), self.deliveries.now)
             self.queries.end(error or Closed(self.ended))
             for job in [*self.jobs.values()]:
@@ -114,6 +118,8 @@ class Core:
         deliveries = self.deliveries
         if self.packs.waiting:
             self.packs.send_to(to.id, now)
+        if self.batches.waiting:
+            self.batches.send_to(to.id, now)
         delivery = Delivery(to.id, data, self.random() if conversation is None else conversation,
                             deliveries.next_message(), performative, deadline, done)
         if to.capability:
@@ -204,6 +210,10 @@ class Core:
                 self.packs.add(path, Record(data, 0, conversation, deliveries.next_message()), done,
                                pack_room, timeout, now)
                 return
+        elif to.addressing & 15 == CAPABILITY_ANY and not trace and (batch := self.batches.find(
+                to, len(data), conversation, done is None, timeout, now)) is not None:
+            self.batches.add(batch, to, data, conversation, done is None, done or watch(True), now)
+            return
         # It is sent once, so it says the name at once, for routers and agents that need it.
         tlvs = (name_tlv(to.capability) if to.capability else b"") + trace
         header = HEADER_BYTES + padded(tlvs) + self.registration.tag_room()
@@ -224,6 +234,8 @@ class Core:
                 sizes.sent_once(long, message.conversation, message.message, now)
             return
         self.packs.send_to(to.id, now)
+        if self.batches.waiting:
+            self.batches.send_to(to.id, now)
         flags = EXTENDED | trace_flag(trace) | (0 if path is None else self._question(path, now))
         if path is None and to.addressing & 15 != CAPABILITY_ALL and conversation is not None:
             to = self._provider_of(to, conversation, now)
@@ -301,9 +313,13 @@ class Core:
         first = self.registration.due(now) or NEVER
         if self.packs.waiting:
             first = min(first, self.packs.due(now))
+        if self.batches.waiting:
+            first = min(first, self.batches.due(now, now))
+        if now >= (cutter := self.batches.cutter).look_at:
+            cutter.due(now)
         if self.queries.open:  # those that end may start probes, and deliveries may start queries
             self.queries.due(now)
-        first = min(first, self.arrivals.due(now), self.deliveries.due(now))
+        first = min(first, self.arrivals.due(now), self.deliveries.due(now), cutter.look_at)
         if self.queries.open:
             first = min(first, self.queries.due(now))
         return None if first == NEVER else first

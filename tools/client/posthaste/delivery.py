@@ -51,6 +51,10 @@ class Delivery:
     careful = False  # is sent only when its receiver is known
     parts: Parts | None = None  # of a request whose answer may come in parts
 
+    batched = False  # it is a batch to a capability, or a piece of one
+    records: list[tuple[bytes, Done]] | None = None  # of one that has several messages
+    once = False  # its program has asked for no acknowledgement
+
     state = WAITING
     holder = b""  # the agent that its frames go to; empty: the capability
     path: Path | None = None

@@ -22,6 +22,7 @@ UNREACHABLE, UNSETTLED, ID_TAKEN, FINAL = 512, 1024, 2048, 32768
  TOO_LARGE, SUPERSEDED) = map(ERROR_NAMES.index, (
      "unknown-agent", "unknown-capability", "no-available-provider", "unauthorised",
      "rate-limited", "draining", "overloaded", "too-large", "superseded"))
+MALFORMED = ERROR_NAMES.index("malformed")
 # Errors of routers after which the same frame may well arrive a little later.
 TRANSIENT = {ERROR_NAMES.index("lifetime"), UNAUTHORISED, RATE_LIMITED, DRAINING, OVERLOADED}
 
@@ -30,6 +31,7 @@ ANSWERS = (INFORM, FAILURE)
 TAKEN, HELD, PARTIAL, REFUSED, NOT_SEEN, READY = range(1, 7)  # what a report says of a message
 ASK, CANCEL = 1, 2  # what a probe wants
 TLV_NAME, TLV_FRAGMENT, TLV_ORDER, TLV_PART, TLV_LIMIT = 1, 2, 7, 8, 9
+TO_PROVIDER, TLV_LEAD = 0x80, 60  # of a pack for a capability, and of its lead
 MESSAGE_BYTES_MAX = 10 * 2**20
 FIRST_FRAGMENTS = 32  # sent before the receiver has said anything
 FRAGMENTS_AHEAD = 8_000  # of the first missing one; so many bits fit a report

@@ -9,7 +9,8 @@ from posthaste_client import AGENT
 from .answering import Answers
 from .delivery import ENDED, WAITING, Delivery
 from .frame import (
-    ANSWERS, OVERLOADED, PART, PART_VALUE, PROBE, REQUEST, SUPERSEDED, TLV_PART, Frame, read_tlvs)
+    ANSWERS, DRAINING, OVERLOADED, PART, PART_VALUE, PROBE, REQUEST, SUPERSEDED, TLV_ORDER,
+    TLV_PART, TO_PROVIDER, Frame, read_tlvs)
 from .jobs import Job
 from .receiving import Arrival
 from .reports import Reports
@@ -61,6 +62,9 @@ class Inbox:
         if frame.performative not in ANSWERS or frame.flags & PROBE:
             if frame.performative == REQUEST and self.answers.bytes >= ANSWERS_BYTES_MAX:
                 return OVERLOADED
+            if frame.addressing == TO_PROVIDER and self.deliveries.registration.settings.draining \
+                    and TLV_ORDER not in read_tlvs(frame.tlvs):
+                return DRAINING  # its messages are new conversations
             return self._refusal(frame.destination, name)
         if not frame.flags & PART:
             return 0  # a request waits for it

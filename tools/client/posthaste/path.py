@@ -39,6 +39,14 @@ class Path:
     packed_at = 0.0
     asked_at = -NEVER  # whether it unpacks
 
+    # For packs to a capability: of the capability, and then of an agent.
+    unreported = 0  # messages to it that have not arrived
+    stream_at, stream_count = -NEVER, 0  # the last message of the present stream
+    alone_until = 0.0
+    overdue = 0  # leads
+    packs_of = 0  # the incarnation that takes such packs
+    has_packs = False  # it has reported one
+
     next_number = 0
     flying = 0  # frames
     largest_arrived = -1
@@ -94,7 +102,8 @@ class Paths(dict[bytes, Path]):
 
     def __missing__(self, destination: bytes) -> Path:
         if len(self) >= self._tidy_at:
-            idle = [path for path in self.values() if not (path.deliveries or path.flying)]
+            idle = [path for path in self.values()
+                    if not (path.deliveries or path.flying or path.unreported)]
             idle.sort(key=lambda path: max(path.sent_at, path.heard_at))
             for path in idle[:PATHS_MAX // 2]:
                 del self[path.id]

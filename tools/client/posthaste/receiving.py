@@ -11,8 +11,8 @@ from posthaste_client import FRAGMENT, Malformed
 from .frame import (
     ACKNOWLEDGE, ANSWERS, ASK, CANCEL, DRAINING, EXTENDED, HEADERS, HELD, IDS, NOT_SEEN, NUMBERS,
     ORDER, OVERLOADED, PACKED, PART, PARTIAL, PROBE, PROBE_PAYLOAD, RANGE, REFUSED, REPEATED,
-    REQUEST, TAKEN, TLV_FRAGMENT, TLV_NAME, TLV_ORDER, TLV_PART, TOO_LARGE, WORD, BasicReport,
-    Frame, decode_records, precedes, read_tlvs)
+    REQUEST, TAKEN, TLV_FRAGMENT, TLV_LEAD, TLV_NAME, TLV_ORDER, TLV_PART, TO_PROVIDER, TOO_LARGE,
+    WORD, BasicReport, Frame, decode_records, precedes, read_tlvs)
 from .headers import split_headers
 from .jobs import Job, Jobs
 from .ordering import Order, Orders
@@ -108,6 +108,8 @@ class Arrivals:
         if flags & PROBE:
             self._probe(frame, tlvs, now)
             return
+        if TLV_LEAD in tlvs:
+            self.reporter.has_led(frame.source)
         order, number = None, 0
         if len(value := tlvs.get(TLV_ORDER, b"")) == ORDER.size and flags & EXTENDED:
             run, number, floor = ORDER.unpack(value)
@@ -214,10 +216,7 @@ class Arrivals:
     def _deliver(self, message: Frame, tlvs: dict[int, bytes], now: float, came_at: float) -> None:
         flags = message.flags
         if flags & PACKED:
-            for data, performative, conversation, number in [*decode_records(message)]:
-                self.program.accept(Arrival(tuple.__new__(Frame, (
-                    message.destination, message.source, b"", message.type, performative, 0, 0,
-                    conversation, number, b"", 0, b"")), data), now)
+            self._unpack(message, self._name(message, tlvs), now)
             return
         arrival = Arrival(message, message.payload)
         if tlvs:
@@ -231,6 +230,21 @@ class Arrivals:
             if flags & PART:
                 arrival.job.takes_parts = True
         self.program.accept(arrival, now)
+
+    def _unpack(self, pack: Frame, name: str, now: float) -> None:
+        """The sender may cut a pack for a capability, and send its messages again in other frames.
+        So each of those is remembered."""
+        for data, performative, conversation, number in [*decode_records(pack)]:
+            if pack.addressing == TO_PROVIDER:
+                if (key := pack.source + IDS.pack(conversation, number)) in self.seen:
+                    continue
+                self.seen.add(key)
+            arrival = Arrival(tuple.__new__(Frame, (
+                pack.destination, pack.source, b"", pack.type, performative, 0, 0, conversation,
+                number, b"", 0, b"")), data)
+            if name:
+                arrival.name = name
+            self.program.accept(arrival, now)
 
     # Probes.
 

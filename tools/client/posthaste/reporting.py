@@ -8,14 +8,15 @@ from collections.abc import Callable
 from posthaste_client import HEADER_BYTES
 
 from .frame import (
-    DATAGRAM_SMALL, DELAY_UNIT, EXTENDED, NOT_SEEN, PARTIAL, REFUSED, REPORT, REPORT_HEAD, TAG_ROOM,
-    TAKEN, BasicReport, Frame)
+    DATAGRAM_SMALL, DELAY_UNIT, EXTENDED, NOT_SEEN, PACKED, PARTIAL, REFUSED, REPORT, REPORT_HEAD,
+    TAG_ROOM, TAKEN, BasicReport, Frame)
 from .timers import NEVER
 from .transfer import Transfer
 
 REPORTS_MAX = 16  # so many wait for no timer
 REPORT_ROOM = DATAGRAM_SMALL - HEADER_BYTES - TAG_ROOM
 DELAY_MAX = 0xffff
+LEADERS_MAX = 10_000
 
 # State, attempt, the time of the frame, details; or else a basic report.
 Entry = tuple[int, int, float, bytes | Transfer] | BasicReport
@@ -31,6 +32,13 @@ class Reporter:
         self.waiting: dict[bytes, dict[tuple[int, int], Entry]] = {}
         self.urgent: dict[bytes, None] = {}
         self.due_at = NEVER  # then all leave
+        self.leaders: set[bytes] = set()  # their reports say that this agent takes packs
+
+    def has_led(self, source: bytes) -> None:
+        """The agent has sent the lead of a batch."""
+        if len(self.leaders) >= LEADERS_MAX:
+            self.leaders.clear()
+        self.leaders.add(source)
 
     def add(self, frame: Frame, state: int, now: float, details: bytes | Transfer = b"",
             wait: float = 0.0, attempt: int | None = None) -> None:
@@ -90,6 +98,8 @@ class Reporter:
             self._emit(source, payload, flags)
 
     def _emit(self, source: bytes, payload: bytes, flags: int) -> None:
+        if flags & EXTENDED and source in self.leaders:
+            flags |= PACKED
         self.emit(Frame(source, self.agent, payload, flags=flags,
                         conversation=self.incarnation if flags & EXTENDED else 0).encode())
 

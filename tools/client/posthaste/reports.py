@@ -7,7 +7,7 @@ from posthaste_client import AGENT
 from .delivery import CALLING, EARLY, ENDED, IN_HAND, REPEAT_NEVER, RESTING, WAITING, Delivery
 from .errors import refusal
 from .frame import (
-    DELAY_UNIT, DRAINING, EXTENDED, HELD, NOT_SEEN, OVERLOADED, PARTIAL, RANGE,
+    DELAY_UNIT, DRAINING, EXTENDED, HELD, NOT_SEEN, OVERLOADED, PACKED, PARTIAL, RANGE,
     READY, REFUSED, REQUEST, RUN, TAKEN, UNKNOWN_AGENT, UNKNOWN_CAPABILITY, WORD, BasicReport,
     Frame, decode_basic_reports, decode_reports, precedes)
 from .path import Path
@@ -33,6 +33,8 @@ class Reports:
                 else:
                     self.transmitter.sizes.reported(report.message, peer, now)
         elif self.is_current(peer, frame.conversation, now):
+            if frame.flags & PACKED:
+                peer.packs_of = peer.incarnation
             for conversation, message, state, attempt, delay, details in \
                     decode_reports(frame.payload):
                 if (delivery := self._find(conversation, message, peer, state == TAKEN)) is None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from posthaste_client import AGENT
 
+from .batch_cutting import Cutter
 from .delivery import CALLING, EARLY, IN_HAND, REPEAT_NEVER, RESTING, SENDING, WAITING, Delivery
 from .frame import (
     ANSWERS, DATAGRAM_MIN, DATAGRAM_SMALL, EXTENDED, FINAL, NO_PROVIDER, OVERLOADED, PROBE,
@@ -28,7 +29,8 @@ def limit_of(frame: Frame) -> int:
 
 
 class RouterErrors:
-    def __init__(self, deliveries: Deliveries, searches: Searches) -> None:
+    def __init__(self, deliveries: Deliveries, searches: Searches, cutter: Cutter) -> None:
+        self.cutter = cutter
         self.deliveries = deliveries
         self.transmitter = deliveries.transmitter
         self.searches = searches
@@ -42,6 +44,8 @@ class RouterErrors:
             return
         path, code = delivery.path, frame.performative
         assert path is not None
+        if delivery.batched and self.cutter.refused(delivery, path, frame, now):
+            return
         if frame.attempt:
             if not delivery.close_attempt(frame.attempt):
                 return

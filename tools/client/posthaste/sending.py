@@ -55,6 +55,7 @@ class Deliveries:
         self.progress = 0  # grows with each report of something new
         self.now = 0.0  # of the frame or timer that is being handled
         self.closing = False
+        self.cut: Callable[[Delivery, bytes, float], bool] = lambda *_: False  # see Cutter
         self._due_at = NEVER
         self._stalled_at = -NEVER
         self._fresh: list[Delivery] = []
@@ -82,20 +83,29 @@ class Deliveries:
 
     # The way out.
 
-    def start(self, delivery: Delivery, now: float) -> None:
+    def enter(self, delivery: Delivery, now: float) -> None:
+        """As start(), but it is neither launched nor put into its sequence."""
         key = delivery.conversation, delivery.message
         if key in self.open:
             delivery.same = self.open[key]
         self.open[key] = delivery
         if not delivery.flags & PROBE:
-            self.unreported += 1
-            self.unreported_bytes += len(delivery.data)
+            self._count_unreported(delivery, 1)
         if delivery.deadline < now + FRESH_SECONDS:
             self.timers.set(delivery, delivery.deadline)
         else:
             if not self._fresh:
                 self._fresh_until = now + FRESH_SECONDS
             self._fresh.append(delivery)
+
+    def _count_unreported(self, delivery: Delivery, more: int) -> None:
+        self.unreported += more
+        self.unreported_bytes += more * len(delivery.data)
+        if delivery.capability and not delivery.performative:
+            self.paths[delivery.destination].unreported += more
+
+    def start(self, delivery: Delivery, now: float) -> None:
+        self.enter(delivery, now)
         if delivery.sequence is None:
             self.launch(delivery, delivery.first_holder(), now)
         else:
@@ -111,6 +121,8 @@ class Deliveries:
                 sequence.basic = peer.basic
                 if delivery.addressing != AGENT and (peer.basic or peer.gone and not sequence.open):
                     sequence.holder = b""
+            if delivery.records and self.cut(delivery, sequence.holder, now):
+                continue
             if not sequence.basic:
                 delivery.number = sequence.next_number
                 sequence.next_number = (sequence.next_number + 1) % NUMBERS
@@ -119,6 +131,8 @@ class Deliveries:
 
     def launch(self, delivery: Delivery, holder: bytes, now: float) -> None:
         """Begins to send it to an agent, or else to its capability."""
+        if delivery.records and delivery.sequence is None and self.cut(delivery, holder, now):
+            return
         delivery.holder = holder
         path = delivery.path = self.paths[holder or delivery.destination]
         path.deliveries[delivery] = None
@@ -252,8 +266,7 @@ class Deliveries:
     def _reset(self, delivery: Delivery, begun: bool) -> None:
         self.unbind(delivery)
         if delivery.state == IN_HAND:
-            self.unreported += 1
-            self.unreported_bytes += len(delivery.data)
+            self._count_unreported(delivery, 1)
         delivery.state, delivery.again_at, delivery.wait = WAITING, NEVER, 0.0
         delivery.doubt |= begun
         delivery.whole = delivery.again = delivery.was_silent = delivery.searched = False
@@ -295,8 +308,7 @@ class Deliveries:
         self._reported(request, True, now)
 
     def _reported(self, delivery: Delivery, arrived: bool, now: float) -> None:
-        self.unreported -= 1
-        self.unreported_bytes -= len(delivery.data)
+        self._count_unreported(delivery, -1)
         self.progress += arrived
         if delivery.sequence is not None:
             self._leave_sequence(delivery, delivery.sequence, arrived, now)
@@ -381,6 +393,8 @@ class Deliveries:
 
     def end(self, error: Callable[[], PosthasteError], now: float) -> None:
         """Ends all messages, the latest first, so that none is launched."""
+        for sequence in self.sequences.values() if self.open else ():
+            sequence.waiting.clear()  # the pieces of a batch are later than what waits behind them
         for first in reversed([*self.open.values()]):
             delivery: Delivery | None = first
             while delivery is not None:

@@ -14,7 +14,7 @@ from .delivery import (
 from .frame import (
     ATTEMPT_MAX, ATTEMPT_SHIFT, DATAGRAM_MIN, FIRST_FRAGMENTS, FRAGMENT_TLV, HOP_LIMIT,
     MESSAGE_BYTES_MAX, ORDER, ORDER_TLV, PRIORITY_NORMAL, PROBE, RANGE, REPEATED, REQUEST, TAG_ROOM,
-    TLV_FRAGMENT, TLV_ORDER, name_tlv, padded)
+    TLV_FRAGMENT, TLV_ORDER, TO_PROVIDER, name_tlv, padded)
 from .path import Path, Sent
 from .registration import Registration
 from .sizing import Sizes
@@ -129,11 +129,13 @@ class Transmitter:
             lifetime = max(1, math.ceil(min(delivery.deadline - now, LIFETIME_MAX) * 1_000))
         if tlvs:
             tlvs = tlvs.ljust(padded(tlvs), b"\0")
+        addressing = delivery.addressing
+        if delivery.holder:
+            addressing = TO_PROVIDER if delivery.records else AGENT
         self.emit(HEADER.pack(
             MAGIC, VERSION << 4 | (HEADER_BYTES + len(tlvs)) >> 4, MESSAGE, delivery.performative,
-            AGENT if delivery.holder else delivery.addressing, PRIORITY_NORMAL, HOP_LIMIT, flags,
-            len(data), lifetime, path.id, self.agent, delivery.conversation,
-            delivery.message) + tlvs + data)
+            addressing, PRIORITY_NORMAL, HOP_LIMIT, flags, len(data), lifetime, path.id, self.agent,
+            delivery.conversation, delivery.message) + tlvs + data)
         if repeated and not path.code and delivery.state != EARLY:
             size = HEADER_BYTES + self.registration.tag_room() + len(tlvs) + len(data)
             if size > DATAGRAM_MIN:

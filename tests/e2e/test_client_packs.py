@@ -1,0 +1,170 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Streams of small messages to a capability: both cores against each other, in virtual time."""
+import collections
+
+import pytest
+
+from test_client_simulation import (  # noqa: F401  (fixtures)
+    FIRST_SEED, HISTORIES, History, cores_by_language, maker_of_scenes)
+
+PACKED = 32
+
+
+def stream(scene, count, pause=0.000_02, **options):
+    """Returns when all are sent."""
+    first = len(scene.calls)
+    for number in range(count):
+        scene.caller.later(number * pause,
+                           lambda: scene.ask("job", 100, is_request=False, **options))
+    assert scene.clock.run(10, lambda: len(scene.calls) == first + count)
+    return scene.calls[first:]
+
+
+def arrive_once(scene, calls):
+    scene.clock.run(10, lambda: calls[-1].begun)
+    if not calls[0].once:
+        scene.settle()
+    scene.clock.run(4)
+    assert collections.Counter(len(call.begun) for call in calls) == {1: len(calls)}
+    assert not scene.caller.core.leftovers()
+
+
+def frames_to(process, change=lambda datagram: datagram):
+    """Lists the messages that the process gets from now on. change() may hide them: None."""
+    frames, carry = [], process.carry_down
+
+    def note(router, datagram):
+        if datagram[3] == 1:
+            frames.append(datagram)
+            datagram = change(datagram)
+        if datagram is not None:
+            carry(router, datagram)
+    process.carry_down = note
+    return frames
+
+
+def flags_of(datagram):
+    return int.from_bytes(datagram[8:10], "big")
+
+
+def without(flag):
+    return lambda frame: frame[:8] + (flags_of(frame) & ~flag).to_bytes(2, "big") + frame[10:]
+
+
+@pytest.mark.parametrize("once", [False, True])
+def test_a_long_stream_is_packed_and_spread(scenes, once):
+    scene = scenes(2)
+    before = scene.caller.up.datagrams
+    calls = stream(scene, 3_000, 0.000_005, once=once)
+    arrive_once(scene, calls)
+    assert scene.caller.up.datagrams - before < 1_400
+    assert all(1_100 < len(each.received) < 1_900 for each in scene.providers)
+
+
+def test_a_short_stream_is_spread_message_by_message(scenes):
+    scene = scenes(2)
+    frames = [frames_to(each) for each in scene.providers]
+    for _ in range(2):
+        arrive_once(scene, stream(scene, 300, 0))
+    assert sum(map(len, frames)) == 600
+
+
+def test_a_conversation_is_packed_and_keeps_its_order_at_one_provider(scenes):
+    scene = scenes(2, loss=0.02)
+    before = scene.caller.up.datagrams
+    calls = stream(scene, 1_000, 0.000_005, conversation=5)
+    calls.append(scene.ask(conversation=5))
+    arrive_once(scene, calls)
+    assert calls[0].begun[0][1].received == calls
+    assert scene.caller.up.datagrams - before < 300
+
+
+@pytest.mark.parametrize("conversation", [None, 5])
+@pytest.mark.parametrize("fault", ["policy", "old router"])
+def test_a_refused_pack_goes_again_message_by_message(scenes, fault, conversation):
+    scene = scenes(loss=0.03)
+    scene.cluster.knows_packs = fault != "old router"
+    scene.cluster.forbidden = b"0000650:" if fault == "policy" else None
+    for number in range(900):
+        scene.ask("job", 8, is_request=False, conversation=conversation)
+    scene.settle()
+    passing = [call for call in scene.calls if call.data != scene.cluster.forbidden]
+    received = scene.providers[0].received
+    assert (received if conversation else sorted(received, key=lambda call: call.number)) == passing
+    if scene.languages[0] == "python":
+        assert [call for call in scene.calls if call.outcome == "ok"] == passing
+
+
+def test_a_pack_that_has_arrived_and_is_then_refused_arrives_once(scenes):
+    scene = scenes()
+
+    def refuse_from_now_on(frame):
+        if flags_of(frame) & PACKED:
+            scene.cluster.knows_packs, scene.caller.down.cut = False, True
+            scene.clock.after(0.005, setattr, scene.caller.down, "cut", False)
+        return frame
+    arrive_once(scene, stream(scene, 100, 0, conversation=5))
+    frames = frames_to(scene.providers[0], refuse_from_now_on)
+    calls = stream(scene, 100, 0, conversation=5)
+    arrive_once(scene, calls)
+    assert any(flags_of(frame) & PACKED for frame in frames)
+    assert scene.providers[0].received[100:] == calls
+
+
+def test_a_provider_that_reads_single_frames_gets_its_share_alone(scenes):
+    scene = scenes(2)
+    frames = frames_to(scene.providers[1], lambda _: None)
+    calls = stream(scene, 2_000, once=True)
+    scene.clock.run(1)
+    assert not any(flags_of(frame) & PACKED for frame in frames)
+    got = [frame[-100:] for frame in frames] + [call.data for call in scene.providers[0].received]
+    assert sorted(got) == [call.data for call in calls]
+    assert 850 < len(frames) < 1_150 and not scene.caller.core.leftovers()
+
+
+def test_a_provider_that_does_not_say_that_it_takes_packs_gets_none(scenes):
+    scene = scenes(2)
+    silent = scene.providers[1]
+    frames_to(scene.caller, lambda frame: without(PACKED * (frame[32:48] == silent.id))(frame))
+    frames = frames_to(silent)
+    arrive_once(scene, stream(scene, 2_000))
+    assert not any(flags_of(frame) & PACKED for frame in frames)
+    assert 850 < len(silent.received) < 1_150
+
+
+def test_messages_do_not_wait_for_a_lead_at_a_stalled_provider(scenes):
+    scene = scenes(2)
+    calls = stream(scene, 1_000, 0.000_005)
+    scene.providers[1].stall(1.5)
+    calls += stream(scene, 1_000, 0.000_005)
+    scene.clock.run(1.2)
+    assert sum(bool(call.begun) for call in calls[1_000:]) > 200
+    arrive_once(scene, calls)
+
+
+def test_a_draining_provider_takes_no_more_packs(scenes):
+    scene = scenes(2, delay=0.002)
+    leaving = scene.providers[1]
+    calls = stream(scene, 2_000, 0)
+    assert scene.clock.run(5, lambda: len(leaving.received) > 350)
+    leaving.core.drain(scene.clock.now)
+    leaving.later(0.0, lambda: None)
+    scene.clock.run(0.001)
+    count = len(leaving.received)
+    arrive_once(scene, calls)
+    assert len(leaving.received) == count
+
+
+def test_a_stream_to_a_mistyped_name_fails_soon(scenes):
+    scene = scenes()
+    calls = [scene.ask("mistyped", 100, is_request=False) for _ in range(1_000)]
+    scene.settle(0.3)
+    assert not any(call.outcome == "ok" for call in calls) and not scene.caller.core.leftovers()
+
+
+def test_histories_with_streams_keep_the_contract(cores):
+    for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 6):
+        try:
+            History(seed, cores).stream().run()
+        except AssertionError as error:
+            raise AssertionError(f"seed {seed}: {error}") from error
