@@ -3,6 +3,7 @@
 """Measures the client libraries through a router: on long, lossy and narrow paths, with many
 agents, at a provider's death, and beside the earlier release. Needs root for the namespaces."""
 import argparse
+import functools
 import json
 import os
 import pathlib
@@ -13,7 +14,7 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark.clients import figures, local_rows, path_rows, small_rows  # noqa: E402
+from benchmark.clients import figures, local_rows, long_rows, path_rows, small_rows  # noqa: E402
 from benchmark.clients.figures import Figure  # noqa: E402
 from benchmark.clients.network import Network  # noqa: E402
 from benchmark.clients.plan import QUICK, Plan  # noqa: E402
@@ -33,10 +34,11 @@ class Row(NamedTuple):
 
 
 def rows(earlier: pathlib.Path | None = None) -> dict[str, Row]:
-    def beside_earlier(network: Network, plan: Plan) -> Iterator[Figure]:
+    def beside_earlier(row: Callable[[Network, Plan, Libraries], Iterator[Figure]],
+                       network: Network, plan: Plan) -> Iterator[Figure]:
         with tempfile.TemporaryDirectory(prefix="posthaste-clients-") as folder:
             checkout = earlier or earlier_release.clients_of(pathlib.Path(folder))
-            yield from small_rows.small_requests(network, plan, Libraries.of(checkout))
+            yield from row(network, plan, Libraries.of(checkout))
 
     return {
         "long": Row("10 MiB at a round trip of 100 ms, time to TCP's", path_rows.long_request),
@@ -54,7 +56,9 @@ def rows(earlier: pathlib.Path | None = None) -> dict[str, Row]:
         "idle": Row("1 000 idle Python agents in a process, share of a core",
                     local_rows.idle_agents),
         "small": Row(f"requests of 100 bytes on a local network, time to {earlier or EARLIER}",
-                     beside_earlier),
+                     functools.partial(beside_earlier, small_rows.small_requests)),
+        "megabyte": Row(f"Python, 1 MB each way on a local network, time to {earlier or EARLIER}",
+                        functools.partial(beside_earlier, long_rows.megabyte)),
     }
 
 

@@ -12,6 +12,7 @@ from benchmark.clients.programs import Libraries, Program
 from lab.emulated_path import EmulatedPath, Shape
 from lab.laboratory import Laboratory, port
 from lab.namespaces import link, wait_until
+from lab.socket_routers import socket_port
 
 ROUTER_FOR_CALLERS, ROUTER_FOR_PROVIDERS = "10.61.0.1", "10.61.1.1"
 # The router's default rings, instead of the laboratory's small ones.
@@ -24,7 +25,9 @@ class Provider(Program):
 
 
 class Network:
-    def __init__(self, lab: Laboratory, libraries: Libraries, seed: int) -> None:
+    def __init__(self, lab: Laboratory, libraries: Libraries, seed: int,
+                 sockets: bool = False) -> None:
+        """sockets: the router has socket ports instead of af_packet."""
         self.lab = lab
         self.libraries = libraries
         self.seed = seed  # for losses
@@ -37,6 +40,9 @@ class Network:
             link(host, "eth0", space, f"edge{number}")
             host.address("eth0", f"10.61.{number}.2/24")
         ports = [port(f"edge{number}", "edge", [f"10.61.{number}.1/24"]) for number in (0, 1)]
+        for number, address in enumerate((ROUTER_FOR_CALLERS, ROUTER_FOR_PROVIDERS) * sockets):
+            space.address(f"edge{number}", f"{address}/24")
+            ports[number] = socket_port(f"edge{number}", "edge", [address])
         self.router = lab.router("r", [*ports, *SETTINGS], space).start()
 
     def path(self, shape: Shape) -> EmulatedPath:

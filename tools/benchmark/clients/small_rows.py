@@ -45,10 +45,10 @@ def new_pair(network: Network, client: str, libraries: Libraries | None = None) 
         yield Pair(caller, provider)
 
 
-def play(network: Network, pair: Pair, requests: int, at_once: int) -> Round:
+def play(network: Network, pair: Pair, requests: int, at_once: int, size: int) -> Round:
     fast_before, frames_before = network.fast_path()
     used = pair.cpu_seconds()
-    result = pair.caller.ask(requests, BYTES, at_once=at_once, timeout=TIMEOUT,
+    result = pair.caller.ask(requests, size, at_once=at_once, timeout=TIMEOUT,
                              seconds=ROUND_SECONDS_MAX)
     used = pair.cpu_seconds() - used
     if result.failed:
@@ -60,11 +60,11 @@ def play(network: Network, pair: Pair, requests: int, at_once: int) -> Round:
 
 class Comparison:
     def __init__(self, network: Network, pairs: tuple[Pair, Pair], rounds: int, requests: int,
-                 at_once: int = 1) -> None:
+                 at_once: int = 1, size: int = BYTES) -> None:
         self.sides: tuple[list[Round], list[Round]] = ([], [])
         for number in range(rounds):
             for side in (1, 0) if number % 2 else (0, 1):
-                self.sides[side].append(play(network, pairs[side], requests, at_once))
+                self.sides[side].append(play(network, pairs[side], requests, at_once, size))
 
     def ratio(self, case: str, of: Callable[[Round], float], goal: Goal | None) -> Figure:
         """The median of the ratios of neighbouring rounds."""
