@@ -11,12 +11,15 @@
 
 namespace posthaste::routing {
 
-// Whether the frame is a pack of messages to a capability, on its way to one provider's id. Its
-// addressing byte is invalid at routers that cannot search its records one by one.
+// Whether the frame is a pack of messages to a capability, on its way to one provider's id or to
+// all providers. Its addressing byte is invalid at routers that cannot search its records one by
+// one.
 [[nodiscard]] inline bool is_provider_pack(const WireHeader& header) noexcept {
     constexpr std::uint8_t kProviderPack = 0x80;
     constexpr std::uint16_t kPackedFlag = 32;
-    return header.addressing_strategy == kProviderPack && (header.flags & kPackedFlag) != 0;
+    constexpr auto kToAll = static_cast<std::uint8_t>(Addressing::capability_all);
+    return (header.addressing_strategy | kToAll) == (kProviderPack | kToAll) &&
+           (header.flags & kPackedFlag) != 0;
 }
 
 // Takes the first record off `records`, and returns its data. Nothing: the record is cut short.

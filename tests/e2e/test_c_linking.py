@@ -45,7 +45,7 @@ def earlier_program(source, earlier, library, folder):
 
 def test_the_shared_library_exports_what_the_header_declares(library, tmp_path):
     declared = set(re.findall(r"^(?!typedef)\w[\w *]* (ph_\w+)\(",
-                              (CLIENT / "c/posthaste.h").read_text(),
+                              "".join(each.read_text() for each in CLIENT.glob("c/posthaste*.h")),
                               flags=re.M))
     assert names("--dynamic", library / "libposthaste.so") == declared
     output_of(compile_c(tmp_path / "program", SOURCES / "own_names.c", *linked_with(library)))

@@ -40,6 +40,7 @@ PROTOTYPES = {
     "ph_core_reply_part": (c_int, P, P, P, SIZE, P, TIME), "ph_core_has_room": (c_bool, P, P),
     "ph_core_deadline": (TIME, P), "ph_core_drain": (c_int, P, TIME),
     "ph_core_set_load": (c_int, P, c_uint, ctypes.c_uint32), "ph_core_end": (None, P, TIME),
+    "ph_to_all": (Address, P), "ph_missed": (c_uint64, P), "ph_core_missed": (c_uint64, P),
     "ph_core_unreported": (SIZE, P), "ph_core_failure": (c_int, P),
     "ph_next_header": (c_bool, P, P), "ph_may_have_arrived": (c_bool, c_int)}
 
@@ -120,7 +121,8 @@ class CCore:
             elif event.message:
                 address = ctypes.addressof(event.message[0])
                 self.held.add(address)
-                return Received(address, *self._read(event.message), self.c.ph_wants_reply(address))
+                return Received(address, *self._read(event.message), self.c.ph_wants_reply(address),
+                                self.c.ph_missed(address))
         return None
 
     def is_wanted(self, request, now):
@@ -165,6 +167,13 @@ class CCore:
         assert self.c.ph_core_send_in(*self._arguments(call), flags, micro(now)) == OK
         if not call.once:
             self.messages.append(call)
+
+    def send_to_all(self, name, data, now):
+        assert self.c.ph_core_send_in(self.core, byref(self.c.ph_to_all(name.encode())), data,
+                                      len(data), None, 0, micro(now)) == OK
+
+    def missed(self):
+        return self.c.ph_core_missed(self.core)
 
     def reply(self, request, data, headers, last, now):
         send = self.c.ph_core_reply_with if last else self.c.ph_core_reply_part

@@ -22,6 +22,7 @@ class Received(NamedTuple):
     data: bytes
     headers: dict
     wants_reply: bool
+    missed: int = 0
 
 
 @dataclasses.dataclass(eq=False)

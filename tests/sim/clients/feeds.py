@@ -1,0 +1,187 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Senders to all providers, their listeners, and routers that copy frames."""
+import collections
+import contextlib
+import math
+import random
+
+from posthaste_client import Malformed
+
+from .calls import data_of, number_of
+from .processes import Process, World
+from .routers import (
+    EXTENDED, FINAL, HEADER, MESSAGE, TOO_LARGE, UNAUTHORISED, Cluster, read_tlvs)
+
+NAME = "news"
+TO_ALL, SEARCH_EACH, MALFORMED = 2, 0x80, 6
+FRAGMENT, PACKED, REPORT, PROBE = 16, 32, 128, 1024
+SOCKET_FRAMES = 184  # of 1 472 bytes, with Linux's default
+
+
+def payload_of(datagram):
+    return datagram[(datagram[2] & 15) * 16:]
+
+
+def messages_in(datagram):
+    payload = payload_of(datagram)
+    if not HEADER.unpack_from(datagram)[7] & PACKED:
+        yield payload
+        return
+    while payload:
+        end = 2 + int.from_bytes(payload[:2], "big")
+        yield payload[2:end]
+        payload = payload[end:]
+
+
+class CopyingCluster(Cluster):
+    def __init__(self, clock):
+        super().__init__(clock, 1)
+        self.lease = 30
+        self.is_old = False  # it takes no packs for a capability
+        self.diverted = None  # a policy redirects the messages that end so, without an error
+        self.frames = collections.Counter()  # by kind
+        self.lose = lambda datagram: False  # before it is copied
+
+    def _forward(self, sender, header, datagram):
+        addressing, flags = header[4], header[7]
+        messages = [*messages_in(datagram)]
+        self.frames["report" if flags & REPORT else "status" if flags & PROBE else
+                    "to all" if addressing & 15 == TO_ALL else "repeated"] += 1
+        assert bool(flags & PACKED) == bool(addressing & SEARCH_EACH)
+        assert flags & REPORT or dict(read_tlvs(datagram[64:(datagram[2] & 15) * 16]))[1]
+        if self.lose(datagram):
+            return
+        if self.is_old and addressing & SEARCH_EACH:
+            self._refuse(sender.process, sender.router, header, MALFORMED)
+        elif any(self.forbidden and each.endswith(self.forbidden) or flags & PACKED and
+                 self.diverted and each.endswith(self.diverted) for each in messages):
+            self._refuse(sender.process, sender.router, header, UNAUTHORISED, EXTENDED | FINAL)
+        elif self.diverted and datagram.endswith(self.diverted):
+            pass
+        elif len(datagram) > self.datagram_bytes:
+            self._refuse(sender.process, sender.router, header, TOO_LARGE)
+        elif addressing & 15 != TO_ALL:
+            super()._forward(sender, (*header[:4], 0, *header[5:]), datagram)
+        else:
+            for each in self.sessions.values():
+                if header[10] in each.offers and self._available(each) and each is not sender:
+                    each.process.carry_down(each.router, datagram)
+
+
+class Member(Process):
+    """Sends numbered messages, or checks those that it gets."""
+
+    def __init__(self, *arguments):
+        self.got = collections.defaultdict(list)  # numbers, by sender
+        self.told = 0  # by the messages
+        self.frames = None  # a list: its client is an earlier one, whose program gets each frame
+        self.overflows = 0
+        self.damage = 0.0
+        self.sent = []
+        self.last_at = math.inf
+        super().__init__(*arguments)
+
+    def _arrive(self, datagram):
+        if self.frames is not None and datagram[3] == MESSAGE:
+            self.frames.append(datagram)
+        elif len(self.socket) >= SOCKET_FRAMES:
+            self.overflows += 1
+        elif self.damage and datagram[3] == MESSAGE and self.clock.random.random() < self.damage:
+            damaged, pick = bytearray(datagram), self.clock.random
+            at = pick.choice((8, 9, 59, 63, *range(64, min(len(datagram), 130))))
+            damaged[at] = pick.choice((damaged[at] ^ 1 << pick.randrange(8), 0, 255))
+            super()._arrive(bytes(damaged))
+        else:
+            super()._arrive(datagram)
+
+    def _input(self, datagram, waited):
+        with contextlib.suppress(*[Malformed] * bool(self.damage)):
+            super()._input(datagram, waited)
+
+    def send(self, sizes, ending=b""):
+        """At once."""
+        for size in sizes:
+            number = 100_000 * self.world.processes.index(self) + len(self.sent)
+            self.sent.append(data_of(number, size) + ending)
+            self.core.send_to_all(NAME, self.sent[-1], self.clock.now)
+        self._settle()
+
+    def _handle(self, message):
+        self.core.release(message.handle)
+        if self.damage:
+            return
+        sender, number = divmod(number_of(message.data), 100_000)
+        assert message.data == self.world.processes[sender].sent[number]
+        got = self.got[self.world.processes[sender]]
+        assert not got or number == got[-1] + 1 + message.missed or \
+            number > got[-1] and self.world.has_pauses, (got[-1], number, message.missed)
+        got.append(number)
+        self.told += message.missed
+        self.last_at = self.clock.now
+
+    def has_all(self, sender):
+        return self.got[sender] == [*range(len(sender.sent))] and self.core.missed() == 0
+
+    def accounts_for_all(self, *senders):
+        return sum(len(self.got[each]) - len(each.sent) for each in senders) + \
+            self.core.missed() == 0
+
+
+class Audience(World):
+    """A sender, and listeners that take turns in `languages`."""
+
+    def __init__(self, seed, cores, sender, languages):
+        super().__init__(seed, cores, Member, 1)
+        self.cluster = CopyingCluster(self.clock)
+        self.processes = self.cluster.processes
+        self.languages = languages
+        self.has_pauses = False  # a listener stops offering for a while
+        self.sender = self.start(sender)
+        self.listeners = []
+
+    def join(self, count=1, like=None, **link):
+        for _ in range(count):
+            language = self.languages[len(self.listeners) % len(self.languages)]
+            self.listeners.append(self.start(language, [NAME], like, **link))
+        return self.listeners[-1]
+
+    def begin(self, count, **link):
+        self.join(count, **link)
+        self.clock.run(3)
+        return self
+
+    def seconds_until_all_have_all(self, listeners=None, limit=20):
+        began, listeners = self.clock.now, listeners or self.listeners
+        count = len(self.sender.sent)
+        self.clock.run(limit, lambda: all(len(each.got[self.sender]) == count
+                                          for each in listeners))
+        assert all(each.has_all(self.sender) for each in listeners), \
+            [(len(each.got[self.sender]), each.core.missed()) for each in listeners]
+        return self.clock.now - began
+
+
+def run_history(seed, cores, languages, damage=0.0):
+    """Two senders, and listeners on bad links who stand still now and then."""
+    pick = random.Random(seed)
+    world = Audience(seed, cores, pick.choice(languages), languages)
+    senders = [world.sender, world.start(pick.choice(languages))]
+    world.begin(pick.randint(1, 4))
+    for each in senders:
+        each.send([8])
+    world.clock.run(1)
+    for each in world.processes:
+        each.damage = damage
+        for link in (each.up, each.down):
+            link.delay = pick.choice((0.0001, 0.0001, 0.002, 0.01))
+            link.loss, link.copies = pick.choice((0, 0.01, 0.08)), pick.choice((0, 0.02))
+            link.jitter = pick.choice((0, 0.0005, 0.01))
+    for _ in range(12):
+        sizes = pick.choice(([8], [100] * 300, [8] * 500,
+                             [pick.randint(8, 1_500) for _ in range(60)],
+                             [pick.randint(1_300, 60_000), 8, 1_392]))
+        sender = pick.choice(senders)
+        sender.later(pick.uniform(0, 2), sender.send, sizes)
+        world.clock.after(pick.uniform(0, 3), pick.choice(world.processes).stall,
+                          pick.choice((0.005, 0.03, 0.3)))
+    world.clock.run(45 if damage else 20)
+    return world, senders
