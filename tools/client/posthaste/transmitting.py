@@ -24,8 +24,8 @@ ALL = -1  # the bits of all fragments
 TURN = 8  # frames of one message in a row
 BURST_FRAMES, BURST_SECONDS = 4, 0.004  # the larger one may leave without a pause
 PACE_SECONDS = 0.001  # the shortest pause
-# A round trip in which nearly all of a window is in queues. That of two Python agents on one host is
-# often over 1 ms.
+# A round trip in which nearly all of a window is in queues. That of two Python agents on one host
+# is often over 1 ms.
 NEAR_SECONDS = 0.004
 IDLE_SECONDS = 10.0  # then a window is as small as at first (RFC 7661)
 TIMEOUT_MAX = 1.0  # unless the round trip is longer
