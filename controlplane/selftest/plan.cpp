@@ -74,6 +74,12 @@ tl::expected<std::vector<Choice>, std::string> choose(const Config& file,
         return tl::unexpected("name the two ports that are connected; " + file.path +
                               " has: " + all);
     }
+    for (const Choice& choice : chosen) {
+        if (const PortConfig& port = file.ports[choice.owner]; port.is_socket()) {
+            return tl::unexpected("port " + port.name +
+                                  " is a socket; the selftest tries cards and kernel interfaces");
+        }
+    }
     const auto [one, other] = std::pair(chosen[0], chosen[1]);
     if (one.owner == other.owner &&
         (one.member == other.member || one.member == 0 || other.member == 0)) {

@@ -96,6 +96,12 @@ def test_a_shared_address(lab):
     exchange(lab, [(host, "10.1.0.50", "10.1.0.1", uuid.uuid4()) for _ in range(2)])
 
 
+def test_a_socket(lab):
+    space = lab.namespace("box")
+    Example(lab, "socket", space).start()
+    exchange(lab, [(space, "127.0.0.1", "127.0.0.1", uuid.uuid4()) for _ in range(2)])
+
+
 def test_tap(lab):
     space = quiet(lab.namespace("box"))
     router = Example(lab, "tap", space).start()

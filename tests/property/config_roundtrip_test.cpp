@@ -164,6 +164,7 @@ void draw_ports(Draw& draw, Config& config) {
         fill(draw, SectionKind::port, &port);
         port.name = "p" + std::to_string(i);
         port.device = "net_null" + std::to_string(i) + "," + draw.text(1, 40);
+        port.udp_port = 0;  // only socket ports have one
         port.kernel_interface = i == 0 && draw.chance(50) ? "bgp0" : "";
         port.role = i == 0 ? dataplane::Role::edge : dataplane::Role::fabric;
         if (port.role == dataplane::Role::fabric) {

@@ -6,6 +6,7 @@ test(
       'ports/driver_check_test.cpp',
       'ports/drivers_test.cpp',
       'ports/interface_watch_test.cpp',
+      'ports/local_addresses_test.cpp',
       'ports/reconnect_test.cpp',
       'ports/transmit_rings_test.cpp',
       'ports/vdev_test.cpp',

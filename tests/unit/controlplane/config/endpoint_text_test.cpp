@@ -34,7 +34,7 @@ TEST(endpoint_text, is_read_strictly) {
         {":", nullptr, {}},
         {"", nullptr, {}},
         {"0.0.0.0", nullptr, {}},
-        {"127.0.0.1", nullptr, {}},
+        {"127.0.0.1", "127.0.0.1", {}},
         {"224.0.0.1", nullptr, {}},
         {"255.255.255.255", nullptr, {}},
         {"ff02::1", nullptr, {}},
@@ -50,7 +50,7 @@ TEST(endpoint_text, is_read_strictly) {
 }
 
 TEST(endpoint_text, an_address_nobody_sends_to_is_one_too_but_no_host) {
-    for (const char* const text : {"127.0.0.1:7946", "[::1]:7946", "0.0.0.0:1"}) {
+    for (const char* const text : {"224.0.0.1:7946", "[::]:7946", "0.0.0.0:1"}) {
         EXPECT_TRUE(endpoint_from_text(text)) << text;
         EXPECT_FALSE(host_endpoint_from_text(text)) << text;
     }
