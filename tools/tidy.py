@@ -64,7 +64,8 @@ DPDK_HEADERS = (
 )
 
 # What no lcore runs of dataplane/.
-SET_UP = ("dataplane/ports/", "dataplane/bonds/bond", "dataplane/burst/forwarding_state.h")
+SET_UP = ("dataplane/ports/", "dataplane/bonds/bond", "dataplane/burst/forwarding_state.h",
+          "dataplane/sockets/udp_socket")
 # Constructors here allocate what the lcore uses later, once.
 CONSTRUCTS = {"counters.h", "fan_out.cpp", "idle_wait.h", "name_check.cpp", "recording.h",
               "queue_hooks.h", "rx_backlog.cpp", "tx_backlog.h", "vlan_sorter.h", "worker.h",

@@ -59,7 +59,7 @@ class References {
 
     void run() {
         for (const PortConfig& port : config_.ports) {
-            if (!broken(port)) {
+            if (!broken(port) && !port.is_socket()) {
                 check_ip_routes(port);
             }
         }

@@ -4,10 +4,15 @@
 #include <algorithm>
 
 #include "controlplane/config/ip_routes.h"
+#include "dataplane/sockets/socket_macs.h"
 
 namespace posthaste::controlplane {
 
 using routing::IpAddress;
+
+std::optional<routing::Mac> NeighbourPort::mac_of_all_peers() const {
+    return is_socket ? std::optional(dataplane::kSocketPeerWithoutGsoMac) : std::nullopt;
+}
 
 bool NeighbourPort::is_on_link(const IpAddress& ip) const {
     return !is_socket &&

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "controlplane/config/config.h"
@@ -24,6 +25,13 @@ struct NeighbourPort {
     std::optional<routing::IpAddress> shared_address6{};  // for MLD, whether it is served or not
     bool is_socket = false;  // the kernel finds the neighbours, and speaks ARP and ND
 
+    // The addresses for which the router itself speaks on the link.
+    [[nodiscard]] std::span<const routing::Prefix> announced() const {
+        return std::span(addresses).first(is_socket ? 0 : addresses.size());
+    }
+
+    // Only a socket port has one.
+    [[nodiscard]] std::optional<routing::Mac> mac_of_all_peers() const;
     [[nodiscard]] bool is_on_link(const routing::IpAddress& ip) const;
     [[nodiscard]] bool is_service(const routing::IpAddress& ip) const;
     // Our address in the same prefix, or else the first of the family, service addresses last.

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "controlplane/neighbours/own_addresses.h"
-#include "dataplane/sockets/socket_macs.h"
 
 namespace posthaste::controlplane {
 
@@ -55,8 +54,7 @@ tl::expected<std::uint16_t, std::string> Neighbours::acquire(
     if (port >= ports_.size()) {
         return tl::unexpected("there is no port " + std::to_string(port));
     }
-    if (ports_[port].settings.is_socket ? !ip.is_host_or_loopback()
-                                        : !ip.is_unicast_host() || ports_[port].is_own(ip)) {
+    if (!ports_[port].can_send_to(ip)) {
         return tl::unexpected(ip.to_text() + " is not the address of another host");
     }
     const Wanted wanted{port, udp_port, ip, gateway.value_or(IpAddress{})};
@@ -143,8 +141,8 @@ void Neighbours::learn(std::uint16_t port,
                        const IpAddress& ip,
                        const Mac& mac,
                        std::uint64_t now_ms) {
-    if (port >= ports_.size() || mac.is_group() || mac.is_zero() || !ip.is_unicast_host() ||
-        ports_[port].is_own(ip) || !ports_[port].settings.is_on_link(ip)) {
+    if (port >= ports_.size() || mac.is_group() || mac.is_zero() || !ports_[port].can_send_to(ip) ||
+        !ports_[port].settings.is_on_link(ip)) {
         return;
     }
     const Key key{port, ip};
@@ -168,13 +166,13 @@ void Neighbours::set_port_up(std::uint16_t port, bool up, std::uint64_t now_ms) 
         return;
     }
     ports_[port].up = up;
-    if (ports_[port].settings.is_socket) {
-        return;
-    }
     ports_[port].announcements_left = up ? kAnnouncements : 0;
     ports_[port].report_at_ms = 0;
     if (up) {
-        probe_own_addresses(port);
+        // The port is used meanwhile, as the operator has configured its addresses.
+        for (FrameBytes& probe : address_probes(ports_[port].settings)) {
+            send(port, std::move(probe));
+        }
         announce(port, now_ms);
     }
     ++ports_[port].link_changes;
@@ -242,7 +240,7 @@ void Neighbours::set_port(std::uint16_t port, NeighbourPort next, std::uint64_t 
     ports_[port].settings = std::move(next);
     ports_[port].sweep_from = IpAddress{};
     sweep(port, now_ms);
-    if (ports_[port].up && !ports_[port].settings.is_socket) {
+    if (ports_[port].up) {
         ports_[port].announcements_left = kAnnouncements;
         announce(port, now_ms);
     }
@@ -349,16 +347,13 @@ std::vector<NeighbourRow> Neighbours::rows(const NeighbourKey& from, std::size_t
 void Neighbours::attach(std::uint16_t adjacency, std::uint64_t now_ms) {
     Slot& slot = slots_[adjacency];
     const Wanted& wanted = slot.wanted;
-    if (ports_[wanted.port].settings.is_socket) {
-        adjacencies_[adjacency].has_other_gateways = true;  // the MAC address of its frames varies
-        update_adjacency(adjacency, dataplane::kSocketPeerWithoutGsoMac);
-        return;
-    }
-    const auto hops = ports_[wanted.port].settings.next_hops(wanted.ip, wanted.gateway);
-    output_.adjacencies_changed |= std::exchange(adjacencies_[adjacency].has_other_gateways,
-                                                 hops.size() > 1) != (hops.size() > 1);
+    const NeighbourPort& port = ports_[wanted.port].settings;
+    const auto hops = port.next_hops(wanted.ip, wanted.gateway);
+    const bool varies = hops.size() > 1 || port.is_socket;  // the source MAC address of its frames
+    output_.adjacencies_changed |=
+        std::exchange(adjacencies_[adjacency].has_other_gateways, varies) != varies;
     if (hops.empty() || ports_[wanted.port].is_own(wanted.ip)) {
-        update_adjacency(adjacency, std::nullopt);
+        update_adjacency(adjacency, port.mac_of_all_peers());
         return;
     }
     const Key key{wanted.port, hops[slot.turn % hops.size()]};
@@ -431,13 +426,6 @@ void Neighbours::announce(std::uint16_t port, std::uint64_t now_ms) {
     }
     ports_[port].announcements_left -= ports_[port].announcements_left > 0 ? 1 : 0;
     ports_[port].announce_at_ms = now_ms + kAnnounceIntervalMs;
-}
-
-// The port is used meanwhile, as the operator has configured its addresses.
-void Neighbours::probe_own_addresses(std::uint16_t port) {
-    for (FrameBytes& probe : address_probes(ports_[port].settings)) {
-        send(port, std::move(probe));
-    }
 }
 
 void Neighbours::report_groups(std::uint16_t port, std::uint64_t now_ms) {

@@ -319,7 +319,6 @@ class Neighbours {
 
     void send(std::uint16_t port, FrameBytes bytes);
     void report_groups(std::uint16_t port, std::uint64_t now_ms);
-    void probe_own_addresses(std::uint16_t port);
 
     NeighboursConfig limits_;
     std::vector<Port> ports_;

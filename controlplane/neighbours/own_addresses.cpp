@@ -12,7 +12,7 @@ using routing::IpAddress;
 
 std::vector<FrameBytes> address_probes(const NeighbourPort& port) {
     std::vector<FrameBytes> probes;
-    for (const routing::Prefix& own : port.addresses) {
+    for (const routing::Prefix& own : port.announced()) {
         if (!port.is_service(own.address)) {
             const IpAddress nobody{{}, own.address.family};
             probes.push_back(make_request({port.mac, port.vlan}, nobody, own.address, nullptr));
@@ -30,7 +30,7 @@ std::vector<FrameBytes> group_reports(const NeighbourPort& port) {
     const auto report = [&](const IpAddress& own) {
         reports.push_back(make_group_report({port.mac, port.vlan}, source, own));
     };
-    for (const routing::Prefix& own : port.addresses) {
+    for (const routing::Prefix& own : port.announced()) {
         if (own.address.family == Family::ipv6) {
             report(own.address);
         }

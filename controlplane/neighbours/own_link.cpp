@@ -19,6 +19,10 @@ bool OwnLink::is_own(const IpAddress& ip) const {
            });
 }
 
+bool OwnLink::can_send_to(const IpAddress& ip) const {
+    return settings.is_socket ? ip.is_host_or_loopback() : ip.is_unicast_host() && !is_own(ip);
+}
+
 bool OwnLink::is_own_mac(const routing::Mac& mac) const {
     return mac == settings.mac || std::ranges::any_of(served, [&mac](const auto& address) {
                return address && address->mac == mac;
@@ -39,7 +43,7 @@ std::vector<FrameBytes> OwnLink::announcements() const {
             frames.push_back(make_announcement(side_of(address->ip), address->ip));
         }
     }
-    for (const routing::Prefix& own : settings.addresses) {
+    for (const routing::Prefix& own : settings.announced()) {
         if (!is_served(own.address) && !settings.is_service(own.address)) {
             frames.push_back(make_announcement(side_of(own.address), own.address));
         }

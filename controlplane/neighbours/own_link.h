@@ -24,6 +24,8 @@ struct OwnLink {
     std::array<std::optional<ServedAddress>, 2> served;  // IPv4, IPv6
 
     [[nodiscard]] bool is_own(const routing::IpAddress& ip) const;
+    // Other programs of the machine have the addresses of a socket port, too.
+    [[nodiscard]] bool can_send_to(const routing::IpAddress& ip) const;
     [[nodiscard]] bool is_served(const routing::IpAddress& ip) const;
     [[nodiscard]] bool is_own_mac(const routing::Mac& mac) const;
     // Our end of the link, as hosts know it that use this address of ours.

@@ -21,7 +21,7 @@
 #include "dataplane/ports/interrupt_thread.h"
 #include "dataplane/ports/pool.h"
 #include "dataplane/ports/port_text.h"
-#include "dataplane/sockets/socket_device.h"
+#include "dataplane/ports/socket_device.h"
 
 namespace posthaste::dataplane {
 namespace {
@@ -143,7 +143,7 @@ bool Port::meets_peer_in_start() const {
 // Without a device, the port still needs the queue numbers and rings that workers are set up with.
 tl::expected<void, std::string> Port::prepare_absent() {
     tx_queues_ = rx_queues_;
-    mac_ = options_.mac.value_or(made_up_address());
+    mac_ = options_.mac.value_or(made_up_address(options_));
     return create_handoff();
 }
 
@@ -300,9 +300,7 @@ TxAssignment Port::tx_assignment(unsigned worker) const noexcept {
 
 std::uint32_t Port::rx_ring_frames() const {
     const bool is_card = traits_of(driver_).cards.vendor != 0;
-    return is_card ? rx_descriptors_
-                   : receive_ring_frames(is_socket() ? DeviceString(kSocketDevice) : device_,
-                                         rx_descriptors_);
+    return is_card || is_socket() ? rx_descriptors_ : receive_ring_frames(device_, rx_descriptors_);
 }
 
 bool Port::link_up() const noexcept {

@@ -61,6 +61,9 @@ struct PortOptions {
     std::uint16_t udp_port = 0;
 };
 
+// For a device whose own MAC address cannot be used.
+[[nodiscard]] routing::Mac made_up_address(const PortOptions& options);
+
 // How a worker sends on a port: directly (`handoff` is null), or through a ring that the owner of
 // the queue empties.
 struct TxAssignment {
@@ -187,7 +190,6 @@ class Port {
     [[nodiscard]] tl::expected<void, std::string> remake();
     [[nodiscard]] bool wait_for_link() const;
     [[nodiscard]] std::string named(const std::string& text) const;
-    [[nodiscard]] routing::Mac made_up_address() const;
     // Frees received frames, at most `frames_per_queue`, since more may arrive meanwhile.
     void drain(std::uint32_t frames_per_queue);
     void close();

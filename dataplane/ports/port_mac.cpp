@@ -21,16 +21,16 @@ namespace posthaste::dataplane {
 // Generates a locally administered MAC address from the names of host, router and port, and the
 // device. It is the same in each run, so that neighbours with a cached address still reach a
 // restarted router.
-routing::Mac Port::made_up_address() const {
+routing::Mac made_up_address(const PortOptions& options) {
     std::array<char, 256> host{};
     (void)gethostname(host.data(), host.size() - 1);
     constexpr std::uint64_t kFnvOffset = 0xcbf29ce484222325;
     constexpr std::uint64_t kFnvPrime = 0x100000001b3;
     std::uint64_t hash = kFnvOffset;
     for (const std::string_view part : {std::string_view{host.data()},
-                                        std::string_view{options_.system_name},
-                                        std::string_view{options_.name},
-                                        std::string_view{options_.device}}) {
+                                        std::string_view{options.system_name},
+                                        std::string_view{options.name},
+                                        std::string_view{options.device}}) {
         for (const char c : part) {
             hash = (hash ^ static_cast<unsigned char>(c)) * kFnvPrime;
         }
@@ -53,7 +53,7 @@ tl::expected<void, std::string> Port::set_addresses() {
     if (!traits_->needs_address && rte_eth_macaddr_get(ethdev_, &address) == 0) {
         std::copy(std::begin(address.addr_bytes), std::end(address.addr_bytes), own.bytes.begin());
     }
-    mac_ = options_.mac.value_or(own.is_zero() ? made_up_address() : own);
+    mac_ = options_.mac.value_or(own.is_zero() ? made_up_address(options_) : own);
     if (mac_ != own && !traits_->needs_address) {
         std::copy(mac_.bytes.begin(), mac_.bytes.end(), std::begin(address.addr_bytes));
         const int rc = rte_eth_dev_default_mac_addr_set(ethdev_, &address);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Device strings and Unix sockets; see the header.
 #include "dataplane/ports/vdev.h"
-#include "dataplane/sockets/socket_limits.h"
 
 #include <net/if.h>
 #include <sys/ioctl.h>
@@ -163,9 +162,6 @@ std::uint32_t receive_ring_frames(const DeviceString& device, unsigned descripto
         const std::optional<std::string> text = device.value(key);
         return text ? static_cast<unsigned>(std::strtoul(text->c_str(), nullptr, 0)) : otherwise;
     };
-    if (device.name() == kSocketDevice) {
-        return kSocketRingFrames;
-    }
     if (starts_with_driver(device, "net_null") || device.value("rx_pcap").has_value()) {
         return 0;
     }

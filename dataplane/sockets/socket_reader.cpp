@@ -41,11 +41,11 @@ constexpr int control_kind(int level, int type) noexcept {
 
 }  // namespace
 
-SocketReader::SocketReader(std::vector<UdpSocket*> sockets,
+SocketReader::SocketReader(std::span<UdpSocket* const> sockets,
                            LocalAddresses& locals,
                            rte_mempool* pool,
                            const routing::Mac& own_mac)
-    : sockets_(std::move(sockets)),
+    : sockets_(sockets),
       locals_(locals),
       pool_(pool),
       own_mac_(own_mac),

@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <memory>
 #include <span>
-#include <vector>
 
 #include "dataplane/sockets/local_addresses.h"
 #include "dataplane/sockets/outer_headers.h"
@@ -30,7 +29,7 @@ class SocketReader {
     };
 
     // `sockets` has one for each address of the port. All arguments outlive the reader.
-    SocketReader(std::vector<UdpSocket*> sockets,
+    SocketReader(std::span<UdpSocket* const> sockets,
                  LocalAddresses& locals,
                  rte_mempool* pool,
                  const routing::Mac& own_mac);
@@ -67,7 +66,7 @@ class SocketReader {
                                            msghdr& message,
                                            std::span<const std::uint8_t> quote) noexcept;
 
-    std::vector<UdpSocket*> sockets_;
+    std::span<UdpSocket* const> sockets_;
     LocalAddresses& locals_;
     rte_mempool* pool_;
     routing::Mac own_mac_;

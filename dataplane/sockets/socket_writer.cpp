@@ -49,8 +49,8 @@ int send_messages(int fd, std::span<mmsghdr> messages) noexcept {
 
 }  // namespace
 
-SocketWriter::SocketWriter(std::vector<UdpSocket*> sockets, const LocalAddresses& locals)
-    : sockets_(std::move(sockets)),
+SocketWriter::SocketWriter(std::span<UdpSocket* const> sockets, const LocalAddresses& locals)
+    : sockets_(sockets),
       locals_(locals),
       uses_gso_(std::ranges::all_of(sockets_, &UdpSocket::has_gso)) {}
 

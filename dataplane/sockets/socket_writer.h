@@ -8,11 +8,8 @@
 #include <array>
 #include <cstdint>
 #include <span>
-#include <vector>
 
-#include "dataplane/ports/pool.h"
 #include "dataplane/sockets/local_addresses.h"
-#include "dataplane/sockets/socket_limits.h"
 #include "dataplane/sockets/udp_socket.h"
 #include "routing/base/counter.h"
 
@@ -22,7 +19,7 @@ namespace posthaste::dataplane {
 
 class SocketWriter {
   public:
-    static constexpr unsigned kFramesMax = kSocketFramesPerSend;
+    static constexpr unsigned kFramesMax = 256;  // in one call
 
     struct Counters {
         routing::Counter frames;
@@ -31,7 +28,7 @@ class SocketWriter {
     };
 
     // `sockets` has one for each address of the port. All arguments outlive the writer.
-    SocketWriter(std::vector<UdpSocket*> sockets, const LocalAddresses& locals);
+    SocketWriter(std::span<UdpSocket* const> sockets, const LocalAddresses& locals);
 
     // Returns how many frames are done with; the caller frees them. If the send buffer is full, the
     // others are moved behind them. Frames to one peer keep their order.
@@ -72,7 +69,7 @@ class SocketWriter {
     void send_singly(Train& train) noexcept;
     void count_refused(const Way& way, int error, unsigned frames) noexcept;
 
-    std::vector<UdpSocket*> sockets_;
+    std::span<UdpSocket* const> sockets_;
     const LocalAddresses& locals_;
     bool uses_gso_;
     unsigned train_count_ = 0;
@@ -82,7 +79,7 @@ class SocketWriter {
     std::array<iovec, kFramesMax> parts_{};                   // train by train
     std::array<rte_mbuf*, kFramesMax> ordered_{};             // the same
     std::array<std::uint16_t, 2 * kFramesMax> last_train_{};  // by a hash of the peer
-    std::array<std::uint8_t, kMtuMax> joined_{};              // the payload of a chain
+    std::array<std::uint8_t, 9'000> joined_{};                // the payload of a chain
     Counters counters_;
 };
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/stages/transmit.h"
-#include "dataplane/sockets/socket_limits.h"
 
 #include <rte_ethdev.h>
 #include <rte_ring.h>
@@ -72,8 +71,8 @@ unsigned send(TxBacklog& backlog,
               const PortView& port,
               std::uint16_t queue,
               PortCounters& counters) noexcept {
-    // A socket port makes longer trains if it sees all frames at once.
-    const std::size_t most = port.rules.on_socket ? kSocketFramesPerSend : kBurstMax;
+    // A socket port makes longer trains if it sees more frames at once.
+    const std::size_t most = port.rules.on_socket ? 4 * kBurstMax : kBurstMax;
     unsigned total = 0;
     while (backlog.size() > 0) {
         const std::span<rte_mbuf*> all = backlog.front();

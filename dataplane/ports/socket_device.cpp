@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "dataplane/sockets/socket_device.h"
+#include "dataplane/ports/socket_device.h"
 
 #include <rte_ethdev.h>
 
