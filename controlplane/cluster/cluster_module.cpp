@@ -45,6 +45,11 @@ std::optional<std::string> status_page_address(const Config& config) {
                    local->port.value_or(HttpConfig::kPort));
 }
 
+// libpcap cuts a train short.
+bool is_fabric_without_gso(const PortConfig& port) {
+    return port.role == dataplane::Role::fabric && port.device.starts_with("net_pcap");
+}
+
 // Two connections for each router while one replaces the other, and the streams of membership.
 void allow_connections(const ClusterConfig& config) {
     constexpr std::uint64_t kOtherFiles = 1'024;
@@ -250,6 +255,9 @@ tl::expected<std::unique_ptr<ClusterModule>, std::string> ClusterModule::open(co
         *cluster_fabric_address(config);  // a configuration without this address is refused
     const std::vector<routing::IpAddress> further = further_fabric_addresses(config);
     start.second_fabric = further.empty() ? std::nullopt : std::optional(further.front());
+    if (std::ranges::none_of(config.ports, is_fabric_without_gso)) {
+        start.tags.emplace(kGsoTag, "1");
+    }
     start.fabric_port = cluster_fabric_udp_port(config);
     start.random_seed = routing::KeyHash::random_key().words[0];
     start.wall_ahead_ms = parts.clock.wall_ahead_ms();

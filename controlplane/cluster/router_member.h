@@ -21,6 +21,7 @@ namespace posthaste::controlplane {
 
 inline constexpr const char* kVersionTag = "ver";
 inline constexpr const char* kPeerQuestionsTag = "pq";
+inline constexpr const char* kGsoTag = "gso";
 inline constexpr const char* kHttpTag = "http";
 // ADDRESS of a third and a fourth fabric port; optional.
 inline constexpr std::array<const char*, 2> kMoreFabricTags = {"dp3", "dp4"};

@@ -11,6 +11,7 @@
 #include <cstring>
 
 #include "dataplane/sockets/socket_macs.h"
+#include "dataplane/trains/queue_room.h"
 #include "routing/frame/outer_layout.h"
 
 namespace posthaste::dataplane {
@@ -97,6 +98,7 @@ bool SocketReader::read_batch() noexcept {
         }
         filled_ = static_cast<unsigned>(std::max(got, 0));
     }
+    flags_ = filled_ == kBatch && sockets_[turn_]->is_half_full() ? 0 : kQueueHasRoom;
     return filled_ > 0;
 }
 
@@ -116,6 +118,7 @@ unsigned SocketReader::cut(std::span<rte_mbuf*> frames) noexcept {
                 auto* const start = rte_pktmbuf_mtod(frame, std::uint8_t*);
                 write_datagram_headers(start, details.arrival, bytes);
                 std::memcpy(start + headers, &slots_[current_ * kSlotBytes + offset_], kept);
+                frame->ol_flags |= flags_;
                 frame->pkt_len = headers + kept;
                 frame->data_len = static_cast<std::uint16_t>(headers + kept);
                 frames[count++] = frame;

@@ -77,6 +77,7 @@ class SocketReader {
     unsigned filled_ = 0;       // messages in the batch
     unsigned current_ = 0;      // the next one to cut
     std::uint32_t offset_ = 0;  // in that one
+    std::uint64_t flags_ = 0;   // for the frames of the batch
     std::uint64_t errors_due_tsc_ = 0;
     std::uint64_t error_interval_tsc_;
     Counters counters_;

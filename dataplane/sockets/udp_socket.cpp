@@ -30,6 +30,13 @@ int wanted_buffer_bytes() noexcept {
                                   : UdpSocket::kBufferBytes;
 }
 
+std::array<std::uint32_t, SK_MEMINFO_VARS> memory_of_socket(int fd) noexcept {
+    std::array<std::uint32_t, SK_MEMINFO_VARS> memory{};
+    socklen_t size = sizeof memory;
+    static_cast<void>(getsockopt(fd, SOL_SOCKET, SO_MEMINFO, memory.data(), &size));
+    return memory;
+}
+
 std::string cause_of_bind_error(int error) {
     switch (error) {
         case EADDRINUSE:
@@ -133,11 +140,13 @@ void UdpSocket::set_options(bool is_shared) noexcept {
     }
 }
 
+bool UdpSocket::is_half_full() const noexcept {
+    const auto memory = memory_of_socket(fd_);
+    return memory[SK_MEMINFO_RMEM_ALLOC] > memory[SK_MEMINFO_RCVBUF] / 2;
+}
+
 std::uint32_t UdpSocket::dropped() const noexcept {
-    std::array<std::uint32_t, SK_MEMINFO_VARS> memory{};
-    socklen_t size = sizeof memory;
-    static_cast<void>(getsockopt(fd_, SOL_SOCKET, SO_MEMINFO, memory.data(), &size));
-    return memory[SK_MEMINFO_DROPS];
+    return memory_of_socket(fd_)[SK_MEMINFO_DROPS];
 }
 
 }  // namespace posthaste::dataplane

@@ -50,6 +50,8 @@ class UdpSocket {
     // Whether the kernel knows UDP_SEGMENT. One that does not would send a train as one datagram.
     [[nodiscard]] bool has_gso() const noexcept { return has_gso_; }
 
+    [[nodiscard]] bool is_half_full() const noexcept;  // the receive buffer
+
     // What the kernel has dropped since the receive buffer was full. A train counts once.
     [[nodiscard]] std::uint32_t dropped() const noexcept;
 
