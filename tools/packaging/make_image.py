@@ -21,8 +21,12 @@ from service_steps import Refused
 
 OWN_PACKAGES = ("posthaste", "posthastectl", "python3-posthaste")
 DEBIAN_PACKAGES = ("bash-completion", "dbus", "dpdk", "e2fsprogs", "ethtool", "iputils-ping",
-                   "less", "libnss-myhostname", "linux-image-amd64", "man-db", "nano", "nftables",
-                   "systemd-resolved", "systemd-sysv", "systemd-timesyncd", "udev", "zstd")
+                   "less", "libnss-myhostname", "linux-image-amd64", "login", "man-db", "nano",
+                   "nftables", "passwd", "procps", "systemd-resolved", "systemd-sysv",
+                   "systemd-timesyncd", "udev", "zstd",
+                   # A pattern, which may match nothing: where there is no such package, systemd
+                   # has the program.
+                   "?exact-name(systemd-repart)")
 UNUSED_MODULES = ("sound", "drivers/gpu", "drivers/media", "drivers/net/wireless", "net/wireless",
                   "net/mac80211", "arch/x86/kvm")
 UNUSED_UNITS = ("apt-daily.timer", "apt-daily-upgrade.timer", "man-db.timer", "dpdk",
