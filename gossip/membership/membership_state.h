@@ -26,6 +26,7 @@
 #include "gossip/membership/member_table.h"
 #include "gossip/membership/nonces.h"
 #include "gossip/membership/packet.h"
+#include "gossip/membership/rivals.h"
 #include "gossip/membership/sealing.h"
 #include "gossip/membership/serf_host.h"
 #include "gossip/membership/stream.h"
@@ -204,6 +205,10 @@ class MembershipState final : public SerfHost {
     [[nodiscard]] MemberSlot meet(const Alive& message, const SocketAddress& at);
     [[nodiscard]] bool make_room();
     void conflict(const Alive& message, MemberSlot slot, std::uint64_t now_ms);
+    void on_rival(const Alive& message,
+                  MemberSlot slot,
+                  const SocketAddress& at,
+                  std::uint64_t now_ms);
     void alive_self(const Alive& message);
     void accept(const Alive& message,
                 MemberSlot slot,
@@ -269,6 +274,7 @@ class MembershipState final : public SerfHost {
     // How far the state of another member has been merged.
     struct MergeProgress {
         bool then_joins = false;  // announce that this router has joined
+        bool has_moved = false;   // the other member has our name at another address
         std::size_t next = 0;
         std::size_t fitting = 0;
         std::size_t foreign = 0;
@@ -325,6 +331,7 @@ class MembershipState final : public SerfHost {
     MemberTable table_;
     MemberSlot self_slot_ = kNoMember;
     Awareness awareness_;
+    Rivals rivals_;
     BroadcastQueue swim_queue_;
     BroadcastQueue user_queue_;
     std::uint32_t packets_shared_ = 0;                           // packets filled from both queues

@@ -104,6 +104,12 @@ void MembershipState::take_ack(const Ack& ack, std::uint64_t now_ms) {
         probe_answered(*probe, now_ms, probe->stage == ProbeStage::direct);
         return;
     }
+    if (const auto rival = rivals_.on_ack(ack.sequence)) {
+        if (const MemberSlot slot = table_.find(rival->node); slot != kNoMember) {
+            conflict(*rival, slot, now_ms);
+        }
+        return;
+    }
     if (relays_.empty()) {
         return;
     }

@@ -115,6 +115,9 @@ struct MembershipOptions {
     std::vector<SocketAddress> seeds{};
     Timing timing = lan_timing();
     MembershipLimits limits{};
+    // A failed member may return at another address at once; see rivals.h. False, as in memberlist:
+    // only after Timing::gossip_to_dead_ms, and every other address is a conflict until then.
+    bool members_move = false;
     bool refuse_plaintext = true;         // if there are keys
     std::uint64_t reconnect_ms = 30'000;  // interval of attempts to reach a random failed member
     std::uint64_t reconnect_soon_ms = 1'000;  // the same for recently failed members

@@ -116,6 +116,7 @@ void MembershipState::reconnect(std::uint64_t now_ms) {
 }
 
 void MembershipState::reap(std::uint64_t now_ms) {
+    rivals_.expire(now_ms);
     for (MemberSlot slot = 0; slot < table_.all().size(); ++slot) {
         const Member& member = table_.at(slot);
         if (member.used && slot != self_slot_ && !member.here() &&

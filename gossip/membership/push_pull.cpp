@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "gossip/membership/address.h"
 #include "gossip/membership/membership_state.h"
 
 namespace posthaste::gossip::membership {
@@ -82,6 +83,9 @@ bool MembershipState::merge_rows(const PushPull& remote,
             return false;
         }
         const PushNode& row = remote.nodes[progress.next++];
+        if (is_self(row.name) && socket_address_of(row.address, row.port) != options_.address) {
+            progress.has_moved = options_.members_move;
+        }
         if (row.state == NodeState::alive) {
             const bool fits = alive({.incarnation = row.incarnation,
                                      .node = row.name,
@@ -101,6 +105,9 @@ bool MembershipState::merge_rows(const PushPull& remote,
     }
     if (!remote.user_state.empty() && (progress.fitting > 0 || progress.foreign == 0)) {
         layer_->merge_user_state(remote.user_state, remote.join, now_ms);
+    }
+    if (progress.has_moved && !leaving()) {
+        tell_all(own_life());  // nobody relays it before the old address has failed
     }
     if (progress.then_joins && !leaving()) {
         layer_->announce_join();

@@ -85,7 +85,6 @@ MemberSlot MembershipState::meet(const Alive& message, const SocketAddress& at) 
 }
 
 void MembershipState::conflict(const Alive& message, MemberSlot slot, std::uint64_t now_ms) {
-    refuse(Refusal::name_conflict);
     Member& member = table_.at(slot);
     if (member.conflict_ms != 0 && now_ms < member.conflict_ms + kConflictEveryMs) {
         return;
@@ -95,6 +94,36 @@ void MembershipState::conflict(const Alive& message, MemberSlot slot, std::uint6
           .member = view_of(member),
           .rival = socket_address_of(message.address, message.port).value_or(SocketAddress{})});
     layer_->on_conflict(message.node, now_ms);
+}
+
+// The message has the name of a known member, but the address `at`.
+void MembershipState::on_rival(const Alive& message,
+                               MemberSlot slot,
+                               const SocketAddress& at,
+                               std::uint64_t now_ms) {
+    refuse(Refusal::name_conflict);
+    if (!options_.members_move) {
+        conflict(message, slot, now_ms);
+        return;
+    }
+    if (!table_.at(slot).here()) {
+        return;  // older than the failure
+    }
+    const auto ping = [&](const SocketAddress& to) {
+        send(to, ping_of(++sequence_, message.node));
+        return sequence_;
+    };
+    if (Rivals::Pings* const pings = rivals_.note(message, now_ms); pings != nullptr) {
+        pings->of_rival = ping(at);
+        if (slot != self_slot_) {
+            pings->of_holder = ping(table_.at(slot).at);
+        }
+    }
+    if (slot == self_slot_ && message.incarnation >= self().incarnation) {
+        // It may be our own earlier run. What is still said of that must not count for this one.
+        raise_incarnation(message.incarnation);
+        say_alive();
+    }
 }
 
 void MembershipState::alive_self(const Alive& message) {
@@ -124,8 +153,11 @@ bool MembershipState::alive(const Alive& message, std::uint64_t now_ms) {
     }
     bool moved = false;
     if (known && table_.at(slot).at != *at) {
-        if (table_.at(slot).state != NodeState::left) {
-            conflict(message, slot, now_ms);
+        const Member& member = table_.at(slot);
+        const bool returns = options_.members_move && member.state == NodeState::dead &&
+                             message.incarnation > member.incarnation;
+        if (member.state != NodeState::left && !returns) {
+            on_rival(message, slot, *at, now_ms);
             return true;
         }
         moved = true;
@@ -227,6 +259,12 @@ void MembershipState::dead(const Dead& message, std::uint64_t now_ms) {
     emit_member(layer_->status(message.node) == MemberStatus::left ? MemberEventKind::left
                                                                    : MemberEventKind::failed,
                 message.node);
+    const auto successor = rivals_.take(message.node, now_ms);
+    if (successor && successor->incarnation > message.incarnation) {
+        // The successor's message replaces this one in the queue, but others need both.
+        relay(message.node + " before", message);
+        alive(*successor, now_ms);
+    }
 }
 
 void MembershipState::end_suspicions(std::uint64_t now_ms) {

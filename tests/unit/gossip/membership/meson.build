@@ -30,6 +30,7 @@ test(
       'presence_test.cpp',
       'probe_test.cpp',
       'push_pull_test.cpp',
+      'rivals_test.cpp',
       'rules_test.cpp',
       'streams_test.cpp',
       'suspicion_test.cpp',
