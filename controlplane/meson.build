@@ -102,6 +102,7 @@ controlplane_lib = static_library(
     'config/ip_routes.cpp',
     'config/key_lines.cpp',
     'config/near_word.cpp',
+    'config/own_address.cpp',
     'config/private_file.cpp',
     'config/saved_text.cpp',
     'config/site_keys.cpp',

@@ -222,6 +222,13 @@ class StartCheck {
             const auto keys = read_keyring(cluster.keyring);
             add("cluster", "keyring", keys ? Checked{} : tl::unexpected(keys.error()));
         }
+        if (cluster.address->is_any()) {  // see choose_own_address()
+            add("cluster",
+                "address",
+                tl::unexpected(std::string("no interface that is up has such an address; loopback "
+                                           "and link-local addresses do not count")));
+            return;
+        }
         if (const auto why = not_an_own_address(socket_address(*cluster.address, 0))) {
             add("cluster", "address", tl::unexpected(cluster.address->to_text() + ": " + *why));
             return;

@@ -118,9 +118,8 @@ tl::expected<std::unique_ptr<Cluster>, std::string> Cluster::open(const ClusterC
 
 void Cluster::set_config(const ClusterConfig& config) {
     // The seeds are valid, because the configuration was checked.
-    if (const auto options = membership_options(config, {}, transport_->address, {})) {
-        transport_->membership.set_options(*options);
-        transport_->seeds = options->seeds;
+    if (auto options = membership_options(config, {}, transport_->address, {})) {
+        transport_->set_seeds(config, std::move(*options));
     }
     transport_->plane.set_options(plane_options(config));
 }
@@ -187,7 +186,7 @@ gossip::claims::RouterId Cluster::self() const noexcept {
 }
 
 bool Cluster::has_seeds() const noexcept {
-    return !transport_->seeds.empty();
+    return !transport_->seeds.empty() || !transport_->unresolved_seeds.empty();
 }
 
 std::uint64_t Cluster::claims_ms(std::uint64_t now_ms) const noexcept {

@@ -86,10 +86,12 @@ std::optional<ClusterAlarm::Line> ClusterAlarm::on_unreadable(const UnreadablePe
                     " are refused: " + reason_of(peer.why, has_keys)};
 }
 
-std::optional<ClusterAlarm::Line> ClusterAlarm::on_turn(bool is_alone,
-                                                        const std::vector<SocketAddress>& seeds,
-                                                        std::uint64_t now_ms) {
-    if (!is_alone || seeds.empty()) {
+std::optional<ClusterAlarm::Line> ClusterAlarm::on_turn(
+    bool is_alone,
+    const std::vector<SocketAddress>& seeds,
+    std::uint64_t now_ms,
+    const std::vector<std::string>& unresolved) {
+    if (!is_alone || (seeds.empty() && unresolved.empty())) {
         alone_since_ms_.reset();
         is_told_alone_ = false;
         return std::nullopt;
@@ -108,6 +110,9 @@ std::optional<ClusterAlarm::Line> ClusterAlarm::on_turn(bool is_alone,
     std::string text;
     for (const SocketAddress& seed : seeds) {
         text += (text.empty() ? "" : ", ") + text_of(seed);
+    }
+    for (const std::string& seed : unresolved) {
+        text += (text.empty() ? "" : ", ") + seed;
     }
     return Line{
         LogLevel::warning,

@@ -40,9 +40,11 @@ class ClusterAlarm {
                                                     bool has_keys,
                                                     std::uint64_t now_ms);
     // Call it every turn. `is_alone`: no other member is known. `seeds`: without this router.
+    // `unresolved`: a text for each seed whose name has no address.
     [[nodiscard]] std::optional<Line> on_turn(bool is_alone,
                                               const std::vector<SocketAddress>& seeds,
-                                              std::uint64_t now_ms);
+                                              std::uint64_t now_ms,
+                                              const std::vector<std::string>& unresolved = {});
 
   private:
     // False: it was told before.

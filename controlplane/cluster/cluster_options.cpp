@@ -57,7 +57,11 @@ tl::expected<MembershipOptions, std::string> membership_options(
     options.timing = timing_of(config.profile);
     options.limits.merge_rows = kMergeRows;
     options.reap_ms = config.forget_ms;
+    options.members_move = true;
     for (const std::string& text : config.seeds) {
+        if (named_endpoint_from_text(text)) {
+            continue;  // see SeedNames
+        }
         const auto seed = seed_address(text, config.port);
         if (!seed) {
             return tl::unexpected("[cluster] seeds: " + seed.error());

@@ -12,6 +12,7 @@ cluster_lib = static_library(
     'member_streams.cpp',
     'route_links.cpp',
     'routers.cpp',
+    'seed_names.cpp',
     'sockets.cpp',
     'tcp_stream.cpp',
     'transport.cpp',

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "controlplane/cluster/cluster_options.h"
@@ -20,6 +21,7 @@ using gossip::membership::MemberEventKind;
 constexpr std::chrono::microseconds kTurn{1'000};
 constexpr std::chrono::microseconds kSending{500};  // beside kTurn, which reading may use up
 constexpr std::size_t kMembersPerTurn = 64;
+constexpr std::size_t kNewSeedsAtOnce = 8;
 
 LinkLimits link_limits(const ClusterConfig& config) {
     return {.links_max = 2U * config.routers_max + 16U};
@@ -84,7 +86,6 @@ Cluster::Transport::Transport(Parts parts)
     : self(parts.self),
       claims_clock(parts.start.wall_ahead_ms),
       address(parts.membership.address),
-      seeds(parts.membership.seeds),
       route_address(socket_address(*parts.config.address, bound_port(parts.route_listener))),
       watch(std::move(parts.watch)),
       member_listener(std::move(parts.member_listener)),
@@ -110,7 +111,47 @@ Cluster::Transport::Transport(Parts parts)
       keyring_path_(parts.config.keyring),
       keyring_writer_([this](std::span<const std::string> keys) {
           return write_keyring(keyring_path_, keys);
-      }) {}
+      }) {
+    set_seeds(parts.config, std::move(parts.membership));
+}
+
+void Cluster::Transport::set_seeds(const ClusterConfig& config,
+                                   gossip::membership::MembershipOptions options) {
+    configured_ = std::move(options);
+    seed_names_.follow(config);
+    merge_seeds();
+}
+
+void Cluster::Transport::merge_seeds() {
+    gossip::membership::MembershipOptions options = configured_;
+    for (const SocketAddress& seed : seed_names_.addresses()) {
+        if (seed != address && std::ranges::count(configured_.seeds, seed) == 0) {
+            options.seeds.push_back(seed);
+        }
+    }
+    membership.set_options(options);
+    seeds = std::move(options.seeds);
+    unresolved_seeds = seed_names_.unresolved();
+}
+
+// Routers that start together learn of each other's addresses one by one, and may form groups.
+// Membership would join those only at its long interval, so new addresses are contacted at once.
+void Cluster::Transport::follow_seed_names(std::uint64_t now_ms) {
+    if (!seed_names_.collect()) {
+        return;
+    }
+    std::set<SocketAddress> known(seeds.begin(), seeds.end());
+    merge_seeds();
+    for (const auto& [id, router] : routers.all()) {
+        if (router.connected) {
+            known.insert(socket_address(router.management, address.port));
+        }
+    }
+    std::vector<SocketAddress> fresh = seeds;
+    std::erase_if(fresh, [&known](const SocketAddress& seed) { return known.contains(seed); });
+    fresh.resize(std::min(fresh.size(), kNewSeedsAtOnce));
+    membership.join(fresh, now_ms);
+}
 
 void Cluster::Transport::close() {
     member_listener.reset();
@@ -133,6 +174,7 @@ bool Cluster::Transport::turn(std::uint64_t now_ms) {
     const std::uint64_t plane_ms = claims_ms(now_ms);
     hearing_.note_turn(now_ms);
     bool more = serve(budget, now_ms);
+    follow_seed_names(now_ms);
     if (now_ms >= membership.next_due_ms()) {
         membership.on_timer(now_ms, hearing_.heard_ms(datagrams.unread_ms(), datagrams.lost()));
         streams.end_lingering(now_ms);
@@ -213,7 +255,7 @@ void Cluster::Transport::watch_trouble(std::uint64_t now_ms) {
         log_line(alarm_.on_unreadable(peer, has_keys, now_ms));
     }
     const bool is_alone = !membership.knows_anybody() && !membership.leaving();
-    log_line(alarm_.on_turn(is_alone, seeds, now_ms));
+    log_line(alarm_.on_turn(is_alone, seeds, now_ms, unresolved_seeds));
 }
 
 void Cluster::Transport::note_members(std::uint64_t now_ms) {

@@ -15,6 +15,7 @@
 #include "controlplane/cluster/gossip_hearing.h"
 #include "controlplane/cluster/keyring_writer.h"
 #include "controlplane/cluster/member_streams.h"
+#include "controlplane/cluster/seed_names.h"
 
 namespace posthaste::controlplane {
 
@@ -38,6 +39,8 @@ class Cluster::Transport {
     [[nodiscard]] bool watch_all();
     bool turn(std::uint64_t now_ms);
     void close();
+    // `options` are those of `config`. They have the seeds that are addresses.
+    void set_seeds(const ClusterConfig& config, gossip::membership::MembershipOptions options);
     // Passes a router's new membership to the route plane and its connection.
     void apply(const RouterMember& changed, std::uint64_t now_ms);
     [[nodiscard]] ClusterCounters counters() const;
@@ -50,7 +53,8 @@ class Cluster::Transport {
     gossip::claims::RouterId self;
     ClaimsClock claims_clock;
     SocketAddress address;
-    std::vector<SocketAddress> seeds;  // without this router
+    std::vector<SocketAddress> seeds;           // without this router
+    std::vector<std::string> unresolved_seeds;  // see SeedNames::unresolved()
     SocketAddress route_address;
     Watch watch;
     Descriptor member_listener;
@@ -68,12 +72,16 @@ class Cluster::Transport {
     // True: there is more to do.
     [[nodiscard]] bool serve(const TurnBudget& budget, std::uint64_t now_ms);
     [[nodiscard]] bool serve_one(Readiness what, const TurnBudget& budget, std::uint64_t now_ms);
+    void merge_seeds();
+    void follow_seed_names(std::uint64_t now_ms);
     void send_of_members(std::uint64_t now_ms);
     void note_members(std::uint64_t now_ms);
     void watch_trouble(std::uint64_t now_ms);
     void note_routes();
     void note_keyring(std::uint64_t now_ms);
 
+    gossip::membership::MembershipOptions configured_;
+    SeedNames seed_names_{SeedNames::Options{}};
     ClusterAlarm alarm_;
     GossipHearing hearing_;
     std::deque<gossip::membership::MemberEvent> unnoted_;

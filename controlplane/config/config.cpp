@@ -15,6 +15,7 @@
 #include "controlplane/config/config_values.h"
 #include "controlplane/config/ini_scan.h"
 #include "controlplane/config/near_word.h"
+#include "controlplane/config/own_address.h"
 #include "controlplane/config/saved_text.h"
 #include "controlplane/files/descriptor.h"
 #include "routing/frame/message.h"
@@ -42,9 +43,18 @@ class ConfigReader {
         for (const IniSection& section : scan_.sections) {
             read_section(section);
         }
+        name_node();
     }
 
   private:
+    // A file without an address and a name is for many routers. Their host names tell them apart.
+    void name_node() {
+        if (has_chosen_address_ && config_.cluster.node.empty() &&
+            !findings_.has_key(findings_.line_of(SectionKind::system), "name")) {
+            config_.cluster.node = own_host_name();
+        }
+    }
+
     void read_section(const IniSection& section) {
         const std::size_t blank = section.name.find(' ');
         const std::string_view word = section.name.substr(0, blank);
@@ -134,6 +144,9 @@ class ConfigReader {
                 findings_.add(
                     entry.line, section.name, findings_.is_full() ? "" : unknown_key(kind, entry));
                 continue;
+            }
+            if (key->rule == TextRule::own_address) {
+                has_chosen_address_ = is_address_choice(values_[i]);
             }
             const Why why = key->read(*key, values_[i], target);
             if (!why.empty()) {
@@ -253,6 +266,7 @@ class ConfigReader {
     Config& config_;
     Findings& findings_;
     bool full_ = false;  // reported once
+    bool has_chosen_address_ = false;
 };
 
 tl::expected<std::string, std::string> read_file(const std::string& path) {

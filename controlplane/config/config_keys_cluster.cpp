@@ -13,23 +13,28 @@ constexpr std::int64_t kPathBytesMax = 512;
 
 constexpr KeyRow kClusterKeys[] = {
     field<&ClusterConfig::address>({.name = "address",
-                                    .rule = TextRule::host,
+                                    .rule = TextRule::own_address,
                                     .example = "10.9.0.1",
-                                    .help = "Management address of this router, on a kernel "
-                                            "interface. Not set: the router joins no cluster."}),
+                                    .help =
+                                        "Management address of this router, on a kernel "
+                                        "interface. A network stands for this machine's "
+                                        "address in it. auto prefers IPv4 and the interface of the "
+                                        "default route. Not set: the router joins no cluster."}),
     field<&ClusterConfig::name>(
         {.name = "name",
          .min = 1,
          .max = 32,
          .rule = TextRule::name,
          .help = "Name of the cluster. Routers of another cluster are refused."}),
-    field<&ClusterConfig::node>({.name = "node",
-                                 .min = 1,
-                                 .max = 128,
-                                 .rule = TextRule::node,
-                                 .example = "west-1",
-                                 .help = "Name of this router in the cluster. It must be unique "
-                                         "and must never change. Not set: [system] name."}),
+    field<&ClusterConfig::node>(
+        {.name = "node",
+         .min = 1,
+         .max = 128,
+         .rule = TextRule::node,
+         .example = "west-1",
+         .help = "Name of this router in the cluster. It must be unique "
+                 "and must never change. Not set: [system] name. If that is not set either, and "
+                 "address is auto or a network: the host name."}),
     field<&ClusterConfig::port>(
         {.name = "port",
          .min = 1,
@@ -43,12 +48,14 @@ constexpr KeyRow kClusterKeys[] = {
     field<&ClusterConfig::seeds>(
         {.name = "seeds",
          .max = 64,
-         .item_max = 64,
+         .item_max = 260,
          .rule = TextRule::seed,
          .reloadable = true,
          .example = "10.9.0.2, 10.9.0.3:7946",
-         .help = "Members to join, routers or Serf agents. They are tried until one answers, and "
-                 "again whenever this router is alone."}),
+         .help =
+             "Members to join, routers or Serf agents. They are tried until one answers, and "
+             "again whenever this router is alone. A host name stands for all its addresses, "
+             "and need not resolve at the start. An IPv6 address with a port is [ADDRESS]:PORT."}),
     field<&ClusterConfig::profile>(
         {.name = "profile",
          .words = "lan, wan, local, fast",

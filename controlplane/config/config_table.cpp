@@ -94,7 +94,8 @@ std::string allowed_items(const KeyRow& key) {
         return "unicast addresses, separated by commas; at most " + std::to_string(key.max);
     }
     if (key.rule == TextRule::seed) {
-        return "ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT, separated by commas; at most " +
+        return "addresses or host names, each with or without :PORT, separated by commas; at "
+               "most " +
                std::to_string(key.max) + ", no duplicates";
     }
     return "texts of 1 to " + std::to_string(key.item_max) +
@@ -150,6 +151,9 @@ std::string allowed_text(const KeyRow& key) {
         case KeyType::ip:
             if (key.max == 2) {
                 return "a unicast IPv4 or IPv6 address, or one of each with a comma between";
+            }
+            if (key.rule == TextRule::own_address) {
+                return "a unicast IPv4 or IPv6 address, a network as in 10.9.0.0/24, or auto";
             }
             return key.rule == TextRule::ipv4   ? "a unicast IPv4 address"
                    : key.rule == TextRule::ipv6 ? "a unicast IPv6 address"

@@ -73,14 +73,15 @@ enum class TextRule : std::uint8_t {
     device,  // a PCI address or a vdev string
     ipv4,    // for addresses: only this family
     ipv6,
-    host,        // for addresses: loopback, too
-    offer,       // for lists: a capability name, then optionally @PRIORITY and *WEIGHT
-    capability,  // a capability name
-    node,        // [A-Za-z0-9.-]
-    seed,        // for lists: ADDRESS or ADDRESS:PORT
-    listen,      // ADDRESS, ADDRESS:PORT or off
-    ip_route,    // for lists: PREFIX via GATEWAY ...
-    ip_address,  // for lists
+    host,         // for addresses: loopback, too
+    offer,        // for lists: a capability name, then optionally @PRIORITY and *WEIGHT
+    capability,   // a capability name
+    node,         // [A-Za-z0-9.-]
+    seed,         // for lists: an address or a host name, then optionally :PORT
+    own_address,  // like host, or auto or a network; see own_address.h
+    listen,       // ADDRESS, ADDRESS:PORT or off
+    ip_route,     // for lists: PREFIX via GATEWAY ...
+    ip_address,   // for lists
 };
 
 using Target = std::variant<SystemConfig*,

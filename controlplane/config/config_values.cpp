@@ -7,6 +7,7 @@
 
 #include "controlplane/config/endpoint_text.h"
 #include "controlplane/config/member_list.h"
+#include "controlplane/config/own_address.h"
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/config/saved_text.h"
 #include "routing/base/text.h"
@@ -114,6 +115,7 @@ Why check_text(const KeyRow& key, std::string_view text) {
         case TextRule::host:
         case TextRule::offer:
         case TextRule::seed:
+        case TextRule::own_address:
         case TextRule::ip_route:
         case TextRule::ip_address:
             return {};
@@ -239,8 +241,9 @@ Why read_value(const KeyRow& key, std::string_view text, IpAddress& out) {
         (key.rule == TextRule::ipv6 && address->family != Family::ipv6)) {
         return "wrong address family";
     }
-    if (key.rule == TextRule::host ? !address->is_host_or_loopback()
-                                   : !address->is_unicast_host()) {
+    if ((key.rule == TextRule::host || key.rule == TextRule::own_address)
+            ? !address->is_host_or_loopback()
+            : !address->is_unicast_host()) {
         return "not a unicast address";
     }
     out = *address;
@@ -248,6 +251,10 @@ Why read_value(const KeyRow& key, std::string_view text, IpAddress& out) {
 }
 
 Why read_value(const KeyRow& key, std::string_view text, std::optional<IpAddress>& out) {
+    if (key.rule == TextRule::own_address && is_address_choice(text)) {
+        out = choose_own_address(text, host_addresses());
+        return {};
+    }
     IpAddress address;
     Why why = read_value(key, text, address);
     if (why.empty()) {
@@ -323,8 +330,9 @@ Why check_item(const KeyRow& key, std::string_view item, std::string& name) {
         name = lower_case(item.substr(0, item.find(',')));
         return is_device(item) ? "" : "'" + name + "' is not a device";
     }
-    if (key.rule == TextRule::seed && !host_endpoint_from_text(item)) {
-        return "'" + std::string(item) + "' is not ADDRESS or ADDRESS:PORT";
+    if (key.rule == TextRule::seed && !host_endpoint_from_text(item) &&
+        !named_endpoint_from_text(item)) {
+        return "'" + std::string(item) + "' is not HOST or HOST:PORT";
     }
     return {};
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/config/endpoint_text.h"
 
+#include <algorithm>
 #include <charconv>
 
 namespace posthaste::controlplane {
@@ -18,7 +19,47 @@ std::optional<std::uint16_t> port_of(std::string_view text) noexcept {
     return port;
 }
 
+// Compose puts underscores into the names of containers.
+bool is_host_label(std::string_view label) noexcept {
+    constexpr std::size_t kLabelBytesMax = 63;
+    return !label.empty() && label.size() <= kLabelBytesMax && label.front() != '-' &&
+           std::ranges::all_of(label, [](char c) {
+               return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+                      c == '-' || c == '_';
+           });
+}
+
+bool is_host_name(std::string_view name) noexcept {
+    constexpr std::size_t kHostBytesMax = 253;
+    name.remove_suffix(name.ends_with('.') ? 1 : 0);
+    // Three numbers and any fourth part are a mistyped address. So is a number as the last part.
+    const bool is_numeric = std::ranges::count(name, '.') == 3 &&
+                            name.find_first_not_of("0123456789.") > name.rfind('.');
+    if (name.size() > kHostBytesMax || is_numeric) {
+        return false;
+    }
+    for (std::size_t dot = name.find('.'); dot != std::string_view::npos; dot = name.find('.')) {
+        if (!is_host_label(name.substr(0, dot))) {
+            return false;
+        }
+        name.remove_prefix(dot + 1);
+    }
+    return is_host_label(name) && name.find_first_not_of("0123456789") != std::string_view::npos;
+}
+
 }  // namespace
+
+std::optional<NamedEndpoint> named_endpoint_from_text(std::string_view text) noexcept {
+    const std::size_t colon = text.find(':');
+    NamedEndpoint endpoint{text.substr(0, colon), std::nullopt};
+    if (colon != std::string_view::npos) {
+        endpoint.port = port_of(text.substr(colon));
+        if (!endpoint.port) {
+            return std::nullopt;
+        }
+    }
+    return is_host_name(endpoint.name) ? std::optional(endpoint) : std::nullopt;
+}
 
 std::optional<EndpointText> endpoint_from_text(std::string_view text) noexcept {
     const bool bracketed = text.starts_with('[');

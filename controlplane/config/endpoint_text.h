@@ -22,6 +22,14 @@ struct EndpointText {
 // The same, but only for a unicast host address.
 [[nodiscard]] std::optional<EndpointText> host_endpoint_from_text(std::string_view text) noexcept;
 
+struct NamedEndpoint {
+    std::string_view name;              // a part of the text
+    std::optional<std::uint16_t> port;  // not 0
+};
+
+// HOST or HOST:PORT, where HOST is a host name. A mistyped address such as 10.9.0.300 is none.
+[[nodiscard]] std::optional<NamedEndpoint> named_endpoint_from_text(std::string_view text) noexcept;
+
 // "10.9.0.1:7946", "[2001:db8::1]:7946"
 [[nodiscard]] std::string text_of(const routing::IpAddress& address, std::uint16_t port);
 // 16 hexadecimal digits.

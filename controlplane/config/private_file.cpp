@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -20,13 +21,22 @@ tl::unexpected<std::string> unreadable_file() {
     return tl::unexpected(std::string("cannot read the file: ") + std::strerror(errno));
 }
 
-tl::expected<std::string, std::string> read_if_private(int fd) {
+// Docker, Podman and Kubernetes mount secrets there, read-only, with an owner and a mode that the
+// container's user cannot choose. Only the container sees the mount.
+bool is_container_secret(int fd, const std::string& path) {
+    struct statvfs mount {};
+
+    return path.starts_with("/run/secrets/") && path.find("/../") == std::string::npos &&
+           ::fstatvfs(fd, &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0;
+}
+
+tl::expected<std::string, std::string> read_if_private(int fd, const std::string& path) {
     struct stat about {};
 
     if (::fstat(fd, &about) != 0 || !S_ISREG(about.st_mode)) {
         return tl::unexpected(std::string("not a regular file."));
     }
-    if ((about.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+    if ((about.st_mode & (S_IRWXG | S_IRWXO)) != 0 && !is_container_secret(fd, path)) {
         return tl::unexpected(
             std::string("other users have access to the file; allowed: mode 0600 or 0400."));
     }
@@ -53,7 +63,7 @@ tl::expected<std::string, std::string> read_private_file(const std::string& path
     if (!file.is_open()) {
         return unreadable_file();
     }
-    return read_if_private(file.get());
+    return read_if_private(file.get(), path);
 }
 
 }  // namespace posthaste::controlplane

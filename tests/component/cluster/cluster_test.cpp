@@ -369,7 +369,7 @@ TEST(cluster, a_bad_key_or_seed_is_an_error_in_one_sentence) {
     config.route_port = 0;
     EXPECT_EQ(Cluster::open(config, "one", {.keys = {"short"}}, 0).error(),
               "cluster keys: A key has 16, 24 or 32 bytes, not 5.");
-    config.seeds = {"nowhere"};
+    config.seeds = {"no where"};
     EXPECT_FALSE(Cluster::open(config, "one", {}, 0));
 }
 

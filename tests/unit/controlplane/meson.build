@@ -140,6 +140,7 @@ test(
       'config/ini_scan_test.cpp',
       'config/ip_routes_test.cpp',
       'config/near_word_test.cpp',
+      'config/own_address_test.cpp',
       'config/queue_owners_test.cpp',
       'options_test.cpp',
       'process/drain_test.cpp',

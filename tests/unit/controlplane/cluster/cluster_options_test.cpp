@@ -13,7 +13,7 @@ TEST(cluster_options, the_configuration_reaches_membership) {
     config.profile = ClusterProfile::fast;
     config.label = "lab";
     config.forget_ms = 60'000;
-    config.seeds = {"10.0.0.1", "10.0.0.2", "10.0.0.3:99"};
+    config.seeds = {"10.0.0.1", "10.0.0.2", "box.example", "10.0.0.3:99"};
     const auto options = membership_options(config, "box", kOurs, {{"role", "posthaste"}});
     ASSERT_TRUE(options);
     EXPECT_EQ(options->name, "box");
@@ -22,16 +22,17 @@ TEST(cluster_options, the_configuration_reaches_membership) {
     EXPECT_EQ(options->timing.probe_interval_ms,
               gossip::membership::fast_timing().probe_interval_ms);
     EXPECT_EQ(options->tags.at("role"), "posthaste");
-    // Not ourselves.
+    EXPECT_TRUE(options->members_move);
+    // Not ourselves, and no host name.
     EXPECT_EQ(options->seeds,
               (std::vector{*seed_address("10.0.0.2", 7946), *seed_address("10.0.0.3", 99)}));
 }
 
 TEST(cluster_options, a_seed_that_is_no_address_is_an_error) {
     ClusterConfig config;
-    config.seeds = {"here"};
+    config.seeds = {"10.0.0.300"};
     EXPECT_EQ(membership_options(config, "box", kOurs, {}).error(),
-              "[cluster] seeds: 'here' is not ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT.");
+              "[cluster] seeds: '10.0.0.300' is not ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT.");
 }
 
 TEST(cluster_options, the_configuration_reaches_the_route_plane) {

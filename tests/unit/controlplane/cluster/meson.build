@@ -10,6 +10,7 @@ test(
       'keyring_writer_test.cpp',
       'member_streams_test.cpp',
       'routers_test.cpp',
+      'seed_names_test.cpp',
       'sockets_test.cpp',
       'watch_test.cpp',
     ],
