@@ -350,9 +350,6 @@ class Agent(Base):
         if acknowledge:
             await self._wait(start)
             return
-        if self.line.is_neglected():
-            self.line.serve()
-            self._loop.call_soon(self._handlers.take_news)
         until = time.monotonic() + timeout
         while self._must_wait_for_room():
             try:
