@@ -5,6 +5,7 @@
 #include <netinet/in.h>
 #include <pthread.h>
 #include <semaphore.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -113,12 +114,13 @@ struct polling {
     uint64_t due_at;       /* of the next work() */
     uint64_t stage_at;     /* then the agent's thread sends what is on the stage */
     bool lent;             /* that thread does not watch the socket for messages */
-    uint64_t read_at;      /* when a caller last read it */
+    uint64_t lent_until;   /* unless a caller reads it again */
     struct waiter* reader; /* the caller that watches it now */
     bool reader_sleeps;
-    uint64_t reader_until; /* then it wakes by itself */
-    uint64_t last_wait;    /* for how long the previous one has waited */
-    unsigned sleepers;     /* callers that wait, and do not read */
+    uint64_t reader_until;  /* then it wakes by itself */
+    uint64_t last_wait;     /* for how long the previous one has waited */
+    uint64_t spin, spin_at; /* for how long it may stay awake, and from when on */
+    unsigned sleepers;      /* callers that wait, and do not read */
 };
 
 enum { STATES_MAX = 16 };
@@ -160,6 +162,7 @@ struct ph_agent {
     struct observer observer;
     uint64_t alarm_at; /* no waiter has an earlier deadline */
     struct polling polling;
+    uint64_t answered_at;
     ph_state state;
     ph_error cause; /* of the state */
     bool closing;   /* the thread ends */
@@ -193,10 +196,22 @@ static inline bool all_sent(const ph_agent* agent) {
     return ph_core_unreported(agent->core) == 0 && !agent->core->out.blocked;
 }
 
+/* A thread must not be cancelled in a system call while it has a lock. */
+static inline int hold_cancel(void) {
+    int before;
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    return before;
+}
+
+static inline void allow_cancel(int before) {
+    pthread_setcancelstate(before, NULL);
+}
+
 static inline void signal_fd(int fd) {
-    const uint64_t one = 1;
-    if (fd >= 0 && write(fd, &one, sizeof one) < 0) {
-        return; /* it is readable already */
+    if (fd >= 0) {
+        const int before = hold_cancel();
+        eventfd_write(fd, 1);
+        allow_cancel(before);
     }
 }
 
@@ -208,9 +223,10 @@ static inline void close_fd(int* fd) {
 }
 
 static inline void clear_fd(int fd) {
-    uint64_t count;
-    if (fd >= 0 && read(fd, &count, sizeof count) < 0) {
-        return; /* it was not readable */
+    if (fd >= 0) {
+        const int before = hold_cancel();
+        eventfd_read(fd, &(eventfd_t){0});
+        allow_cancel(before);
     }
 }
 
@@ -287,9 +303,12 @@ uint64_t waiters_due(ph_agent* agent, uint64_t now);
 /* --- process.c --- */
 /* The new thread blocks all signals. Returns 0 or an errno. */
 int start_thread(pthread_t* thread, void* (*function)(void*), void* argument);
+/* The number in a variable of the environment, if it is within the limits; else the upper one. */
+unsigned setting(const char* name, unsigned least, unsigned most);
 /* From now on, fork() marks the child's copy of the agent. */
 void process_add(ph_agent* agent);
-void process_remove(ph_agent* agent);
+/* Returns whether the process has no other agent. */
+bool process_remove(ph_agent* agent);
 
 /* --- agent_state.c --- */
 /* Passes the agent's new state on to the program. With the lock. */

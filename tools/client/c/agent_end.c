@@ -55,7 +55,8 @@ static void tell_each(const struct delivery* delivery, ph_undelivered* undeliver
         undelivered(context, &delivery->to, delivery->data, delivery->bytes, delivery->error);
         return;
     }
-    for (size_t at = 0; at < delivery->bytes;) {
+    for (size_t at = 0, told = 0; at < delivery->bytes && told < delivery->records;
+         ++told) { /* a filler may follow */
         const size_t bytes = read16(delivery->data + at) & 0x7fff;
         at += is_batch(delivery) ? RECORD_HEAD : 2;
         undelivered(context, &delivery->to, delivery->data + at, bytes, delivery->error);

@@ -2,14 +2,14 @@
 /* Opening and deleting an agent with a socket. */
 #include <errno.h>
 #include <stdlib.h>
-#include <sys/eventfd.h>
 
 #include "agent.h"
 
 static void delete_agent(ph_agent* agent) {
-    process_remove(agent);
+    const bool was_last = process_remove(agent);
     routers_close(&agent->routers);
     if (agent->core != NULL) {
+        agent->core->out.drain = NULL;
         ph_core_delete(agent->core);
     }
     for (ph_message* message; (message = stored_take(&agent->inbox)) != NULL;) {
@@ -26,6 +26,10 @@ static void delete_agent(ph_agent* agent) {
     pthread_mutex_destroy(&agent->taking);
     pthread_mutex_destroy(&agent->staging);
     free(agent);
+    if (was_last) {
+        buffers_release();
+        memory_release();
+    }
 }
 
 static void stop(ph_agent* agent) {
@@ -38,6 +42,10 @@ static void stop(ph_agent* agent) {
     delete_agent(agent);
 }
 
+static void drain_output(void* agent) {
+    sockets_send(agent, now_us());
+}
+
 /* Makes the core and the sockets, and starts the thread. Returns 0 or an errno. */
 static int start(ph_agent* agent,
                  const char* routers,
@@ -47,6 +55,8 @@ static int start(ph_agent* agent,
     if (agent->core == NULL) {
         return EINVAL;
     }
+    agent->core->out.drain = drain_output;
+    agent->core->out.context = agent;
     if (!sockets_open(&agent->sockets) || !polling_open(agent) ||
         !routers_open(agent, routers, options != NULL ? options->port : 0)) {
         return errno;

@@ -49,6 +49,10 @@ ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_message
     }
     struct waiter waiter = {.topic = FOR_ANSWER, .ticket = ticket, .deadline = NEVER};
     waiter_add(agent, &waiter);
+    /* The reports that wait would have to wake this thread before the answer does. */
+    if (now + 2 * agent->polling.last_wait > agent->core->arrivals.report_at) {
+        reports_flush(agent->core, now);
+    }
     settle(agent, now);
     if (!waiter_sleep(&waiter) && waiter.listed) {
         now = now_us();
@@ -316,6 +320,18 @@ ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
     return message;
 }
 
+/* Answers that follow each other closely leave together, while more messages wait. */
+static void settle_answer(ph_agent* agent, uint64_t now) {
+    const bool follows = now - agent->answered_at < STAGE_US / 2;
+    agent->answered_at = now;
+    if (follows && atomic_load(&agent->has_taken) && now + STAGE_US / 2 < agent->polling.due_at) {
+        atomic_store_explicit(&agent->holds_back, true, memory_order_relaxed);
+        wake_at(agent, now + STAGE_US);
+    } else {
+        settle(agent, now);
+    }
+}
+
 static ph_error answer(ph_agent* agent,
                        const ph_message* request,
                        const void* data,
@@ -331,7 +347,7 @@ static ph_error answer(ph_agent* agent,
     const ph_error error =
         failed ? ph_core_reply(agent->core, request, data, bytes, true, now)
                : ph_core_reply_with(agent->core, request, data, bytes, headers, now);
-    settle(agent, now);
+    settle_answer(agent, now);
     pthread_mutex_unlock(&agent->lock);
     return error;
 }

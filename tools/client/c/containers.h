@@ -82,12 +82,16 @@ static inline uint64_t hash_add(uint64_t hash, uint64_t value) {
 /* It only moves forward in the queue. If it fires too early, its owner sets it again. So a time
  * that moves back with each frame costs nothing. */
 struct timer {
-    uint64_t at;  /* NEVER: it is not set */
-    size_t index; /* in the heap */
-    bool of_path; /* else of a delivery */
+    uint64_t at;         /* NEVER: it is not set */
+    size_t index;        /* in the heap */
+    struct link in_line; /* instead of that */
+    bool of_path;        /* else of a delivery */
 };
 
+/* Most timers are the deadlines of messages, and each is later than the one before. These stand in
+ * a line, which costs no search. The others are in a heap. */
 struct timers {
+    struct link line; /* needs list_clear() */
     struct timer** heap;
     size_t count, members, size;
 };
@@ -99,6 +103,4 @@ void timer_set(struct timers* timers, struct timer* timer, uint64_t at);
 /* One that has fired, or NULL. */
 struct timer* timers_take(struct timers* timers, uint64_t now);
 
-static inline uint64_t timers_first_at(const struct timers* timers) {
-    return timers->count != 0 ? timers->heap[0]->at : NEVER;
-}
+uint64_t timers_first_at(const struct timers* timers);

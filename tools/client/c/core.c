@@ -158,7 +158,8 @@ bool ph_core_event(ph_core* core, ph_event* event) {
 }
 
 struct block* block_new(unsigned messages, size_t bytes) {
-    struct block* const block = malloc(sizeof *block + messages * sizeof *block->stored + bytes);
+    struct block* const block =
+        memory_take(sizeof *block + messages * sizeof *block->stored + bytes);
     if (block != NULL) {
         atomic_init(&block->messages, messages);
         block->tally = NULL;
@@ -204,7 +205,7 @@ void ph_free(ph_message* message) {
         if (atomic_fetch_sub_explicit(&block->messages, 1, memory_order_acq_rel) == 1) {
             tally_release(block->tally);
             job_release(block->job);
-            free(block);
+            memory_return(block);
         }
     }
 }

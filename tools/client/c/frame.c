@@ -62,6 +62,10 @@ size_t write_name(const ph_address* to, uint8_t* tlvs) {
 
 uint8_t* output_frame(ph_core* core, const struct frame* frame) {
     struct output* const output = &core->out;
+    if (output->used + HEADER + TAG_ROOM + padded(frame->tlv_bytes) + frame->bytes > OUTPUT_SLICE &&
+        output->drain != NULL && !output->blocked && frame->type == TYPE_MESSAGE) {
+        output->drain(output->context);
+    }
     const size_t tag = tag_room(&core->identity, frame->type);
     const size_t header = HEADER + tag + padded(frame->tlv_bytes);
     const size_t bytes = header + frame->bytes;

@@ -89,12 +89,25 @@ bool query_for_note(ph_core* core, const ph_address* to, uint64_t deadline);
 /* With the time NEVER it ends all, since the agent is closed. */
 uint64_t queries_due(ph_core* core, uint64_t now);
 
+/* --- memory.c: in place of malloc() and free(), for any thread --- */
+void* memory_take(size_t bytes);
+void memory_return(void* piece);
+/* Frees the pieces that are kept. */
+void memory_release(void);
+
 /* --- frame.c --- */
+enum { OUTPUT_SLICE = 65000 }; /* bytes; as many as a train has */
+
 /* Datagrams that wait to be sent, one behind the other. */
 struct output {
     uint8_t* bytes;
     size_t used, size, taken;
-    bool blocked; /* the socket is full: repetitions would only queue up */
+    bool blocked;   /* the socket is full: repetitions would only queue up */
+    bool in_trains; /* datagrams of equal length are cheaper */
+    /* Sends the datagrams before they exceed OUTPUT_SLICE, while they are in the processor's cache.
+     * The receiver then reads them while the next ones are written. May be NULL. */
+    void (*drain)(void* context);
+    void* context;
 };
 
 /* Adds a frame; returns where its payload goes, or NULL without memory. */

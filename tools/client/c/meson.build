@@ -27,6 +27,7 @@ client_sources = files(
   'identity.c',
   'inbox.c',
   'jobs.c',
+  'memory.c',
   'offers.c',
   'ordering.c',
   'pace.c',

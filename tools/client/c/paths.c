@@ -10,7 +10,8 @@ enum { REORDERING = 3 }; /* later frames that make a missing one a loss (RFC 900
 
 void paths_open(struct deliveries* all) {
     all->due_at = all->leads_look_at = NEVER;
-    struct link* const lists[] = {&all->open,
+    struct link* const lists[] = {&all->timers.line,
+                                  &all->open,
                                   &all->ended,
                                   &all->paths_by_age,
                                   &all->sequences_by_age,
@@ -38,7 +39,13 @@ struct path* path_find(ph_core* core, const ph_id* id) {
 
 struct path* path_get(ph_core* core, const ph_id* id) {
     struct deliveries* const all = &core->deliveries;
-    struct path* path = path_find(core, id);
+    struct path* path = list_is_empty(&all->paths_by_age)
+                            ? NULL
+                            : OWNER(all->paths_by_age.previous, struct path, by_age);
+    if (path != NULL && same_id(&path->id, id)) {
+        return path; /* the one that was used last */
+    }
+    path = path_find(core, id);
     if (path == NULL) {
         path = calloc(1, sizeof *path);
         if (path == NULL || !timer_open(&all->timers, &path->timer)) {

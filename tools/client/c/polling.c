@@ -7,16 +7,25 @@
  * descriptors does not wake the thread. */
 #include <errno.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
 #include <sys/epoll.h>
-#include <sys/eventfd.h>
 #include <sys/timerfd.h>
 
 #include "agent.h"
 
 enum { NO_SOCKET = 2 }; /* in the data of an event, where a socket has its index */
 
-static const uint64_t kLoan = 1 * MS;    /* after a caller has last read the socket */
+enum {
+    SPIN_US = 60,    /* at most, and only if the previous wait was shorter */
+    SPIN_PAUSE = 16, /* times what a spin has wasted, until the next one */
+};
+
+static const uint64_t kSpinPauseMax = 1000 * MS;
+static const uint64_t kLoan = 1 * MS; /* after a caller has last read the socket */
+/* For an agent that expects nothing but answers. An alarm behind the kernel's next tick is cheap.
+ */
+static const uint64_t kLongLoan = 5 * MS;
 static const uint64_t kSoon = 100;       /* a needless alarm is put off when it is this near */
 static const uint64_t kQuiet = 100 * MS; /* without a datagram; then a caller stops reading */
 static const uint64_t kSlice = 20 * MS; /* then it looks whether the signal handlers have changed */
@@ -31,6 +40,8 @@ bool polling_open(ph_agent* agent) {
     polling->set = epoll_create1(EPOLL_CLOEXEC);
     polling->alarm = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
     agent->wake = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    polling->spin = setting("POSTHASTE_SPIN_US", 0, SPIN_US);
+    polling->last_wait = SPIN_US;
     polling->alarm_at = polling->due_at = polling->stage_at = NEVER;
     return polling->set >= 0 && polling->alarm >= 0 && agent->wake >= 0 &&
            control(polling, EPOLL_CTL_ADD, polling->alarm, EPOLLIN | EPOLLET, NO_SOCKET) &&
@@ -73,8 +84,7 @@ static void arrange(ph_agent* agent, uint64_t horizon) {
     struct polling* const polling = &agent->polling;
     uint64_t at = polling->stage_at;
     if (polling->reader == NULL) {
-        at =
-            earlier(at, earlier(polling->due_at, polling->lent ? polling->read_at + kLoan : NEVER));
+        at = earlier(at, earlier(polling->due_at, polling->lent ? polling->lent_until : NEVER));
     } else if (polling->due_at < polling->reader_until) {
         at = earlier(at, polling->due_at);
     }
@@ -103,7 +113,7 @@ void polling_sleep(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
     polling->alarm_at = polling->alarm_at > now ? polling->alarm_at : NEVER;
-    if (polling->lent && polling->reader == NULL && now >= polling->read_at + kLoan) {
+    if (polling->lent && polling->reader == NULL && now >= polling->lent_until) {
         polling->lent = false;
         read_socket(agent, agent->sockets.joined); /* before a timer takes its reports for lost */
     }
@@ -132,7 +142,11 @@ uint64_t read_in_passing(ph_agent* agent) {
         return now_us();
     }
     polling->lent = true;
-    return polling->read_at = read_socket(agent, agent->sockets.joined);
+    const int before = hold_cancel();
+    const uint64_t now = read_socket(agent, agent->sockets.joined);
+    allow_cancel(before);
+    polling->lent_until = now + kLoan;
+    return now;
 }
 
 /* One wait of a caller that reads. */
@@ -143,14 +157,19 @@ struct turn {
     bool masked;
     sigset_t mask; /* the program's */
     int cancel_state;
+    struct timespec
+        wait; /* not in poll_for(): ASan misjudges a frame that cancellation has skipped */
     uint64_t now, heard_at;
+    uint64_t wasted; /* by the last spin, if nothing came in time */
 };
 
 static void end_turn(struct turn* turn) {
     struct polling* const polling = &turn->agent->polling;
+    const bool only_asks =
+        polling->reader->topic == FOR_ANSWER && turn->agent->core->offers.wanted.count == 0;
     polling->reader = NULL;
     polling->lent = may_keep(turn->agent);
-    polling->read_at = turn->now;
+    polling->lent_until = turn->now + (only_asks ? kLongLoan : kLoan);
     polling_plan(turn->agent, turn->now);
 }
 
@@ -172,15 +191,35 @@ static void cancelled(void* argument) {
     pthread_mutex_unlock(&turn->agent->lock);
 }
 
+/* Returns like ppoll(). */
+static int poll_for(struct turn* turn, struct pollfd* ready, uint64_t time) {
+    turn->wait = time_of(time);
+    return ppoll(ready, 2, &turn->wait, turn->masked ? &turn->mask : NULL);
+}
+
+/* Waking a processor that sleeps takes longer than a round trip on one machine. So the caller stays
+ * awake for a moment, but lets all other threads go first. */
+static int spin(struct turn* turn, struct pollfd* ready, uint64_t time) {
+    int count = 0;
+    uint64_t spent = 0;
+    while (spent < time && (count = poll_for(turn, ready, 0)) == 0) {
+        sched_yield();
+        spent = now_us() - turn->now;
+    }
+    turn->wasted = spent >= time ? spent : 0;
+    return count;
+}
+
 /* The only place where the thread can be cancelled, since it has no lock there. False: a signal. */
-static bool poll_unlocked(struct turn* turn, struct pollfd* ready, uint64_t time) {
-    const struct timespec wait = time_of(time);
+static bool poll_unlocked(struct turn* turn, struct pollfd* ready, uint64_t time, uint64_t awake) {
     volatile bool signalled = false;
     pthread_mutex_unlock(&turn->agent->lock);
     pthread_cleanup_push(cancelled, turn);
-    pthread_setcancelstate(turn->cancel_state, NULL);
-    signalled = ppoll(ready, 2, &wait, turn->masked ? &turn->mask : NULL) < 0 && errno == EINTR;
-    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
+    allow_cancel(turn->cancel_state);
+    int count = spin(turn, ready, awake);
+    count = count != 0 ? count : poll_for(turn, ready, time - earlier(time, turn->wasted));
+    signalled = count < 0 && errno == EINTR;
+    hold_cancel();
     pthread_cleanup_pop(0);
     pthread_mutex_lock(&turn->agent->lock);
     return !signalled;
@@ -196,7 +235,12 @@ static bool sleep_and_work(struct turn* turn, uint64_t longest) {
     polling->reader_until = latest(turn->now, earlier(polling->due_at, turn->now + longest));
     arrange(agent, turn->now + kSoon + 2 * polling->last_wait);
     polling->reader_sleeps = true;
-    const bool calm = poll_unlocked(turn, ready, polling->reader_until - turn->now);
+    const uint64_t time = polling->reader_until - turn->now;
+    const bool spins = polling->last_wait < polling->spin && turn->now >= polling->spin_at;
+    const bool calm = poll_unlocked(turn, ready, time, spins ? earlier(polling->spin, time) : 0);
+    if (turn->wasted != 0) {
+        polling->spin_at = turn->now + earlier(SPIN_PAUSE * turn->wasted, kSpinPauseMax);
+    }
     polling->reader_sleeps = false;
     if (ready[1].revents != 0) {
         clear_fd(agent->wake);
@@ -220,7 +264,7 @@ bool read_until_woken(struct waiter* waiter) {
     turn.masked = false;
     turn.now = turn.heard_at = begun;
     bool calm = true;
-    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &turn.cancel_state);
+    turn.cancel_state = hold_cancel();
     polling->reader = waiter;
     polling->lent = true;
     while (calm && waiter->listed && turn.now < turn.heard_at + kQuiet &&
@@ -235,7 +279,7 @@ bool read_until_woken(struct waiter* waiter) {
         pthread_sigmask(SIG_SETMASK, &turn.mask, NULL);
         pthread_mutex_lock(&agent->lock);
     }
-    pthread_setcancelstate(turn.cancel_state, NULL);
+    allow_cancel(turn.cancel_state);
     return calm;
 }
 

@@ -96,6 +96,9 @@
 #define leave_path ph_private_leave_path
 #define leave_sequence ph_private_leave_sequence
 #define lose ph_private_lose
+#define memory_release ph_private_memory_release
+#define memory_return ph_private_memory_return
+#define memory_take ph_private_memory_take
 #define message_error ph_private_message_error
 #define message_in ph_private_message_in
 #define met ph_private_met
@@ -207,11 +210,13 @@
 #define searches_listed ph_private_searches_listed
 #define seen_add ph_private_seen_add
 #define seen_before ph_private_seen_before
+#define seen_prefetch ph_private_seen_prefetch
 #define send_frame ph_private_send_frame
 #define sequence_find ph_private_sequence_find
 #define sequence_get ph_private_sequence_get
 #define sequence_open ph_private_sequence_open
 #define serve ph_private_serve
+#define setting ph_private_setting
 #define settle ph_private_settle
 #define share_of ph_private_share_of
 #define signal_handlers ph_private_signal_handlers
@@ -243,6 +248,7 @@
 #define timer_close ph_private_timer_close
 #define timer_open ph_private_timer_open
 #define timer_set ph_private_timer_set
+#define timers_first_at ph_private_timers_first_at
 #define timers_take ph_private_timers_take
 #define tlv_find ph_private_tlv_find
 #define trace_from_frame ph_private_trace_from_frame

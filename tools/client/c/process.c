@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What concerns the whole process: signals and fork(). */
+/* What concerns the whole process: signals, the environment and fork(). */
 #include <signal.h>
+#include <stdlib.h>
 
 #include "agent.h"
 
@@ -14,6 +15,13 @@ int start_thread(pthread_t* thread, void* (*function)(void*), void* argument) {
     const int error = pthread_create(thread, NULL, function, argument);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     return error;
+}
+
+unsigned setting(const char* name, unsigned least, unsigned most) {
+    const char* const text = secure_getenv(name);
+    char* end = NULL;
+    const long long value = text != NULL ? strtoll(text, &end, 10) : -1;
+    return value >= least && value <= most && end != text && *end == 0 ? (unsigned)value : most;
 }
 
 static void lock_list(void) {
@@ -48,7 +56,7 @@ void process_add(ph_agent* agent) {
     unlock_list();
 }
 
-void process_remove(ph_agent* agent) {
+bool process_remove(ph_agent* agent) {
     lock_list();
     ph_agent** at = &open_agents;
     while (*at != NULL && *at != agent) {
@@ -57,8 +65,7 @@ void process_remove(ph_agent* agent) {
     if (*at != NULL) {
         *at = agent->next_open;
     }
-    if (open_agents == NULL) {
-        buffers_release();
-    }
+    const bool was_last = open_agents == NULL;
     unlock_list();
+    return was_last;
 }

@@ -102,6 +102,9 @@ uint64_t read_socket(ph_agent* agent, unsigned index) {
         const struct notes notes = notes_of(&buffer->message[i]);
         const uint64_t late =
             earlier(real_now - earlier(real_now, notes.came_at), now - sockets->empty_at);
+        for (size_t at = notes.each; at < bytes; at += notes.each) {
+            seen_prefetch(agent->core, buffer->bytes[i] + at, earlier(notes.each, bytes - at));
+        }
         for (size_t at = 0; at < bytes; at += notes.each) {
             ph_core_input_late(agent->core,
                                buffer->bytes[i] + at,

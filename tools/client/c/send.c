@@ -5,7 +5,7 @@
 #include "batches.h"
 #include "internal.h"
 
-enum { RECORD_ROOM = 20, ORDER_ROOM = 16 };
+enum { RECORD_ROOM = 20, ORDER_ROOM = 16, FILLER_SHARE = 3 /* at most this part of a pack */ };
 
 static const uint64_t kPackWait = 200;      /* a message that follows this soon waits for others */
 static const uint64_t kAskPeer = 1000 * MS; /* between two questions whether an agent reports */
@@ -64,6 +64,19 @@ static void send_pack(ph_core* core, struct path* peer, bool acknowledge, uint64
     pack->used = pack->records = 0;
 }
 
+/* Gives a full pack the length of all others, so that they form a train. The filler is an answer
+ * that nobody waits for. */
+static void fill_pack(ph_core* core, struct pack* pack, size_t room, bool acknowledge) {
+    const size_t bytes = room - earlier(room, pack->used);
+    if (core->out.in_trains && pack->uneven && bytes >= RECORD_HEAD &&
+        bytes <= room / FILLER_SHARE) {
+        uint8_t* const filler = memset(pack->bytes + pack->used, 0, bytes);
+        *write16(filler, (uint16_t)(0x8000 | (bytes - RECORD_HEAD))) = INFORM;
+        pack->used = room;
+        core->deliveries.packed_bytes += acknowledge ? bytes : 0;
+    }
+}
+
 static ph_error pack_message(ph_core* core,
                              struct path* peer,
                              const void* data,
@@ -76,10 +89,15 @@ static ph_error pack_message(ph_core* core,
         return PH_NO_MEMORY;
     }
     const uint64_t number = next_ticket(core);
-    if (pack->used + bytes + 2 > room ||
-        (pack->records != 0 && pack->number + pack->records != number)) {
+    const bool differs = bytes != pack->last_bytes;
+    const size_t kept = core->out.in_trains && (pack->uneven || differs) ? RECORD_HEAD : 0;
+    if (pack->records != 0 &&
+        (pack->used + bytes + 2 + kept > room || pack->number + pack->records != number)) {
+        fill_pack(core, pack, room, acknowledge);
         send_pack(core, peer, acknowledge, now);
     }
+    pack->uneven = differs || (pack->uneven && pack->records != 0);
+    pack->last_bytes = bytes;
     if (pack->records == 0) {
         pack->number = number;
         pack->due_at = now - peer->packed_at < kPackWait ? now + kPackWait : now;

@@ -19,7 +19,7 @@ struct delivery* delivery_new(enum role role,
                               size_t bytes,
                               const ph_header* headers) {
     const size_t header_bytes = headers != NULL ? headers_bytes(headers) : 0;
-    struct delivery* const delivery = malloc(sizeof *delivery + bytes + header_bytes);
+    struct delivery* const delivery = memory_take(sizeof *delivery + bytes + header_bytes);
     if (delivery == NULL) {
         return NULL;
     }
@@ -43,7 +43,7 @@ struct delivery* delivery_new(enum role role,
 void delivery_delete(struct delivery* delivery) {
     undivide(delivery);
     job_release(delivery->job);
-    free(delivery);
+    memory_return(delivery);
 }
 
 static uint64_t hash_ids(const ph_core* core, uint64_t conversation, uint64_t number) {

@@ -15,17 +15,10 @@ enum {
     OVERHEAD_IN_TRAIN = 148,
 };
 
-static int wanted_buffer(void) {
-    const char* const text = secure_getenv("POSTHASTE_SOCKET_BUFFER");
-    char* end = NULL;
-    const long bytes = text != NULL ? strtol(text, &end, 10) : 0;
-    return bytes > 0 && bytes < SOCKET_BYTES && *end == 0 ? (int)bytes : SOCKET_BYTES;
-}
-
 /* A kernel without GRO refuses that option, and delivers each datagram by itself. */
 static int new_socket(int family) {
     const int fd = socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    const int bytes = wanted_buffer(), yes = 1;
+    const int bytes = (int)setting("POSTHASTE_SOCKET_BUFFER", 1, SOCKET_BYTES), yes = 1;
     if (fd >= 0) {
         setsockopt(fd, SOL_SOCKET, SO_TIMESTAMP, &yes, sizeof yes);
         setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
@@ -224,12 +217,15 @@ static void probe_for_trains(ph_agent* agent, uint64_t now) {
 void sockets_send(ph_agent* agent, uint64_t now) {
     struct sockets* const sockets = &agent->sockets;
     struct deliveries* const all = &agent->core->deliveries;
+    const int before = hold_cancel();
     follow_registration(agent);
     trains_follow(&sockets->trains, agent->core, now);
     if (trains_want_probe(&sockets->trains, agent->core, now)) {
         probe_for_trains(agent, now);
     }
     send_output(agent, now);
+    allow_cancel(before);
+    agent->core->out.in_trains = sockets->trains.pass;
     /* The kernel gives back what was read in steps of a quarter of the buffer. */
     const size_t each =
         all->datagram_bytes + (sockets->trains.pass ? OVERHEAD_IN_TRAIN : OVERHEAD_ALONE);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A binary heap of timers. */
+/* Timers in a line and in a binary heap. */
 #include <stdlib.h>
 
 #include "containers.h"
@@ -16,6 +16,7 @@ bool timer_open(struct timers* timers, struct timer* timer) {
     }
     ++timers->members;
     timer->at = NEVER;
+    timer->in_line = (struct link){NULL, NULL};
     return true;
 }
 
@@ -42,13 +43,15 @@ static void sift(struct timers* timers, struct timer* timer, size_t index) {
 }
 
 static void unset(struct timers* timers, struct timer* timer) {
-    if (timer->at != NEVER) {
+    if (is_listed(&timer->in_line)) {
+        list_remove(&timer->in_line);
+    } else if (timer->at != NEVER) {
         struct timer* const last = timers->heap[--timers->count];
         if (last != timer) {
             sift(timers, last, timer->index);
         }
-        timer->at = NEVER;
     }
+    timer->at = NEVER;
 }
 
 void timer_close(struct timers* timers, struct timer* timer) {
@@ -56,19 +59,42 @@ void timer_close(struct timers* timers, struct timer* timer) {
     --timers->members;
 }
 
+static struct timer* in_line(const struct link* link) {
+    return OWNER(link, struct timer, in_line);
+}
+
 void timer_set(struct timers* timers, struct timer* timer, uint64_t at) {
-    if (at < timer->at) {
-        const size_t index = timer->at == NEVER ? timers->count++ : timer->index;
-        timer->at = at;
-        sift(timers, timer, index);
+    if (at >= timer->at) {
+        return;
+    }
+    const bool in_heap = timer->at != NEVER && !is_listed(&timer->in_line);
+    list_remove(&timer->in_line);
+    timer->at = at;
+    if (!in_heap && (list_is_empty(&timers->line) || in_line(timers->line.previous)->at <= at)) {
+        list_append(&timers->line, &timer->in_line);
+    } else {
+        sift(timers, timer, in_heap ? timer->index : timers->count++);
     }
 }
 
+/* NULL: none is set. */
+static struct timer* first_of(const struct timers* timers) {
+    struct timer* const front = list_is_empty(&timers->line) ? NULL : in_line(timers->line.next);
+    return timers->count != 0 && (front == NULL || timers->heap[0]->at < front->at)
+               ? timers->heap[0]
+               : front;
+}
+
 struct timer* timers_take(struct timers* timers, uint64_t now) {
-    if (timers->count == 0 || timers->heap[0]->at > now) {
+    struct timer* const first = first_of(timers);
+    if (first == NULL || first->at > now) {
         return NULL;
     }
-    struct timer* const first = timers->heap[0];
     unset(timers, first);
     return first;
+}
+
+uint64_t timers_first_at(const struct timers* timers) {
+    const struct timer* const first = first_of(timers);
+    return first != NULL ? first->at : NEVER;
 }

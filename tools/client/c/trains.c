@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "trains.h"
 
-enum { WORTH_A_PROBE = 4 }; /* datagrams in a train */
+enum { WORTH_A_PROBE = 8 }; /* datagrams that could have joined a train */
 
 static const uint64_t kAfterSuccess = 100 * MS;
 static const uint64_t kPauseFirst = 250 * MS, kPauseMax = 60000 * MS;
@@ -47,21 +47,23 @@ void trains_follow(struct trains* trains, const ph_core* core, uint64_t now) {
     }
 }
 
-bool trains_want_probe(const struct trains* trains, const ph_core* core, uint64_t now) {
+bool trains_want_probe(struct trains* trains, const ph_core* core, uint64_t now) {
     const struct output* const out = &core->out;
     if (trains->pass || now < trains->probe_at || core->registration.asked != 0 ||
         core->registration.moving || out->blocked) {
         return false;
     }
     struct train train = {0};
-    for (size_t at = out->taken, bytes = 0; at < out->used && train.count < WORTH_A_PROBE;
+    for (size_t at = out->taken, bytes = 0; at < out->used && trains->missed < WORTH_A_PROBE;
          at += bytes) {
         bytes = datagram_length(out->bytes + at);
-        if (!train_add(&train, out->bytes + at, bytes)) {
+        if (train_add(&train, out->bytes + at, bytes)) {
+            ++trains->missed;
+        } else {
             train = (struct train){out->bytes + at, bytes, bytes, 1};
         }
     }
-    return train.count == WORTH_A_PROBE;
+    return trains->missed == WORTH_A_PROBE;
 }
 
 bool trains_take_heartbeat(struct trains* trains, const ph_core* core) {
@@ -76,5 +78,6 @@ bool trains_take_heartbeat(struct trains* trains, const ph_core* core) {
     trains->probing = trains->used;
     trains->number = r->number;
     trains->used = false;
+    trains->missed = 0;
     return trains->probing;
 }

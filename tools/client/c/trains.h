@@ -8,14 +8,15 @@
 
 enum {
     TRAIN_DATAGRAMS = 64, /* UDP_MAX_SEGMENTS of Linux before 6.9 */
-    TRAIN_BYTES = 65000,
+    TRAIN_BYTES = OUTPUT_SLICE,
 };
 
 /* All zero: nothing is known of the way. */
 struct trains {
-    bool pass;    /* the last probe has arrived */
-    bool used;    /* since the last heartbeat, or wanted by now */
-    bool probing; /* the heartbeat `number` has left as a train */
+    bool pass;       /* the last probe has arrived */
+    bool used;       /* since the last heartbeat, or wanted by now */
+    bool probing;    /* the heartbeat `number` has left as a train */
+    unsigned missed; /* datagrams since then that could have joined a train */
     uint64_t number;
     uint64_t probe_at; /* no heartbeat is sent early for a probe before this time */
     uint64_t pause;    /* after the last failure */
@@ -35,7 +36,7 @@ bool train_add(struct train* train, const uint8_t* datagram, size_t bytes);
 /* Learns from the core what has become of the probe, and of the trains. */
 void trains_follow(struct trains* trains, const ph_core* core, uint64_t now);
 /* Whether the output is worth a heartbeat now, as a probe. */
-bool trains_want_probe(const struct trains* trains, const ph_core* core, uint64_t now);
+bool trains_want_probe(struct trains* trains, const ph_core* core, uint64_t now);
 /* The core sends a heartbeat. Returns whether it is to leave twice, as a train. */
 bool trains_take_heartbeat(struct trains* trains, const ph_core* core);
 /* A probe was lost, or the kernel has refused a train. */

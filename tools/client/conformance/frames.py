@@ -9,6 +9,7 @@ from typing import NamedTuple
 HEADER = struct.Struct("!HBBBBBBHHI16s16sQQ")
 REPORT_HEAD = struct.Struct("!QQHHBB")
 PACKED = 32
+FILLER_IDS = b"\x08" + bytes(16)  # of a record that only gives a pack its length
 
 
 class Frame(NamedTuple):
@@ -67,8 +68,10 @@ def read_records(frame: Frame) -> list[bytes]:
     found, at = [], 0
     while at < len(frame.data):
         length = int.from_bytes(frame.data[at:at + 2], "big")
+        is_filler = length & 0x8000 and frame.data[at + 2:at + 19] == FILLER_IDS
         at += 19 if length & 0x8000 else 2
-        found.append(frame.data[at:at + (length & 0x7fff)])
+        if not is_filler:
+            found.append(frame.data[at:at + (length & 0x7fff)])
         at += length & 0x7fff
     return found
 
