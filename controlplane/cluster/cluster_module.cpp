@@ -255,13 +255,13 @@ tl::expected<std::unique_ptr<ClusterModule>, std::string> ClusterModule::open(co
         *cluster_fabric_address(config);  // a configuration without this address is refused
     const std::vector<routing::IpAddress> further = further_fabric_addresses(config);
     start.second_fabric = further.empty() ? std::nullopt : std::optional(further.front());
-    if (std::ranges::none_of(config.ports, is_fabric_without_gso)) {
-        start.tags.emplace(kGsoTag, "1");
-    }
     start.fabric_port = cluster_fabric_udp_port(config);
     start.random_seed = routing::KeyHash::random_key().words[0];
     start.wall_ahead_ms = parts.clock.wall_ahead_ms();
     start.tags = {{kPeerQuestionsTag, "1"}};
+    if (std::ranges::none_of(config.ports, is_fabric_without_gso)) {
+        start.tags.emplace(kGsoTag, "1");
+    }
     for (std::size_t i = 1; i < further.size(); ++i) {
         start.tags.emplace(kMoreFabricTags.at(i - 1), further[i].to_text());
     }

@@ -284,3 +284,6 @@ def test_socket_routers_form_a_cluster_with_an_appliance(lab, appliance, request
         send_train(agents[2], datagrams(agents[2], agents[to], payloads))
         assert payloads_at(agents[to], len(payloads)) == payloads
         exchange(agents[to], agents[2], 3)
+    told = {peer["name"]: "gso" in peer["tags"]
+            for peer in cluster.routers[2].command("show", "peers")["peers"]}
+    assert told == {"r1": appliance == "of today", "r2": True, "r3": True}
