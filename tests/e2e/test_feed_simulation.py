@@ -6,7 +6,7 @@ from test_client_simulation import FIRST_SEED, HISTORIES, cores_by_language  # n
 
 from clients.feeds import FRAGMENT, HEADER, PACKED, Audience, number_of, payload_of, run_history
 
-LANGUAGES = ("c",)
+LANGUAGES = ("python", "c")
 
 
 @pytest.fixture(name="world", params=LANGUAGES)
@@ -17,7 +17,7 @@ def audience_of_a_sender(cores, request):
 
 
 def test_seeded_histories_bring_all_messages_in_order(cores):
-    for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 6):
+    for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 10):
         world, senders = run_history(seed, cores, LANGUAGES)
         assert all(each.has_all(sender) for each in world.listeners for sender in senders), seed
         assert not any(sender.core.leftovers() for sender in senders), seed
@@ -219,7 +219,8 @@ def test_a_gap_ends_when_the_sender_has_died(world):
 
 
 def test_a_large_audience_spreads_its_reports(world):
-    world.begin(300).sender.send([100] * 400)
+    world.languages = ["c"] * 9 + ["python"]
+    world.begin(200).sender.send([100] * 400)
     assert world.seconds_until_all_have_all() < 0.3
     world.clock.run(1)
-    assert world.sender.overflows == 0 and world.cluster.frames["report"] < 300 * 6
+    assert world.sender.overflows == 0 and world.cluster.frames["report"] < 200 * 6

@@ -56,7 +56,7 @@ class PythonCore:
             self.inbox_bytes -= len(arrival.data) + 64
             if self.is_wanted(arrival, now):
                 return Received(arrival, arrival.data, arrival.headers or {},
-                                arrival.frame.performative == REQUEST)
+                                arrival.frame.performative == REQUEST, arrival.missed)
         return None
 
     @staticmethod
@@ -98,6 +98,12 @@ class PythonCore:
         self.core.send(self._to(call), call.data, now, conversation=call.conversation,
                        timeout=call.timeout, done=None if call.once else done)
 
+    def send_to_all(self, name, data, now):
+        self.core.send(destination(name, "sticky", True), data, now)
+
+    def missed(self):
+        return self.core.subscriptions.inlet.missed
+
     def reply(self, arrival, data, headers, last, now):
         self.core.reply(arrival, data, now, ignore, INFORM, encode_headers(headers), last)
 
@@ -125,6 +131,7 @@ class PythonCore:
         paths = core.deliveries.paths.values()
         return sum(map(len, (core.deliveries.open, core.arrivals.transfers, core.queries.open))) + \
             core.deliveries.unreported + core.deliveries.unreported_bytes + core.answers.bytes + \
+            len(core.feeds.busy) + core.feeds.outlet.queued + \
             core.arrivals.orders.bytes + core.arrivals.room.bytes + \
             sum(path.flying + path.in_hand + len(path.deliveries) for path in paths)
 

@@ -13,9 +13,10 @@ from .errors import (
 from .identity import key_id
 from .message import Message
 from .queries import Provider
+from .to_all import Missed
 from .tracing import new_traceparent
 
-__all__ = ["Agent", "Closed", "Failed", "Gone", "IdInUse", "IdentityError", "Message", "NoAnswer",
-           "NoProvider", "PosthasteError", "Provider", "Refused", "TooLarge", "Undelivered",
-           "UnknownAgent", "Unsupported", "blocking", "key_id", "new_traceparent"]
+__all__ = ["Agent", "Closed", "Failed", "Gone", "IdInUse", "IdentityError", "Message", "Missed",
+           "NoAnswer", "NoProvider", "PosthasteError", "Provider", "Refused", "TooLarge",
+           "Undelivered", "UnknownAgent", "Unsupported", "blocking", "key_id", "new_traceparent"]
 __version__ = "1.0.0"

@@ -49,6 +49,8 @@ class Agent(Base):
     capability, which is withdrawn. It must return soon.
     on_conflict: called with the router's text, at most once a second, if another process claims the
     id without the key; by default a warning is logged. The agent stays registered.
+    on_missed: called with a Missed when messages to all providers will not reach this agent, also
+    if no message follows them. It must return soon. `missed` counts all of them.
     handlers_max: async handlers that run at a time; further messages wait."""
 
     _loop: asyncio.AbstractEventLoop
@@ -341,8 +343,9 @@ class Agent(Base):
 
         acknowledge: returns when the receiver has it, and sends it again until then; raises
         NoAnswer after `timeout` seconds. Otherwise a message that fits one datagram is sent once.
-        to_all: to all that have the capability; such a message must fit one datagram and cannot be
-        acknowledged. The others as for request()."""
+        to_all: to all that have the capability, without `acknowledge`. Those that keep up get the
+        messages once and in order; the call waits while 4 MiB wait for them.
+        The others as for request()."""
         def start(done: Done | None) -> None:
             self._send(to, data, done=done, timeout=timeout, conversation=conversation,
                        strategy=strategy, to_all=to_all, traceparent=traceparent)
@@ -351,9 +354,11 @@ class Agent(Base):
             await self._wait(start)
             return
         until = time.monotonic() + timeout
-        while self._must_wait_for_room():
+        while (full := to_all and self._feed_is_full(to)) or self._must_wait_for_room():
             try:
-                await self._wait(self._when_room, until - time.monotonic())
+                await self._wait(
+                    lambda done: self._when_feed_room(to, done) if full else self._when_room(done),
+                    until - time.monotonic())
             except asyncio.TimeoutError:
                 raise with_delivery(NoAnswer(f"not sent: no room for {timeout} s"), False) from None
         start(None)

@@ -31,6 +31,7 @@ from .refusals import FOR_A_WHILE
 from .registration import ENDED
 from .routers import Routers
 from .streams import Parts
+from .to_all import Missed, ToAll
 
 HANDLERS_MAX = 10_000
 MTU_MIN, MTU_MAX = 1_280, 9_216
@@ -41,7 +42,7 @@ StateCallback = Callable[[str, PosthasteError | None], None]
 log = logging.getLogger("posthaste")
 
 
-class Base:
+class Base(ToAll):
     """An agent: its id, its capabilities, its line."""
 
     def __init__(self, *routers: str, id: uuid.UUID | str | None = None, name: str = "",
@@ -49,7 +50,8 @@ class Base:
                  key_file: FilePath | None = None, secret_file: FilePath | None = None,
                  on_state: StateCallback | None = None,
                  on_conflict: Callable[[str], None] | None = None,
-                 handlers_max: int = HANDLERS_MAX) -> None:
+                 handlers_max: int = HANDLERS_MAX,
+                 on_missed: Callable[[Missed], None] | None = None) -> None:
         if not routers:
             raise ValueError("name at least one router")
         if not MTU_MIN <= mtu <= MTU_MAX:
@@ -63,7 +65,7 @@ class Base:
         self.state = "new"
         self._cause: PosthasteError | None = None  # of the state
         self.on_state = on_state
-        self.on_conflict = on_conflict
+        self.on_conflict, self.on_missed = on_conflict, on_missed
         self._routers, self._port, self._mtu = routers, port, mtu
         self._handlers_max = handlers_max
         self._offers = Offers(self.id.bytes)
@@ -192,6 +194,7 @@ class Base:
             registration.identity = self._identity
             registration.on_conflict = functools.partial(self._call, self._conflict)
             registration.on_offers_refused = self._offers_refused
+            core.subscriptions.inlet.on_missed = self._note_missed
             settings.name = self.name
             settings.lease_ms = None if self.lease is None else round(self.lease * 1000)
             settings.capabilities = [each.text for each in offers if each.pattern is None]
@@ -302,7 +305,7 @@ class Base:
         """Takes no more messages. False: another call of close() has begun."""
         with self.line as (core, _):
             begun, self._owed.closing = self._owed.closing, True
-            core.deliveries.closing = True
+            core.deliveries.closing = core.subscriptions.closing = True
         return not begun
 
     def _when_ended(self, done: Done) -> None:
@@ -455,10 +458,6 @@ class Base:
         message.give_up(f"{type(error).__name__}: {text}")
 
     def _arrived(self, message: Message) -> None:
-        raise NotImplementedError
-
-    def _call(self, function: Callable[..., None], *arguments: Any) -> None:
-        """Calls a function of the program where it expects to be called."""
         raise NotImplementedError
 
 

@@ -323,9 +323,11 @@ class Agent(Base):
         self._await(functools.partial(self._when_parts_room, request))
         return not request.cancelled
 
-    def _await_room(self, timeout: float) -> None:
-        if self._must_wait_for_room() and not self.wait(
-                lambda: self._line is None or not self._must_wait_for_room(), timeout):
+    def _await_room(self, timeout: float, all_of: uuid.UUID | str = "") -> None:
+        def must_wait() -> bool:
+            return self._must_wait_for_room() or bool(all_of) and self._feed_is_full(all_of)
+
+        if must_wait() and not self.wait(lambda: self._line is None or not must_wait(), timeout):
             raise with_delivery(NoAnswer(f"not sent: no room for {timeout} s"), False)
 
     def send(self, to: uuid.UUID | str, data: bytes, *, acknowledge: bool = False,
@@ -334,7 +336,7 @@ class Agent(Base):
         """As Agent.send() for asyncio."""
         outcome = Outcome(self) if acknowledge else None
         if not acknowledge:
-            self._await_room(timeout)
+            self._await_room(timeout, to if to_all else "")
         self._send(to, data, done=None if outcome is None else outcome.settle, timeout=timeout,
                    conversation=conversation, strategy=strategy, to_all=to_all,
                    traceparent=traceparent)

@@ -10,7 +10,7 @@ import uuid
 from collections.abc import Callable, Iterator
 
 from .delivery import Done
-from .errors import Closed, PosthasteError, Undelivered, Unsent
+from .errors import Closed, PosthasteError, Undelivered, Unsent, with_delivery
 from .line import Line
 from .timers import NEVER
 
@@ -52,6 +52,10 @@ class Owed:
         elif error is not None:
             log.info("an answer was not delivered: %s", error)
 
+    def _unsent(self, capability: str, data: bytes) -> None:
+        """Of a message to all providers."""
+        self.lost.append(Unsent(capability, data, with_delivery(Closed("not sent"), False)))
+
     def steps(self, line: Line, timeout: float,
               drain: Callable[[], None]) -> Iterator[tuple[Start, float]]:
         """What to wait for, and for how long, until the agent may deregister."""
@@ -61,6 +65,7 @@ class Owed:
         with line as (core, now):
             core.end_requests("the agent was closed", now)
         deliveries, progress = core.deliveries, -1
+        core.feeds.unsent = self._unsent
         if deliveries.unreported and now < until:
             with contextlib.suppress(Closed):
                 drain()  # it takes longer: routers should choose other providers
@@ -68,6 +73,8 @@ class Owed:
                 (left := until - time.monotonic()) > 0:
             progress = deliveries.progress
             yield sent, min(left, QUIET_SECONDS)
+        if core.feeds.busy:  # a feed leaves behind who does not answer
+            yield sent, max(0.0, until - time.monotonic())
         yield functools.partial(when_room, line, 1), max(0.0, until - time.monotonic())
         if unsent := len(line.backlog.datagrams):
             log.warning("%d datagrams were not sent: the socket was full", unsent)
@@ -90,7 +97,8 @@ def when_sent(line: Line, done: Done) -> None:
     with line as (core, now):
         core.packs.send_all(now)
         core.batches.due(NEVER, now)
-        core.deliveries.when_idle(lambda: done(None))
+        core.deliveries.when_idle(
+            lambda: core.feeds.when_settled(lambda: done(None), core.deliveries.now))
 
 
 def when_room(line: Line, below: int, done: Done) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import collections
 import json
 import os
 import statistics
@@ -18,8 +19,10 @@ from .errors import NoAnswer, PosthasteError
 from .frame import MESSAGE_BYTES_MAX
 from .identity import key_id
 from .message import Message
+from .to_all import Missed
 from .tracing import new_traceparent
 
+MISSED_SECONDS = 0.1  # for the messages before a gap to be printed
 EPILOG = """examples:
   posthaste-agent --router 192.0.2.1 serve text/upper -- tr a-z A-Z
   echo hello | posthaste-agent --router 192.0.2.1 request text/upper
@@ -69,14 +72,45 @@ async def send(agent: Agent, options: argparse.Namespace) -> None:
 
 
 async def listen(agent: Agent, options: argparse.Namespace) -> None:
-    """Prints each message as a line of JSON."""
-    print(json.dumps({"registered": str(agent.id)}), flush=True)
-    count = 0
-    async for message in agent:
-        print(as_json(message), flush=True)
-        count += 1
+    """Prints each message as a line of JSON, and how many messages to all it has missed."""
+    untold: collections.Counter[tuple[uuid.UUID, str]] = collections.Counter()
+    enough, count = asyncio.Event(), 0
+
+    def tell(source: uuid.UUID, capability: str, most: int) -> None:
+        if missed := min(most, untold[source, capability]):
+            untold[source, capability] -= missed
+            print(json.dumps({"missed": missed, "from": str(source), "capability": capability}),
+                  flush=True)
+
+    def note(missed: Missed) -> None:
+        """The line stands before the next message, or comes by itself if none follows."""
+        untold[missed.source, missed.capability] += missed.messages
+        asyncio.get_running_loop().call_later(MISSED_SECONDS, tell, *missed)
+
+    async def show(message: Message) -> None:
+        nonlocal count
+        if not enough.is_set():
+            tell(message.source, message.capability, message.missed)
+            print(as_json(message), flush=True)
+            count += 1
         if count == options.count:
-            break
+            enough.set()
+
+    async def receive() -> None:
+        async for message in agent:
+            await show(message)
+
+    agent.on_missed = note
+    for capability in options.capability:
+        agent.serve(capability, show)
+    print(json.dumps({"registered": str(agent.id)}), flush=True)
+    tasks = asyncio.ensure_future(receive()), asyncio.ensure_future(enough.wait())
+    try:
+        for task in (await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED))[0]:
+            task.result()
+    finally:
+        for task in tasks:
+            task.cancel()
 
 
 async def serve(agent: Agent, options: argparse.Namespace) -> None:
@@ -157,8 +191,9 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
                          const=new_traceparent(), help="begin a trace, which routers can follow")
         if sub.get_default("run") is send:
             sub.add_argument("--all", action="store_true",
-                             help="to all that have the capability; not acknowledged")
+                             help="to all that have the capability")
     sub = add(listen)
+    sub.add_argument("capability", nargs="*", help="names or patterns that it offers")
     sub.add_argument("--count", type=number(int, 1, 1e9), default=0,
                      help="messages to wait for (no end)")
     sub = add(serve)

@@ -15,6 +15,9 @@ from .batching import Batches
 from .delivery import ENDED as DELIVERY_ENDED
 from .delivery import REPEAT_IF_GONE, REPEAT_NEVER, Delivery, Done, ignore
 from .errors import Closed, PosthasteError, TooLarge, with_delivery
+from .feed import FEED_MASK, OF_FEED
+from .feed_history import Outlet
+from .feeds import Feeds
 from .frame import (
     ACKNOWLEDGE, ANSWERS, CANCEL, DATAGRAM_MIN, EXTENDED, INFORM, MESSAGE_BYTES_MAX, NUMBERS,
     PACKED, PART, PROBE_PAYLOAD, READY, REPEATED, REPORT, REQUEST, TAG_ROOM, TOO_LARGE,
@@ -31,6 +34,8 @@ from .router_errors import RouterErrors
 from .search import Searches
 from .sending import Deliveries
 from .streams import Parts
+from .subscription_order import Inlet
+from .subscriptions import Subscriptions
 from .timers import NEVER, Random
 from .tracing import trace_flag, trace_tlv
 
@@ -82,6 +87,10 @@ class Core:
         self.answers = Answers(self.deliveries, self.jobs, incarnation)
         self.arrivals = Arrivals(agent, incarnation, emit, self.jobs,
                                  Inbox(self.reports, self.answers, accept, refusal))
+        self.feeds = Feeds(Outlet(agent, emit, self.registration.tag_room),
+                           self.deliveries, self.queries, random)
+        self.subscriptions = Subscriptions(Inlet(accept, refusal), incarnation, emit,
+                                           self.registration, random)
         self.pace = self.registration.pace
         self.pace.has_work = self._has_work
         self.own = random()  # the conversation of messages to agents that name none
@@ -94,6 +103,8 @@ class Core:
             self.packs.end(with_delivery(Closed(self.ended), False))
             self.batches.end(with_delivery(Closed(self.ended), False))
             self.deliveries.end(lambda: Closed(self.ended), self.deliveries.now)
+            self.feeds.end(self.deliveries.now)
+            self.subscriptions.end(self.deliveries.now)
             self.queries.end(error or Closed(self.ended))
             for job in [*self.jobs.values()]:
                 job.cancel()
@@ -198,6 +209,9 @@ class Core:
         self.check(data)
         self.pace.stirred = True
         deliveries, trace = self.deliveries, trace_tlv(traceparent)
+        if to.addressing == CAPABILITY_ALL:
+            self.feeds.send(to.id, to.capability, data, conversation, trace, now)
+            return
         sizes = deliveries.transmitter.sizes
         path = None
         if to.addressing == AGENT:
@@ -218,11 +232,7 @@ class Core:
         tlvs = (name_tlv(to.capability) if to.capability else b"") + trace
         header = HEADER_BYTES + padded(tlvs) + self.registration.tag_room()
         size, long = sizes.datagram_bytes, None
-        if to.addressing & 15 == CAPABILITY_ALL:
-            if header + len(data) > size:
-                raise TooLarge(TOO_LARGE,
-                               f"messages to all providers have at most {size - header} bytes")
-        elif done is None and header + len(data) > DATAGRAM_MIN:
+        if done is None and header + len(data) > DATAGRAM_MIN:
             long = deliveries.paths[to.id]
             size = sizes.safe(long)
         if done is not None or header + len(data) > size:
@@ -237,7 +247,7 @@ class Core:
         if self.batches.waiting:
             self.batches.send_to(to.id, now)
         flags = EXTENDED | trace_flag(trace) | (0 if path is None else self._question(path, now))
-        if path is None and to.addressing & 15 != CAPABILITY_ALL and conversation is not None:
+        if path is None and conversation is not None:
             to = self._provider_of(to, conversation, now)
         ids = self.random() if conversation is None else conversation, deliveries.next_message()
         if long is not None:
@@ -268,6 +278,8 @@ class Core:
     def end(self, now: float) -> None:
         """Deregisters. Reports leave first, or their senders would repeat what has arrived."""
         self.arrivals.reporter.send_all(now)
+        self.feeds.end(now)
+        self.subscriptions.end(now)
         self.registration.end(now)
 
     # Datagrams and time.
@@ -279,6 +291,12 @@ class Core:
         if frame.type == MESSAGE:
             self.message_frames += 1
             self.pace.stirred = True
+            if frame.flags & FEED_MASK == OF_FEED:
+                if frame.flags & REPORT:
+                    self.feeds.report(frame, now - waited, now)
+                    return
+                if self.subscriptions.frame(frame, now):
+                    return
             flags, peer = frame.flags, self.deliveries.paths[frame.source]
             if flags & EXTENDED:
                 peer.basic, peer.unpacks, peer.gone = False, True, False
@@ -299,6 +317,7 @@ class Core:
             raise Malformed(f"type {frame.type} from an agent")
         elif not self.registration.answer(frame, now) and \
                 not self.queries.answer(frame, now) and frame.type == ERROR:
+            self.feeds.error(frame, now)
             self.errors.frame(frame, now)
             if frame.performative == UNAUTHORISED:
                 self.registration.check(now)
@@ -320,6 +339,10 @@ class Core:
         if self.queries.open:  # those that end may start probes, and deliveries may start queries
             self.queries.due(now)
         first = min(first, self.arrivals.due(now), self.deliveries.due(now), cutter.look_at)
+        if self.feeds.is_active():
+            first = min(first, self.feeds.due(now))
+        if self.subscriptions.table:
+            first = min(first, self.subscriptions.due(now))
         if self.queries.open:
             first = min(first, self.queries.due(now))
         return None if first == NEVER else first

@@ -99,6 +99,7 @@ class Line:
         self._routers, self._mtu, self._disowned = routers, mtu, disowned
         self._core = Core(agent, mtu - ip_udp_bytes(self.router), len(self.addresses), changed,
                           self._move, accept, refusal)
+        self.feeds = self._core.feeds
         self._core.registration.pace.phase = PHASE + os.getpid() * 0.618
         if routers.named:
             self._core.registration.searching = self._renew_addresses
@@ -209,7 +210,7 @@ class Line:
 
     def is_busy(self) -> bool:
         """Whether messages are on their way, or requests wait for their answers."""
-        return bool(self._core.deliveries.open)
+        return bool(self._core.deliveries.open or self._core.feeds.busy)
 
     def _is_router(self, origin: Address) -> bool:
         return any(origin[:2] == address[:2] for address in self.addresses)

@@ -58,6 +58,12 @@ class Message:
         return self.arrival.traceparent
 
     @property
+    def missed(self) -> int:
+        """How many messages of the same sender to all providers of this capability were missed
+        right before this one."""
+        return self.arrival.missed
+
+    @property
     def wants_reply(self) -> bool:
         return self.arrival.frame.performative == REQUEST
 

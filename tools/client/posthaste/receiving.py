@@ -40,6 +40,7 @@ class Arrival:
     """A message as it came."""
 
     name = ""  # of the capability, if the frame has it
+    missed = 0  # messages to all, of the same sender and capability, right before it
     traceparent: str | None = None
     headers: dict[str, str] | None = None
     job: Job | None = None  # of a request whose caller has the flag EXTENDED

@@ -346,6 +346,8 @@ TEST(parse, only_a_pack_may_be_marked_for_a_provider) {
     spec.flags = 32;
     spec.addressing_strategy = 0x80;
     EXPECT_EQ(verdict(spec), Drop::none);
+    spec.addressing_strategy = 0x82;
+    EXPECT_EQ(verdict(spec), Drop::none);
     spec.addressing_strategy = 0x81;
     EXPECT_EQ(verdict(spec), Drop::bad_addressing);
 }

@@ -1,0 +1,152 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""What the providers report of a feed, and the repetitions for each of them."""
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from posthaste_client import ERROR_NAMES, HEADER_BYTES
+
+from .feed import (
+    ATTEMPT_BITS, GAP, KEEPS_UP, MS, NOWHERE, OF_FEED, OFFSET_BITS, PROGRESS, QUIET_SECONDS,
+    REPEATS_ONE, STATUS, STRANGER, TLV_STATUS, UNPLACED, WINDOW_FIRST, WINDOW_MAX, WINDOW_MIN,
+    Member, position_of, tlv)
+from .feed_history import STRUCK, SUSPECT, Cut, History
+from .frame import (
+    DATAGRAM_MIN, DATAGRAM_SMALL, FINAL, INFORM, NUMBERS, PROBE, TLV_LIMIT, TOO_LARGE, Frame,
+    padded, read_tlvs)
+from .timers import NEVER
+
+# Rounds without progress, in which the member has answered.
+TRIES_SUSPECT = 2  # then the messages go one by one, and sizes are tried
+TRIES_NARROW = 6  # then the size goes down, if no status of that size has arrived
+TRIES_MAX = 12  # then the message is given up for this member
+ROUND_SECONDS = 0.005  # between such rounds
+RAISE_SECONDS = 60.0
+AFTER_OLD_ROUTER, AFTER_POLICY = 60.0, 10.0  # seconds without packs
+MALFORMED = ERROR_NAMES.index("malformed")
+
+
+class Account(NamedTuple):
+    """What a report says."""
+    flags: int
+    next: int
+    room: int
+    offered_ms: int
+    stamp: int
+    longest: int
+    gaps: list[tuple[int, ...]]
+
+    @classmethod
+    def read(cls, value: bytes) -> Account:
+        flags, position, room, offered_ms, stamp, longest = PROGRESS.unpack_from(value)
+        gaps = [GAP.unpack_from(value, at)
+                for at in range(PROGRESS.size, len(value) - GAP.size + 1, GAP.size)]
+        return cls(flags, position, room, offered_ms, stamp, longest, gaps)
+
+
+def stamp_of(now: float) -> int:
+    """Never 0."""
+    return round(now * 1e6) % NUMBERS | 1
+
+
+class Repairs:
+    """Of one feed. It also keeps the window, which losses shrink."""
+
+    def __init__(self, history: History, conversation: int) -> None:
+        self.history = history
+        self.conversation = conversation  # of messages that name none
+        self.window, self.growth = WINDOW_FIRST, 0
+        self.recovery = 0  # losses before this position have shrunk the window; 0: none has
+        self.raise_at = NEVER
+        self.packs_at = 0.0  # a router has refused a pack, so none is sent before
+
+    def grow(self, confirmed: int, allowed: int) -> None:
+        more, self.growth = divmod(self.growth + min(confirmed, WINDOW_MAX),
+                                   8 if self.recovery else 1)
+        self.window = min(self.window + more, max(self.window, 2 * allowed), WINDOW_MAX)
+
+    def _send_status(self, member: Member, floor: int, top: int, stamp: int, size: int) -> None:
+        history = self.history
+        tlvs = history.name_tlv + tlv(TLV_STATUS, STATUS.pack(
+            member.next if member.standing != STRANGER else NOWHERE, floor, top, stamp, size))
+        padding = max(0, size - HEADER_BYTES - history.outlet.tag_room() - padded(tlvs))
+        history.outlet.emit(Frame(
+            member.id, history.outlet.agent, bytes(padding), performative=INFORM,
+            flags=OF_FEED | PROBE, conversation=self.conversation, message=history.ids,
+            tlvs=tlvs).encode())
+
+    def ask(self, member: Member, now: float, size: int = 0) -> None:
+        """Sends a status, which the member answers. `size`: of its datagram; 0: it is not padded.
+        It may overtake the last frames in a router, so it leaves them out."""
+        history = self.history
+        top = history.start_of(history.frame_since(now - 0.999 * MS))
+        self._send_status(member, history.floor(), top, stamp_of(now), size)
+
+    def end(self, member: Member) -> None:
+        """The last status of a feed."""
+        end = self.history.count << OFFSET_BITS
+        if member.follows() and member.next < end:
+            self._send_status(member, end, end, 0, 0)
+
+    def _lower_size(self, size: int, now: float) -> None:
+        if max(size, DATAGRAM_MIN) < self.history.size:
+            self.history.size, self.raise_at = max(size, DATAGRAM_MIN), now + RAISE_SECONDS
+
+    def _try_otherwise(self, member: Member, now: float) -> None:
+        """The member has answered a round, but still lacks the same message. A policy may take it
+        away without an error, or the path is narrow. Only the latter is a reason to divide it."""
+        history = self.history
+        if member.tries == TRIES_NARROW and max(member.longest, DATAGRAM_MIN) < history.size:
+            self._lower_size(member.longest, now)
+            member.tries = member.longest = 0
+        elif member.tries >= TRIES_MAX:
+            member.repaired = history.void(member.next, member.id)
+        elif member.tries >= TRIES_SUSPECT:
+            history.mark(member.next, SUSPECT)
+            if member.longest < history.size:
+                self.ask(member, now, history.size)
+            if member.longest < DATAGRAM_SMALL < history.size:
+                self.ask(member, now, DATAGRAM_SMALL)
+
+    def _repeat_gap(self, member: Member, start: int, end: int, now: float) -> None:
+        history = self.history
+        position = max(start, member.repaired, member.next, history.floor())
+        cut = Cut(member.id, min(end, history.unsent), now >= self.packs_at, history.size)
+        if member.standing == KEEPS_UP and self.recovery <= position < cut.until:
+            self.window = max(WINDOW_MIN, min(self.window, member.room) * 7 // 10)
+            self.recovery = history.unsent
+        while position < cut.until and member.repeats < min(self.window, member.room):
+            position = member.repaired = history.cut(position, cut)
+            member.repeats += 1
+
+    def answer(self, member: Member, account: Account, now: float) -> None:
+        """Repeats what a report says is missing. Only providers get repetitions."""
+        unplaced, repaired = bool(account.flags & UNPLACED), member.repaired
+        member.must_answer = unplaced or bool(account.gaps)
+        if not unplaced and account.gaps and member.listed and member.room:
+            if not repaired and self.history.floor() <= member.next < self.history.unsent:
+                self._try_otherwise(member, now)
+            for start, end in account.gaps:
+                self._repeat_gap(member, start, end, now)
+        if member.repaired != repaired and member.tries >= TRIES_SUSPECT:
+            member.repaired_stamp = stamp_of(now + ROUND_SECONDS)
+            member.ask_at, member.wait = now + ROUND_SECONDS, 0.0
+        elif member.repaired != repaired or unplaced:
+            self.ask(member, now)
+            member.repaired_stamp = stamp_of(now)
+            member.ask_at = now + QUIET_SECONDS + 2 * member.round_trip
+
+    def error(self, error: Frame, now: float) -> None:
+        """Takes a router's error about a frame of the feed. Raises Malformed."""
+        history, position = self.history, position_of(error.message)
+        if position >= history.unsent:
+            return
+        if error.performative == TOO_LARGE:
+            if len(limit := read_tlvs(error.payload).get(TLV_LIMIT, b"")) == 2:
+                self._lower_size(int.from_bytes(limit, "big"), now)
+        elif error.performative == MALFORMED:
+            self.packs_at = now + AFTER_OLD_ROUTER
+        elif error.flags & FINAL and error.flags & ATTEMPT_BITS != REPEATS_ONE:
+            self.packs_at = max(self.packs_at, now + AFTER_POLICY)
+        elif error.flags & FINAL and position >> OFFSET_BITS >= history.floor() >> OFFSET_BITS:
+            history.mark(position, STRUCK)
