@@ -33,12 +33,16 @@ std::string take_from_eal(const std::string& name) {
 
 // Frames that came while the member was out of the bond are too old to be forwarded.
 void discard_received(const Port& port) {
+    constexpr std::size_t kSegmentsMax = 128;
     std::array<rte_mbuf*, 32> frames;
     for (std::uint16_t queue = 0; queue < port.rx_queues(); ++queue) {
-        for (std::size_t taken = 0; taken < port.rx_ring_frames(); taken += frames.size()) {
-            rte_pktmbuf_free_bulk(
-                frames.data(),
-                rte_eth_rx_burst(port.ethdev(), queue, frames.data(), frames.size()));
+        // Further frames may come meanwhile. A slot of af_packet may hold a train.
+        const std::size_t most =
+            port.rx_ring_frames() * (port.sockets().empty() ? 1 : kSegmentsMax);
+        std::uint16_t count = 1;
+        for (std::size_t taken = 0; count > 0 && taken < most; taken += count) {
+            count = rte_eth_rx_burst(port.ethdev(), queue, frames.data(), frames.size());
+            rte_pktmbuf_free_bulk(frames.data(), count);
         }
     }
 }

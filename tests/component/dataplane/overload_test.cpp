@@ -62,10 +62,10 @@ class overload : public testing::TestWithParam<Polling> {
     }
 
     // The router does not know its source, so it is dropped unless it is shed.
-    void offer_of_stranger(std::uint8_t priority, std::uint16_t flags, std::uint8_t stranger) {
-        FrameBytes frame = build({.priority = priority, .flags = flags});
-        frame[message_offset(frame) + offsetof(routing::WireHeader, source)] ^= 0x80U | stranger;
-        router.arrive(kEdge, frame);
+    void offer_of_stranger(std::uint8_t priority, std::uint16_t flags, unsigned stranger) {
+        router.arrive(
+            kEdge,
+            build({.priority = priority, .flags = flags, .source = agent(9'000 + stranger)}));
     }
 
     // One turn of the worker. Returns how many frames it sent, and counts them by priority.
@@ -177,7 +177,7 @@ TEST_P(overload, one_sender_that_waits_for_reports_is_spared) {
 
 TEST_P(overload, many_senders_that_wait_for_reports_are_shed) {
     for (unsigned i = 0; i < kRxRing - 1; ++i) {
-        offer_of_stranger(kNormal, kAcknowledge, static_cast<std::uint8_t>(i % 8));
+        offer_of_stranger(kNormal, kAcknowledge, i % 8);
     }
     router.turn();
     EXPECT_GT(router.drops(kEdge, routing::Drop::shed), 0U);
@@ -188,7 +188,7 @@ TEST_P(overload, a_higher_priority_of_another_sender_ends_the_sparing) {
         offer(kNormal, 7, kAcknowledge);
         offer_of_stranger(kHigh, 0, 0);
     }
-    step_until_idle();
+    router.turn();
     EXPECT_GT(router.drops(kEdge, routing::Drop::shed), 0U);
 }
 
