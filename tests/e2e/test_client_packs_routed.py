@@ -6,7 +6,7 @@ from client_peers import PAIRS, Peers, earlier_programs_of, programs_of
 from lab.hosts import TwoHosts
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
-from python_programs import PATIENCE
+from python_programs import PATIENCE, Program
 
 COUNT = 1_500
 GUARDED = "guarded/work"  # a policy drops its message number 1234, and sees 8 bytes of each
@@ -73,6 +73,85 @@ def test_providers_of_a_pattern_share_a_stream_and_learn_the_name(peers, calling
     assert {(got.size, got.capability) for got in first + second} == {(100, peers.name)}
     assert len({got.conversation for got in first + second}) == COUNT
     assert min(len(first), len(second)) > COUNT / 4
+
+
+STREAMING = """
+import collections
+got, news = collections.defaultdict(list), asyncio.Event()
+async def until(condition):
+    while not (result := condition()):
+        news.clear()
+        await news.wait()
+    return result
+async def provider(offer, load=0):
+    agent = posthaste.Agent(ROUTER)
+    agent._load = lambda: (load, load)
+    agent.serve(offer, lambda message: got[agent].append(int(message.data)) or news.set())
+    await agent.open()
+    return agent
+async def listed(caller, name, count):
+    while len(await caller.providers(name)) != count:
+        pass
+async def stream(caller, name, count, **options):
+    got.clear()
+    await asyncio.gather(*(caller.send(name, b"%100d" % number, acknowledge=True, **options)
+                           for number in range(count)))
+    await until(lambda: sum(map(len, got.values())) >= count)
+    assert sorted(sum(got.values(), [])) == [*range(count)]
+"""
+
+
+@pytest.mark.parametrize("strategy, least, most", [
+    ("weighted", 0.6, 0.9), ("priority", 1, 1), ("least-loaded", 0, 0.4)])
+def test_a_packed_stream_follows_its_strategy(peers, strategy, least, most):
+    share, = Program(peers.hosts, "b", STREAMING + """
+async def main(name, strategy):
+    first = await provider(name + f"@{60 if strategy == 'priority' else 50}*300", load=900)
+    await provider(name + "@50*100")
+    async with posthaste.Agent(ROUTER) as caller:
+        await listed(caller, name, 2)
+        while not any(each.load_per_mille for each in await caller.providers(name)):
+            pass
+        await stream(caller, name, 4_000, strategy=strategy)
+    say(len(got[first]) / 4_000)
+asyncio.run(main(*sys.argv[2:]))
+""", peers.name, strategy).lines()
+    assert least <= float(share) <= most
+
+
+@pytest.mark.parametrize("conversation", [None, 7])
+def test_a_stream_leaves_a_provider_that_withdraws(peers, conversation):
+    assert Program(peers.hosts, "b", STREAMING + f"""
+async def main(name):
+    both = [await provider(name) for _ in range(2)]
+    async with posthaste.Agent(ROUTER) as caller:
+        await listed(caller, name, 2)
+        sending = asyncio.create_task(stream(caller, name, 6_000, conversation={conversation}))
+        leaving = await until(lambda: next((each for each in both if len(got[each]) > 500), None))
+        await leaving.withdraw(name)
+        await sending
+    say({conversation is None} or all(each == sorted(each) for each in got.values()))
+asyncio.run(main(sys.argv[2]))
+""", peers.name).lines() == ["True"]
+
+
+def test_a_provider_that_reads_single_frames_gets_no_pack(peers):
+    assert Program(peers.hosts, "b", STREAMING + """
+import posthaste_client
+async def main(name):
+    new, old = await provider(name), posthaste_client.Agent(ROUTER)
+    old.register(capabilities=[name])
+    async with posthaste.Agent(ROUTER) as caller:
+        await listed(caller, name, 2)
+        for number in range(2_000):
+            await caller.send(name, b"%100d" % number)
+            while number % 50 == 0 and (message := old.receive(0)) is not None:
+                got[old].append(int(message.payload))  # a pack is no number
+        await until(lambda: got[new])
+    numbers = got[new] + got[old]
+    say(len(numbers) == len(set(numbers)), bool(got[old]))
+asyncio.run(main(sys.argv[2]))
+""", peers.name).lines() == ["True True"]
 
 
 @pytest.mark.parametrize("conversation", [0, 7])

@@ -105,6 +105,8 @@ uint64_t hash_key(const ph_core* core, const ph_id* from, uint64_t conversation,
 bool seen_before(const ph_core* core, uint64_t hash);
 /* Lets the processor fetch what seen_before() will need for a datagram. */
 void seen_prefetch(const ph_core* core, const uint8_t* datagram, size_t bytes);
+/* The tables of a busy agent do not fit the cache. */
+void seen_prefetch_key(const ph_core* core, const struct frame* frame);
 void seen_add(ph_core* core, uint64_t hash, uint64_t now);
 
 /* Stands for a message that is taken only if it comes to this agent's id. */

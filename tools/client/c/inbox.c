@@ -174,6 +174,9 @@ static bool accept_packed(ph_core* core,
         one.performative = ids != NULL ? ids[0] : frame->performative;
         one.conversation = ids != NULL ? read64(ids + 1) : frame->conversation;
         one.number = ids != NULL ? read64(ids + 9) : frame->number + index;
+        if (frame->addressing == TO_PROVIDER) {
+            seen_prefetch_key(core, &one);
+        }
         message_in(block, index++, &one, data + at, bytes);
     }
     for (index = 0; index < count; ++index) {

@@ -211,6 +211,7 @@
 #define seen_add ph_private_seen_add
 #define seen_before ph_private_seen_before
 #define seen_prefetch ph_private_seen_prefetch
+#define seen_prefetch_key ph_private_seen_prefetch_key
 #define send_frame ph_private_send_frame
 #define sequence_find ph_private_sequence_find
 #define sequence_get ph_private_sequence_get

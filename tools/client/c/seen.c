@@ -60,6 +60,15 @@ void seen_add(ph_core* core, uint64_t hash, uint64_t now) {
     seen_put(&seen[0], hash);
 }
 
+void seen_prefetch_key(const ph_core* core, const struct frame* frame) {
+    const uint64_t hash = hash_key(core, &frame->from, frame->conversation, frame->number);
+    for (const struct seen* seen = core->arrivals.seen;
+         seen != core->arrivals.seen + 2 && seen->size != 0;
+         ++seen) {
+        __builtin_prefetch(&seen->hash[hash & (seen->size - 1)]);
+    }
+}
+
 bool seen_before(const ph_core* core, uint64_t hash) {
     return seen_in(&core->arrivals.seen[0], hash) || seen_in(&core->arrivals.seen[1], hash);
 }
@@ -68,11 +77,6 @@ void seen_prefetch(const ph_core* core, const uint8_t* datagram, size_t bytes) {
     struct frame frame;
     if (core->arrivals.seen[0].size > SEEN_FIRST && frame_read(&frame, datagram, bytes) &&
         (frame.flags & (ACKNOWLEDGE | FRAGMENT)) == ACKNOWLEDGE) {
-        const uint64_t hash = hash_key(core, &frame.from, frame.conversation, frame.number);
-        for (const struct seen* seen = core->arrivals.seen;
-             seen != core->arrivals.seen + 2 && seen->size != 0;
-             ++seen) {
-            __builtin_prefetch(&seen->hash[hash & (seen->size - 1)]);
-        }
+        seen_prefetch_key(core, &frame);
     }
 }
