@@ -353,6 +353,9 @@ class Agent(Base):
         if acknowledge:
             await self._wait(start)
             return
+        if self.line.is_neglected():
+            self.line.serve()
+            self._loop.call_soon(self._handlers.take_news)
         until = time.monotonic() + timeout
         while (full := to_all and self._feed_is_full(to)) or self._must_wait_for_room():
             try:

@@ -83,6 +83,8 @@ class Agent(Base):
         with posthaste.blocking.Agent("192.0.2.1") as agent:
             answer = agent.request("vision/ocr", image, timeout=2)"""
 
+    _calling = 0  # callbacks that run; the core is in the middle of a step then
+
     def __enter__(self) -> Agent:
         self.open()
         return self
@@ -209,8 +211,13 @@ class Agent(Base):
             now = time.monotonic()
             wait = min(LEAD_SECONDS, until - now, LEAD_SECONDS if line.due is None else
                        line.due - now)
-            self._poll.poll(max(0.0, wait) * 1000)
-            line.serve()
+            line.awaited_until = now + 2 * LEAD_SECONDS  # a signal handler may take longer
+            try:
+                if not done():  # the guard may have been faster
+                    self._poll.poll(max(0.0, wait) * 1000)
+                line.serve()
+            finally:
+                line.awaited_until = 0.0
             for turn, is_done in [*self._followers.items()]:
                 if is_done():
                     turn.set()
@@ -327,6 +334,8 @@ class Agent(Base):
         def must_wait() -> bool:
             return self._must_wait_for_room() or bool(all_of) and self._feed_is_full(all_of)
 
+        if self.line.is_neglected() and not self._calling:
+            self.wait(lambda: False, 0)
         if must_wait() and not self.wait(lambda: self._line is None or not must_wait(), timeout):
             raise with_delivery(NoAnswer(f"not sent: no room for {timeout} s"), False)
 
@@ -381,4 +390,8 @@ class Agent(Base):
         self._inbox.append(message)
 
     def _call(self, function: Callable[..., None], *arguments: Any) -> None:
-        function(*arguments)
+        self._calling += 1
+        try:
+            function(*arguments)
+        finally:
+            self._calling -= 1

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from posthaste_client import (
@@ -284,8 +284,22 @@ class Core:
 
     # Datagrams and time.
 
+    def datagrams(self, batch: Sequence[bytes], now: float, waited: float = 0.0) -> int:
+        """As datagram() for each, but faster with fragments. Returns how many were malformed."""
+        arrivals, at, malformed = self.arrivals, 0, 0
+        while at < len(batch):
+            at += 1
+            try:
+                self.datagram(batch[at - 1], now, waited)
+            except Malformed:
+                malformed += 1
+            if (transfer := arrivals.growing) is not None:
+                at += arrivals.follow(transfer, batch, at)
+        return malformed
+
     def datagram(self, data: bytes, now: float, waited: float = 0.0) -> None:
         """Takes a datagram, which has `waited` so long in the socket. Raises Malformed."""
+        self.arrivals.growing = None
         frame = Frame.decode(data)
         self.deliveries.now = now
         if frame.type == MESSAGE:

@@ -116,6 +116,14 @@ def read_tlvs(tlvs: bytes) -> dict[int, bytes]:
     return found
 
 
+def value_at(tlvs: bytes, kind: int) -> int:
+    """Where the first value of this type begins. read_tlvs() must have found it."""
+    at = 0
+    while tlvs[at] != kind:
+        at += 2 + tlvs[at + 1]
+    return at + 2
+
+
 def precedes(first: int, second: int) -> bool:
     """Whether a number of a run comes before another one (RFC 1982)."""
     return 0 < (second - first) % NUMBERS < NUMBERS // 2

@@ -15,25 +15,35 @@ import threading
 import time
 from collections.abc import Callable
 
-from posthaste_client import ACK, MESSAGE, QUERY, REGISTER, Malformed
+from posthaste_client import ACK, MESSAGE, QUERY, REGISTER
 
+from .congestion import WINDOW_MIN
 from .core import Core
 from .errors import PosthasteError
 from .frame import REQUEST
 from .guard import GUARDS
 from .receiving import Arrival
 from .routers import Address, Routers, ip_udp_bytes
+from .trains import GRO_ROOM, TYPE_AT, Trains, cut_train, form_trains, take_trains
 
 RECEIVE_MAX = 64  # datagrams taken before reports and replies leave
 DATAGRAM_MAX = 65_535
-TYPE_AT, PERFORMATIVE_AT = 3, 4  # in a frame's header
+TYPE, PERFORMATIVE = slice(3, 4), slice(4, 5)  # of a datagram that may be too short for them
+IS_ACK, IS_REQUEST = bytes((ACK,)), bytes((REQUEST,))
 SOCKET_BYTES = 4 * 2**20  # asked for; the system may grant less
+OVERHEAD = 852  # what the kernel counts for a datagram that comes alone, besides its bytes
+NEGLECT_SECONDS = 0.001
 BACKLOG_FULL = 64  # datagrams; then send() waits with messages that are sent only once
 BACKLOG_MAX = 4_096  # further ones are dropped, and their messages are sent again
 BACKLOG_SECONDS = 0.001  # until a full socket is tried again
 STALE_SECONDS = 0.05  # since the socket was empty; then a request's deadline may be near
 PHASE = random.SystemRandom().random()  # with the process id, so that a forked child has another
 SIOCGSTAMP, TIMEVAL = 0x8906, struct.Struct("ll")  # socket(7)
+
+
+def wanted_buffer() -> int:
+    text = os.environ.get("POSTHASTE_SOCKET_BUFFER", "").strip()
+    return int(text) if text.isdecimal() and 0 < int(text) < SOCKET_BYTES else SOCKET_BYTES
 
 
 class Backlog:
@@ -83,7 +93,8 @@ class Line:
                  disowned: Callable[[], None]) -> None:
         self.socket = routers.open_socket()
         for option in (socket.SO_RCVBUF, socket.SO_SNDBUF):
-            self.socket.setsockopt(socket.SOL_SOCKET, option, SOCKET_BYTES)
+            self.socket.setsockopt(socket.SOL_SOCKET, option, wanted_buffer())
+        take_trains(self.socket)
         self.socket.bind(("", 0))
         self.socket.setblocking(False)
         self.descriptor = self.socket.fileno()
@@ -95,12 +106,20 @@ class Line:
         self.due: float | None = None  # when serve() has something to do without a datagram
         self.plan: Callable[[float | None], None] = lambda due: None  # is told of `due`
         self.attended = False
+        self.served_at = 0.0
+        self.awaited_until = 0.0  # a thread of the program waits for a datagram, and will read it
         self.closed = False
         self._routers, self._mtu, self._disowned = routers, mtu, disowned
         self._core = Core(agent, mtu - ip_udp_bytes(self.router), len(self.addresses), changed,
                           self._move, accept, refusal)
         self.feeds = self._core.feeds
         self._core.registration.pace.phase = PHASE + os.getpid() * 0.618
+        self._transmitter = self._core.deliveries.transmitter
+        self.trains = Trains(self.socket, self._core.registration)
+        # The kernel gives back what was read in steps of a quarter of the buffer.
+        room = self.socket.getsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF) * 3 // 4
+        size = self._transmitter.sizes.datagram_bytes
+        self._transmitter.burst_frames = max(WINDOW_MIN, room // (size + OVERHEAD))
         if routers.named:
             self._core.registration.searching = self._renew_addresses
         self._lock = threading.RLock()
@@ -122,7 +141,8 @@ class Line:
 
     def _move(self, router: int) -> None:
         self.router = self.addresses[router]
-        sizes = self._core.deliveries.transmitter.sizes
+        self.trains.reset()
+        sizes = self._transmitter.sizes
         sizes.datagram_bytes = min(sizes.datagram_bytes, self._mtu - ip_udp_bytes(self.router))
 
     def _renew_addresses(self) -> None:
@@ -148,29 +168,16 @@ class Line:
             self._lock.release()
 
     def _settle(self, now: float) -> None:
-        core = self._core
+        core, backlog, trains = self._core, self.backlog, self.trains
         due = core.due(now)
-        backlog = self.backlog
+        if trains.passing or trains.probe:
+            trains.follow(self._transmitter.timeouts, now)
         if core.outbox:
             datagrams = core.outbox.copy()
             core.outbox.clear()  # first, so that Ctrl-C cannot make them leave twice
-            registration = core.registration
-            for datagram in datagrams:
-                if datagram[TYPE_AT] == MESSAGE:
-                    datagram, to = registration.tag(datagram), self.router
-                elif datagram[TYPE_AT] == QUERY:
-                    to = self.router
-                else:
-                    to = self.addresses[registration.router]
-                if backlog.datagrams:
-                    backlog.add(datagram, to)
-                    continue
-                try:
-                    self.socket.sendto(datagram, to)
-                except BlockingIOError:
-                    backlog.add(datagram, to)
-                except OSError:
-                    pass  # no route now: what matters is sent again
+            if trains.want_probe(datagrams, now) and not backlog.datagrams:
+                due = self._probe_for_trains(datagrams, now)
+            self._send(datagrams, now)
         if backlog.datagrams:
             backlog.send(self.socket)
             if backlog.datagrams and (due is None or due > now + BACKLOG_SECONDS):
@@ -179,6 +186,48 @@ class Line:
             self.due = due
             self.plan(due)
 
+    def _probe_for_trains(self, datagrams: list[bytes], now: float) -> float | None:
+        """The heartbeat leaves ahead of the datagrams, which might fill a queue on the way."""
+        core = self._core
+        self.trains.follow(self._transmitter.timeouts, now)
+        core.registration.check(now)
+        self.trains.used = bool(core.outbox)
+        due = core.due(now)
+        datagrams[:0] = core.outbox
+        core.outbox.clear()
+        return due
+
+    def _send(self, datagrams: list[bytes], now: float) -> None:
+        registration, trains = self._core.registration, self.trains
+        if registration.tag_room():
+            datagrams = [registration.tag(each) if each[TYPE_AT] == MESSAGE else each
+                         for each in datagrams]
+        if not trains.passing or len(datagrams) == 1:
+            self._send_singly(datagrams, now)
+            return
+        for train in form_trains(datagrams):
+            if len(train) == 1 or self.backlog.datagrams or not trains.passing or \
+                    not trains.send(train, self.router, now):
+                self._send_singly(train, now)
+
+    def _send_singly(self, datagrams: list[bytes], now: float) -> None:
+        backlog = self.backlog
+        for datagram in datagrams:
+            to = self.router
+            if datagram[TYPE_AT] not in (MESSAGE, QUERY):
+                to = self.addresses[self._core.registration.router]
+                if to == self.router and self.trains.send_probe(datagram, to, now):
+                    continue
+            if backlog.datagrams:
+                backlog.add(datagram, to)
+                continue
+            try:
+                self.socket.sendto(datagram, to)
+            except BlockingIOError:
+                backlog.add(datagram, to)
+            except OSError:
+                pass  # no route now: what matters is sent again
+
     def serve(self, polled: bool = False) -> None:
         """Takes the datagrams at hand, and does what is due. Does not wait. polled: the caller
         comes back while the socket is readable, so the ack of a heartbeat needs no second read."""
@@ -186,27 +235,41 @@ class Line:
             self.attended = True
             if self.closed:
                 return
-            now = time.monotonic()
+            now = self.served_at = time.monotonic()
             stale = now - self._empty_at > STALE_SECONDS
-            for _ in range(RECEIVE_MAX):
+            batch: list[bytes] = []
+            left = RECEIVE_MAX
+            while left > 0:
+                left -= 1
                 try:
-                    datagram, origin = self.socket.recvfrom(DATAGRAM_MAX)
-                    if origin == self.router or self._is_router(origin):
-                        late = stale and datagram[PERFORMATIVE_AT:][:1] == bytes((REQUEST,))
-                        self._core.datagram(datagram, now,
-                                            self._waited(now - self._empty_at) if late else 0.0)
-                        if polled and datagram[TYPE_AT] == ACK:
-                            break
-                    else:
-                        self.foreign += 1
+                    data, ancillary, _, origin = self.socket.recvmsg(DATAGRAM_MAX, GRO_ROOM)
                 except BlockingIOError:
                     self._empty_at = now
                     break
-                except Malformed:
-                    self.malformed += 1
                 except OSError:
-                    pass  # an ICMP error for an earlier datagram
+                    continue  # an ICMP error for an earlier datagram
+                datagrams = cut_train(data, ancillary) if ancillary else [data]
+                left -= len(datagrams) - 1
+                if origin != self.router and not self._is_router(origin):
+                    self.foreign += len(datagrams)
+                    continue
+                if stale and any(each[PERFORMATIVE] == IS_REQUEST for each in datagrams):
+                    self._take(batch, now)
+                    self._take(datagrams, now, self._waited(now - self._empty_at))
+                else:
+                    batch += datagrams
+                if polled and data[TYPE] == IS_ACK:
+                    break
+            self._take(batch, now)
             self._settle(now)
+
+    def _take(self, datagrams: list[bytes], now: float, waited: float = 0.0) -> None:
+        self.malformed += self._core.datagrams(datagrams, now, waited)
+        datagrams.clear()
+
+    def is_neglected(self) -> bool:
+        """Whether a program that only sends should take the reports that have come."""
+        return time.monotonic() > self.served_at + NEGLECT_SECONDS and self.is_busy()
 
     def is_busy(self) -> bool:
         """Whether messages are on their way, or requests wait for their answers."""
@@ -217,7 +280,7 @@ class Line:
 
     def stand_in(self, readable: bool) -> bool:
         """serve(), for the guard. True: more is likely to come soon; not so after a heartbeat."""
-        if not self._lock.acquire(blocking=False):
+        if time.monotonic() < self.awaited_until or not self._lock.acquire(blocking=False):
             return False
         try:
             messages = self._core.message_frames

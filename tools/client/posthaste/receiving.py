@@ -3,7 +3,7 @@
 restored, and what has arrived is reported to the sender."""
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from posthaste_client import FRAGMENT, Malformed
@@ -94,6 +94,7 @@ class Arrivals:
         self.orders = Orders()
         self.transfers: dict[bytes, Transfer] = {}
         self.room = Room()
+        self.growing: Transfer | None = None  # by the last frame; see follow()
         self.check_at = NEVER  # nothing is due before, but for reports
 
     def frame(self, frame: Frame, now: float, came_at: float) -> None:
@@ -308,8 +309,17 @@ class Arrivals:
         elif frame.flags & EXTENDED:
             self.reporter.add(frame, PARTIAL, now, transfer, 0.0 if urgent else FRAGMENTS_WAIT,
                               transfer.attempt)
+            self.growing = None if frame.flags & REPEATED else transfer
         else:
             self._grant(transfer, now)
+
+    def follow(self, transfer: Transfer, datagrams: Sequence[bytes], at: int) -> int:
+        """The datagram before `at` has made the transfer grow. The fragments in a row behind it
+        need none of its checks. Returns how many were taken."""
+        count = transfer.follow(datagrams[at - 1], datagrams, at)
+        if transfer.unreported >= FRAGMENTS_REPORTED:
+            self.reporter.urgent[transfer.first.source] = None
+        return count
 
     def _begin(self, frame: Frame, tlvs: dict[int, bytes], early: bool,
                now: float) -> Transfer | None:

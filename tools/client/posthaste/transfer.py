@@ -2,7 +2,12 @@
 """Long messages of which some fragments have arrived, and the memory for them."""
 from __future__ import annotations
 
-from .frame import FIRST_FRAGMENTS, FRAGMENTS_AHEAD, MESSAGE_BYTES_MAX, RANGE, Frame
+from collections.abc import Sequence
+
+from posthaste_client import HEADER_BYTES
+
+from .frame import (
+    FIRST_FRAGMENTS, FRAGMENTS_AHEAD, MESSAGE_BYTES_MAX, RANGE, TLV_FRAGMENT, Frame, value_at)
 from .headers import HEADERS_BYTES_MAX, LENGTH
 
 PAYLOAD_BYTES_MAX = MESSAGE_BYTES_MAX + HEADERS_BYTES_MAX + LENGTH.size
@@ -52,6 +57,28 @@ class Transfer:
         self.wait = ASK_AGAIN
         while self.received < self.count and parts[self.received] is not None:
             self.received += 1
+
+    def follow(self, known: bytes, datagrams: Sequence[bytes], at: int) -> int:
+        """Adds the datagrams from `at` on while they are the next fragments, but for the last one,
+        and differ from a `known` one only in index and data. Returns how many."""
+        data_at, size, first = (known[2] & 15) * 16, len(known), self.highest + 1
+        index_at = HEADER_BYTES + value_at(known[HEADER_BYTES:data_at], TLV_FRAGMENT)
+        before, after = known[:index_at], known[index_at + 2:data_at]
+        most = min(self.count - 1 - first, (self.room - self.bytes) // (size - data_at))
+        parts, bits, index = self.parts, self.bits, first
+        for datagram in datagrams[at:at + max(0, most)]:
+            if len(datagram) != size or \
+                    not datagram.startswith(before + index.to_bytes(2, "big") + after):
+                break
+            parts[index] = datagram[data_at:]
+            bits[index >> 3] |= 1 << (index & 7)
+            index += 1
+        self.highest = index - 1
+        self.received = index if self.received == first else self.received
+        self.held += index - first
+        self.unreported += index - first
+        self.bytes += (index - first) * (size - data_at)
+        return index - first
 
     def details(self) -> bytes:
         """For a report."""

@@ -24,6 +24,9 @@ ALL = -1  # the bits of all fragments
 TURN = 8  # frames of one message in a row
 BURST_FRAMES, BURST_SECONDS = 4, 0.004  # the larger one may leave without a pause
 PACE_SECONDS = 0.001  # the shortest pause
+# A round trip in which nearly all of a window is in queues. That of two Python agents on one host
+# is often over 1 ms.
+NEAR_SECONDS = 0.004
 IDLE_SECONDS = 10.0  # then a window is as small as at first (RFC 7661)
 TIMEOUT_MAX = 1.0  # unless the round trip is longer
 PERSISTENT = 3  # timeouts in a row, after which the window starts anew (RFC 9002, 7.6)
@@ -31,6 +34,13 @@ REST_FIRST, REST_MAX = 0.01, 0.5
 CALLS_PER_SECOND = 1_000  # to one capability; waits grow beyond TIMEOUT_MAX to keep to it
 REORDERING_MAX = 1_024
 LIFETIME_MAX = (2**32 - 1) // 1_000  # seconds
+
+
+def is_long_and_near(delivery: Delivery, path: Path) -> bool:
+    """On a short path, the frames on their way lie in the socket buffer of the router or the
+    receiver. A burst that overflows it loses its end, which only a timeout reveals. This host's
+    buffer stands for theirs."""
+    return len(delivery.payload) > DATAGRAM_MIN and path.trip.least < NEAR_SECONDS
 
 
 class Transmitter:
@@ -48,6 +58,9 @@ class Transmitter:
         self.sent_whole = sent_whole
         self.timers: Timers[Path | Delivery] = Timers()
         self.stirred: dict[Path, None] = {}  # serve() must be called for them
+        self._around_index = b"", b""  # the header of the last fragment that has left
+        self.timeouts = 0  # of all paths
+        self.burst_frames = NEVER  # long ones that a socket's buffer holds
 
     # Frames.
 
@@ -127,15 +140,19 @@ class Transmitter:
         lifetime = 0
         if delivery.performative == REQUEST:
             lifetime = max(1, math.ceil(min(delivery.deadline - now, LIFETIME_MAX) * 1_000))
+        index_at = HEADER_BYTES + len(tlvs) - RANGE.size
         if tlvs:
             tlvs = tlvs.ljust(padded(tlvs), b"\0")
         addressing = delivery.addressing
         if delivery.holder:
             addressing = TO_PROVIDER if delivery.records else AGENT
-        self.emit(HEADER.pack(
+        header = HEADER.pack(
             MAGIC, VERSION << 4 | (HEADER_BYTES + len(tlvs)) >> 4, MESSAGE, delivery.performative,
             addressing, PRIORITY_NORMAL, HOP_LIMIT, flags, len(data), lifetime, path.id, self.agent,
-            delivery.conversation, delivery.message) + tlvs + data)
+            delivery.conversation, delivery.message) + tlvs
+        self.emit(header + data)
+        if index:
+            self._around_index = header[:index_at], header[index_at + 2:]
         if repeated and not path.code and delivery.state != EARLY:
             size = HEADER_BYTES + self.registration.tag_room() + len(tlvs) + len(data)
             if size > DATAGRAM_MIN:
@@ -170,6 +187,23 @@ class Transmitter:
         path.flying += 1
         path.sent_at = now
 
+    def _fly_more(self, delivery: Delivery, path: Path, room: int, now: float) -> int:
+        """Sends new fragments behind the one that has just left, but not the last of the message.
+        Their headers differ only in the index. Returns how many."""
+        indexes = range(delivery.sent,
+                        min(delivery.sent + room, delivery.limit, delivery.count - 1))
+        before, after = self._around_index
+        data, each, emit = delivery.payload, delivery.fragment_bytes, self.emit
+        for index in indexes:
+            emit(b"".join((before, index.to_bytes(2, "big"), after,
+                           data[index * each:(index + 1) * each])))
+            sent = delivery.flying[index] = Sent(delivery, path, index, now, False)
+            path.flight.append(sent)
+            path.next_number += 1
+        delivery.sent += len(indexes)
+        path.flying += len(indexes)
+        return len(indexes)
+
     @staticmethod
     def _may_repeat(delivery: Delivery, path: Path) -> bool:
         """Basic clients ignore the flag REPEATED."""
@@ -191,7 +225,8 @@ class Transmitter:
     def start(self, delivery: Delivery, path: Path, now: float) -> None:
         """Sends a new message at once if nothing else waits."""
         if path.ready or path.scout or path.flying >= path.window.size or \
-                path.trip.smoothed > BURST_SECONDS or now - path.sent_at > IDLE_SECONDS:
+                path.trip.smoothed > BURST_SECONDS or now - path.sent_at > IDLE_SECONDS or \
+                path.flying >= self.burst_frames and is_long_and_near(delivery, path):
             self.enqueue(delivery)
             return
         delivery.state = SENDING
@@ -232,12 +267,20 @@ class Transmitter:
                 self.timers.set(path, path.paced_until + PACE_SECONDS)
                 break
             delivery = next(iter(ready))
+            most = self.burst_frames if is_long_and_near(delivery, path) else NEVER
+            if path.flying >= most:
+                break
             if (index := self._next_index(delivery, path)) < 0:
                 del ready[delivery]
                 continue
-            was_whole = delivery.whole
+            was_whole, was_sent = delivery.whole, delivery.sent
             self._fly(delivery, path, index, now)
             path.paced_until += pause
+            if len(ready) == 1 and 0 < index == was_sent:
+                room = math.ceil(min(most, window.size)) - path.flying
+                if pause:
+                    room = min(room, math.floor((now - path.paced_until) / pause) + 1)
+                path.paced_until += pause * self._fly_more(delivery, path, room, now)
             if delivery.sent >= delivery.limit and not delivery.lost:
                 del ready[delivery]
             elif index % TURN == TURN - 1:
@@ -357,6 +400,7 @@ class Transmitter:
         """Nothing was reported for too long. A copy of the oldest message's first frame makes the
         receiver tell what it has."""
         path.timeouts += 1
+        self.timeouts += 1
         if path.timeouts == PERSISTENT:
             path.window.restart(WINDOW_MIN)
             path.trip.least = NEVER
