@@ -21,7 +21,7 @@ UDP_SEGMENT, UDP_GRO = 103, 104  # udp(7); the module socket lacks them
 SEGMENT_SIZE, GRO_SIZE = struct.Struct("H"), struct.Struct("i")
 GRO_ROOM = socket.CMSG_SPACE(GRO_SIZE.size)
 TRAIN_DATAGRAMS, TRAIN_BYTES = 64, 65_000
-WORTH_A_PROBE = 4  # datagrams in a train
+WORTH_A_PROBE = 8  # datagrams that could have joined a train
 AFTER_SUCCESS = 0.1  # seconds until the next probe
 PAUSE_FIRST, PAUSE_MAX = 0.25, 60.0
 TYPE_AT, FLAGS_AT = 3, 8  # in a frame's header
@@ -84,6 +84,7 @@ class Trains:
         """The agent has joined a router."""
         self.passing = False
         self.used = False  # since the last heartbeat
+        self.missed = 0  # datagrams that could have joined a train since then
         self.probe = 0  # the message id of the heartbeat that tries the way
         self.pause = 0.0
         self.probe_at = 0.0 if sys.platform == "linux" else float("inf")
@@ -112,9 +113,11 @@ class Trains:
 
     def want_probe(self, datagrams: list[bytes], now: float) -> bool:
         registration = self.registration
-        return len(datagrams) >= WORTH_A_PROBE and not self.passing and now >= self.probe_at and \
-            not registration.request and registration.router == registration.joined and \
-            any(len(train) >= WORTH_A_PROBE for train in form_trains(datagrams))
+        if len(datagrams) < 2 or self.passing or now < self.probe_at or registration.request or \
+                registration.router != registration.joined:
+            return False
+        self.missed += len(datagrams) - len(form_trains(datagrams))
+        return self.missed >= WORTH_A_PROBE
 
     def send(self, train: list[bytes], to: Address, now: float) -> bool:
         """False: it has not left, and its datagrams must leave singly."""
@@ -135,5 +138,5 @@ class Trains:
         self.passing &= self.used  # the router may be replaced while nothing tries the way
         if sent := self.used and self.send([request, request], to, now):
             self.probe = self.registration.message
-        self.used = False
+        self.used, self.missed = False, 0
         return sent
