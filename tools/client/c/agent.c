@@ -75,7 +75,7 @@ ph_error unstage(ph_agent* agent) {
     }
     pthread_mutex_lock(&agent->lock);
     /* The sender of a stream takes the reports itself. */
-    const bool streams = stage->used > STAGE_BYTES / 2 && agent->core->deliveries.bytes != 0;
+    const bool streams = stage->used > STAGE_BYTES / 2 && ph_core_unreported(agent->core) != 0;
     const uint64_t now = streams ? read_in_passing(agent) : now_us();
     for (size_t at = 0; at < stage->used;) {
         uint32_t bytes;

@@ -10,7 +10,8 @@ enum { TAKEN_BYTES_MAX = 256 << 10 }; /* then the core learns of the room */
 
 static bool has_room(ph_core* core, const ph_address* to) {
     const struct path* const path = path_find(core, &to->id);
-    return !core->out.blocked && core->deliveries.bytes <= ALL_ON_THE_WAY_MAX &&
+    return !core->out.blocked && feeds_have_room(core, to) &&
+           core->deliveries.bytes <= ALL_ON_THE_WAY_MAX &&
            (path == NULL || path->bytes <= ON_THE_WAY_MAX);
 }
 
@@ -122,7 +123,7 @@ static bool put_on_stage(
     struct stage* stage, const ph_address* to, const void* data, size_t bytes, ph_flags flags) {
     const uint32_t length = (uint32_t)bytes;
     /* What may be refused goes to the core at once. */
-    if (to->addressing == TO_ALL || message_error(to, bytes) != PH_OK ||
+    if ((to->addressing == TO_ALL && flags != PH_ONCE) || message_error(to, bytes) != PH_OK ||
         to->addressing != stage->to.addressing || is_for_offer(to) || is_for_offer(&stage->to) ||
         bytes > STAGE_BYTES / 8 || stage->used + sizeof length + bytes > STAGE_BYTES ||
         flags != stage->flags || !same_id(&to->id, &stage->to.id)) {
@@ -222,6 +223,10 @@ ph_error ph_flush(ph_agent* agent, int timeout_ms) {
     const uint64_t deadline = deadline_in(timeout_ms);
     send_held_back(agent);
     pthread_mutex_lock(&agent->lock);
+    if (agent->core->feeds.queued != 0 || agent->core->feeds.unsettled != 0) {
+        feeds_hurry(agent->core, now_us());
+        settle(agent, now_us());
+    }
     ph_error waited = PH_OK;
     while (waited == PH_OK && !all_sent(agent)) {
         waited = await(agent, FOR_CHANGE, deadline);

@@ -72,3 +72,13 @@ ph_state ph_agent_state(ph_agent* agent) {
     pthread_mutex_unlock(&agent->lock);
     return state;
 }
+
+uint64_t ph_agent_missed(ph_agent* agent) {
+    if (agent->forked) {
+        return 0;
+    }
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t missed = ph_core_missed(agent->core);
+    pthread_mutex_unlock(&agent->lock);
+    return missed;
+}

@@ -64,6 +64,7 @@ ph_core* ph_core_new_as(const ph_options* options,
     list_clear(&core->stream_list);
     paths_open(&core->deliveries);
     arrivals_open(&core->arrivals);
+    feeds_open(core);
     core->deliveries.datagram_bytes = mtu - IP_UDP;
     core->registration.routers = routers != 0 ? routers : 1;
     core->registration.conversation = random_id(core);
@@ -97,6 +98,7 @@ void core_ended(ph_core* core) {
     packs_due(core, NEVER, core->now); /* so that packed messages fail like the others */
     reports_flush(core, core->now);
     deliveries_end(core);
+    feeds_end(core, core->now);
     queries_due(core, NEVER);
     offers_settled(core, PH_CLOSED);
 }
@@ -110,7 +112,8 @@ unsigned ph_core_router(const ph_core* core) {
 }
 
 size_t ph_core_unreported(const ph_core* core) {
-    return core->deliveries.bytes + core->deliveries.packed_bytes;
+    return core->deliveries.bytes + core->deliveries.packed_bytes + core->feeds.queued +
+           core->feeds.unsettled;
 }
 
 ph_error ph_core_failure(ph_core* core) {
@@ -165,6 +168,7 @@ struct block* block_new(unsigned messages, size_t bytes) {
         block->tally = NULL;
         block->job = NULL;
         block->header_bytes = 0;
+        block->missed = 0;
         block->capability[0] = 0;
     }
     return block;
@@ -234,8 +238,15 @@ bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t n
 }
 
 static void take_message(ph_core* core, const struct frame* frame, uint64_t came_at, uint64_t now) {
-    struct path* const peer = path_get(core, &frame->from);
     core->registration.pace.stirred = true;
+    if (is_of_feed(frame) && (frame->flags & REPORT) != 0) {
+        repairs_report(core, frame, came_at, now);
+        return;
+    }
+    if (is_of_feed(frame) && subscriptions_frame(core, frame, now)) {
+        return;
+    }
+    struct path* const peer = path_get(core, &frame->from);
     if (peer == NULL) {
         return;
     }
@@ -276,6 +287,7 @@ bool ph_core_input_late(
         } else if (frame.conversation == core->registration.conversation) {
             registration_answer(core, &frame, now);
         } else if (frame.type == TYPE_ERROR) {
+            repairs_error(core, &frame, now);
             errors_frame(core, &frame, now);
             if (frame.performative == PH_UNAUTHORISED) { /* perhaps the router has started anew */
                 registration_check(core, now);
@@ -299,6 +311,7 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     queries_due(core, now); /* those that end may start probes, and deliveries may start queries */
     next = earlier(next, deliveries_due(core, now));
     searches_due(core, now);
+    next = earlier(next, earlier(feeds_due(core, now), subscriptions_due(core, now)));
     return earlier(next, queries_due(core, now));
 }
 

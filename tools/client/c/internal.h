@@ -6,6 +6,7 @@
 
 #include "arrival.h"
 #include "booking.h"
+#include "feed.h"
 #include "identity.h"
 #include "pace.h"
 #include "trials.h"
@@ -86,6 +87,8 @@ struct link* query_for_searches(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t since, uint64_t deadline);
 /* Lists the available providers for search_noted(). False: no memory. */
 bool query_for_note(ph_core* core, const ph_address* to, uint64_t deadline);
+/* The same for audience_listed(). */
+bool query_for_feed(ph_core* core, const ph_address* to, uint64_t deadline);
 /* With the time NEVER it ends all, since the agent is closed. */
 uint64_t queries_due(ph_core* core, uint64_t now);
 
@@ -131,6 +134,7 @@ struct block {
     struct tally* tally;  /* if it has a request */
     struct job* job;      /* of that, if its caller has the flag EXTENDED */
     size_t header_bytes;  /* behind the data of its only message */
+    uint64_t missed;      /* before its first message */
     struct trace trace;
     char capability[NAME_MAX_BYTES + 1];
     struct stored stored[];
@@ -239,6 +243,8 @@ struct ph_core {
     struct arrivals arrivals;
     struct registration registration;
     struct offers offers;
+    struct feeds feeds;
+    struct subscriptions subscriptions;
     struct query* queries;
     struct link searches; /* that wait for a query */
     bool searches_changed;

@@ -21,6 +21,10 @@ client_sources = files(
   'congestion.c',
   'core.c',
   'credentials.c',
+  'feed_audience.c',
+  'feed_history.c',
+  'feed_repairs.c',
+  'feeds.c',
   'frame.c',
   'framing.c',
   'headers.c',
@@ -53,6 +57,8 @@ client_sources = files(
   'signals.c',
   'sizing.c',
   'sockets.c',
+  'subscription_order.c',
+  'subscriptions.c',
   'table.c',
   'timers.c',
   'trace.c',
@@ -74,7 +80,7 @@ client_lib = library(
   version: '1.0.0',
   install: true,
 )
-install_headers('posthaste.h')
+install_headers('posthaste.h', 'posthaste_missed.h')
 client = declare_dependency(
   link_with: client_lib,
   include_directories: client_folder,

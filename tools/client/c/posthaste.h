@@ -76,7 +76,7 @@ typedef struct ph_address {
 /* An agent by its UUID, or a capability by its name. With other text, calls return PH_INVALID. */
 ph_address ph_to(const char* agent_or_capability);
 ph_address ph_to_agent(ph_id agent);
-/* All that have a capability. Messages to them must fit a datagram, and are not acknowledged. */
+/* All that have a capability. Send with PH_ONCE; posthaste_missed.h says what then holds. */
 ph_address ph_to_all(const char* capability);
 
 /* How routers choose among the providers of a capability. */
@@ -302,7 +302,7 @@ ph_error ph_gather(ph_agent* agent,
                    ph_gathered** results,
                    size_t* count);
 void ph_free_gathered(ph_gathered* results, size_t count); /* with the answers */
-/* Waits until all acknowledged messages have arrived. Returns the first new error among them. */
+/* Waits until acknowledged messages and those to all have arrived. Returns the first new error. */
 ph_error ph_flush(ph_agent* agent, int timeout_ms);
 /* The next message, which is the caller's to free. -1: waits forever. NULL: errno is ETIMEDOUT if
  * none came in time, EINTR after a signal, or ESHUTDOWN if the agent is closed or another host has
@@ -493,6 +493,7 @@ ph_error ph_core_failure(ph_core* core);
 /* Deregisters. The event PH_ENDED follows. */
 void ph_core_end(ph_core* core, uint64_t now);
 
+#include "posthaste_missed.h"
 #pragma GCC visibility pop
 #ifdef __cplusplus
 }

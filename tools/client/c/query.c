@@ -22,6 +22,7 @@ struct query {
     ph_provider* providers;
     size_t count;
     bool notes; /* for search_noted() */
+    bool feeds; /* for audience_listed() */
     uint8_t flags;
     uint64_t since;       /* providers whose router was out of use before are left out */
     struct link searches; /* that wait for it, if it has no ticket */
@@ -72,8 +73,8 @@ static struct query* new_query(ph_core* core, const ph_address* to, uint64_t dea
 struct link* query_for_searches(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t since, uint64_t deadline) {
     struct query* query = core->queries;
-    while (query != NULL && (query->ticket != 0 || query->notes || query->flags != flags ||
-                             !same_id(&query->to.id, &to->id))) {
+    while (query != NULL && (query->ticket != 0 || query->notes || query->feeds ||
+                             query->flags != flags || !same_id(&query->to.id, &to->id))) {
         query = query->next;
     }
     if (query == NULL && (query = new_query(core, to, deadline)) != NULL) {
@@ -91,6 +92,14 @@ bool query_for_note(ph_core* core, const ph_address* to, uint64_t deadline) {
     struct query* const query = new_query(core, to, deadline);
     if (query != NULL) {
         query->notes = true;
+    }
+    return query != NULL;
+}
+
+bool query_for_feed(ph_core* core, const ph_address* to, uint64_t deadline) {
+    struct query* const query = new_query(core, to, deadline);
+    if (query != NULL) {
+        query->feeds = true;
     }
     return query != NULL;
 }
@@ -126,6 +135,9 @@ static void end(ph_core* core, struct query** at, ph_error error) {
         struct path* const path = query->notes ? path_find(core, &query->to.id) : NULL;
         if (path != NULL) {
             search_noted(path, error == PH_OK ? listed : NULL, query->count);
+        }
+        if (query->feeds) {
+            audience_listed(core, &query->to.id, error == PH_OK ? listed : NULL, query->count);
         }
         searches_listed(core,
                         &query->searches,

@@ -175,6 +175,7 @@ void ph_core_end(ph_core* core, uint64_t now) {
         return;
     }
     packs_due(core, NEVER, now);
+    feeds_end(core, now);
     reports_flush(core, now);
     end_trial(r);
     if (r->moving && r->state == PH_REGISTERED) { /* the old router has the registration */

@@ -217,6 +217,10 @@ static ph_error send_message(ph_core* core,
     if (message_error(to, bytes) != PH_OK) {
         return message_error(to, bytes);
     }
+    if (to->addressing == TO_ALL) {
+        return acknowledge ? PH_INVALID
+                           : feeds_send(core, to, data, bytes, trace, conversation, now);
+    }
     if ((to->addressing & 15) == TO_ANY) {
         if (trace_tlv_bytes(trace) == 0 &&
             batch_add(core, to, data, bytes, conversation, acknowledge, now)) {
@@ -230,9 +234,6 @@ static ph_error send_message(ph_core* core,
     tlv_bytes += write_trace(trace, tlvs + tlv_bytes);
     const size_t size =
         HEADER + padded(tlv_bytes) + tag_room(&core->identity, TYPE_MESSAGE) + bytes;
-    if (to->addressing == TO_ALL && (acknowledge || size > core->deliveries.datagram_bytes)) {
-        return acknowledge ? PH_INVALID : PH_TOO_LARGE;
-    }
     struct path* const peer = to->addressing == TO_AGENT ? path_get(core, &to->id) : NULL;
     if (peer != NULL && peer->unpacks && tlv_bytes == 0 && conversation == 0 &&
         bytes + RECORD_ROOM <= pack_room(core, peer, acknowledge)) {
@@ -245,7 +246,7 @@ static ph_error send_message(ph_core* core,
     if (conversation == 0) {
         conversation = to->addressing == TO_AGENT ? core->own : random_id(core);
     }
-    const bool is_long = !acknowledge && size > DATAGRAM_MIN && to->addressing != TO_ALL;
+    const bool is_long = !acknowledge && size > DATAGRAM_MIN;
     struct path* const path = is_long ? path_get(core, &to->id) : NULL;
     if (is_long && path == NULL) {
         return PH_NO_MEMORY;
