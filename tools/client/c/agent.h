@@ -44,6 +44,7 @@ struct waiter {
     uint64_t ticket;
     uint64_t deadline;
     bool ignores_signals;
+    bool settles; /* waiter_sleep() does, when the agent's thread can no longer get in the way */
     bool listed;  /* it has not been woken */
     bool counted; /* among the sleepers */
     sem_t woken;

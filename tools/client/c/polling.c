@@ -267,12 +267,19 @@ bool read_until_woken(struct waiter* waiter) {
     turn.cancel_state = hold_cancel();
     polling->reader = waiter;
     polling->lent = true;
+    if (waiter->settles) {
+        polling->reader_until = 0;
+        arrange(agent, begun + kSoon + 2 * polling->last_wait);
+        work(agent, begun);
+        turn.now = now_us();
+    }
+    const uint64_t waits_from = turn.now;
     while (calm && waiter->listed && turn.now < turn.heard_at + kQuiet &&
            (!heeds_signals || prepare_signals(&turn))) {
         calm = sleep_and_work(&turn, heeds_signals ? kSlice : kQuiet) || !heeds_signals ||
                !signal_interrupts(turn.handlers);
     }
-    polling->last_wait = turn.now - begun;
+    polling->last_wait = turn.now - waits_from;
     end_turn(&turn);
     if (turn.masked) { /* without the lock, as a handler may run now */
         pthread_mutex_unlock(&agent->lock);

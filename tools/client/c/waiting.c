@@ -71,6 +71,8 @@ bool waiter_sleep(struct waiter* waiter) {
     pthread_cleanup_push(cancelled, waiter);
     if (waiter->listed && waiter->agent->polling.reader == NULL && wants_datagrams(waiter)) {
         calm = read_until_woken(waiter);
+    } else if (waiter->settles) {
+        settle(waiter->agent, now_us());
     }
     if (calm && waiter->listed) {
         calm = sleep_until_woken(waiter);
