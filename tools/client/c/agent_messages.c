@@ -48,7 +48,8 @@ ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_message
     if (ticket == 0) {
         return PH_NO_MEMORY;
     }
-    struct waiter waiter = {.topic = FOR_ANSWER, .ticket = ticket, .deadline = NEVER, .settles = true};
+    struct waiter waiter = {
+        .topic = FOR_ANSWER, .ticket = ticket, .deadline = NEVER, .settles = true};
     waiter_add(agent, &waiter);
     /* The reports that wait would have to wake this thread before the answer does. */
     if (now + 2 * agent->polling.last_wait > agent->core->arrivals.report_at) {

@@ -37,6 +37,13 @@ struct window {
     unsigned careful;                 /* round trips */
 };
 
+/* After a loss on a short path, at most so many long frames are on their way for a while. */
+struct overflow {
+    unsigned frames;
+    uint64_t from; /* the number of the first frame whose loss lowers it further */
+    uint64_t until;
+};
+
 void window_arrived(struct window* window,
                     uint64_t number,
                     uint64_t next_number,

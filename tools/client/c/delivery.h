@@ -226,6 +226,7 @@ struct path {
     struct sizing sizing;
     struct round_trip trip;
     struct window window;
+    struct overflow overflow;
     struct link flight, ready, deliveries;
     size_t delivery_count;
     uint64_t next_number; /* the first is 1 */

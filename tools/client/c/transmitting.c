@@ -8,12 +8,14 @@ enum {
     PERSISTENT = 3,   /* timeouts in a row, after which the window starts anew (RFC 9002, 7.6) */
     CALLS_PER_SECOND = 1000, /* to one capability; waits grow beyond kTimeoutMax to keep to it */
     REORDERING_MAX = 1024,
+    BURST_MIN = 96, /* frames; two trains, which any socket holds */
 };
 
 static const double kBurst = 4 * MS;
 static const double kNear = 1 * MS; /* a round trip in which nearly all of a window is in queues */
-static const uint64_t kPace = 1 * MS;     /* the shortest pause */
-static const uint64_t kIdle = 10000 * MS; /* then a window is as small as at first (RFC 7661) */
+static const uint64_t kOverflow = 1000 * MS; /* for so long a loss keeps bursts short */
+static const uint64_t kPace = 1 * MS;        /* the shortest pause */
+static const uint64_t kIdle = 10000 * MS;    /* then a window is as small as at first (RFC 7661) */
 static const uint64_t kTimeoutMax = 1000 * MS; /* unless the round trip is longer */
 static const uint64_t kRestFirst = 10 * MS, kRestMax = 500 * MS;
 
@@ -62,11 +64,27 @@ static uint64_t backed_off(const ph_core* core, const struct path* path) {
 /* On a short path, the frames on their way lie in the socket buffer of the router or the receiver.
  * A burst that overflows it loses its end, which only a timeout reveals. This host's buffer stands
  * for theirs. */
-static bool fills_buffers(const ph_core* core, const struct delivery* delivery) {
+static unsigned burst_of(const ph_core* core, const struct path* path, uint64_t now) {
+    const unsigned own = core->deliveries.burst_frames;
+    return now < path->overflow.until ? (unsigned)earlier(own, path->overflow.frames) : own;
+}
+
+static bool fills_buffers(const ph_core* core, const struct delivery* delivery, uint64_t now) {
     const struct path* const path = delivery->path;
-    const unsigned most = core->deliveries.burst_frames;
+    const unsigned most = burst_of(core, path, now);
     return most != 0 && path->flying >= most && path->trip.least < kNear &&
            delivery->payload_bytes > DATAGRAM_MIN;
+}
+
+/* Their buffer may be smaller, or others fill it too. The window alone would overflow it again
+ * after a few of its short round trips. */
+static void note_overflow(const ph_core* core, struct path* path, uint64_t number, uint64_t now) {
+    if (number >= path->overflow.from) {
+        const uint64_t frames = earlier(burst_of(core, path, now), (uint64_t)path->window.size);
+        path->overflow = (struct overflow){.frames = (unsigned)latest(BURST_MIN, frames / 2),
+                                           .from = path->next_number,
+                                           .until = now + kOverflow};
+    }
 }
 
 void stir(ph_core* core, struct path* path) {
@@ -89,7 +107,7 @@ void enqueue(ph_core* core, struct delivery* delivery, bool first) {
 void transmit_first(ph_core* core, struct delivery* delivery, uint64_t now) {
     struct path* const path = delivery->path;
     if (!list_is_empty(&path->ready) || path->scout != NULL || path->flying >= path->window.size ||
-        path->trip.smoothed > kBurst || fills_buffers(core, delivery)) {
+        path->trip.smoothed > kBurst || fills_buffers(core, delivery, now)) {
         enqueue(core, delivery, false);
         return;
     }
@@ -150,7 +168,7 @@ static void pump(ph_core* core, struct path* path, uint64_t now) {
             break;
         }
         struct delivery* const delivery = OWNER(path->ready.next, struct delivery, ready);
-        if (fills_buffers(core, delivery)) {
+        if (fills_buffers(core, delivery, now)) {
             break;
         }
         const int index = next_index(delivery);
@@ -295,6 +313,7 @@ void lose(ph_core* core, struct fragment* fragment, uint64_t now) {
         return;
     }
     land(fragment);
+    note_overflow(core, path, fragment->number, now);
     window_lost(&path->window, fragment->number, path->next_number, &path->trip);
     if (fragment == delivery->fragments) {
         delivery->again = true;
