@@ -87,13 +87,24 @@ static void long_requests(void) {
     close_pair(&pair);
 }
 
+/* Nothing would repeat these messages. */
 static void refused_trains(void) {
+    enum { BURST = 30 };
+
     CHECK(scanf("%d", &refusal) == 1);
-    const struct pair pair = open_pair(echo);
+    ph_agent* const agent = open_agent();
     while (refused == 0) {
-        CHECK(ask(pair.caller, pair.to, 100000) == PH_OK);
+        for (int i = 0; i < BURST; ++i) {
+            CHECK(ph_send(agent, ph_to_agent(ph_agent_id(agent)), pattern + i, 1000, PH_ONCE) ==
+                  PH_OK);
+        }
+        for (int i = 0; i < BURST; ++i) {
+            ph_message* const message = ph_receive(agent, PATIENCE_MS);
+            CHECK(message != NULL && memcmp(message->data, pattern + i, 1000) == 0);
+            ph_free(message);
+        }
     }
-    close_pair(&pair);
+    ph_close(agent);
 }
 
 /* Until the test ends the program. No report tells this sender of a loss. */
