@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""to_all_peer.py asyncio|blocking send|listen ROUTER PORT CAPABILITY
+
+A sender reads lines "COUNT BYTES", sends so many numbered messages to all, and says "sent". It
+closes at the end of its input. A listener checks order and data. At each empty message it prints
+how many messages and bytes came before, and how many it has missed."""
+import asyncio
+import itertools
+import sys
+
+import posthaste
+
+KIND, ROLE, ROUTER, _, NAME = sys.argv[1:]
+FILLING = bytes(range(ord("a"), ord("a") + 23)) * (10 * 2**20 // 23 + 1)
+NUMBERS = itertools.count()
+
+
+def burst(line):
+    count, size = map(int, line.split())
+    return ((b"%08d" % next(NUMBERS))[:size] + FILLING[8:size] for _ in range(count))
+
+
+class Listener:
+    count = bytes = told = 0
+
+    def __init__(self, agent):
+        self.agent = agent
+
+    def take(self, message):
+        self.told += getattr(message, "missed", 0)  # the earlier release has none
+        data = message.data
+        if not data:
+            print(self.count, self.bytes, getattr(self.agent, "missed", 0), flush=True)
+        elif data != b"%08d" % (self.told + self.count) + FILLING[8:len(data)]:
+            print("wrong", data[:20], self.count, self.told, flush=True)
+        self.count, self.bytes = self.count + 1, self.bytes + len(data)
+
+
+def blocking():
+    with posthaste.blocking.Agent(ROUTER) as agent:
+        if ROLE == "listen":
+            agent.serve(NAME, Listener(agent).take)
+            print("ready", flush=True)
+            agent.run()
+        for line in sys.stdin:
+            for data in burst(line):
+                agent.send(NAME, data, to_all=True)
+            print("sent", flush=True)
+    print("done", flush=True)
+
+
+async def with_asyncio():
+    async with posthaste.Agent(ROUTER) as agent:
+        listener = Listener(agent)
+
+        async def take(message):
+            listener.take(message)
+
+        if ROLE == "listen":
+            agent.serve(NAME, take)
+            print("ready", flush=True)
+            await agent.run()
+        while line := await asyncio.to_thread(sys.stdin.readline):
+            for data in burst(line):
+                await agent.send(NAME, data, to_all=True)
+            print("sent", flush=True)
+    print("done", flush=True)
+
+
+blocking() if KIND == "blocking" else asyncio.run(with_asyncio())
