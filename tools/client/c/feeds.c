@@ -17,8 +17,10 @@ static const uint64_t kPlainStep = MS / 2;
 
 void feeds_open(ph_core* core) {
     list_clear(&core->feeds.by_age);
+    list_clear(&core->feeds.timers.line);
     list_clear(&core->subscriptions.by_age);
-    core->feeds.next_id = (uint32_t)(core->seed >> 7) % FEED_IDS;
+    list_clear(&core->subscriptions.timers.line);
+    core->feeds.next_id = (uint32_t)(core->own % FEED_IDS);
 }
 
 struct feed* feed_to(const ph_core* core, const ph_id* capability) {
@@ -286,6 +288,6 @@ void feeds_end(ph_core* core, uint64_t now) {
     free(all->by_id.buckets);
     free(all->timers.heap);
     *all = (struct feeds){.closing = true};
-    list_clear(&all->by_age);
     subscriptions_end(core, now);
+    feeds_open(core);
 }

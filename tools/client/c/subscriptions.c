@@ -331,5 +331,5 @@ void subscriptions_end(ph_core* core, uint64_t now) {
     free(all->table.buckets);
     free(all->timers.heap);
     all->table = (struct table){0};
-    all->timers = (struct timers){0};
+    all->timers = (struct timers){.heap = NULL};
 }
