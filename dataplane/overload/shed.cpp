@@ -56,32 +56,36 @@ ShedClass ShedClassifier::next(const rte_mbuf& frame) noexcept {
     return spared || (frame.ol_flags & kQueueHasRoom) != 0 ? ShedClass::spared : of;
 }
 
-// Finds the sender by the majority vote of Boyer and Moore, with a bounded lead. Among many senders
-// the lead changes hands all the time, so it must be clear before it counts.
+// The majority vote of Boyer and Moore, with a bounded lead. Among many agents the lead changes
+// hands all the time, so it must be clear before it counts.
+bool ShedClassifier::leads(Vote& vote, const routing::AgentId& source) const noexcept {
+    if (vote.lead == 0) {
+        vote.leader = source;
+    }
+    if (source != vote.leader) {
+        --vote.lead;
+        return false;
+    }
+    vote.lead = std::min(vote.lead + 1, ring_frames_);
+    return vote.lead > ring_frames_ / 8;
+}
+
 bool ShedClassifier::spares(const routing::WireHeader& header, ShedClass of) noexcept {
     // Flags of routing/agent-protocol.md.
     constexpr std::uint16_t kAcknowledge = 64;
     constexpr std::uint16_t kReport = 128;
-    const bool waits = (header.flags & kAcknowledge) != 0;
-    if (lead_ == 0) {
-        if (!waits) {
-            return false;
-        }
-        sender_ = header.source;
-    }
     outranked_ -= outranked_ != 0 ? 1 : 0;
-    if (header.source != sender_) {
-        lead_ -= waits ? 1 : 0;
-        if (of > of_sender_ && (header.flags & kReport) == 0) {
-            outranked_ = ring_frames_;
-        }
-        return false;
+    if ((header.flags & kReport) != 0) {
+        return leads(receivers_, header.source);
     }
-    if (waits) {
-        lead_ = std::min(lead_ + 1, ring_frames_);
+    if ((header.flags & kAcknowledge) != 0 && leads(senders_, header.source)) {
         of_sender_ = of;
+        return outranked_ == 0;
     }
-    return waits && lead_ > ring_frames_ / 4 && outranked_ == 0;
+    if (of > of_sender_ && header.source != senders_.leader) {
+        outranked_ = ring_frames_;
+    }
+    return false;
 }
 
 void shed(Burst& burst, const PortView& port, routing::TokenBucket errors) noexcept {

@@ -23,7 +23,8 @@ enum class ShedClass : std::uint8_t { low, normal, high, kept, spared };
 //
 // A sender that waits for reports keeps a window of frames on their way, which may exceed any ring.
 // Shedding them would gain nothing, since the sender slows down by itself when frames wait. Many
-// such senders can still overload a queue, so only the one with most frames is spared.
+// such senders can still overload a queue, so only the one with most frames is spared. So is the
+// receiver with most reports, which answer such a window.
 class ShedClassifier {
   public:
     // A message of a higher priority ends the sparing of the sender for `ring_frames` frames.
@@ -32,15 +33,21 @@ class ShedClassifier {
     [[nodiscard]] ShedClass next(const rte_mbuf& frame) noexcept;
 
     // Call it when no frame waits.
-    void restart() noexcept { lead_ = outranked_ = 0; }
+    void restart() noexcept { *this = ShedClassifier(ring_frames_); }
 
   private:
+    struct Vote {
+        routing::AgentId leader{};
+        std::uint32_t lead = 0;  // of its frames over those of all others
+    };
+
+    [[nodiscard]] bool leads(Vote& vote, const routing::AgentId& source) const noexcept;
     [[nodiscard]] bool spares(const routing::WireHeader& header, ShedClass of) noexcept;
 
     std::uint32_t ring_frames_;
-    routing::AgentId sender_{};
-    ShedClass of_sender_ = ShedClass::kept;  // its last message
-    std::uint32_t lead_ = 0;                 // of its frames over those of other such senders
+    Vote senders_;
+    Vote receivers_;
+    ShedClass of_sender_ = ShedClass::kept;  // of the leading sender's last message
     std::uint32_t outranked_ = 0;            // for so many more frames
 };
 

@@ -17,6 +17,7 @@ constexpr std::uint8_t kNormal = 0x50;
 constexpr std::uint8_t kHigh = 0x80;
 constexpr std::uint8_t kCritical = 0xa0;
 constexpr std::uint16_t kAcknowledge = 64;
+constexpr std::uint16_t kReport = 128;
 
 struct Polling {
     std::uint16_t burst;
@@ -171,6 +172,12 @@ TEST_P(overload, one_sender_that_waits_for_reports_is_spared) {
     while (offered < 4 * kRxRing) {
         offer(kNormal, step(), kAcknowledge);
     }
+    step_until_idle();
+    EXPECT_EQ(delivered[kNormal], offered);
+}
+
+TEST_P(overload, the_reports_of_a_whole_window_are_spared) {
+    offer(kNormal, kRxRing - 1, kReport);
     step_until_idle();
     EXPECT_EQ(delivered[kNormal], offered);
 }
