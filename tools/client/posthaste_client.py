@@ -9,7 +9,6 @@
 
 One thread per Agent. Nothing is sent behind the caller's back: whoever wants the registration
 to last calls heartbeat() before the lease ends (the `listen` command does).
-
 Users copy this file alone, so it imports only Python's own library.
 """
 from __future__ import annotations
@@ -19,6 +18,7 @@ import collections
 import dataclasses
 import json
 import os
+import re
 import selectors
 import signal
 import socket
@@ -243,11 +243,17 @@ def wait_for(sockets: list[Any], events: int, timeout: float | None) -> list[int
         return [key.fd for key, _ in selector.select(timeout and min(timeout, 2e6))]
 
 
+def split_port(router: str, port: int) -> tuple[str, int]:
+    """The host and the port of HOST:PORT or [IPv6]:PORT. A host alone gets `port`."""
+    m = re.fullmatch(r"(?:\[(.+)\]|([^:]+))(?::([1-9][0-9]{0,4}))?", router)
+    return (m[1] or m[2], int(m[3] or port)) if m and int(m[3] or 0) < 65_536 else (router, port)
+
+
 class Agent:
     """An agent and its socket. A message nobody waits for is kept until receive() takes it."""
 
     def __init__(self, router, agent=None, *, port=PORT, bind=None, sock=None, received_max=65_536):
-        found = socket.getaddrinfo(router, port, type=socket.SOCK_DGRAM)[0]
+        found = socket.getaddrinfo(*split_port(router, port), type=socket.SOCK_DGRAM)[0]
         self.router = found[4]
         self.id = agent or uuid.uuid4()
         if sock is None:
@@ -539,7 +545,7 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         description="A Posthaste agent on an ordinary UDP socket.",
         epilog="status: 0 done, 1 refused or answered with an error, 2 usage, 3 no answer")
-    parser.add_argument("--router", required=True, help="address of the router's edge port")
+    parser.add_argument("--router", required=True, help="ADDRESS[:PORT] of the router's edge port")
     parser.add_argument("--port", type=int, default=PORT, help="its UDP port (%(default)s)")
     parser.add_argument("--agent", type=uuid.UUID, help="UUID of this agent (a new random one)")
     parser.add_argument("--bind-port", type=int, default=0, help="local UDP port (any)")
@@ -578,11 +584,9 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
 
 def main(arguments: list[str] | None = None) -> int:
     options = parse_arguments(arguments)
-    family = socket.getaddrinfo(options.router, options.port, type=socket.SOCK_DGRAM)[0][0]
-    anywhere = "::" if family == socket.AF_INET6 else "0.0.0.0"
     try:
         with Agent(options.router, options.agent, port=options.port,
-                   bind=(anywhere, options.bind_port)) as agent:
+                   bind=("", options.bind_port)) as agent:
             return options.run(agent, options)
     except Refused as refusal:
         print(json.dumps({"error": refusal.name, "detail": refusal.detail}), flush=True)

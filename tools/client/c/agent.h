@@ -75,6 +75,7 @@ struct addresses {
 
 struct router_name {
     const char* text;
+    char service[8];
     bool numeric;
     struct addresses addresses;
     struct lookup* lookup; /* that is running */
@@ -84,7 +85,6 @@ struct router_name {
 /* The core counts the addresses of all names, in their order. */
 struct routers {
     char* text;
-    char service[8];
     unsigned names;
     struct router_name name[NAMES_MAX];
     bool started;      /* the core has its routers */

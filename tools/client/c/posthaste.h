@@ -191,7 +191,7 @@ typedef enum ph_state {
 /* --- an agent with a socket and a thread --- */
 typedef struct ph_agent ph_agent;
 
-/* Registers. `routers`: up to 16 addresses or host names, separated by commas; the first that
+/* Registers. `routers`: up to 16 of HOST, HOST:PORT or [IPv6]:PORT, with commas; the first that
  * answers is taken. Up to 8 addresses of each name are tried, IPv4 and IPv6, and names are looked
  * up again when the router is lost. `options` may be NULL. NULL: failed; errno is ETIMEDOUT if no
  * router answered or had time in 10 s (longer with more than 8 addresses), EACCES if they refused,

@@ -88,7 +88,7 @@ static void lookup_start(ph_agent* agent, struct router_name* name, uint64_t now
     pthread_t thread;
     pthread_mutex_init(&lookup->lock, NULL);
     lookup->wake = agent->wake;
-    memcpy(lookup->service, agent->routers.service, sizeof lookup->service);
+    memcpy(lookup->service, name->service, sizeof lookup->service);
     memcpy(lookup->name, name->text, bytes);
     if (start_thread(&thread, look_up, lookup) != 0) {
         lookup_delete(lookup);
@@ -113,17 +113,34 @@ static bool lookup_take(struct router_name* name, struct addresses* found) {
     return done;
 }
 
+/* Cuts HOST:PORT or [IPv6]:PORT apart. A host alone gets `port`. Any other text stays whole. */
+static void split_port(struct router_name* name, char* text, unsigned port) {
+    const bool bracketed = *text == '[';
+    char* const end = text + strcspn(text, bracketed ? "]" : ":");
+    const char* const rest = end + (*end == ']');
+    char* stop = NULL;
+    const bool has_number = rest[0] == ':' && rest[1] >= '1' && rest[1] <= '9';
+    const unsigned long own = has_number ? strtoul(rest + 1, &stop, 10) : port;
+    name->text = text;
+    if (*end != 0 && end > text + bracketed && own <= UINT16_MAX &&
+        *(has_number ? stop : rest) == 0) {
+        name->text += bracketed;
+        *end = 0;
+        port = (unsigned)own;
+    }
+    snprintf(name->service, sizeof name->service, "%u", (uint16_t)port);
+}
+
 bool routers_open(ph_agent* agent, const char* list, uint16_t port) {
     struct routers* const all = &agent->routers;
     const uint64_t now = now_us();
     char* rest = all->text = strdup(list);
-    snprintf(all->service, sizeof all->service, "%u", port != 0 ? port : 4747U);
     all->start_at = now + kSlowLookup;
-    for (const char* text; all->names < NAMES_MAX && (text = strsep(&rest, ", ")) != NULL;) {
+    for (char* text; all->names < NAMES_MAX && (text = strsep(&rest, ", ")) != NULL;) {
         if (*text != 0) {
             struct router_name* const name = &all->name[all->names++];
-            name->text = text;
-            name->addresses = resolve(text, all->service, AI_NUMERICHOST);
+            split_port(name, text, port != 0 ? port : 4747U);
+            name->addresses = resolve(name->text, name->service, AI_NUMERICHOST);
             name->numeric = name->addresses.count != 0;
             lookup_start(agent, name, now);
         }

@@ -35,7 +35,7 @@ class Agent(Base):
         async with Agent("192.0.2.1") as agent:
             answer = await agent.request("vision/ocr", image, timeout=2)
 
-    routers: their addresses; the first that answers is taken, and another one if it is lost.
+    routers: HOST or HOST:PORT; the first that answers is taken, and another one if it is lost.
     key_file: has the agent's key, and is created if it is missing; by default the key is a new one
     in memory. id: a UUID; by default that of the key file, or a new one.
     secret_file: has the tenant's secret, and is read for each registration. IdentityError is raised

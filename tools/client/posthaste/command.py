@@ -163,7 +163,7 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
         prog="posthaste-agent", description="An agent for shells.", epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--router", action="append", metavar="ADDRESS",
-                        help="of a router's edge port; repeat it for others to try (127.0.0.1)")
+                        help="HOST or HOST:PORT of a router; repeat it for others (127.0.0.1)")
     parser.add_argument("--port", type=number(int, 1, 65_535), default=0,
                         help="UDP port of the routers (4747)")
     parser.add_argument("--name", default="", help="of this agent, for operators")

@@ -11,7 +11,7 @@ import time
 from collections.abc import Sequence
 from typing import Any
 
-from posthaste_client import PORT
+from posthaste_client import PORT, split_port
 
 from .errors import NoAnswer
 
@@ -61,14 +61,14 @@ class Routers:
     """The routers as the program has named them, and their addresses in this order."""
 
     def __init__(self, routers: Sequence[str], port: int) -> None:
-        self._known: dict[str, list[Address]] = {}
+        self._known: dict[tuple[str, int], list[Address]] = {}
         self._lookups: list[Lookup] = []
-        for router in routers:
-            numeric = Lookup(router, port or PORT)
+        for router in (split_port(each, port or PORT) for each in routers):
+            numeric = Lookup(*router)
             numeric.run(socket.AI_NUMERICHOST)
             self._known[router] = numeric.addresses
             if not numeric.addresses:
-                self._lookups.append(look_up(router, port or PORT, 0.0))
+                self._lookups.append(look_up(*router, 0.0))
         self.named = bool(self._lookups)
         self._family = socket.AF_UNSPEC
 
@@ -94,7 +94,7 @@ class Routers:
         """A name keeps its addresses while the name server fails."""
         for lookup in self._lookups:
             if lookup.addresses:
-                self._known[lookup.name] = lookup.addresses
+                self._known[lookup.name, lookup.port] = lookup.addresses
 
     def look_up_again(self) -> None:
         """Takes the results of the last lookups, and begins new ones. Does not wait."""
