@@ -13,10 +13,15 @@
 #include <utility>
 
 #include "controlplane/cluster/cluster_module.h"
+#include "controlplane/config/socket_defaults.h"
+#include "controlplane/files/write.h"
 #include "controlplane/handover/handover_module.h"
+#include "controlplane/listen/listen_config.h"
+#include "controlplane/listen/next_steps.h"
 #include "controlplane/process/eal.h"
 #include "controlplane/process/log.h"
 #include "controlplane/reload/reload_module.h"
+#include "controlplane/start_check.h"
 
 namespace posthaste::controlplane {
 
@@ -26,6 +31,8 @@ namespace {
 // often.
 constexpr int kTickMs = 1;
 constexpr int kTickForTimersMs = 10;  // if workers wake this thread and no work is pending
+constexpr int kTickForDozingMs = 100;
+constexpr std::uint64_t kDozesAfterMs = 200;  // what an event has begun has ended by then
 constexpr std::uint64_t kLogFlushMs = 1'000;
 constexpr std::uint64_t kPauseMs = 1'000;  // a cycle that takes longer was interrupted
 
@@ -128,6 +135,7 @@ int EventLoop::run(const std::function<void()>& ready) {
                std::to_string(workers_.size()) + " workers, " +
                std::to_string(rib_.agents().size()) + " agents, " +
                std::to_string(rib_.routes().size()) + " routes");
+    greet();
     received_at_ms_ = router_.clock().now_ms();
     std::uint64_t flushed_at_ms = received_at_ms_;
     std::uint64_t turned_at_ms = received_at_ms_;
@@ -156,6 +164,16 @@ int EventLoop::run(const std::function<void()>& ready) {
     }
 }
 
+void EventLoop::greet() {
+    const Config& config = router_.config();
+    if (has_file(config)) {
+        return;
+    }
+    log_flush_all();  // the log shares the terminal
+    static_cast<void>(write_all(STDERR_FILENO, open_port_warning(config)));
+    static_cast<void>(write_all(STDOUT_FILENO, next_steps(config, admin_path(config))));
+}
+
 void EventLoop::serve_operators(std::uint64_t now_ms) {
     for (const auto& socket : sockets_) {
         const CycleWatch::Span span(router_.cycles(), commands_part_);
@@ -175,34 +193,66 @@ void EventLoop::watch_pauses(std::uint64_t passed_ms, std::uint64_t now_ms) {
     }
 }
 
+// Without other routers, only slow timers run in an idle router: leases, rates and health.
+bool EventLoop::may_doze(std::uint64_t now_ms) {
+    const Config& config = router_.config();
+    if (!has_only_sockets(config) || cluster_ != nullptr || !config.routers.empty() || drain_ ||
+        exit_when_idle_ms_) {
+        return false;
+    }
+    const std::uint64_t messages = workers_.messages();
+    if (std::exchange(messages_, messages) != messages ||
+        std::ranges::any_of(sockets_, &AdminSocket::has_ongoing)) {
+        active_at_ms_ = now_ms;
+    }
+    return now_ms - active_at_ms_ >= kDozesAfterMs;
+}
+
 void EventLoop::wait(bool busy) {
     const bool only_timers =
         !router_.is_work_pending() &&
         std::ranges::all_of(workers_, [](const auto& worker) { return worker->wakes_control(); });
-    const int longest_ms = busy ? 0 : only_timers ? kTickForTimersMs : kTickMs;
+    const int longest_ms = busy                                 ? 0
+                           : !only_timers                       ? kTickMs
+                           : may_doze(router_.clock().now_ms()) ? kTickForDozingMs
+                                                                : kTickForTimersMs;
     const auto has_reports = [this] {
         return http_->has_request() || std::ranges::any_of(workers_, [](const auto& worker) {
                    return worker->has_reports();
                });
     };
-    workers_.wake_control().sleep_unless(has_reports, [this, longest_ms] {
+    const bool woken = workers_.wake_control().sleep_unless(has_reports, [this, longest_ms] {
         std::array<epoll_event, 5> events;
         // The events are not evaluated: checking for signals and operators is cheap.
         const int room = static_cast<int>(events.size());
         return epoll_wait(epoll_.get(), events.data(), room, longest_ms) > 0;
     });
+    if (woken || busy || !only_timers) {
+        active_at_ms_ = router_.clock().now_ms();
+    }
 }
 
 void EventLoop::serve_signals() {
     while (const auto signal = signals_.next()) {
         if (*signal == SIGHUP) {
-            router_.modules().find<ReloadModule>()->reload();
+            serve_hangup();
         } else if (drain_.has_value()) {
             log_notice("second signal: stopping at once");
             stop_now_ = true;
         } else {
             begin_drain(*signal == SIGTERM ? "SIGTERM" : "SIGINT");
         }
+    }
+}
+
+// A router without a file ends with its terminal, like other programs that one tries out.
+void EventLoop::serve_hangup() {
+    if (has_file(router_.config())) {
+        router_.modules().find<ReloadModule>()->reload();
+    } else if (!has_terminal_ || isatty(STDERR_FILENO) == 1) {
+        log_notice("SIGHUP: this router has no file to read again; nothing was changed");
+    } else if (!drain_) {
+        begin_drain("the terminal is closed");
     }
 }
 

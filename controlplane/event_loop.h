@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // EventLoop: runs the control thread from the start of the workers to the shutdown.
 //
-// It waits at most a few milliseconds for signals, operators and workers, and then runs a
-// cycle of the Router. SIGTERM and SIGINT drain the router (process/drain.h); a second one ends it
-// at once. SIGHUP reloads.
+// It waits for signals, operators and workers, and then runs a cycle of the Router. It waits a few
+// milliseconds at most, or a tenth of a second if a router on sockets is alone and idle. SIGTERM
+// and SIGINT drain the router (process/drain.h); a second one ends it at once. SIGHUP reloads.
 #pragma once
+
+#include <unistd.h>
 
 #include <cstdint>
 #include <functional>
@@ -65,9 +67,12 @@ class EventLoop {
     EventLoop(Router& router, const SignalSource& signals, const Options& options);
     [[nodiscard]] tl::expected<void, std::string> open_socket(const std::string& path,
                                                               bool read_only);
+    void greet();
+    [[nodiscard]] bool may_doze(std::uint64_t now_ms);
     void wait(bool busy);
     void watch_pauses(std::uint64_t passed_ms, std::uint64_t now_ms);
     void serve_signals();
+    void serve_hangup();
     void serve_operators(std::uint64_t now_ms);
     void begin_drain(const std::string& why);
     [[nodiscard]] Drain::Seen seen_now(std::uint64_t now_ms) const;
@@ -93,6 +98,9 @@ class EventLoop {
     std::optional<std::uint32_t> exit_when_idle_ms_;
     std::uint64_t received_ = 0;        // at the last check
     std::uint64_t received_at_ms_ = 0;  // when it last changed
+    std::uint64_t messages_ = 0;        // forwarded until the last wait
+    std::uint64_t active_at_ms_ = 0;    // of the last message, event or pending work
+    const bool has_terminal_ = isatty(STDERR_FILENO) == 1;
     std::optional<Drain> drain_;
     bool stop_now_ = false;
 };

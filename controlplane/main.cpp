@@ -14,6 +14,7 @@
 #include "controlplane/router_catalog.h"
 #include "controlplane/router_process.h"
 #include "controlplane/selftest/selftest.h"
+#include "controlplane/small_process.h"
 #include "controlplane/start_check.h"
 
 // jemalloc reads this at its start. Lcores read provider sets and flow caches on the heap at
@@ -65,11 +66,12 @@ int main(int argc, char** argv) {
     // First: signals that come from now on wait for the event loop, and all threads inherit the
     // mask.
     const SignalSource signals;
-    const auto config = load_config(options->config_path).and_then(with_secrets);
+    const auto config = config_of(*options).and_then(with_secrets);
     if (!config.has_value()) {
         std::fputs(config.error().text.c_str(), stderr);
         return config.error().exit_code;
     }
+    keep_process_small(*config);
     set_log_level(options->log_level.value_or(config->system.log_level));
     const int code = run_router(*options, *config, signals);
     log_flush_all();

@@ -43,7 +43,7 @@ version = declare_dependency(link_with: version_lib, include_directories: root)
 # A library of its own, so that posthastectl can use it without DPDK.
 files_lib = static_library(
   'files',
-  'files/write.cpp',
+  ['files/user_folder.cpp', 'files/write.cpp'],
   include_directories: root,
   override_options: control_optimization,
 )
@@ -203,6 +203,7 @@ controlplane_lib = static_library(
     'trace/trace_commands.cpp',
     'trace/trace_message.cpp',
     'trace/tracing.cpp',
+    'config/socket_defaults.cpp',
   ],
   cpp_args: steering,
   dependencies: [
@@ -306,6 +307,9 @@ router_lib = static_library(
     'handover/handover_module.cpp',
     'handover/predecessor.cpp',
     'trace/trace_module.cpp',
+    'listen/listen_addresses.cpp',
+    'listen/listen_config.cpp',
+    'listen/next_steps.cpp',
   ],
   dependencies: [bonds, cluster, controlplane, dependency('jemalloc'), dpdk, monitoring, pipeline],
   override_options: control_optimization,
@@ -317,7 +321,7 @@ router = declare_dependency(
 subdir('selftest')
 executable(
   'posthaste',
-  ['main.cpp', 'router_process.cpp'],
+  ['main.cpp', 'router_process.cpp', 'small_process.cpp'],
   dependencies: [router, selftest],
   install: true,
   override_options: control_optimization,

@@ -2,6 +2,7 @@
 #include "controlplane/options.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <sstream>
@@ -22,6 +23,8 @@ constexpr const char* kDescription =
 
 constexpr const char* kExamples =
     "Examples:\n"
+    "  posthaste --listen 127.0.0.1:4747            a router for this machine; needs no file or "
+    "root\n"
     "  posthaste --print-defaults > posthaste.ini   every key, with its meaning and default\n"
     "  posthaste --check posthaste.ini              exit status 0: valid, 1: syntax error, 2: "
     "refused\n"
@@ -46,6 +49,7 @@ constexpr PrintOption kPrintOptions[] = {
 
 std::string unknown_word(const std::string& word) {
     constexpr std::string_view known[] = {"--config",
+                                          "--listen",
                                           "--check",
                                           "--elsewhere",
                                           "--print-defaults",
@@ -72,6 +76,7 @@ Answer refused(const std::string& why) {
 struct Words {  // filled by CLI11
     std::string config_option;
     std::string config_positional;
+    std::vector<std::string> listen;
     std::string check;
     std::string plan;
     std::string log_level;
@@ -88,6 +93,44 @@ std::optional<std::uint32_t> idle_ms(const std::string& text) {
         return std::nullopt;
     }
     return value;
+}
+
+// Adds the file, or the addresses in its place. `action` is the option that has set options.action.
+tl::expected<Options, Answer> with_source(Options options,
+                                          const Words& words,
+                                          const std::string& action,
+                                          std::size_t files) {
+    const bool reads = options.action == Action::check || options.action == Action::print_plan;
+    if (!words.listen.empty()) {
+        if (options.action != Action::run && !reads) {
+            return tl::unexpected(refused(action + " and --listen cannot be combined"));
+        }
+        if (files > 0) {
+            return tl::unexpected(refused(
+                "--listen takes no file (" + words.config_option + words.config_positional +
+                "); repeat --listen for more addresses, or leave it out and give the file a "
+                "port with device = socket"));
+        }
+        options.listen = words.listen;
+        return options;
+    }
+    if (options.action != Action::run) {
+        options.config_path = options.action == Action::print_plan ? words.plan : words.check;
+        if (files > 0) {
+            return tl::unexpected(
+                refused(action + (reads ? " takes exactly one file" : " takes no file")));
+        }
+        return options;
+    }
+    if (files > 1) {
+        return tl::unexpected(refused("more than one configuration file given"));
+    }
+    options.config_path =
+        words.config_option.empty() ? words.config_positional : words.config_option;
+    if (options.config_path.empty()) {
+        return tl::unexpected(refused("no configuration file given"));
+    }
+    return options;
 }
 
 tl::expected<Options, Answer> to_options(const Words& words, const CLI::App& app) {
@@ -137,30 +180,18 @@ tl::expected<Options, Answer> to_options(const Words& words, const CLI::App& app
     if (words.replace && options.action != Action::run) {
         return tl::unexpected(refused("--replace runs a router: it needs only a file"));
     }
-    if (options.action != Action::run) {
-        options.config_path = plans ? words.plan : words.check;
-        if (files > 0) {
-            return tl::unexpected(
-                refused(action + (check || plans ? " takes exactly one file" : " takes no file")));
-        }
-        return options;
-    }
-    if (files > 1) {
-        return tl::unexpected(refused("more than one configuration file given"));
-    }
-    options.config_path =
-        words.config_option.empty() ? words.config_positional : words.config_option;
-    if (options.config_path.empty()) {
-        return tl::unexpected(refused("no configuration file given"));
-    }
-    return options;
+    return with_source(options, words, action, files);
 }
 
-}  // namespace
-
-tl::expected<Options, Answer> parse_options(int argc, const char* const* argv) {
-    CLI::App app(kDescription, "posthaste");
-    Words words;
+// With `listens`, --check and --print-plan take no file.
+void declare_options(CLI::App& app, Words& words, bool listens) {
+    const auto add_reader = [&app, listens](const char* name, std::string& file, const char* help) {
+        if (listens) {
+            app.add_flag(name)->description(help);
+        } else {
+            app.add_option(name, file, help)->type_name("FILE");
+        }
+    };
     app.footer(kExamples);
     app.set_help_flag("-h,--help", "Print this text");
     app.set_version_flag(
@@ -168,12 +199,17 @@ tl::expected<Options, Answer> parse_options(int argc, const char* const* argv) {
     app.add_option("FILE", words.config_positional, "Configuration file to run")->type_name("");
     app.add_option("-c,--config", words.config_option, "Configuration file, as an option")
         ->type_name("FILE");
-    app.add_option(
-           "--check",
-           words.check,
-           "Check that a router can start here with this file, and show the memory it needs; "
-           "start nothing")
-        ->type_name("FILE");
+    app.add_option("--listen",
+                   words.listen,
+                   "Run without a file, on a UDP socket: 127.0.0.1:4747, [::1]:4747, localhost, or "
+                   ":4747 for all addresses; port 0 takes a free one; may be repeated")
+        ->allow_extra_args(false)
+        ->delimiter(',')
+        ->type_name("ADDRESS");
+    add_reader("--check",
+               words.check,
+               "Check that a router can start here with this file, or with --listen in its place, "
+               "and show the memory it needs; start nothing");
     app.add_flag("--elsewhere",
                  words.elsewhere,
                  "With --check: the file is for another machine, so leave out everything that "
@@ -181,12 +217,10 @@ tl::expected<Options, Answer> parse_options(int argc, const char* const* argv) {
     for (const PrintOption& print : kPrintOptions) {
         app.add_flag(print.name)->description(print.help);
     }
-    app.add_option(
-           "--print-plan",
-           words.plan,
-           "Print as JSON the cores and the hugepages of each NUMA node that the file takes "
-           "on this machine")
-        ->type_name("FILE");
+    add_reader("--print-plan",
+               words.plan,
+               "Print as JSON the cores and the hugepages of each NUMA node that the file takes "
+               "on this machine");
     app.add_flag("--replace",
                  words.replace,
                  "Prepare everything, then take over the ports and agents of the running router");
@@ -200,6 +234,16 @@ tl::expected<Options, Answer> parse_options(int argc, const char* const* argv) {
         ->type_name("LEVEL");
     app.add_flag("--selftest")
         ->description("Try two ports with real frames; see posthaste --selftest --help");
+}
+
+}  // namespace
+
+tl::expected<Options, Answer> parse_options(int argc, const char* const* argv) {
+    CLI::App app(kDescription, "posthaste");
+    Words words;
+    declare_options(app, words, std::any_of(argv, argv + argc, [](std::string_view word) {
+                        return word.substr(0, word.find('=')) == "--listen";
+                    }));
     try {
         app.parse(argc, argv);
     } catch (const CLI::Success& asked) {  // --help, --version

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <tl/expected.hpp>
+#include <vector>
 
 #include "controlplane/config/config.h"
 
@@ -26,6 +27,7 @@ enum class Action : std::uint8_t {
 struct Options {
     Action action = Action::run;
     std::string config_path{};            // run, check, print_plan
+    std::vector<std::string> listen{};    // the values of --listen, in place of a file
     std::optional<LogLevel> log_level{};  // overrides [system] log_level, also after a reload
     bool replace = false;                 // run: take over from the running process of this name
     bool elsewhere = false;               // --check: the file is for another machine

@@ -13,6 +13,7 @@
 #include "controlplane/backup/backup_module.h"
 #include "controlplane/bonds/bonds_module.h"
 #include "controlplane/cluster/cluster_module.h"
+#include "controlplane/config/socket_defaults.h"
 #include "controlplane/core/frame_io.h"
 #include "controlplane/core/module_name.h"
 #include "controlplane/core/publisher.h"
@@ -129,6 +130,7 @@ Router::Router(const RouterStart& start)
     : config_(start.config),
       cpus_(start.cpus),
       plan_(plan_memory(config_)),
+      memory_guard_(has_only_sockets(config_) ? MemoryGuard::kLongPeriod : MemoryGuard::kPeriod),
       spare_threads_(start.free_cpus) {
     plan_.nodes = start.nodes;
 }

@@ -25,7 +25,9 @@
 #include "controlplane/config/port_cards.h"
 #include "controlplane/config/port_devices.h"
 #include "controlplane/config/queue_owners.h"
+#include "controlplane/config/socket_defaults.h"
 #include "controlplane/identity/secret_files.h"
+#include "controlplane/listen/listen_config.h"
 #include "controlplane/memory/machine_memory.h"
 #include "controlplane/monitoring/http_service.h"
 #include "controlplane/numa/node_planner.h"
@@ -320,6 +322,17 @@ std::string joined(const std::vector<std::string>& lines) {
 
 }  // namespace
 
+tl::expected<Config, ConfigError> config_of(const Options& options) {
+    if (options.listen.empty()) {
+        return load_config(options.config_path);
+    }
+    return listen_config(options.listen,
+                         options.elsewhere               ? ListenPurpose::elsewhere
+                         : options.action != Action::run ? ListenPurpose::check
+                         : options.replace               ? ListenPurpose::replace
+                                                         : ListenPurpose::start);
+}
+
 std::string admin_path(const Config& config) {
     return config.admin.socket.empty() ? config.system.run_dir + "/" + config.system.name + ".sock"
                                        : config.admin.socket;
@@ -330,7 +343,7 @@ std::vector<std::string> find_start_problems(const Config& config, Machine machi
 }
 
 Answer check_file(const Options& options) {
-    const auto config = load_config(options.config_path);
+    const auto config = config_of(options);
     if (!config) {
         return {config.error().exit_code, {}, config.error().text};
     }
@@ -338,12 +351,12 @@ Answer check_file(const Options& options) {
     const Machine machine = options.elsewhere ? Machine::other
                             : runs            ? Machine::running
                                               : Machine::free;
-    std::string warnings;
+    std::string warnings = open_port_warning(*config);
     std::string errors = joined(find_start_problems(*config, machine));
     if (const auto whole = options.elsewhere ? config : with_secrets(*config); !whole) {
         errors += whole.error().text;
     }
-    if (!errors.empty() && machine != Machine::other) {
+    if (!errors.empty() && machine != Machine::other && has_file(*config)) {
         errors += config->path + ": use --elsewhere if the file is for another machine\n";
     }
     const auto policies = build_policies(source_for(options, *config, warnings));
@@ -379,7 +392,7 @@ Answer check_file(const Options& options) {
 }
 
 Answer print_plan(const Options& options) {
-    const auto config = load_config(options.config_path);
+    const auto config = config_of(options);
     if (!config) {
         return {config.error().exit_code, {}, config.error().text};
     }

@@ -21,6 +21,9 @@ enum class Machine : std::uint8_t {
     other,    // the file is for another machine
 };
 
+// Reads the file, or makes the configuration of --listen.
+[[nodiscard]] tl::expected<Config, ConfigError> config_of(const Options& options);
+
 // The path of the admin socket.
 [[nodiscard]] std::string admin_path(const Config& config);
 

@@ -48,6 +48,7 @@ DPDK_HEADERS = (
     ("routing/", r"rte_(hash|hash_crc|rcu_qsbr|malloc|ring|ring_elem|byteorder|errno|prefetch)\.h"),
     ("dataplane/", r"rte_\w+\.h"),
     ("controlplane/process/eal", r"rte_\w+\.h"),
+    ("controlplane/small_process.cpp", r"rte_build_config\.h"),
     # The core owns the mbufs that lcores gave up, reads their clock and launches them.
     ("controlplane/core/", r"rte_(cycles|launch|lcore|mbuf)\.h"),
     # The selftest sends and receives frames in place of the workers.

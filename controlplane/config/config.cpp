@@ -17,6 +17,7 @@
 #include "controlplane/config/near_word.h"
 #include "controlplane/config/own_address.h"
 #include "controlplane/config/saved_text.h"
+#include "controlplane/config/socket_defaults.h"
 #include "controlplane/files/descriptor.h"
 #include "routing/frame/message.h"
 
@@ -331,6 +332,7 @@ tl::expected<Config, ConfigError> parse_config(const std::string& text, const st
     Config config;
     config.path = path;
     ConfigReader(scan, *values, config, findings).run();
+    apply_socket_defaults(config, findings);
     check_together(config, findings);
     if (!findings.empty()) {
         return tl::unexpected(ConfigError{kExitMeaning, findings.text()});

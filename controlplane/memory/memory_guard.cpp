@@ -17,7 +17,6 @@ namespace posthaste::controlplane {
 
 namespace {
 
-constexpr std::chrono::milliseconds kPeriod{100};
 constexpr std::uint64_t kPlenty = std::uint64_t{4} << 30;  // more than any reserve
 
 // Address space that nothing uses. It takes no physical memory.
@@ -48,7 +47,7 @@ void release_spare() {
 
 }  // namespace
 
-MemoryGuard::MemoryGuard() {
+MemoryGuard::MemoryGuard(std::chrono::milliseconds period) : period_(period) {
     keep_spare();
     std::set_new_handler(release_spare);
     thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
@@ -75,7 +74,7 @@ void MemoryGuard::run(const std::stop_token& stop) {
         lock.unlock();
         measure();
         lock.lock();
-        wake_.wait_for(lock, stop, kPeriod, [] { return false; });
+        wake_.wait_for(lock, stop, period_, [] { return false; });
     }
 }
 

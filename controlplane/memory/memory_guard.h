@@ -7,6 +7,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <mutex>
@@ -19,10 +20,12 @@ namespace posthaste::controlplane {
 class MemoryGuard {
   public:
     static constexpr std::uint64_t kReserve = 64 << 20;
-    static constexpr std::uint64_t kHeapShare = 8;  // and this part of the heap
+    static constexpr std::uint64_t kHeapShare = 8;                // and this part of the heap
+    static constexpr std::chrono::milliseconds kPeriod{100};      // between two measurements
+    static constexpr std::chrono::milliseconds kLongPeriod{500};  // for a router that should sleep
 
     // One object at a time: it replaces the process's handler for failed allocations.
-    MemoryGuard();
+    explicit MemoryGuard(std::chrono::milliseconds period = kPeriod);
     ~MemoryGuard();
     MemoryGuard(const MemoryGuard&) = delete;
     MemoryGuard& operator=(const MemoryGuard&) = delete;
@@ -41,6 +44,7 @@ class MemoryGuard {
     void run(const std::stop_token& stop);
     void measure();
 
+    const std::chrono::milliseconds period_;
     std::atomic<bool> low_{false};
     mutable std::mutex mutex_;
     std::condition_variable_any wake_;

@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <set>
 #include <sstream>
@@ -20,6 +21,7 @@
 
 #include "controlplane/config/memory_plan.h"
 #include "controlplane/config/port_devices.h"
+#include "controlplane/config/socket_defaults.h"
 #include "controlplane/files/descriptor.h"
 #include "controlplane/memory/machine_memory.h"
 #include "controlplane/numa/cores.h"
@@ -37,8 +39,11 @@ std::string list_of(const std::vector<unsigned>& cpus) {
     return text;
 }
 
-const char* dpdk_level(LogLevel level) {
-    switch (level) {
+// What EAL says about NUMA nodes and IOVA does not concern sockets.
+const char* dpdk_level(const Config& config) {
+    const LogLevel level = config.system.log_level;
+    const bool is_brief = has_only_sockets(config) && level != LogLevel::debug;
+    switch (is_brief ? std::min(level, LogLevel::warning) : level) {
         case LogLevel::error:
             return "error";
         case LogLevel::warning:
@@ -146,8 +151,11 @@ std::string socket_memory_of(const NodePlan& nodes) {
 
 // LCORE@CPU for each thread. With share_cores each thread may run on any of the cores. A thread
 // bound to one core would wait there for other programs while another core is idle.
-std::string lcores_of(const EalConfig& eal, const std::vector<unsigned>& cpus) {
-    const std::set<unsigned> distinct(cpus.begin(), cpus.end());
+std::string lcores_of(const EalConfig& eal,
+                      const std::vector<unsigned>& cpus,
+                      const std::vector<unsigned>& further_cpus) {
+    std::set<unsigned> distinct(cpus.begin(), cpus.end());
+    distinct.insert(further_cpus.begin(), further_cpus.end());
     const bool any = eal.share_cores && distinct.size() > 1;
     const std::string all = "(" + list_of({distinct.begin(), distinct.end()}) + ")";
     std::string text;
@@ -163,7 +171,8 @@ std::string lcores_of(const EalConfig& eal, const std::vector<unsigned>& cpus) {
 std::vector<std::string> eal_arguments(const Config& config,
                                        const std::vector<unsigned>& cpus,
                                        std::uint32_t memory_mb,
-                                       const NodePlan& nodes) {
+                                       const NodePlan& nodes,
+                                       const std::vector<unsigned>& further_cpus) {
     std::vector<std::string> arguments = {"posthaste", "--file-prefix", config.system.name};
     if (nodes.shares.empty()) {
         arguments.insert(arguments.end(), {"-m", std::to_string(memory_mb)});
@@ -171,7 +180,7 @@ std::vector<std::string> eal_arguments(const Config& config,
         arguments.insert(arguments.end(), {"--socket-mem", socket_memory_of(nodes)});
     }
     arguments.insert(arguments.end(),
-                     {"--lcores", lcores_of(config.eal, cpus), "--main-lcore", "0"});
+                     {"--lcores", lcores_of(config.eal, cpus, further_cpus), "--main-lcore", "0"});
     // No files are created, so a crash leaves none behind. In return, other DPDK processes
     // cannot attach (dpdk-dumpcap, dpdk-proc-info).
     if (config.eal.hugepages) {
@@ -182,7 +191,7 @@ std::vector<std::string> eal_arguments(const Config& config,
         arguments.insert(arguments.end(), {"--no-huge", "--no-shconf"});
     }
     arguments.emplace_back("--no-telemetry");
-    arguments.insert(arguments.end(), {"--log-level", dpdk_level(config.system.log_level)});
+    arguments.insert(arguments.end(), {"--log-level", dpdk_level(config)});
     std::vector<std::string> devices;
     for (const PortConfig& port : config.ports) {
         const std::vector<std::string> of_port = written_devices(port);
@@ -239,8 +248,17 @@ tl::expected<std::unique_ptr<Eal>, std::string> Eal::start(const Config& config)
     }
     std::unique_ptr<Eal> eal{new Eal};
     eal->placement_ = *placement;
-    eal->arguments_ =
-        eal_arguments(config, placement->cpus, eal_megabytes(config, plan), plan.nodes);
+    // Otherwise all such routers of a machine would crowd on its first two CPUs.
+    const bool roams = has_only_sockets(config) && config.eal.cores.empty();
+    eal->arguments_ = eal_arguments(config,
+                                    placement->cpus,
+                                    eal_megabytes(config, plan),
+                                    plan.nodes,
+                                    roams ? available_cpus() : std::vector<unsigned>{});
+    // EAL's own choice, /tmp/dpdk or /var/run/dpdk, may belong to another user or be read-only.
+    if (has_only_sockets(config)) {
+        setenv("RUNTIME_DIRECTORY", config.system.run_dir.c_str(), 1);
+    }
 
     // Otherwise a peer that closes its socket while this process writes would end the process.
     std::signal(SIGPIPE, SIG_IGN);

@@ -33,11 +33,14 @@ namespace posthaste::controlplane {
                                                                 bool counts_pages = true);
 
 // Lcore 0 is the control thread, lcore w + 1 is worker w. memory_plan.h computes `memory_mb`. If
-// `nodes` has shares, they replace it.
-[[nodiscard]] std::vector<std::string> eal_arguments(const Config& config,
-                                                     const std::vector<unsigned>& cpus,
-                                                     std::uint32_t memory_mb,
-                                                     const NodePlan& nodes = {});
+// `nodes` has shares, they replace it. With share_cores, threads may run on any of `cpus` and
+// `further_cpus`.
+[[nodiscard]] std::vector<std::string> eal_arguments(
+    const Config& config,
+    const std::vector<unsigned>& cpus,
+    std::uint32_t memory_mb,
+    const NodePlan& nodes = {},
+    const std::vector<unsigned>& further_cpus = {});
 
 [[nodiscard]] inline unsigned lcore_of_worker(unsigned worker) {
     return worker + 1;

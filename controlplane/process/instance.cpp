@@ -6,12 +6,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
 #include <system_error>
 #include <thread>
 
+#include "controlplane/files/user_folder.h"
 #include "controlplane/process/file_locks.h"
 #include "dataplane/ports/vdev.h"
 
@@ -25,6 +27,9 @@ std::string why(int error) {
 }
 
 tl::expected<void, std::string> make_directory(const fs::path& directory) {
+    if (std::ranges::count(user_folders(), directory.string()) > 0) {
+        return make_private_folder(directory);
+    }
     std::error_code error;
     const bool made = fs::create_directories(directory, error);
     if (error || !fs::is_directory(directory)) {

@@ -19,7 +19,8 @@ namespace posthaste::controlplane {
 
 class Instance {
   public:
-    // Creates the run directory (0755), takes the lock and removes NAME.sock if it is a socket.
+    // Creates the run directory, takes the lock and removes NAME.sock if it is a socket. The mode
+    // of the directory is 0755, or 0700 if it is one of user_folders().
     // If another process holds the lock, the error has its pid. With `patience`, it may end first.
     // The wait is given up when `waits` returns false.
     [[nodiscard]] static tl::expected<std::unique_ptr<Instance>, std::string> claim(

@@ -11,6 +11,7 @@
 
 #include "controlplane/command/sliced_reply.h"
 #include "controlplane/config/config_print.h"
+#include "controlplane/config/socket_defaults.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/routes/routes_module.h"
 #include "controlplane/routes/static_entries.h"
@@ -156,6 +157,13 @@ tl::expected<void, std::string> ReloadModule::configure_all(const BuiltPolicies&
 }
 
 Reply ReloadModule::reload(std::uint64_t wait_ms) {
+    if (!has_file(parts_.config)) {
+        return {.outcome =
+                    refuse(code::refused,
+                           "this router was started with --listen, so it has no file to read; "
+                           "to change a setting, save the output of 'show config' in a file, "
+                           "edit it, and start the router with that")};
+    }
     const std::string path = parts_.config.path;
     return {.ongoing = std::make_unique<ReloadAnswer>(
                 reload_.begin(path), path, wait_ms, [this] { return parts_.clock.now_ms(); })};

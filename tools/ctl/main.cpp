@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "controlplane/command/protocol.h"
+#include "controlplane/files/user_folder.h"
 #include "controlplane/process/version.h"
 #include "tools/ctl/batch.h"
 #include "tools/ctl/check.h"
@@ -27,6 +28,8 @@ constexpr const char* kDescription =
 constexpr const char* kFooter =
     "Without COMMAND: an interactive shell on a terminal, with history and completion;\n"
     "from a pipe, one command per line up to the first error.\n"
+    "Without --socket: the router at the default socket, or else the one that this user has\n"
+    "started on socket ports, as with posthaste --listen.\n"
     "Options may also follow the command. To list the commands: posthastectl help\n"
     "To examine this machine, also before the first start: posthastectl doctor [--help]\n"
     "To try two ports of new hardware with real frames: posthastectl selftest [--help]\n"
@@ -76,6 +79,19 @@ int print(const Result& result) {
     return result.exit_code;
 }
 
+Result refuse_to_choose(const std::vector<std::string>& sockets, const Line& line) {
+    const std::string cause = std::to_string(sockets.size()) + " routers of this user are running";
+    if (!line.words.empty() && line.words.front() == "check") {
+        return check_unknown(cause + "; name one with --socket", line.settings);
+    }
+    std::string text =
+        cause + "; name one, or set " + std::string(controlplane::kSocketVariable) + ":";
+    for (const std::string& socket : sockets) {
+        text += " --socket " + socket + (socket == sockets.back() ? "" : " or");
+    }
+    return failure(line.settings, kExitUsage, controlplane::code::usage, text);
+}
+
 int run(int argc, char** argv) {
     CLI::App app(kDescription, "posthastectl");
     Line line;
@@ -112,6 +128,11 @@ int run(int argc, char** argv) {
     if (line.help) {
         line.words.insert(line.words.begin(), "help");
     }
+    const controlplane::UserRouters found =
+        app.count("--socket") > 0 ? controlplane::UserRouters{} : controlplane::find_user_routers();
+    const std::string choice = found.choice(line.settings.socket);
+    const bool is_ambiguous = choice.empty() && !found.sockets.empty();
+    line.settings.socket = is_ambiguous ? found.sockets.front() : choice;
     for (const auto& [name, run_local] :
          {std::pair("doctor", &doctor::run_doctor), std::pair("selftest", &run_selftest)}) {
         if (line.words.size() > 1 && line.words[0] == "help" && line.words[1] == name) {
@@ -120,6 +141,10 @@ int run(int argc, char** argv) {
         if (!line.words.empty() && line.words[0] == name) {
             return print(run_local({line.words.begin() + 1, line.words.end()}, line.settings));
         }
+    }
+    // All routers have the same help.
+    if (is_ambiguous && (line.words.empty() || line.words.front() != "help")) {
+        return print(refuse_to_choose(found.sockets, line));
     }
     RouterClient router(line.settings.socket, line.settings.timeout_ms);
     if (!line.words.empty()) {

@@ -180,7 +180,12 @@ Words add_kernel_parameters(const std::string& topic, const std::string& paramet
 
 Findings examine(const Machine& machine, const Needs& needs) {
     Findings findings;
-    if (needs.is_checked) {
+    if (needs.is_of_router) {
+        findings.push_back({Level::ok,
+                            "config",
+                            needs.path,
+                            "this router runs on sockets; to examine the whole machine use --all"});
+    } else if (needs.is_checked) {
         findings.push_back({Level::ok,
                             "config",
                             needs.path,
@@ -195,7 +200,9 @@ Findings examine(const Machine& machine, const Needs& needs) {
     findings.push_back(check_cpu(machine));
     findings.push_back(check_clock(machine));
     check_cores(machine, needs, findings);
-    check_memory(machine, needs, findings);
+    if (needs.hugepages || !needs.has_only_sockets()) {
+        check_memory(machine, needs, findings);
+    }
     check_cards(machine, needs, findings);
     check_interfaces(machine, needs, findings);
     return findings;

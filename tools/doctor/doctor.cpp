@@ -23,7 +23,8 @@ commands that mend what it finds. It changes nothing, and needs no running route
 
 Options:
   --config FILE  Examine the ports, cores and memory of this file only
-                 (default: /etc/posthaste/posthaste.ini, if it exists)
+                 (default: those of a running router whose ports are all sockets,
+                 or else /etc/posthaste/posthaste.ini, if it exists)
   --all          Examine all cards and interfaces, and read no file
   --ini          Print a configuration for the spare cards of this machine
   -j,--json      Print findings and errors as JSON
@@ -41,6 +42,7 @@ constexpr std::array<const char*, 4> kLevelNames = {"ok", "note", "warning", "pr
 struct DoctorOptions {
     std::string config;
     bool ini = false;
+    bool is_default = false;  // no option has chosen what to examine
 };
 
 tl::expected<DoctorOptions, std::string> parse_options(const Words& arguments) {
@@ -64,11 +66,26 @@ tl::expected<DoctorOptions, std::string> parse_options(const Words& arguments) {
     if (choices > 1) {
         return tl::unexpected(std::string("give only one of --config, --all and --ini"));
     }
+    options.is_default = choices == 0;
     // If this user may not look into its folder, the error about the file says so.
     if (std::error_code error; choices == 0 && (fs::exists(kDefaultConfig, error) || error)) {
         options.config = kDefaultConfig;
     }
     return options;
+}
+
+// Of the router at the admin socket, if it runs and all its ports are sockets.
+std::optional<Needs> needs_of_socket_router(const Settings& settings) {
+    const auto answer = RouterClient(settings.socket, settings.timeout_ms).ask({"show", "config"});
+    if (!answer || !(*answer)["ok"].get<bool>() || !(*answer)["data"].is_object()) {
+        return std::nullopt;
+    }
+    auto needs = parse_needs((*answer)["data"].value("text", ""), settings.socket);
+    if (!needs || !needs->has_only_sockets()) {
+        return std::nullopt;
+    }
+    needs->is_of_router = true;
+    return std::move(*needs);
 }
 
 std::ptrdiff_t count_of(const Findings& findings, Level level) {
@@ -136,7 +153,9 @@ Result run_doctor(const Words& arguments, const Settings& settings) {
                        code::usage,
                        options.error() + "; see posthastectl doctor --help");
     }
-    const auto needs = options->config.empty() ? Needs{} : load_needs(options->config);
+    const auto running = options->is_default ? needs_of_socket_router(settings) : std::nullopt;
+    const auto needs = running || options->config.empty() ? running.value_or(Needs{})
+                                                          : load_needs(options->config);
     if (!needs) {
         if (settings.json) {
             return failure(settings, kExitUsage, code::bad_config, needs.error());

@@ -157,6 +157,12 @@ RouterCheck ask_router(Words words, const std::string& path) {
 
 }  // namespace
 
+bool Needs::has_only_sockets() const {
+    return !ports.empty() && std::ranges::all_of(ports, [](const PortNeeds& port) {
+        return port.device.name() == dataplane::kSocketDevice;
+    });
+}
+
 tl::expected<Needs, std::string> parse_needs(std::string_view text, const std::string& path) {
     const auto saved = controlplane::saved_text(text);
     if (!saved) {
@@ -171,10 +177,8 @@ tl::expected<Needs, std::string> parse_needs(std::string_view text, const std::s
     controlplane::SystemConfig system;
     reader.read("system", "name", system.name);
     reader.read("system", "run_dir", system.run_dir);
-    reader.read("eal", "hugepages", needs.hugepages);
     reader.read("eal", "memory_mb", needs.memory_mb);
     reader.read("eal", "cores", needs.cores);
-    reader.read("eal", "share_cores", needs.share_cores);
     reader.read("dataplane", "workers", needs.workers);
     reader.read("cluster", "address", needs.cluster_address);
     std::size_t ports = 0;
@@ -184,6 +188,12 @@ tl::expected<Needs, std::string> parse_needs(std::string_view text, const std::s
         }
     }
     add_vlans_to_parents(needs);
+    if (needs.has_only_sockets()) {
+        needs.hugepages = false;
+        needs.share_cores = needs.cores.size() != needs.workers + 1;
+    }
+    reader.read("eal", "hugepages", needs.hugepages);
+    reader.read("eal", "share_cores", needs.share_cores);
     if (!reader.errors().empty()) {
         return tl::unexpected(join(reader.errors(), "\n"));
     }

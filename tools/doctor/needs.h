@@ -50,8 +50,12 @@ struct Needs {
     std::vector<NodeNeeds> nodes;
     std::vector<std::string> node_problems;
     std::vector<std::string> node_warnings;
-    bool is_running = false;  // a router with the name in this file
-    bool is_checked = false;  // posthaste has accepted the file
+    bool is_running = false;    // a router with the name in this file
+    bool is_checked = false;    // posthaste has accepted the file
+    bool is_of_router = false;  // a running router has told them; `path` is its admin socket
+
+    // Such a router has other defaults; see controlplane/config/socket_defaults.h.
+    [[nodiscard]] bool has_only_sockets() const;
 };
 
 // Errors have the form FILE:LINE: TEXT.

@@ -24,6 +24,7 @@ PAGES = {"posthaste.1": "message router for agents",
          "posthaste-metrics.7": "metrics of the Posthaste router"}
 FILES = {"/etc/posthaste/posthaste.ini": "The configuration of posthaste.service.",
          "/run/posthaste/posthaste.sock": "The admin socket, for the group posthaste.",
+         "$XDG_RUNTIME_DIR/posthaste/, /tmp/posthaste-UID/": "Lock and admin socket of --listen.",
          "/var/lib/posthaste/": "The store and the keyring.",
          "/usr/share/doc/posthaste/": "Examples, and how to install and operate a router."}
 LOCAL_COMMANDS = ("doctor", "selftest")  # posthastectl runs them without a router
@@ -115,7 +116,10 @@ def configuration_sections(defaults: str) -> Iterator[str]:
         "The file has sections in brackets, and lines of the form KEY = VALUE. Lines that begin "
         "with '#' or ';' are comments. Values with ';', '#' or a quote in them stand in quotes. "
         "Only one [port NAME] is required. posthaste --check FILE checks a file. Each key is "
-        "shown with its default, or with an example if it has none."), ".SH SECTIONS")
+        "shown with its default, or with an example if it has none."), ".PP", roff(
+        "If all ports have device = socket, some defaults differ: hugepages = no, share_cores = "
+        "yes, idle_sleep_us = 50, agents_max = 10000, and a private run_dir for a user who cannot "
+        "write to /run/posthaste."), ".SH SECTIONS")
     comment: list[str] = []
     for line in defaults.splitlines():
         if line.startswith("#"):

@@ -31,6 +31,7 @@ test(
       'core/stall_watch_test.cpp',
       'routes/top_talkers_test.cpp',
       'start_check_test.cpp',
+      'listen/listen_addresses_test.cpp',
     ],
     dependencies: [gtest_main, router],
   ),

@@ -36,6 +36,15 @@ std::string after(const Words& words, const std::string& key) {
     return found == words.end() || found + 1 == words.end() ? std::string{} : *(found + 1);
 }
 
+TEST(eal_arguments, shared_threads_may_run_on_all_further_cpus) {
+    Config config = config_with({"socket"});
+    config.eal.share_cores = true;
+    EXPECT_EQ(after(eal_arguments(config, {0, 1}, 64, {}, {0, 1, 127, 200}), "--lcores"),
+              "0@(0,1,127,200),1@(0,1,127,200)");
+    config.eal.share_cores = false;
+    EXPECT_EQ(after(eal_arguments(config, {0, 1}, 64, {}, {0, 1, 127}), "--lcores"), "0@0,1@1");
+}
+
 TEST(place_threads, the_first_cpu_is_the_control_threads) {
     Config config;
     config.dataplane.workers = 2;

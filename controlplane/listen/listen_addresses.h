@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The values of --listen: from the words that a user types to UDP ports and their addresses.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "routing/base/address.h"
+
+namespace posthaste::controlplane {
+
+struct ListenPort {
+    std::uint16_t port = 0;  // 0: any free one
+    // Each once; none beside 0.0.0.0 or :: of its family.
+    std::vector<routing::IpAddress> addresses{};
+};
+
+// Each word is ADDRESS, ADDRESS:PORT, :PORT or PORT. "localhost" and ":PORT" stand for an address
+// of each family; `has_ipv6` tells whether the machine has ::1. The error has cause and cure.
+[[nodiscard]] tl::expected<std::vector<ListenPort>, std::string> parse_listen(
+    std::span<const std::string> words, bool has_ipv6);
+
+}  // namespace posthaste::controlplane

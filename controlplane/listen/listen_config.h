@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The configuration of `posthaste --listen`: a short ini text, read like a file.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <tl/expected.hpp>
+
+#include "controlplane/config/config.h"
+
+namespace posthaste::controlplane {
+
+enum class ListenPurpose : std::uint8_t {
+    start,
+    replace,   // the running router of these addresses may have the port
+    check,     // as start; but the exit code of every error is kExitMeaning
+    elsewhere  // nothing is asked of this machine
+};
+
+// `words` are the values of --listen. Tries the addresses, and turns port 0 into a free one.
+[[nodiscard]] tl::expected<Config, ConfigError> listen_config(std::span<const std::string> words,
+                                                              ListenPurpose purpose);
+
+// A line for stderr if other machines can reach a router of --listen; empty otherwise.
+[[nodiscard]] std::string open_port_warning(const Config& config);
+
+}  // namespace posthaste::controlplane

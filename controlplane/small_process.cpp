@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/small_process.h"
+
+#include <dirent.h>
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <rte_build_config.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <cstring>
+#include <filesystem>
+#include <string_view>
+#include <system_error>
+
+#include "controlplane/config/socket_defaults.h"
+
+namespace {
+
+std::atomic<bool> hides_drivers = false;
+
+bool load_driver(std::string_view library) {
+    std::error_code error;
+    for (const auto& entry : std::filesystem::directory_iterator(RTE_EAL_PMD_PATH, error)) {
+        if (entry.path().filename().string().starts_with(library)) {
+            return dlopen(entry.path().c_str(), RTLD_NOW) != nullptr;
+        }
+    }
+    return false;
+}
+
+}  // namespace
+
+// EAL loads every library in its folder of drivers, and has no option against that
+// (eal_plugins_init). This function takes the place of the C library's for the whole program, and
+// shows EAL a folder without libraries instead.
+extern "C" DIR* opendir(const char* path) {
+    const bool is_hidden = hides_drivers && std::strcmp(path, RTE_EAL_PMD_PATH) == 0;
+    const int fd =
+        open(is_hidden ? "/proc/self/fd" : path, O_RDONLY | O_DIRECTORY | O_NONBLOCK | O_CLOEXEC);
+    DIR* const folder = fd < 0 ? nullptr : fdopendir(fd);
+    if (fd >= 0 && folder == nullptr) {
+        close(fd);
+    }
+    return folder;
+}
+
+namespace posthaste::controlplane {
+
+void keep_process_small(const Config& config) {
+    if (!has_only_sockets(config)) {
+        return;
+    }
+    if (!config.eal.hugepages) {
+        prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+    }
+    // Pools need the first driver, socket ports the second. [eal] extra may name a device.
+    hides_drivers = config.eal.extra.empty() && load_driver("librte_mempool_ring.so") &&
+                    load_driver("librte_net_null.so");
+}
+
+}  // namespace posthaste::controlplane
