@@ -120,26 +120,26 @@ def answer_requests(provider: posthaste.blocking.Agent) -> None:
         request.reply(reverse(request))
 
 
-def measure_requests(network: TwoRouters, count: int) -> Measured:
+def measure_requests(provider: posthaste.blocking.Agent, asker: posthaste.blocking.Agent,
+                     count: int) -> Measured:
     """Requests to a capability, one after the other, each timed until its reply."""
+    say(f"sending {count} requests to {CAPABILITY} with the client library ...")
     result = Measured("a1 -> a2  library: request and reply")
-    with (library_agent(network, "a2", serves=True) as provider,
-          library_agent(network, "a1") as asker):
-        threading.Thread(target=answer_requests, args=(provider,), daemon=True).start()
-        began = time.perf_counter()
-        while result.sent < count:
-            now = time.perf_counter_ns()
-            data = STAMP.pack(result.sent, now).ljust(PAYLOAD_BYTES)
-            result.sent += 1
-            try:
-                reply = asker.request(CAPABILITY, data, timeout=REQUEST_SECONDS)
-            except posthaste.PosthasteError as error:  # the library has tried again already
-                say(f"{result.title}: {error}")
-                result.errors += 1
-                break
-            result.latencies_us.append((time.perf_counter_ns() - now) / 1000)
-            result.delivered += reply.data == data[::-1]
-        result.seconds = max(time.perf_counter() - began, 1e-9)
+    threading.Thread(target=answer_requests, args=(provider,), daemon=True).start()
+    began = time.perf_counter()
+    while result.sent < count:
+        now = time.perf_counter_ns()
+        data = STAMP.pack(result.sent, now).ljust(PAYLOAD_BYTES)
+        result.sent += 1
+        try:
+            reply = asker.request(CAPABILITY, data, timeout=REQUEST_SECONDS)
+        except posthaste.PosthasteError as error:  # the library has tried again already
+            say(f"{result.title}: {error}")
+            result.errors += 1
+            break
+        result.latencies_us.append((time.perf_counter_ns() - now) / 1000)
+        result.delivered += reply.data == data[::-1]
+    result.seconds = max(time.perf_counter() - began, 1e-9)
     return result
 
 
@@ -177,8 +177,9 @@ def flows_of(agents: dict[str, client.Agent]) -> list[Flow]:
 
 def send_and_judge(network: TwoRouters, count: int) -> bool:
     """Runs the flows, prints the table; True where everything arrived and adds up."""
-    say(f"sending {count} requests to {CAPABILITY} with the client library ...")
-    requests = measure_requests(network, count)  # first: the routers have counted nothing else yet
+    with (library_agent(network, "a2", serves=True) as provider,
+          library_agent(network, "a1") as asker):
+        requests = measure_requests(provider, asker, count)  # first: nothing else is counted yet
     say_fast_path_share(network)
     agents = {}
     for host in network.HOSTS:
@@ -186,9 +187,15 @@ def send_and_judge(network: TwoRouters, count: int) -> bool:
     agents["n1"] = network.lab.agent(network.behind_nat("a2"), "192.168.0.2",
                                      network.gateway("a2"))
     agents["n1"].register(name="n1")
+    return judge_flows(network.lab, requests, flows_of(agents), count)
+
+
+def judge_flows(lab: Laboratory, requests: Measured, flows: list[Flow], count: int) -> bool:
+    """The last flow is the one to an unknown agent."""
+    agents = {agent for flow in flows for agent in (flow.sender, flow.receiver) if agent}
     say(f"registered {len(agents)} agents; sending {count} messages a flow ...")
     results = [requests, *(measure(flow, min(count, ERRORS_MAX) if flow.want_error else count)
-                           for flow in flows_of(agents))]
+                           for flow in flows)]
     print_table([result.row() for result in results])
     complaints = [f"{result.title}: {result.sent} sent, {result.delivered} delivered"
                   for result in results[:-1] if result.delivered != result.sent]
@@ -196,7 +203,7 @@ def send_and_judge(network: TwoRouters, count: int) -> bool:
     if unknown.errors != unknown.sent or unknown.error_names != {"unknown-agent"}:
         complaints.append(f"{unknown.title}: {unknown.sent} sent, {unknown.errors} errors "
                           f"{sorted(unknown.error_names)}")
-    complaints += network.lab.settle()
+    complaints += lab.settle()
     for complaint in complaints:
         say(f"WRONG: {complaint}")
     if not complaints:
@@ -259,12 +266,12 @@ def start_of(pid: int) -> str | None:
     return text.rsplit(")", 1)[1].split()[19]
 
 
-def stop() -> int:
+def stop(file: pathlib.Path) -> int:
     """Ends what --keep left: those processes, if they still are the same ones, and namespaces."""
-    if not STATE.exists():
+    if not file.exists():
         say("nothing was left running")
         return 0
-    state = json.loads(STATE.read_text(encoding="utf-8"))
+    state = json.loads(file.read_text(encoding="utf-8"))
     for pid, began in state["pids"]:
         if start_of(pid) == began:
             os.kill(pid, signal.SIGTERM)
@@ -276,7 +283,7 @@ def stop() -> int:
     for name in state["namespaces"]:
         run("ip", "netns", "del", name, check=False)
     shutil.rmtree(state["folder"], ignore_errors=True)
-    STATE.unlink()
+    file.unlink()
     say("stopped, nothing left")
     return 0
 
@@ -289,10 +296,12 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="tools/quickstart",
         description="Builds Posthaste, joins two routers in network namespaces, sends messages "
-        "between four agents on kernel sockets, prints a table, leaves nothing behind.",
-        epilog="status: 0 all arrived, 1 something did not, 3 root is needed")
+        "between four agents on kernel sockets, prints a table, leaves nothing behind. Without "
+        "root it starts one router with posthaste --listen instead.",
+        epilog="status: 0 all arrived, 1 something did not, 3 root must install packages")
     parser.add_argument("--build", type=pathlib.Path, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--count", type=int, default=1000, help="messages a flow (%(default)s)")
+    parser.add_argument("--listen", action="store_true", help="run as without root")
     parser.add_argument("--keep", action="store_true",
                         help="leave it running and print how to look at it")
     parser.add_argument("--stop", action="store_true", help="stop what --keep left running")
@@ -302,7 +311,7 @@ def parse_arguments() -> argparse.Namespace:
 def main() -> int:
     options = parse_arguments()
     if options.stop:
-        return stop()
+        return stop(STATE)
     if options.keep and STATE.exists():
         say("one is running already; stop it first: tools/quickstart --stop")
         return 1
