@@ -57,7 +57,8 @@ ShedClass ShedClassifier::next(const rte_mbuf& frame) noexcept {
 }
 
 // The majority vote of Boyer and Moore, with a bounded lead. Among many agents the lead changes
-// hands all the time, so it must be clear before it counts.
+// hands all the time, so it must be clear before it counts. The bound lets the next agent take
+// over before half a ring of its frames waits, as when a long answer follows a long request.
 bool ShedClassifier::leads(Vote& vote, const routing::AgentId& source) const noexcept {
     if (vote.lead == 0) {
         vote.leader = source;
@@ -66,7 +67,7 @@ bool ShedClassifier::leads(Vote& vote, const routing::AgentId& source) const noe
         --vote.lead;
         return false;
     }
-    vote.lead = std::min(vote.lead + 1, ring_frames_);
+    vote.lead = std::min(vote.lead + 1, ring_frames_ / 4);
     return vote.lead > ring_frames_ / 8;
 }
 

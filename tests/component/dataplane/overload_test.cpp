@@ -182,6 +182,21 @@ TEST_P(overload, the_reports_of_a_whole_window_are_spared) {
     EXPECT_EQ(delivered[kNormal], offered);
 }
 
+TEST_P(overload, the_next_sender_is_spared_when_the_first_has_ended) {
+    offer(kNormal, kRxRing - 1, kAcknowledge);
+    while (offered < 2 * kRxRing) {
+        offer(kNormal, step(), kAcknowledge);
+    }
+    const auto received = [this] { return router.port(kEdge).received.read(); };
+    for (std::uint64_t all = offered; all < 4 * kRxRing; step()) {
+        for (; all - received() < kRxRing - 1; ++all) {
+            offer_of_stranger(kNormal, kAcknowledge, 0);
+        }
+    }
+    router.turn();
+    EXPECT_EQ(router.drops(kEdge, routing::Drop::shed), 0U);
+}
+
 TEST_P(overload, many_senders_that_wait_for_reports_are_shed) {
     for (unsigned i = 0; i < kRxRing - 1; ++i) {
         offer_of_stranger(kNormal, kAcknowledge, i % 8);
