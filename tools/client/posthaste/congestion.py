@@ -69,25 +69,32 @@ class Window:
     Reno's, and shares a link with TCP. Without a queue it grows fast, so that a little loss on a
     long path does not keep it small."""
 
-    __slots__ = ("size", "slow_start", "limited", "_was_limited", "_round_end", "_recovery_end",
+    __slots__ = ("size", "slow_start", "limited", "_was_limited", "_round_end", "recovery_end",
                  "_arrived", "_lost", "_careful")
 
     def __init__(self) -> None:
         self.size = WINDOW_FIRST
         self.slow_start = True
         self.limited = self._was_limited = False  # frames have waited for it, in this round trip
-        self._round_end = self._recovery_end = 0  # numbers of frames
+        self._round_end = self.recovery_end = 0  # numbers of frames
         self._arrived = self._lost = 0  # in this round trip
         self._careful = 0  # round trips
 
-    def arrived(self, number: int, next_number: int, trip: RoundTrip) -> None:
-        self._arrived += 1
-        if (self.limited or self._was_limited) and number >= self._recovery_end and \
-                self.size < WINDOW_MAX:
+    def grow(self, frames: int, trip: RoundTrip) -> None:
+        """So many have arrived that were sent after the last decrease."""
+        self._arrived += frames
+        if (self.limited or self._was_limited) and self.size < WINDOW_MAX:
             if trip.queued or self._careful:
-                self.size += INCREASE / self.size
+                more = INCREASE / self.size
             else:
-                self.size += 1 if self.slow_start else FAST_INCREASE
+                more = 1 if self.slow_start else FAST_INCREASE
+            self.size = min(WINDOW_MAX, self.size + frames * more)
+
+    def arrived(self, number: int, next_number: int, trip: RoundTrip) -> None:
+        if number >= self.recovery_end:
+            self.grow(1, trip)
+        else:
+            self._arrived += 1
         if number >= self._round_end:
             if self._lost and not self.slow_start:
                 share = self._lost / (self._arrived + self._lost)
@@ -97,7 +104,7 @@ class Window:
             self._round_end, self._arrived, self._lost = next_number, 0, 0
 
     def lost(self, number: int, next_number: int, trip: RoundTrip) -> None:
-        if number < self._recovery_end:
+        if number < self.recovery_end:
             return  # it was sent before the last decrease
         self._lost += 1
         if self._lost >= 3 and self._lost > self.size / 10:
@@ -109,7 +116,7 @@ class Window:
     def _decrease(self, factor: float, next_number: int) -> None:
         self.size = max(WINDOW_MIN, self.size * factor)
         self.slow_start = False
-        self._recovery_end, self._lost = next_number, 0
+        self.recovery_end, self._lost = next_number, 0
 
     def restart(self, size: float) -> None:
         """What was known of the path may hold no longer."""

@@ -31,7 +31,7 @@ DATAGRAM_MAX = 65_535
 TYPE, PERFORMATIVE = slice(3, 4), slice(4, 5)  # of a datagram that may be too short for them
 IS_ACK, IS_REQUEST = bytes((ACK,)), bytes((REQUEST,))
 SOCKET_BYTES = 4 * 2**20  # asked for; the system may grant less
-OVERHEAD = 852  # what the kernel counts for a datagram that comes alone, besides its bytes
+OVERHEAD_ALONE, OVERHEAD_IN_TRAIN = 852, 148  # what the kernel counts besides a datagram's bytes
 NEGLECT_SECONDS = 0.001
 BACKLOG_FULL = 64  # datagrams; then send() waits with messages that are sent only once
 BACKLOG_MAX = 4_096  # further ones are dropped, and their messages are sent again
@@ -116,15 +116,18 @@ class Line:
         self._core.registration.pace.phase = PHASE + os.getpid() * 0.618
         self._transmitter = self._core.deliveries.transmitter
         self.trains = Trains(self.socket, self._core.registration)
-        # The kernel gives back what was read in steps of a quarter of the buffer.
-        room = self.socket.getsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF) * 3 // 4
-        size = self._transmitter.sizes.datagram_bytes
-        self._transmitter.burst_frames = max(WINDOW_MIN, room // (size + OVERHEAD))
+        self._buffer_bytes = self.socket.getsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF)
+        self._limit_bursts(OVERHEAD_ALONE)
         if routers.named:
             self._core.registration.searching = self._renew_addresses
         self._lock = threading.RLock()
         self._empty_at = time.monotonic()
         self._waited(0.0)  # the first call makes the kernel note the times
+
+    def _limit_bursts(self, overhead: int) -> None:
+        """The kernel gives back what was read in steps of a quarter of the buffer."""
+        each = self._transmitter.sizes.datagram_bytes + overhead
+        self._transmitter.burst_frames = max(WINDOW_MIN, self._buffer_bytes * 3 // 4 // each)
 
     def _waited(self, longest: float) -> float:
         """For how long the last datagram has been in the socket."""
@@ -142,6 +145,7 @@ class Line:
     def _move(self, router: int) -> None:
         self.router = self.addresses[router]
         self.trains.reset()
+        self._limit_bursts(OVERHEAD_ALONE)
         sizes = self._transmitter.sizes
         sizes.datagram_bytes = min(sizes.datagram_bytes, self._mtu - ip_udp_bytes(self.router))
 
@@ -253,6 +257,8 @@ class Line:
                 if origin != self.router and not self._is_router(origin):
                     self.foreign += len(datagrams)
                     continue
+                if ancillary and self.trains.passing:  # the router passes trains on whole
+                    self._limit_bursts(OVERHEAD_IN_TRAIN)
                 if stale and any(each[PERFORMATIVE] == IS_REQUEST for each in datagrams):
                     self._take(batch, now)
                     self._take(datagrams, now, self._waited(now - self._empty_at))

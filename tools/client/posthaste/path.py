@@ -18,12 +18,12 @@ class Sent:
 
     __slots__ = ("delivery", "path", "index", "number", "at", "repeated")
 
-    def __init__(self, delivery: Delivery, path: Path, index: int, at: float,
+    def __init__(self, delivery: Delivery, path: Path, index: int, number: int, at: float,
                  repeated: bool) -> None:
         self.delivery: Delivery | None = delivery  # None: it has arrived, or is lost
         self.path = path
         self.index = index
-        self.number = path.next_number
+        self.number = number
         self.at = at
         self.repeated = repeated
 

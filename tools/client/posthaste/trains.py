@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import itertools
 import socket
 import struct
 import sys
@@ -24,33 +25,28 @@ TRAIN_DATAGRAMS, TRAIN_BYTES = 64, 65_000
 WORTH_A_PROBE = 8  # datagrams that could have joined a train
 AFTER_SUCCESS = 0.1  # seconds until the next probe
 PAUSE_FIRST, PAUSE_MAX = 0.25, 60.0
-TYPE_AT, FLAGS_AT = 3, 8  # in a frame's header
+TYPE_AT, FLAGS_AT, PROBE_BIT = 3, 8, PROBE >> 8  # in a frame's header
 # The kernel has no GSO, the device no checksum offload, or the path takes only shorter datagrams.
 REFUSALS = (errno.EIO, errno.EINVAL, errno.EMSGSIZE, errno.ENOPROTOOPT, errno.EOPNOTSUPP)
 
 
-def may_share(datagram: bytes) -> bool:
-    """A link drops a train as a whole if its datagrams are too long. So the probes for sizes leave
-    alone, and so do the frames for the router."""
-    return datagram[TYPE_AT] == MESSAGE and not datagram[FLAGS_AT] & PROBE >> 8
-
-
 def form_trains(datagrams: list[bytes]) -> list[list[bytes]]:
-    """Keeps their order. The last datagram of a train may be shorter."""
+    """Keeps their order. The last datagram of a train may be shorter.
+
+    A link drops a train as a whole if its datagrams are too long. So the probes for sizes leave
+    alone, and so do the frames for the router."""
+    sizes = [len(each) if each[TYPE_AT] == MESSAGE and not each[FLAGS_AT] & PROBE_BIT else 0
+             for each in datagrams]
     trains: list[list[bytes]] = []
-    train: list[bytes] = []
-    each = room = 0
-    for datagram in datagrams:
-        size = len(datagram)
-        if not may_share(datagram):
-            trains.append([datagram])
-            room = 0
-        elif room and size <= each:
-            train.append(datagram)
-            room = room - 1 if size == each else 0
-        else:
-            trains.append(train := [datagram])
-            each, room = size, min(TRAIN_DATAGRAMS, TRAIN_BYTES // size) - 1
+    at = open_size = 0  # of the last train, if it has room
+    for size, alike in itertools.groupby(sizes):
+        end = at + len([*alike])
+        if 0 < size < open_size:
+            trains[-1].append(datagrams[at])
+            at += 1
+        most = min(TRAIN_DATAGRAMS, TRAIN_BYTES // size) if size else 1
+        trains += [datagrams[first:min(end, first + most)] for first in range(at, end, most)]
+        at, open_size = end, size if (end - at) % most else 0
     return trains
 
 

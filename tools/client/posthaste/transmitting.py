@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import operator
 from collections.abc import Callable
 
 from posthaste_client import (
@@ -41,6 +42,20 @@ def is_long_and_near(delivery: Delivery, path: Path) -> bool:
     receiver. A burst that overflows it loses its end, which only a timeout reveals. This host's
     buffer stands for theirs."""
     return len(delivery.payload) > DATAGRAM_MIN and path.trip.least < NEAR_SECONDS
+
+
+def land_plain(frames: list[Sent]) -> list[Sent]:
+    """Takes frames out of the flight if they tell no more than the latest one. Returns the rest."""
+    latest = max(frames, key=operator.attrgetter("number"))
+    path = latest.path
+    since = path.window.recovery_end
+    if [sent for sent in frames if sent.repeated or sent.path is not path or sent.number < since]:
+        return frames
+    for sent in frames:
+        sent.delivery = None
+    path.flying -= len(frames) - 1
+    path.window.grow(len(frames) - 1, path.trip)
+    return [latest]
 
 
 class Transmitter:
@@ -180,7 +195,8 @@ class Transmitter:
             before = delivery.flying[index]
             before.delivery = None
             before.path.flying -= 1
-        sent = delivery.flying[index] = Sent(delivery, path, index, now, index < delivery.sent)
+        sent = delivery.flying[index] = Sent(delivery, path, index, path.next_number, now,
+                                             index < delivery.sent)
         self._send(delivery, path, index, now)
         path.flight.append(sent)
         path.next_number += 1
@@ -195,11 +211,13 @@ class Transmitter:
         before, after = self._around_index
         data, each, emit = delivery.payload, delivery.fragment_bytes, self.emit
         for index in indexes:
-            emit(b"".join((before, index.to_bytes(2, "big"), after,
-                           data[index * each:(index + 1) * each])))
-            sent = delivery.flying[index] = Sent(delivery, path, index, now, False)
-            path.flight.append(sent)
-            path.next_number += 1
+            at = index * each
+            emit(before + index.to_bytes(2, "big") + after + data[at:at + each])
+        frames = [Sent(delivery, path, index, number, now, False)
+                  for number, index in enumerate(indexes, path.next_number)]
+        delivery.flying.update(zip(indexes, frames))
+        path.flight.extend(frames)
+        path.next_number += len(indexes)
         delivery.sent += len(indexes)
         path.flying += len(indexes)
         return len(indexes)
@@ -301,11 +319,14 @@ class Transmitter:
         else:
             frames, new = [], bits & (~delivery.arrived | 1)
             delivery.arrived |= bits
-            while new:
-                index = new.bit_length() - 1
-                new ^= 1 << index
-                if index in flying:
-                    frames.append(flying.pop(index))
+            while new:  # each row of bits, from the highest one down
+                end = new.bit_length()
+                first = (new ^ (1 << end) - 1).bit_length()
+                new &= (1 << first) - 1
+                frames += [flying.pop(index) for index in range(end - 1, first - 1, -1)
+                           if index in flying]
+        if len(frames) > TURN:
+            frames = land_plain(frames)
         newest: Sent | None = None
         for sent in frames:
             path, sent.delivery = sent.path, None
