@@ -111,7 +111,8 @@ class Window:
             self._decrease(DECREASE, next_number)
             self._careful = CAREFUL_ROUNDS
         elif trip.queued:  # by no more than is needed to empty the queue
-            self._decrease(max(DECREASE, trip.least / trip.recent), next_number)
+            share = trip.least / trip.recent  # over 1: timeouts have made it forget the least
+            self._decrease(share if DECREASE < share <= 1 else DECREASE, next_number)
 
     def _decrease(self, factor: float, next_number: int) -> None:
         self.size = max(WINDOW_MIN, self.size * factor)
