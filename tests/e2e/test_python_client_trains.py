@@ -7,6 +7,7 @@ import pytest
 from lab.hosts import TwoHosts
 from lab.laboratory import Laboratory
 from python_programs import Program, Provider
+from posthaste.congestion import RoundTrip, Window
 from posthaste.frame import EXTENDED, PROBE, Frame
 from posthaste.trains import form_trains
 from test_python_client_core import World
@@ -74,6 +75,33 @@ def test_a_batch_of_datagrams_has_the_effect_of_each_alone(seed):
             each.receiver.outbox.clear()
     assert world.results == [None, None]
     assert sorted(arrival.data for arrival in world.arrived) == sorted(data)
+
+
+def test_a_burst_fits_a_socket_and_is_shorter_after_a_loss():
+    world = World()
+    sender = world.send(bytes(5_000_000))
+    sender.deliveries.transmitter.bursts.frames = 200
+
+    def burst(lost=None):
+        """The frames of one round trip."""
+        world.now += 0.000_1
+        sender.due(world.now)
+        frames, sender.outbox[:] = sender.outbox.copy(), []
+        world.receiver.datagrams([each for at, each in enumerate(frames) if at != lost], world.now)
+        world.receiver.due(world.now)
+        sender.datagrams(world.receiver.outbox, world.now)
+        world.receiver.outbox.clear()
+        return len(frames)
+    assert max(burst() for _ in range(8)) == 200
+    burst(lost=5)
+    assert max(burst() for _ in range(5)) == 100
+
+
+def test_a_loss_shrinks_the_window_while_the_least_round_trip_is_forgotten():
+    trip, window = RoundTrip(), Window()
+    trip.queued, trip.recent = True, 0.01
+    window.lost(0, 1, trip)
+    assert window.size == pytest.approx(0.7 * 32)
 
 
 @pytest.mark.parametrize("buffer", ["", "212992"])

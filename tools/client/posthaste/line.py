@@ -127,7 +127,7 @@ class Line:
     def _limit_bursts(self, overhead: int) -> None:
         """The kernel gives back what was read in steps of a quarter of the buffer."""
         each = self._transmitter.sizes.datagram_bytes + overhead
-        self._transmitter.burst_frames = max(WINDOW_MIN, self._buffer_bytes * 3 // 4 // each)
+        self._transmitter.bursts.frames = max(WINDOW_MIN, self._buffer_bytes * 3 // 4 // each)
 
     def _waited(self, longest: float) -> float:
         """For how long the last datagram has been in the socket."""

@@ -55,6 +55,8 @@ class Path:
     timeouts = 0  # in a row
     sent_at = heard_at = 0.0
     paced_until = 0.0
+    overflow_frames = overflow_until = 0.0  # after a loss; see Bursts
+    overflow_from = 0  # the number of the first frame whose loss lowers that further
     wake_at = watch_at = NEVER
 
     datagram_bytes = 0xffff  # the longest that arrives, as far as is known

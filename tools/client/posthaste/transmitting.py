@@ -9,6 +9,7 @@ from collections.abc import Callable
 from posthaste_client import (
     AGENT, FRAGMENT, HEADER, HEADER_BYTES, MAGIC, MESSAGE, VERSION, WANT_ERROR)
 
+from .bursts import Bursts
 from .congestion import TIMEOUT_MIN, WINDOW_FIRST, WINDOW_MIN
 from .delivery import (
     CALLING, EARLY, REPEAT_IF_GONE, REPEAT_NEVER, RESTING, SENDING, Delivery, Sequence)
@@ -25,9 +26,6 @@ ALL = -1  # the bits of all fragments
 TURN = 8  # frames of one message in a row
 BURST_FRAMES, BURST_SECONDS = 4, 0.004  # the larger one may leave without a pause
 PACE_SECONDS = 0.001  # the shortest pause
-# A round trip in which nearly all of a window is in queues. That of two Python agents on one host
-# is often over 1 ms.
-NEAR_SECONDS = 0.004
 IDLE_SECONDS = 10.0  # then a window is as small as at first (RFC 7661)
 TIMEOUT_MAX = 1.0  # unless the round trip is longer
 PERSISTENT = 3  # timeouts in a row, after which the window starts anew (RFC 9002, 7.6)
@@ -35,13 +33,6 @@ REST_FIRST, REST_MAX = 0.01, 0.5
 CALLS_PER_SECOND = 1_000  # to one capability; waits grow beyond TIMEOUT_MAX to keep to it
 REORDERING_MAX = 1_024
 LIFETIME_MAX = (2**32 - 1) // 1_000  # seconds
-
-
-def is_long_and_near(delivery: Delivery, path: Path) -> bool:
-    """On a short path, the frames on their way lie in the socket buffer of the router or the
-    receiver. A burst that overflows it loses its end, which only a timeout reveals. This host's
-    buffer stands for theirs."""
-    return len(delivery.payload) > DATAGRAM_MIN and path.trip.least < NEAR_SECONDS
 
 
 def land_plain(frames: list[Sent]) -> list[Sent]:
@@ -75,7 +66,7 @@ class Transmitter:
         self.stirred: dict[Path, None] = {}  # serve() must be called for them
         self._around_index = b"", b""  # the header of the last fragment that has left
         self.timeouts = 0  # of all paths
-        self.burst_frames = NEVER  # long ones that a socket's buffer holds
+        self.bursts = Bursts()
 
     # Frames.
 
@@ -244,7 +235,7 @@ class Transmitter:
         """Sends a new message at once if nothing else waits."""
         if path.ready or path.scout or path.flying >= path.window.size or \
                 path.trip.smoothed > BURST_SECONDS or now - path.sent_at > IDLE_SECONDS or \
-                path.flying >= self.burst_frames and is_long_and_near(delivery, path):
+                path.flying and path.flying >= self.bursts.most(delivery, path, now):
             self.enqueue(delivery)
             return
         delivery.state = SENDING
@@ -285,7 +276,7 @@ class Transmitter:
                 self.timers.set(path, path.paced_until + PACE_SECONDS)
                 break
             delivery = next(iter(ready))
-            most = self.burst_frames if is_long_and_near(delivery, path) else NEVER
+            most = self.bursts.most(delivery, path, now)
             if path.flying >= most:
                 break
             if (index := self._next_index(delivery, path)) < 0:
@@ -375,6 +366,7 @@ class Transmitter:
         sent.delivery = None
         del delivery.flying[sent.index]
         path.flying -= 1
+        self.bursts.lost(path, sent.number, now)
         path.window.lost(sent.number, path.next_number, path.trip)
         if sent.index == 0:
             delivery.again = True
