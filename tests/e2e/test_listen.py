@@ -9,6 +9,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import time
 
 import pytest
 
@@ -213,6 +214,24 @@ def test_a_reload_changes_nothing_and_a_file_takes_over(laptop):
     router.process = successor
     wait_until(router._answers, 60, "the successor")
     assert router.command("reload")["changes"] == []
+
+
+def test_an_idle_router_wakes_seldom_and_still_ends_leases(laptop):
+    router = laptop.start("--listen", "127.0.0.1")
+    status = pathlib.Path(f"/proc/{router.process.pid}/status")
+    samples = []
+
+    def dozes():
+        """A busy machine only lowers the count."""
+        sleeps = int(re.findall(r"^voluntary\S+\s+(\d+)", status.read_text(), re.MULTILINE)[0])
+        samples.append((time.monotonic(), sleeps))
+        (began, before), (now, _) = samples[-2:][0], samples[-1]
+        return sleeps - before < 30 * (now - began)
+    wait_until(dozes, 20, "fewer than 30 wake-ups a second", pause=0.5)
+
+    agent = laptop.lab.agent(laptop.space, "127.0.0.1", "127.0.0.1")
+    agent.register(lease_ms=1000)
+    wait_until(lambda: not router.agents(), 30, "the end of the lease", pause=0.5)
 
 
 def test_it_ends_with_its_terminal(laptop):
