@@ -92,7 +92,8 @@ void window_lost(struct window* window,
         decrease(window, kDecrease, next_number);
         window->careful = CAREFUL_ROUNDS;
     } else if (trip->queued) { /* by no more than is needed to empty the queue */
-        decrease(window, larger(kDecrease, trip->least / trip->recent), next_number);
+        const double share = trip->least / trip->recent; /* over 1: the least is a new one */
+        decrease(window, share <= 1 ? larger(kDecrease, share) : kDecrease, next_number);
     }
 }
 
