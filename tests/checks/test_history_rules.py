@@ -87,6 +87,20 @@ def test_an_acknowledged_message_must_arrive_once(story, sender):
     assert story.found() == ["lost", "twice"]
 
 
+def test_a_message_to_all_reaches_each_provider_once_unless_there_is_a_fault(story):
+    to_all = {"sender": "c-shared", "kind": "all", "to": "a/work"}
+    two = (("c-list.0", 21.1), ("py-list.0", 21.1))
+    story.call(21.0, "sent", *two, **to_all)
+    story.call(21.0, "sent", *2 * [("old-c-list.0", 21.1)], kind="all", to="a/earlier")
+    assert story.found() == []
+    story = Story("none")
+    story.call(21.0, "sent", *two, ("py-shared.0", 21.1), **to_all)
+    assert story.found() == []
+    story.call(21.0, "sent", *two, ("c-list.0", 21.2), **to_all)
+    assert story.found() == ["left out", "twice"]
+    assert story.found(goals=False) == ["twice"]
+
+
 def test_a_receiver_that_restarts_may_lose_or_repeat_a_message_but_not_an_answered_request(story):
     story.restart("c-list", 22.0)
     story.call(21.0, "ok")

@@ -108,11 +108,12 @@ class Processes:
 
     def start(self, name: str) -> None:
         agent, pinged = AGENTS[name], pinged_by(name)
+        routers = (R1, R2, R3) if self._site.sockets and SHARED in agent.routers else agent.routers
         peers = [*pinged, *(other for other in NAMES if other not in (name, *pinged))]
         path = self._folder / f"{name}.{next(self._numbers)}.agent"
         command = self._space_of(name).command(
             *self._commands[agent.language, agent.current], path.stem, id_of(name),
-            ",".join(agent.routers), self._site.secret_files[agent.tenant], self.key_file(name),
+            ",".join(routers), self._site.secret_files[agent.tenant], self.key_file(name),
             agent.capability, len(pinged),
             *(word for peer in peers for word in (peer, id_of(peer))))
         with open(path, "ab") as output:

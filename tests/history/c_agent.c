@@ -16,6 +16,13 @@ enum { PROCESS = 1, OWN_ID, ROUTERS, SECRET_FILE, KEY_FILE, CAPABILITY, PINGED, 
 
 enum { SHORT = 100, MEDIUM = 5000, LONG = 20000, PART = 1000, LABEL_BYTES = 96, BATCH = 12 };
 
+/* Messages to a capability and to all come without a pause, so that the client packs them. */
+#ifdef EARLIER_RELEASE
+enum { BURST = 0 };
+#else
+enum { BURST = 6 };
+#endif
+
 enum { PING_US = 100000, CALL_US = 300000, TIMEOUT_MS = 8000, FLUSH_MS = 35000 };
 
 typedef struct call {
@@ -142,10 +149,26 @@ static void* send_pings(void* unused) {
     return unused;
 }
 
+static void send_to_all(const char* name, size_t longest) {
+    static call made;
+    for (int i = 0; i < BURST; i++) {
+        made.bytes = i == BURST / 2 ? longest : SHORT;
+        begin_call(&made, "all", name, TIMEOUT_MS);
+        const ph_error error = ph_send(agent, ph_to_all(name), made.data, made.bytes, PH_ONCE);
+        if (error == PH_OK) {
+            say("done %s sent", made.label);
+        } else {
+            end_call(&made, error, true);
+        }
+    }
+}
+
 /* ph_flush() does not tell which message has failed, so an error leaves the whole batch unsure. */
 static void* send_in_order(void* unused) {
-    static call batch[BATCH];
-    for (;;) {
+    static call batch[BATCH + BURST];
+    for (unsigned turn = 0;; turn++) {
+        const bool earlier = turn % 3 == 2;
+        const char* name = earlier ? "a/earlier" : "a/work";
         bool accepted = true;
         for (unsigned i = 0; i < BATCH; i++) {
             const unsigned peer = i / 2 % pinged_count;
@@ -158,8 +181,16 @@ static void* send_in_order(void* unused) {
                 PH_OK;
             usleep(i % 2 ? CALL_US : 0);
         }
+        for (call* made = batch + BATCH; made < batch + BATCH + BURST; made++) {
+            made->bytes = SHORT;
+            begin_call(made, "send", name, FLUSH_MS + TIMEOUT_MS);
+        }
+        for (call* made = batch + BATCH; made < batch + BATCH + BURST; made++) {
+            accepted &= ph_send(agent, ph_to(name), made->data, SHORT, PH_ACKNOWLEDGE) == PH_OK;
+        }
+        send_to_all(name, earlier ? SHORT : MEDIUM);
         const ph_error error = ph_flush(agent, FLUSH_MS);
-        for (unsigned i = 0; i < BATCH; i++) {
+        for (unsigned i = 0; i < BATCH + BURST; i++) {
             say("done %s %s", batch[i].label, accepted && error == PH_OK ? "ok" : "unsure");
         }
     }

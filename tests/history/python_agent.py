@@ -18,6 +18,7 @@ import posthaste
 PING_SECONDS, TIMEOUT_SECONDS = 0.1, 8.0
 SHORT, MEDIUM, LONG = 100, 5_000, 20_000
 PART = 1_000
+BURST, BURST_TICKS = 6, 20
 PADDING = bytes(ord("a") + (index + index // 251) % 26 for index in range(LONG))
 CURRENT = hasattr(posthaste.Agent, "stream")
 
@@ -94,7 +95,17 @@ class Program:
                 self.call("request", "a/earlier", 0, SHORT)
             else:
                 self.call("request", "a/work", turn % 5, SHORT if turn % 7 else MEDIUM)
+            if CURRENT and tick % BURST_TICKS == 0:
+                self.burst(tick // BURST_TICKS)
             await asyncio.sleep(PING_SECONDS)
+
+    def burst(self, turn: int) -> None:
+        """Messages to a capability and to all, without a pause, so that the client packs them."""
+        to = "a/earlier" if turn % 3 == 2 else "a/work"
+        for _ in range(BURST):
+            self.call("send", to, 9 * (turn % 2), SHORT)
+        for place in range(BURST):
+            self.call("all", to, 0, MEDIUM if to == "a/work" and place == 3 else SHORT)
 
     def ask_peer(self, turn: int) -> None:
         peer = self.peers[turn % len(self.peers)]
@@ -114,6 +125,10 @@ class Program:
         data = payload_of(label)
         options: dict[str, Any] = {"timeout": TIMEOUT_SECONDS, "conversation": conversation or None}
         try:
+            if kind == "all":
+                await self.agent.send(to, data, to_all=True, **options)
+                say("done", label, "sent")
+                return
             if kind == "send":
                 await self.agent.send(to, data, acknowledge=True, **options)
                 answer = data

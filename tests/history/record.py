@@ -8,7 +8,7 @@ Each line begins with its time. A process of an agent writes NAME.NUMBER.agent:
     end TEXT, killed          it has ended by itself, or the check has ended it
     ping SENDER               a ping has come; pings are sent once, ten times a second
     call LABEL TIMEOUT        a call begins
-    done LABEL OUTCOME TEXT   ok, damaged, undelivered, failed or unsure
+    done LABEL OUTCOME TEXT   ok, damaged, undelivered, failed or unsure; to all: sent
     got LABEL intact|damaged  the program has got a message
 
 A label is PROCESS:KIND:DESTINATION:CONVERSATION:NUMBER:BYTES, and begins the message's data.
@@ -75,7 +75,7 @@ class Arrival(NamedTuple):
 class Call:
     label: str
     sender: Process
-    kind: str  # send, request, stream or forbidden
+    kind: str  # send, request, stream, forbidden, or all
     to: str  # the name of an agent or of a capability
     conversation: int  # 0: one of its own
     number: int  # rises with each call of the process
@@ -116,6 +116,7 @@ class Record:
         self.folder = folder
         self.seed = 0
         self.rack = False
+        self.sockets = False
         self.clock_offset = 0.0  # from the monotonic clock to that of the routers' logs
         self.end = 0.0
         self.processes: dict[str, Process] = {}
@@ -192,6 +193,8 @@ class Record:
             self.seed, self.clock_offset = values
         elif word == "rack":
             self.rack = True
+        elif word == "sockets":
+            self.sockets = True
         elif word == "round":
             self.rounds.append(Round(values[0], values[1], at))
         elif word == "repaired":

@@ -23,7 +23,7 @@ COMMAND = "tests/history/run.py"
 
 def judge(record: Record, goals: bool) -> list[Violation]:
     rules = (*rules_delivery.RULES, *rules_service.RULES, *rules_health.RULES,
-             *([rules_service.long_gaps] if goals else []))
+             *([rules_service.long_gaps, rules_delivery.left_out] if goals else []))
     return sorted((found for rule in rules for found in rule(record)), key=lambda it: it.span)
 
 
@@ -65,7 +65,8 @@ class Report:
             yield from self._log_lines(span, played)[:shown and LOG_LINES_MAX]
             if played.number:
                 yield (f"  again: {COMMAND} --seed {self.record.seed} --round {played.number} "
-                       f"--fault {shlex.quote(played.name)}{' --rack' * self.record.rack}\n")
+                       f"--fault {shlex.quote(played.name)}{' --rack' * self.record.rack}"
+                       f"{' --sockets' * self.record.sockets}\n")
 
     @staticmethod
     def _line(violation: Violation, played: Round) -> str:

@@ -25,6 +25,7 @@ IDLE_SLEEP_US = 1_000
 POLL_SECONDS = 0.25
 PATIENCE_SECONDS = DEAF_SECONDS + 2.0  # after it, the record has enough for the rule
 RESTARTS_MAX = 5  # of an agent after one round
+SOCKET_ROUTERS = (1, 2)  # most faults are theirs
 
 
 class Rounds:
@@ -38,6 +39,8 @@ class Rounds:
         write_event(self._events, "run", seed, time.time() - time.monotonic())
         if self._site.rack:
             write_event(self._events, "rack")
+        if self._site.sockets:
+            write_event(self._events, "sockets")
         for name in NAMES:
             self._agents.start(name)
         self._recover()
@@ -119,11 +122,11 @@ class Rounds:
 
 
 def record_run(build: pathlib.Path, folder: pathlib.Path, seed: int, plans: Iterable[Plan],
-               seconds: float, rack: bool) -> None:
+               seconds: float, rack: bool, sockets: bool) -> None:
     """Begins rounds for `seconds`, and leaves the record and the routers' logs in `folder`."""
     with Laboratory(build, idle_sleep_us=IDLE_SLEEP_US) as lab:
         try:
-            site = Site(lab, rack=rack).start()
+            site = Site(lab, rack=rack, sockets=SOCKET_ROUTERS if sockets else ()).start()
             rounds = Rounds(site, folder)
             with contextlib.closing(Watch(site, folder)) as watch:
                 rounds.begin(seed)

@@ -7,6 +7,7 @@ import itertools
 from collections.abc import Iterator
 
 from .agents import AGENTS
+from .faults import NO_FAULT
 from .record import Arrival, Call, Process, Record, Span
 from .violation import Violation, with_hidden_agents, without_way
 
@@ -45,13 +46,30 @@ def lost(record: Record) -> Iterator[Violation]:
             yield about(call, "lost", "was acknowledged, but no program got it")
 
 
+def left_out(record: Record) -> Iterator[Violation]:
+    """Without a fault, a message to all reaches each provider other than its sender."""
+    for call in record.calls.values():
+        span = Span(call.begin, call.end + UNREAD_SECONDS)
+        played = record.round_at(call.begin)
+        if (call.outcome != "sent" or played is None or played.name != NO_FAULT
+                or span.end > played.repaired or not steady(record, call.to, span)):
+            continue
+        reached = {call.sender, *(arrival.process for arrival in call.arrivals)}
+        for process in record.processes_of(call.to):
+            if span.end < process.ended and process.opened < call.begin and process not in reached:
+                yield about(call, "left out", f"did not reach {process.name}",
+                            record.stalled(span) > 0)
+
+
 def twice(record: Record) -> Iterator[Violation]:
     hidden = with_hidden_agents(record)
     for call in record.calls.values():
         for first, second in itertools.combinations(sorted(call.arrivals, key=time_of), 2):
             if first.process is second.process:
+                if call.kind == "all" and not first.process.agent.current:
+                    continue  # while it moves, two routers may each give it a copy
                 yield about(call, "twice", f"reached {first.process.name} twice")
-            elif (among_current(call) and second.at < first.process.ended
+            elif (call.kind != "all" and among_current(call) and second.at < first.process.ended
                   and not any(map(call.span.overlaps, hidden))):
                 yield about(call, "twice", f"reached {second.process.name}, although "
                             f"{first.process.name} had it and was alive")

@@ -42,6 +42,8 @@ def parse_arguments() -> tuple[argparse.Namespace, Iterable[Plan]]:
                         help="run only this round of the seed; with --fault, use its timing")
     parser.add_argument("--rack", action="store_true",
                         help="give each router a bond and two fabrics, and add their faults")
+    parser.add_argument("--sockets", action="store_true",
+                        help="give routers 1 and 2 socket ports; the site has no shared address")
     parser.add_argument("--list", action="store_true", help="print the names of the faults")
     parser.add_argument("--short", action="store_true",
                         help="for a busy machine: only the first rounds, about three minutes; gaps "
@@ -68,6 +70,9 @@ def parse_arguments() -> tuple[argparse.Namespace, Iterable[Plan]]:
         except ValueError as error:
             parser.error(f"{error}; see --list")
         options.rack |= any(kind.only_in_rack for plan in plans for kind in plan.kinds)
+    if options.rack and options.sockets:
+        parser.error("--sockets does not go with --rack or its faults: a socket port is no bond")
+    if options.fault:
         return options, plans
     first = options.round - 1 if options.round else 0
     last = options.round or (SHORT_ROUNDS if options.short else None)
@@ -110,7 +115,8 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         folder = new_folder(options)
-        record_run(options.build, folder, options.seed, plans, options.seconds, options.rack)
+        record_run(options.build, folder, options.seed, plans, options.seconds, options.rack,
+                   options.sockets)
     except (MissingCommit, FileNotFoundError) as error:
         print(f"history: {error}", file=sys.stderr)
         return NOT_RUN

@@ -9,7 +9,8 @@ has the highest VRRP priority. Router N has the last number N in each network:
     second   10.0.1.0/24   a second fabric, only in a rack
     mgmt     10.9.0.0/24
 
-In a rack, the edge port is also an active-backup bond of two links.
+In a rack, the edge port is also an active-backup bond of two links. Routers in `sockets` have
+socket ports, so their kernels have the addresses; such a site has no shared address.
 
     site = Site(lab).start()
     agent = site.agent(SHARED)
@@ -23,7 +24,7 @@ import contextlib
 import pathlib
 import secrets
 import uuid
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from .laboratory import Laboratory, port
@@ -52,8 +53,9 @@ class Site:
     """Up to four routers. `changes` are for all of them."""
 
     def __init__(self, lab: Laboratory, changes: Changes | None = None, count: int = 3,
-                 rack: bool = False) -> None:
-        self.lab, self.rack = lab, rack
+                 rack: bool = False, sockets: Collection[int] = ()) -> None:
+        assert not (rack and sockets), "a socket port is no bond"
+        self.lab, self.rack, self.sockets = lab, rack, sockets
         self.networks = ("edge", "fabric", "mgmt", *["second"] * rack)
         self.switch = Switch(lab, self.networks)
         self.faults = Faults(self)
@@ -90,6 +92,10 @@ class Site:
             self.switch.plug(space, "edge2", "edge", self.ports_of(number, "edge")[1])
             self.switch.plug(space, "second", "second", self.ports_of(number, "fabric")[1])
         space.address("mgmt", f"10.9.0.{number}/24")
+        if number in self.sockets:
+            space.address("edge", f"10.7.0.{number}/24")
+            space.address("fabric", f"10.0.0.{number}/24")
+            space.ip("route", "add", "default", "via", GATEWAY)
         self.private_file(f"r{number}.keyring", key)
         router: Router = self.lab.router(f"r{number}", self.sections(number), space)
         return router
@@ -117,6 +123,11 @@ class Site:
         if self.rack:
             made["port edge"].update(device=None, bond="active-backup",
                                      members=[af_packet("edge"), af_packet("edge2")])
+        if self.sockets:
+            made["port edge"].update(shared_address=None, shared_address_priority=None)
+        if number in self.sockets:
+            made["port edge"].update(device="socket", addresses=f"10.7.0.{number}", gateway=None)
+            made["port fabric"].update(device="socket", addresses=f"10.0.0.{number}")
         for changes in self.changes[number]:
             for header, keys in changes.items():
                 if keys is None:

@@ -78,9 +78,20 @@ class Faults:
         return self.drop(f"numgen random mod 100 < {percent}")
 
     def path_mtu(self, size: int, network: str = "fabric") -> Fault:
-        """A network drops longer IP packets, and sends no ICMP."""
+        """A network drops longer IP packets, and sends no ICMP. A veth pair carries a GSO train as
+        one long packet, so the senders cut their trains meanwhile, as they would for a cable."""
+        site = self._site
+        senders = [(site.routers[number].namespace, network) for number in site.sockets]
+        if network == "edge":
+            senders += [(space, "eth0") for space in (*site.hosts.values(), site.gateway)]
+
+        def set_trains(state: str) -> None:
+            for space, interface in senders:
+                space.run("ethtool", "-K", interface, "tx-udp-segmentation", state)
+        set_trains("off")
         ports = {"edge": ("e*", "h*", "gw")}.get(network, (f"{network[0]}*",))
-        return self.drop(*(f'iifname "{name}" ip length > {size}' for name in ports))
+        dropping = self.drop(*(f'iifname "{name}" ip length > {size}' for name in ports))
+        return Fault(dropping.undo, lambda: set_trains("on"))
 
     def port_mtu(self, size: int, network: str = "fabric") -> Fault:
         """The bridge ports of the routers get a smaller MTU, so a router's own send fails."""
