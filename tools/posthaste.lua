@@ -36,6 +36,7 @@ local tlv_types = {
     [39] = "cursor", [40] = "query-flags",
     [33] = "lease-ms", [34] = "agent-state", [41] = "session", [42] = "adds", [43] = "public-key",
     [44] = "cookie", [45] = "exchange-key", [46] = "token", [47] = "signature", [48] = "since",
+    [64] = "piece", [65] = "pacing", [66] = "status", [67] = "progress", [68] = "void",
 }
 local states = { [1] = "running", [2] = "draining", [3] = "stopped" }
 
@@ -106,6 +107,24 @@ local f = {
     secret_id = ProtoField.bytes("posthaste.tlv.secret_id", "Secret id"),
     token_tag = ProtoField.bytes("posthaste.tlv.token_tag", "Token tag"),
     signature = ProtoField.bytes("posthaste.tlv.signature", "Signature"),
+    feed = ProtoField.uint24("posthaste.feed.id", "Feed", base.HEX),
+    feed_number = ProtoField.uint64("posthaste.feed.number", "Number in the feed"),
+    offset = ProtoField.uint32("posthaste.feed.offset", "Offset"),
+    total = ProtoField.uint32("posthaste.feed.total", "Length of the message"),
+    pause = ProtoField.uint32("posthaste.feed.pause_ms", "Pause, ms"),
+    audience = ProtoField.uint16("posthaste.feed.audience", "Audience"),
+    beginning = ProtoField.uint64("posthaste.feed.beginning", "Beginning, message"),
+    feed_floor = ProtoField.uint64("posthaste.feed.floor", "Floor, message"),
+    top = ProtoField.uint64("posthaste.feed.top", "Top, message"),
+    stamp = ProtoField.uint32("posthaste.feed.stamp", "Stamp"),
+    size = ProtoField.uint16("posthaste.feed.size", "Size"),
+    unplaced = ProtoField.bool("posthaste.feed.unplaced", "Unplaced", 8, nil, 1),
+    leaves = ProtoField.bool("posthaste.feed.leaves", "Leaves", 8, nil, 2),
+    next = ProtoField.uint64("posthaste.feed.next", "Next, message"),
+    room = ProtoField.uint16("posthaste.feed.room", "Room, frames"),
+    offered = ProtoField.uint32("posthaste.feed.offered_ms", "Offered, ms"),
+    gap_from = ProtoField.uint64("posthaste.feed.gap_from", "Gap from, message"),
+    gap_until = ProtoField.uint64("posthaste.feed.gap_until", "Gap until, message"),
     payload = ProtoField.bytes("posthaste.payload", "Payload"),
 }
 local field_list = {}
@@ -192,6 +211,28 @@ local whole_values = {
     [4] = f.tag, [43] = f.public_key, [44] = f.cookie, [45] = f.exchange_key, [47] = f.signature,
 }
 
+-- The TLVs of routing/messages-to-all.md: their least length, and {field, offset, length} of each
+-- part. Of a position only the number of the message is shown.
+local feed_values = {
+    [64] = { 8, { f.offset, 0, 4 }, { f.total, 4, 4 } },
+    [65] = { 6, { f.pause, 0, 4 }, { f.audience, 4, 2 } },
+    [66] = { 30, { f.beginning, 0, 5 }, { f.feed_floor, 8, 5 }, { f.top, 16, 5 },
+             { f.stamp, 24, 4 }, { f.size, 28, 2 } },
+    [67] = { 21, { f.unplaced, 0, 1 }, { f.leaves, 0, 1 }, { f.next, 1, 5 }, { f.room, 9, 2 },
+             { f.offered, 11, 4 }, { f.stamp, 15, 4 }, { f.size, 19, 2 } },
+}
+
+local function add_feed_value(kind, value, branch)
+    for i = 2, #feed_values[kind] do
+        local part = feed_values[kind][i]
+        branch:add(part[1], value(part[2], part[3]))
+    end
+    for at = 21, kind == 67 and value:len() - 16 or 0, 16 do
+        branch:add(f.gap_from, value(at, 5))
+        branch:add(f.gap_until, value(at + 8, 5))
+    end
+end
+
 -- Collects in `told` what the summary needs: capabilities, fragment, request.
 local function add_tlvs(bytes, tree, told)
     local at = 0
@@ -240,6 +281,8 @@ local function add_tlvs(bytes, tree, told)
             elseif kind == 46 and length == 24 then
                 branch:add(f.secret_id, value(0, 8))
                 branch:add(f.token_tag, value(8, 16))
+            elseif feed_values[kind] and length >= feed_values[kind][1] then
+                add_feed_value(kind, value, branch)
             elseif whole_values[kind] then
                 branch:add(whole_values[kind], value)
             end
@@ -331,6 +374,11 @@ local function message_summary(buffer, packet, tree, told)
         tree:add(f.capability, capability):set_generated()
     end
     local summary = kind
+    local flags = buffer(8, 2):uint()
+    if bit.band(flags, 64 + 256 + 32768) == 256 + 32768 then  -- of a feed
+        tree:add(f.feed, buffer(56, 3))
+        tree:add(f.feed_number, buffer(59, 5))
+    end
     if addressing ~= 0 then
         summary = kind .. (addressing == 2 and " to all providers of " or " to ") ..
             (capability or "capability " .. hex(buffer(16, 4)) .. "...")

@@ -56,17 +56,17 @@ class Place:
         return self.start(*self.programs[kind], "send", self.address, 0, self.name, **options)
 
     def listener(self, kind, **options):
-        peer = self.start(*self.programs[kind], "listen", self.address, 0, self.name, **options)
-        peer.expect("ready")
-        return peer
+        return self.start(*self.programs[kind], "listen", self.address, 0, self.name, **options)
 
     def await_providers(self, count):
+        def shown():
+            return self.router.command("show", "capabilities")
+
         def offered():
-            shown = self.router.command("show", "capabilities")
-            return shown["waiting"] == 0 and any(
+            return shown()["waiting"] == 0 and any(
                 each["capability"] == self.name and each["available"] == count
-                for each in shown["capabilities"])
-        wait_until(offered, PATIENCE, f"{count} providers")
+                for each in shown()["capabilities"])
+        wait_until(offered, PATIENCE, lambda: f"{count} providers, but {shown()}")
 
     def counted(self, key):
         return self.router.command("show", "capabilities")["frames"][key]

@@ -36,35 +36,34 @@ class Listener:
         self.count, self.bytes = self.count + 1, self.bytes + len(data)
 
 
-def blocking():
+def send():
     with posthaste.blocking.Agent(ROUTER) as agent:
-        if ROLE == "listen":
-            agent.serve(NAME, Listener(agent).take)
-            print("ready", flush=True)
-            agent.run()
         for line in sys.stdin:
             for data in burst(line):
                 agent.send(NAME, data, to_all=True)
             print("sent", flush=True)
-    print("done", flush=True)
 
 
-async def with_asyncio():
+async def send_with_asyncio():
     async with posthaste.Agent(ROUTER) as agent:
-        listener = Listener(agent)
-
-        async def take(message):
-            listener.take(message)
-
-        if ROLE == "listen":
-            agent.serve(NAME, take)
-            print("ready", flush=True)
-            await agent.run()
         while line := await asyncio.to_thread(sys.stdin.readline):
             for data in burst(line):
                 await agent.send(NAME, data, to_all=True)
             print("sent", flush=True)
-    print("done", flush=True)
 
 
-blocking() if KIND == "blocking" else asyncio.run(with_asyncio())
+def listen():
+    agent = (posthaste.blocking.Agent if KIND == "blocking" else posthaste.Agent)(ROUTER)
+    listener = Listener(agent)
+
+    async def take(message):
+        listener.take(message)
+
+    agent.serve(NAME, listener.take if KIND == "blocking" else take)
+    agent.run() if KIND == "blocking" else asyncio.run(agent.run())
+
+
+if ROLE == "listen":
+    listen()
+else:
+    send() if KIND == "blocking" else asyncio.run(send_with_asyncio())

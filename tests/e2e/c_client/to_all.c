@@ -40,7 +40,6 @@ static void send_bursts(void) {
 static void listen_to_all(void) {
     options.capabilities = (const char*[]){capability, NULL};
     ph_agent* const agent = open_agent();
-    puts("ready");
     uint64_t count = 0, bytes = 0, told = 0;
     for (ph_message* message; (message = ph_receive(agent, -1)) != NULL; ph_free(message)) {
         told += ph_missed(message);
