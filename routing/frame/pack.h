@@ -22,6 +22,14 @@ namespace posthaste::routing {
            (header.flags & kPackedFlag) != 0;
 }
 
+// Whether the frame repeats a message to all providers for one of them. Its addressing byte is
+// invalid at routers that do not apply the policies of a capability to frames for an id.
+[[nodiscard]] inline bool is_repetition_for_provider(const WireHeader& header) noexcept {
+    constexpr std::uint8_t kToProvider = 0x80;
+    constexpr std::uint16_t kPartFlag = 32'768;
+    return header.addressing_strategy == kToProvider && (header.flags & kPartFlag) != 0;
+}
+
 // Takes the first record off `records`, and returns its data. Nothing: the record is cut short.
 [[nodiscard]] inline std::optional<std::span<const std::uint8_t>> take_record(
     std::span<const std::uint8_t>& records) noexcept {

@@ -91,7 +91,8 @@ POSTHASTE_HOT Drop check_header(const WireHeader& header,
         return Drop::bad_agent_id;
     }
     if (header.addressing() > kAddressingMax ||
-        (header.strategy() > kStrategyMax && !is_provider_pack(header))) {
+        (header.strategy() > kStrategyMax && !is_provider_pack(header) &&
+         !is_repetition_for_provider(header))) {
         return Drop::bad_addressing;
     }
     const bool request = !message && !error && kind != FrameKind::detour;

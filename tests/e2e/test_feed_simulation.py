@@ -90,6 +90,28 @@ def test_a_router_of_an_earlier_release_carries_single_frames(world):
     assert world.seconds_until_all_have_all() < 0.2
 
 
+def test_behind_an_earlier_router_one_repetition_serves_all(world):
+    world.begin(4).cluster.is_old = True
+    world.sender.send([100] * 200)
+    world.seconds_until_all_have_all()
+    lost, before = {200, 201, 250}, world.cluster.frames["to all"]
+    world.cluster.lose = lambda frame: frame[5] == 2 and \
+        (number := number_of(payload_of(frame))) in lost and not lost.remove(number)
+    world.sender.send([100] * 100)
+    world.seconds_until_all_have_all()
+    assert 103 <= world.cluster.frames["to all"] - before <= 106
+
+
+def test_behind_an_earlier_router_an_earlier_client_gets_nothing_twice(world):
+    world.begin(2).cluster.is_old = True
+    listener, earlier = world.listeners
+    earlier.frames, listener.down.loss = [], 0.05
+    world.sender.send([100] * 500)
+    world.clock.run(2)
+    assert [*map(payload_of, earlier.frames)] == world.sender.sent
+    assert listener.core.missed() > 0 and listener.accounts_for_all(world.sender)
+
+
 def test_a_dead_listener_holds_nobody_back(world):
     world.begin(3).sender.send([100] * 200)
     world.seconds_until_all_have_all()

@@ -23,9 +23,9 @@ PEER = pathlib.Path(__file__).with_name("to_all_peer.py")
 KINDS = ["c", "blocking", "asyncio"]
 SMALL_BUFFERS = {"POSTHASTE_SOCKET_BUFFER": "212992"}
 NUMBERS = itertools.count()
-GUARDED = "guarded/news"  # a policy drops its message number 1234, and sees 8 bytes of each
-POLICY = "policy guard", {"expression": "^00001234", "depth": 8, "capability": GUARDED,
-                          "action": "drop"}
+GUARDED = "guarded/news"  # policies below it drop message 1234, and see 8 bytes of each
+POLICIES = [(f"policy {kind}", {"expression": "^00001234", "depth": 8, "action": "drop",
+                                "capability": f"{GUARDED}/{kind}"}) for kind in KINDS[:2]]
 
 
 class Program(Peer):
@@ -107,7 +107,7 @@ def router_on_loopback(build):
         patch.setenv(*next(iter(SMALL_BUFFERS.items())))
         space = lab.namespace("r")
         router = lab.router("r", [socket_port("local", "edge", ["127.0.0.1"], source_check="tag"),
-                                  POLICY], space).start()
+                                  *POLICIES], space).start()
         patch.undo()
         await_policies(router)
         yield lab, space, router, "127.0.0.1"
@@ -149,7 +149,7 @@ def test_closing_waits_until_the_listeners_have_all(place, kind):
 
 @pytest.mark.parametrize("kind", KINDS[:2])
 def test_a_policy_takes_one_message_out_of_a_burst(place, kind):
-    place.name = GUARDED
+    place.name = f"{GUARDED}/{kind}"
     listeners = [place.listener(each) for each in KINDS[:2]]
     place.await_providers(2)
     send(place.sender(kind), (2_000, 100))
@@ -198,11 +198,11 @@ def test_a_router_of_the_earlier_release_carries_a_burst_and_keeps_its_policy(
     with Laboratory(earlier_build) as lab:
         hosts = TwoHosts(lab, build)
         assert hosts.router.stop() == 0
-        hosts.router.configure([*hosts.router.sections, POLICY])
+        hosts.router.configure([*hosts.router.sections, *POLICIES])
         await_policies(hosts.router.start())
         here, there = (Place(lab, hosts.hosts[each], hosts.router, hosts.addresses[each], programs)
                        for each in "ab")
-        here.name = there.name = GUARDED
+        here.name = there.name = f"{GUARDED}/{kind}"
         listener = there.listener(kind)
         there.await_providers(1)
         send(here.sender(kind), (2_000, 100), (1, 100_000))

@@ -13,7 +13,7 @@ from .routers import (
     EXTENDED, FINAL, HEADER, MESSAGE, TOO_LARGE, UNAUTHORISED, Cluster, read_tlvs)
 
 NAME = "news"
-TO_ALL, SEARCH_EACH, MALFORMED = 2, 0x80, 6
+TO_ALL, TO_PROVIDER, MALFORMED = 2, 0x80, 6
 FRAGMENT, PACKED, REPORT, PROBE = 16, 32, 128, 1024
 SOCKET_FRAMES = 184  # of 1 472 bytes, with Linux's default
 
@@ -37,7 +37,7 @@ class CopyingCluster(Cluster):
     def __init__(self, clock):
         super().__init__(clock, 1)
         self.lease = 30
-        self.is_old = False  # it takes no packs for a capability
+        self.is_old = False  # it takes no packs for a capability, and no repetitions to an id
         self.diverted = None  # a policy redirects the messages that end so, without an error
         self.frames = collections.Counter()  # by kind
         self.lose = lambda datagram: False  # before it is copied
@@ -47,11 +47,12 @@ class CopyingCluster(Cluster):
         messages = [*messages_in(datagram)]
         self.frames["report" if flags & REPORT else "status" if flags & PROBE else
                     "to all" if addressing & 15 == TO_ALL else "repeated"] += 1
-        assert bool(flags & PACKED) == bool(addressing & SEARCH_EACH)
+        assert bool(addressing & TO_PROVIDER) == bool(
+            flags & PACKED or addressing & 15 != TO_ALL and not flags & (REPORT | PROBE))
         assert flags & REPORT or dict(read_tlvs(datagram[64:(datagram[2] & 15) * 16]))[1]
         if self.lose(datagram):
             return
-        if self.is_old and addressing & SEARCH_EACH:
+        if self.is_old and addressing & TO_PROVIDER:
             self._refuse(sender.process, sender.router, header, MALFORMED)
         elif any(self.forbidden and each.endswith(self.forbidden) or flags & PACKED and
                  self.diverted and each.endswith(self.diverted) for each in messages):
@@ -165,7 +166,7 @@ def run_history(seed, cores, languages, damage=0.0):
     pick = random.Random(seed)
     world = Audience(seed, cores, pick.choice(languages), languages)
     senders = [world.sender, world.start(pick.choice(languages))]
-    world.begin(pick.randint(1, 4))
+    world.begin(pick.randint(1, 4)).cluster.is_old = seed % 4 == 3
     for each in senders:
         each.send([8])
     world.clock.run(1)

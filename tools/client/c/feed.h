@@ -154,7 +154,11 @@ struct feed {
     unsigned size; /* of datagrams that reach all members */
     uint64_t raise_at;
     uint64_t packs_at; /* a router has refused a pack, so none is sent before */
-    bool hurried;      /* the program waits until it is settled */
+    /* A router of an earlier release is on the way. Repetitions then go to all, and these were the
+     * last ones. */
+    uint64_t old_router_until;
+    uint64_t shared_from, shared_until, shared_at;
+    bool hurried; /* the program waits until it is settled */
 };
 
 struct feeds {
@@ -196,6 +200,11 @@ static inline uint64_t message_id_at(const struct feed* feed, uint64_t position)
     return (uint64_t)feed->id << NUMBER_BITS | number_at(position);
 }
 
+/* Whether every provider reads the frames of a feed. */
+static inline bool has_only_members(const struct feed* feed) {
+    return feed->has_list && feed->strangers == 0 && feed->member_count != 0;
+}
+
 /* --- feeds.c --- */
 void feeds_open(ph_core* core);
 ph_error feeds_send(ph_core* core,
@@ -222,6 +231,7 @@ void feeds_end(ph_core* core, uint64_t now);
 /* How the next frame is made. */
 struct cut {
     const ph_id* member; /* that it is repeated for; NULL: it goes to all */
+    bool via_all;        /* that repetition goes to the capability */
     uint64_t until;      /* a pack ends before this position */
     bool packs;
     unsigned whole; /* the longest datagram of a message that is not divided */

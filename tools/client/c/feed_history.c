@@ -217,7 +217,7 @@ void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const 
         return;
     }
     uint8_t tlvs[TLVS_MAX];
-    struct frame frame = frame_at(core, feed, cursor, cut->member, tlvs);
+    struct frame frame = frame_at(core, feed, cursor, cut->via_all ? NULL : cut->member, tlvs);
     const size_t header = HEADER + tag_room(&core->identity, TYPE_MESSAGE);
     frame.tlv_bytes += write_trace(&cursor->bundle->trace, tlvs + frame.tlv_bytes);
     frame.flags |= cut->flags | trace_flag(&cursor->bundle->trace);
@@ -231,6 +231,7 @@ void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const 
     }
     if (cut->member != NULL) {
         frame.flags |= (frame.flags & PACKED) != 0 ? 0 : WANT_ERROR | REPEATS_ONE;
+        frame.addressing |= cut->via_all ? 0 : TO_PROVIDER;
     } else if (header + padded(frame.tlv_bytes + 2 + PACING_BYTES) + frame.bytes <= feed->size) {
         uint8_t* const at =
             mempcpy(tlvs + frame.tlv_bytes, (uint8_t[]){TLV_PACING, PACING_BYTES}, 2);

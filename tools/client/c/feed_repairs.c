@@ -10,6 +10,7 @@ enum {
 };
 
 static const uint64_t kRoundWait = 5 * MS; /* between such rounds */
+static const uint64_t kShared = 2 * MS;
 static const uint64_t kTripMax = 250 * MS;
 static const uint64_t kRaiseSize = 60000 * MS;
 static const uint64_t kAfterOldRouter = 60000 * MS, kAfterPolicy = 10000 * MS; /* without packs */
@@ -109,6 +110,30 @@ static void try_otherwise(ph_core* core, struct feed* feed, struct member* membe
     }
 }
 
+/* A router of an earlier release would let a frame to an id pass the policies of the capability, so
+ * it is made to refuse such frames. One repetition to all serves the members that lack the same.
+ * An earlier client would take it for a new message, so then the member must do without. */
+static void repeat_via_all(ph_core* core,
+                           struct feed* feed,
+                           struct cursor* cursor,
+                           const struct cut* cut) {
+    const bool recent = core->now < feed->shared_at + kShared;
+    if (!has_only_members(feed)) {
+        history_void(core, feed, cursor, cut->member);
+    } else if (recent && feed->shared_from <= cursor->position &&
+               cursor->position < feed->shared_until) {
+        *cursor = feed->shared_until < cut->until ? history_seek(feed, feed->shared_until)
+                                                  : (struct cursor){.position = cut->until};
+    } else {
+        if (!recent || cursor->position != feed->shared_until) {
+            feed->shared_from = cursor->position;
+            feed->shared_at = core->now;
+        }
+        history_cut(core, feed, cursor, cut);
+        feed->shared_until = cursor->position;
+    }
+}
+
 static void repeat_gap(ph_core* core,
                        struct feed* feed,
                        struct member* member,
@@ -116,6 +141,7 @@ static void repeat_gap(ph_core* core,
     const uint64_t from =
         latest(latest(read64(gap), member->repaired), latest(member->next, floor_of(feed)));
     const struct cut cut = {.member = &member->id,
+                            .via_all = core->now < feed->old_router_until,
                             .until = earlier(read64(gap + 8), feed->unsent.position),
                             .packs = core->now >= feed->packs_at,
                             .whole = feed->size};
@@ -129,7 +155,7 @@ static void repeat_gap(ph_core* core,
     }
     struct cursor cursor = history_seek(feed, from);
     while (cursor.position < cut.until && member->repeats < earlier(feed->window, member->room)) {
-        history_cut(core, feed, &cursor, &cut);
+        (cut.via_all ? repeat_via_all : history_cut)(core, feed, &cursor, &cut);
         member->repaired = cursor.position;
         ++member->repeats;
     }
@@ -297,7 +323,7 @@ void repairs_error(ph_core* core, const struct frame* error, uint64_t now) {
     if (error->performative == PH_TOO_LARGE && limit != NULL && bytes == 2) {
         lower_size(feed, read16(limit), now);
     } else if (error->performative == MALFORMED) {
-        feed->packs_at = now + kAfterOldRouter;
+        feed->packs_at = feed->old_router_until = now + kAfterOldRouter;
     } else if (final && (error->flags & ATTEMPT_BITS) != REPEATS_ONE) {
         feed->packs_at = latest(feed->packs_at, now + kAfterPolicy);
     } else if (final && feed->first_frame != feed->frames &&

@@ -165,10 +165,6 @@ void feeds_hurry(ph_core* core, uint64_t now) {
 
 /* --- sending --- */
 
-static bool has_only_members(const struct feed* feed) {
-    return feed->has_list && feed->strangers == 0 && feed->member_count != 0;
-}
-
 /* An earlier client that has joined since the last query would get a pack that it cannot read. */
 static bool knows_all(const struct feed* feed, uint64_t now) {
     return has_only_members(feed) && now < feed->listed_at + 3 * audience_refresh(feed);

@@ -16,7 +16,6 @@ PROGRESS = struct.Struct("!BQHIIH")  # flags, next, room, offered ms, stamp, lon
 GAP = struct.Struct("!QQ")
 GAPS_MAX = 8  # in one report
 UNPLACED, LEAVES = 1, 2  # flags of a report
-SEARCH_EACH = 0x80  # in the addressing of a pack. Only routers that search each message take it
 # The attempt bits of a frame. A router's error repeats them.
 ATTEMPT_BITS, WANTS_REPORT, REPEATS_ONE = (each << ATTEMPT_SHIFT for each in (ATTEMPT_MAX, 1, 2))
 FEED_MASK, OF_FEED = EXTENDED | PART | ACKNOWLEDGE, EXTENDED | PART

@@ -163,7 +163,7 @@ class Audience:
         self._take_account(member, account, now)
         if not member.listed and member.next < self.history.unsent:
             self.list(self.refresh(), now)
-        self.repairs.answer(member, account, now)
+        self.repairs.answer(member, account, self.has_only_members(), now)
 
     # The review.
 

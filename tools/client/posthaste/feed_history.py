@@ -9,11 +9,11 @@ from typing import NamedTuple
 from posthaste_client import AGENT, CAPABILITY_ALL, FRAGMENT, HEADER_BYTES, WANT_ERROR
 
 from .feed import (
-    NUMBER_BITS, OF_FEED, OFFSET, OFFSET_BITS, PACING, PIECE, REPEATS_ONE, SEARCH_EACH, TLV_PACING,
-    TLV_PIECE, TLV_VOID, next_message_at, tlv)
+    NUMBER_BITS, OF_FEED, OFFSET, OFFSET_BITS, PACING, PIECE, REPEATS_ONE, TLV_PACING, TLV_PIECE,
+    TLV_VOID, next_message_at, tlv)
 from .frame import (
-    DATAGRAM_SMALL, FRAGMENT_TLV, INFORM, PACKED, PROBE, RECORD, TAG_ROOM, TLV_FRAGMENT, Frame,
-    name_tlv, padded)
+    DATAGRAM_SMALL, FRAGMENT_TLV, INFORM, PACKED, PROBE, RECORD, TAG_ROOM, TLV_FRAGMENT,
+    TO_PROVIDER, Frame, name_tlv, padded)
 from .timers import NEVER
 from .tracing import trace_flag
 
@@ -48,6 +48,7 @@ class Cut(NamedTuple):
     whole: int  # the longest datagram of a message that is not divided
     flags: int = 0
     pacing: bytes = b""
+    via_all: bool = False  # the repetition goes to the capability
 
 
 class History:
@@ -148,7 +149,8 @@ class History:
         data, conversation, trace = self._messages[number - self._skipped]
         header, tlvs = HEADER_BYTES + self.outlet.tag_room(), self.name_tlv + trace
         flags, end = OF_FEED | cut.flags | trace_flag(trace), number + 1 << OFFSET_BITS
-        addressing = AGENT if cut.member else CAPABILITY_ALL
+        to, addressing = (cut.member, AGENT | TO_PROVIDER) if cut.member and not cut.via_all else \
+            (self.capability, CAPABILITY_ALL)
         if offset or header + padded(tlvs) + len(data) > cut.whole:
             each, total = self._payload_room(tlvs + FRAGMENT_ROOM), len(data)
             first = offset - offset % each
@@ -158,13 +160,13 @@ class History:
             end = position - offset + first + each if first + each < total else end
         elif cut.packs and len(records := self._records(number, cut.until)) > 1:
             data, flags = b"".join(records), flags | PACKED | WANT_ERROR
-            addressing, end = addressing | SEARCH_EACH, number + len(records) << OFFSET_BITS
+            addressing, end = addressing | TO_PROVIDER, number + len(records) << OFFSET_BITS
         if cut.member:
             flags |= 0 if flags & PACKED else WANT_ERROR | REPEATS_ONE
         elif header + padded(tlvs + PACING_ROOM) + len(data) <= self.size:
             tlvs += tlv(TLV_PACING, cut.pacing)
         self.outlet.emit(Frame(
-            cut.member or self.capability, self.outlet.agent, data, addressing=addressing,
+            to, self.outlet.agent, data, addressing=addressing,
             flags=flags, conversation=conversation, message=self.ids | number, tlvs=tlvs).encode())
         return end
 

@@ -21,6 +21,7 @@ TRIES_SUSPECT = 2  # then the messages go one by one, and sizes are tried
 TRIES_NARROW = 6  # then the size goes down, if no status of that size has arrived
 TRIES_MAX = 12  # then the message is given up for this member
 ROUND_SECONDS = 0.005  # between such rounds
+SHARED_SECONDS = 0.002
 RAISE_SECONDS = 60.0
 AFTER_OLD_ROUTER, AFTER_POLICY = 60.0, 10.0  # seconds without packs
 MALFORMED = ERROR_NAMES.index("malformed")
@@ -59,6 +60,9 @@ class Repairs:
         self.recovery = 0  # losses before this position have shrunk the window; 0: none has
         self.raise_at = NEVER
         self.packs_at = 0.0  # a router has refused a pack, so none is sent before
+        # A router of an earlier release is on the way. Repetitions then go to all.
+        self.old_router_until = 0.0
+        self._shared, self._shared_at = range(0), 0.0  # the last ones of them
 
     def grow(self, confirmed: int, allowed: int) -> None:
         more, self.growth = divmod(self.growth + min(confirmed, WINDOW_MAX),
@@ -108,26 +112,44 @@ class Repairs:
             if member.longest < DATAGRAM_SMALL < history.size:
                 self.ask(member, now, DATAGRAM_SMALL)
 
-    def _repeat_gap(self, member: Member, start: int, end: int, now: float) -> None:
+    def _repeat_via_all(self, position: int, cut: Cut, only_members: bool, now: float) -> int:
+        """A router of an earlier release would let a frame to an id pass the policies of the
+        capability, so it is made to refuse such frames. One repetition to all serves the members
+        that lack the same. An earlier client would take it for a new message, so then the member
+        must do without."""
+        recent = now < self._shared_at + SHARED_SECONDS
+        if not only_members:
+            return self.history.void(position, cut.member)
+        if recent and position in self._shared:
+            return min(self._shared.stop, cut.until)
+        if not recent or position != self._shared.stop:
+            self._shared, self._shared_at = range(position, position), now
+        self._shared = range(self._shared.start, self.history.cut(position, cut))
+        return self._shared.stop
+
+    def _repeat_gap(self, member: Member, gap: tuple[int, ...], only_members: bool,
+                    now: float) -> None:
         history = self.history
-        position = max(start, member.repaired, member.next, history.floor())
-        cut = Cut(member.id, min(end, history.unsent), now >= self.packs_at, history.size)
+        position = max(gap[0], member.repaired, member.next, history.floor())
+        cut = Cut(member.id, min(gap[1], history.unsent), now >= self.packs_at, history.size,
+                  via_all=now < self.old_router_until)
         if member.standing == KEEPS_UP and self.recovery <= position < cut.until:
             self.window = max(WINDOW_MIN, min(self.window, member.room) * 7 // 10)
             self.recovery = history.unsent
         while position < cut.until and member.repeats < min(self.window, member.room):
-            position = member.repaired = history.cut(position, cut)
+            position = member.repaired = self._repeat_via_all(position, cut, only_members, now) \
+                if cut.via_all else history.cut(position, cut)
             member.repeats += 1
 
-    def answer(self, member: Member, account: Account, now: float) -> None:
+    def answer(self, member: Member, account: Account, only_members: bool, now: float) -> None:
         """Repeats what a report says is missing. Only providers get repetitions."""
         unplaced, repaired = bool(account.flags & UNPLACED), member.repaired
         member.must_answer = unplaced or bool(account.gaps)
         if not unplaced and account.gaps and member.listed and member.room:
             if not repaired and self.history.floor() <= member.next < self.history.unsent:
                 self._try_otherwise(member, now)
-            for start, end in account.gaps:
-                self._repeat_gap(member, start, end, now)
+            for gap in account.gaps:
+                self._repeat_gap(member, gap, only_members, now)
         if member.repaired != repaired and member.tries >= TRIES_SUSPECT:
             member.repaired_stamp = stamp_of(now + ROUND_SECONDS)
             member.ask_at, member.wait = now + ROUND_SECONDS, 0.0
@@ -145,7 +167,7 @@ class Repairs:
             if len(limit := read_tlvs(error.payload).get(TLV_LIMIT, b"")) == 2:
                 self._lower_size(int.from_bytes(limit, "big"), now)
         elif error.performative == MALFORMED:
-            self.packs_at = now + AFTER_OLD_ROUTER
+            self.packs_at = self.old_router_until = now + AFTER_OLD_ROUTER
         elif error.flags & FINAL and error.flags & ATTEMPT_BITS != REPEATS_ONE:
             self.packs_at = max(self.packs_at, now + AFTER_POLICY)
         elif error.flags & FINAL and position >> OFFSET_BITS >= history.floor() >> OFFSET_BITS:

@@ -352,6 +352,15 @@ TEST(parse, only_a_pack_may_be_marked_for_a_provider) {
     EXPECT_EQ(verdict(spec), Drop::bad_addressing);
 }
 
+TEST(parse, a_repetition_of_a_message_to_all_may_be_marked_for_a_provider) {
+    FrameSpec spec;
+    spec.flags = 256 | 32'768;
+    spec.addressing_strategy = 0x80;
+    EXPECT_EQ(verdict(spec), Drop::none);
+    spec.addressing_strategy = 0x82;
+    EXPECT_EQ(verdict(spec), Drop::bad_addressing);
+}
+
 TEST(parse, addressing_and_strategy_must_be_known) {
     for (unsigned value = 0; value < 256; ++value) {
         FrameSpec spec;
