@@ -23,6 +23,7 @@
 #include "dataplane/stages/source_check.h"
 #include "dataplane/stages/tag_check.h"
 #include "dataplane/trace/burst_tracer.h"
+#include "dataplane/trains/queue_room.h"
 #include "routing/base/check.h"
 
 namespace posthaste::dataplane {
@@ -192,7 +193,10 @@ unsigned Worker::serve_rx(const ForwardingState& forwarding) noexcept {
             begin(burst_, queue.port, now_ms_);
             receive(burst_, port.ethdev, queue.queue, options_.burst);
             const unsigned count = burst_.received.count();
-            rx_[i].note_poll(count);
+            // A socket tells whether it has room, so the worker need not read ahead to find out.
+            const bool has_room = port.rules.on_socket && count > 0 &&
+                                  (burst_.frame[count - 1]->ol_flags & kQueueHasRoom) != 0;
+            rx_[i].note_poll(has_room ? 0 : count);
             if (count > 0) {
                 run_burst(forwarding, &Worker::forward, timer);
                 total += count;

@@ -6,6 +6,7 @@
 
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/config/port_devices.h"
+#include "controlplane/config/socket_defaults.h"
 #include "controlplane/ports/multicast.h"
 
 namespace posthaste::controlplane {
@@ -52,6 +53,7 @@ dataplane::PortOptions port_options(const Config& config,
     options.rx_checksum = port.verify_checksum;
     options.link_wait_ms = port.link_wait_ms;
     options.reconnect = port.reconnect;
+    options.among_sockets = has_only_sockets(config);
     options.udp_port = udp_port_of(config, port);
     for (const routing::Prefix& own : port.addresses) {
         options.addresses.push_back(own.address);

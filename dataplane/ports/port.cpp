@@ -262,7 +262,8 @@ tl::expected<void, std::string> Port::open_sockets() {
                                       .rx_queues = rx_queues_,
                                       .tx_queues = tx_queues_,
                                       .pool = options_.pool,
-                                      .mac = mac_});
+                                      .mac = mac_,
+                                      .needs_checksums = !options_.among_sockets});
     if (!opened) {
         return tl::unexpected(named(opened.error()));
     }

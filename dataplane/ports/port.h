@@ -59,6 +59,7 @@ struct PortOptions {
     bool bond_member = false;
     std::vector<routing::IpAddress> addresses;  // used only by a socket port, like `udp_port`
     std::uint16_t udp_port = 0;
+    bool among_sockets = false;  // all ports of the router are sockets
 };
 
 // For a device whose own MAC address cannot be used.

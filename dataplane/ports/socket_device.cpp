@@ -80,8 +80,12 @@ tl::expected<void, std::string> SocketDevice::open_sockets(const Options& option
 bool SocketDevice::add_queues(const Options& options) {
     Parts& parts = *parts_;
     for (std::uint16_t queue = 0; queue < options.rx_queues; ++queue) {
-        const auto& reader = parts.readers.emplace_back(std::make_unique<SocketReader>(
-            parts.by_queue[queue], parts.locals, options.pool, options.mac));
+        const auto& reader =
+            parts.readers.emplace_back(std::make_unique<SocketReader>(parts.by_queue[queue],
+                                                                      parts.locals,
+                                                                      options.pool,
+                                                                      options.mac,
+                                                                      options.needs_checksums));
         if (!parts.callbacks.on_receive(ethdev_, queue, read_from_sockets, reader.get())) {
             return false;
         }

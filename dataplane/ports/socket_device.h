@@ -30,6 +30,7 @@ class SocketDevice {
         std::uint16_t tx_queues = 1;
         rte_mempool* pool = nullptr;
         routing::Mac mac;
+        bool needs_checksums = true;  // see SocketReader
     };
 
     [[nodiscard]] static tl::expected<std::unique_ptr<SocketDevice>, std::string> open(

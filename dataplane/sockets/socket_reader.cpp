@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 #include "dataplane/sockets/socket_macs.h"
 #include "dataplane/trains/queue_room.h"
@@ -45,11 +46,14 @@ constexpr int control_kind(int level, int type) noexcept {
 SocketReader::SocketReader(std::span<UdpSocket* const> sockets,
                            LocalAddresses& locals,
                            rte_mempool* pool,
-                           const routing::Mac& own_mac)
+                           const routing::Mac& own_mac,
+                           bool needs_checksums)
     : sockets_(sockets),
       locals_(locals),
       pool_(pool),
       own_mac_(own_mac),
+      checksum_flags_(RTE_MBUF_F_RX_IP_CKSUM_GOOD |
+                      (needs_checksums ? 0 : RTE_MBUF_F_RX_L4_CKSUM_GOOD)),
       slots_(std::make_unique_for_overwrite<std::uint8_t[]>(kBatch * kSlotBytes)),
       filled_(kBatch),
       current_(kBatch),
@@ -74,7 +78,7 @@ unsigned SocketReader::receive(std::span<rte_mbuf*> frames) noexcept {
         }
     }
     // A batch that was not full has emptied its socket.
-    const bool may_have_more = current_ == filled_ || filled_ == kBatch;
+    const bool may_have_more = current_ == filled_ || filled_ == asked_;
     count += cut(frames.subspan(count));
     if (count < frames.size() && may_have_more && read_batch()) {
         count += cut(frames.subspan(count));
@@ -84,21 +88,25 @@ unsigned SocketReader::receive(std::span<rte_mbuf*> frames) noexcept {
 
 // Reads from the next socket that has datagrams.
 bool SocketReader::read_batch() noexcept {
+    std::uint32_t longest = 1;
     for (mmsghdr& used : std::span(messages_).first(filled_)) {
+        longest = std::max(longest, used.msg_len);
         used.msg_hdr.msg_namelen = sizeof(SocketName);
         used.msg_hdr.msg_controllen = sizeof(Envelope::control);
     }
+    asked_ = std::min(kBatchBytes / longest, kBatch);
     filled_ = 0;
     current_ = 0;
     for (std::size_t left = sockets_.size(); left > 0 && filled_ == 0; --left) {
         turn_ = turn_ + 1 == sockets_.size() ? 0 : turn_ + 1;
-        const int got = recvmmsg(sockets_[turn_]->fd(), messages_.data(), kBatch, 0, nullptr);
+        const int got = recvmmsg(sockets_[turn_]->fd(), messages_.data(), asked_, 0, nullptr);
         if (got < 0 && errno != EAGAIN) {
             errors_due_tsc_ = 0;
         }
         filled_ = static_cast<unsigned>(std::max(got, 0));
     }
-    flags_ = filled_ == kBatch && sockets_[turn_]->is_half_full() ? 0 : kQueueHasRoom;
+    const bool is_crowded = filled_ == asked_ && sockets_[turn_]->is_half_full();
+    flags_ = checksum_flags_ | (is_crowded ? 0 : kQueueHasRoom);
     return filled_ > 0;
 }
 
@@ -110,13 +118,18 @@ unsigned SocketReader::cut(std::span<rte_mbuf*> frames) noexcept {
         const std::uint32_t segment = details.segment_bytes != 0 ? details.segment_bytes : total;
         const auto headers =
             static_cast<std::uint32_t>(routing::outer_bytes(details.arrival.peer.family, false));
+        std::array<std::uint8_t, 64> head{};  // the same for all segments but the last
+        std::uint32_t head_is_for = UINT32_MAX;
         do {
             const std::uint32_t bytes = std::min(segment, total - offset_);
+            if (std::exchange(head_is_for, bytes) != bytes) {
+                write_datagram_headers(head.data(), details.arrival, bytes);
+            }
             if (rte_mbuf* const frame = rte_pktmbuf_alloc(pool_)) [[likely]] {
                 // A datagram that does not fit is cut short. Its sender then gets too-large.
                 const std::uint32_t kept = std::min(bytes, rte_pktmbuf_tailroom(frame) - headers);
                 auto* const start = rte_pktmbuf_mtod(frame, std::uint8_t*);
-                write_datagram_headers(start, details.arrival, bytes);
+                routing::outer::store(start, head);
                 std::memcpy(start + headers, &slots_[current_ * kSlotBytes + offset_], kept);
                 frame->ol_flags |= flags_;
                 frame->pkt_len = headers + kept;

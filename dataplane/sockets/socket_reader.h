@@ -29,10 +29,12 @@ class SocketReader {
     };
 
     // `sockets` has one for each address of the port. All arguments outlive the reader.
+    // `needs_checksums`: frames may leave by a port that is no socket.
     SocketReader(std::span<UdpSocket* const> sockets,
                  LocalAddresses& locals,
                  rte_mempool* pool,
-                 const routing::Mac& own_mac);
+                 const routing::Mac& own_mac,
+                 bool needs_checksums);
 
     // Returns the number of frames.
     [[nodiscard]] unsigned receive(std::span<rte_mbuf*> frames) noexcept;
@@ -42,6 +44,8 @@ class SocketReader {
 
   private:
     static constexpr unsigned kBatch = 32;
+    // A batch of long trains is smaller, so that it stays in the processor's cache.
+    static constexpr std::uint32_t kBatchBytes = 192 * 1'024;
     // More than the longest train. Slots of a power of two would share their cache sets.
     static constexpr std::size_t kSlotBytes = 65'536 + 320;
 
@@ -70,10 +74,12 @@ class SocketReader {
     LocalAddresses& locals_;
     rte_mempool* pool_;
     routing::Mac own_mac_;
+    std::uint64_t checksum_flags_;
     std::unique_ptr<std::uint8_t[]> slots_;  // resident only where datagrams have been
     std::array<mmsghdr, kBatch> messages_{};
     std::array<Envelope, kBatch> envelopes_{};
-    std::size_t turn_ = 0;      // the socket of the batch
+    std::size_t turn_ = 0;  // the socket of the batch
+    unsigned asked_ = kBatch;
     unsigned filled_ = 0;       // messages in the batch
     unsigned current_ = 0;      // the next one to cut
     std::uint32_t offset_ = 0;  // in that one
