@@ -95,6 +95,8 @@ uint64_t queries_due(ph_core* core, uint64_t now);
 /* --- memory.c: in place of malloc() and free(), for any thread --- */
 void* memory_take(size_t bytes);
 void memory_return(void* piece);
+/* Zeros that are read at random. Huge pages spare the processor a search for each. For free(). */
+void* memory_for_table(size_t bytes);
 /* Frees the pieces that are kept. */
 void memory_release(void);
 

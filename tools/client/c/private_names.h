@@ -122,6 +122,7 @@
 #define leave_path ph_private_leave_path
 #define leave_sequence ph_private_leave_sequence
 #define lose ph_private_lose
+#define memory_for_table ph_private_memory_for_table
 #define memory_release ph_private_memory_release
 #define memory_return ph_private_memory_return
 #define memory_take ph_private_memory_take

@@ -40,7 +40,7 @@ void seen_add(ph_core* core, uint64_t hash, uint64_t now) {
             seen[0].size != 0 && (seen[0].size >= SEEN_MAX || now - seen[0].since >= kRemember);
         struct seen fresh = {.since = now, .size = seen[0].size};
         fresh.size = fresh.size == 0 ? SEEN_FIRST : turn ? fresh.size : fresh.size * 2;
-        fresh.hash = calloc(fresh.size, sizeof *fresh.hash);
+        fresh.hash = memory_for_table(fresh.size * sizeof *fresh.hash);
         if (fresh.hash == NULL) {
             return;
         }
