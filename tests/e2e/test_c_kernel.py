@@ -183,7 +183,8 @@ def test_long_messages_fit_the_buffers_of_a_default_linux(program):
 
 @pytest.mark.parametrize("name", ["the_thread_sleeps_on", "the_thread_takes_over",
                                   "threads_share_agents", "cancelled_readers",
-                                  "handlers_of_both_kinds", "answers_do_not_wait_for_a_handler"])
+                                  "handlers_of_both_kinds", "answers_do_not_wait_for_a_handler",
+                                  "a_signal_handler_holds_the_reader_up"])
 def test_callers_read_the_socket(program, name):
     if name == "cancelled_readers" and "sanitize=thread" in os.environ.get("CC", ""):
         pytest.skip("ThreadSanitizer sees no locks in a thread that is cancelled in ppoll()")

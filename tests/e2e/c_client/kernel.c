@@ -307,6 +307,41 @@ static void handlers_of_both_kinds(void) {
     ph_close(agent);
 }
 
+static atomic_bool held_up, arrived, arrived_meanwhile;
+
+static void hold_up(int number) {
+    held_up = number == SIGALRM;
+    for (int i = 0; i < 300 && !arrived; ++i) {
+        poll(NULL, 0, 10);
+    }
+    arrived_meanwhile = arrived;
+}
+
+static void* send_to_the_held_up(void* argument) {
+    const struct pair* const pair = argument;
+    while (!held_up) {
+        poll(NULL, 0, 1);
+    }
+    CHECK(ph_send(pair->caller, pair->to, "x", 1, PH_ACKNOWLEDGE) == PH_OK);
+    arrived = ph_flush(pair->caller, PATIENCE_MS) == PH_OK;
+    return NULL;
+}
+
+/* The first thread gets the signal. It is tried again if that thread had the agent's lock then. */
+static void a_signal_handler_holds_the_reader_up(void) {
+    struct pair pair = open_pair(NULL);
+    sigaction(SIGALRM, &(struct sigaction){.sa_handler = hold_up, .sa_flags = SA_RESTART}, NULL);
+    for (int tries = 0; !arrived_meanwhile; ++tries) {
+        held_up = arrived = false;
+        CHECK(tries < 4 && pthread_create(&pair.thread, NULL, send_to_the_held_up, &pair) == 0);
+        setitimer(ITIMER_REAL, &(struct itimerval){.it_value = {0, 10000}}, NULL);
+        ph_free(ph_receive(pair.provider, PATIENCE_MS));
+        pthread_join(pair.thread, NULL);
+    }
+    ph_close(pair.caller);
+    ph_close(pair.provider);
+}
+
 static long count_descriptors(void) {
     struct dirent** names = NULL;
     const int count = scandir("/proc/self/fd", &names, NULL, NULL);
@@ -354,6 +389,7 @@ int main(int count, char** words) {
     RUN(words, threads_share_agents);
     RUN(words, cancelled_readers);
     RUN(words, handlers_of_both_kinds);
+    RUN(words, a_signal_handler_holds_the_reader_up);
     RUN(words, crowd);
     return 0;
 }

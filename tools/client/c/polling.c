@@ -26,6 +26,8 @@ static const uint64_t kLoan = 1 * MS; /* after a caller has last read the socket
 /* For an agent that expects nothing but answers. An alarm behind the kernel's next tick is cheap.
  */
 static const uint64_t kLongLoan = 5 * MS;
+/* A caller that is this late is held up, perhaps in a signal handler. The thread stands in. */
+static const uint64_t kAbsent = 50 * MS;
 static const uint64_t kSoon = 100;       /* a needless alarm is put off when it is this near */
 static const uint64_t kQuiet = 100 * MS; /* without a datagram; then a caller stops reading */
 static const uint64_t kSlice = 20 * MS; /* then it looks whether the signal handlers have changed */
@@ -87,6 +89,8 @@ static void arrange(ph_agent* agent, uint64_t horizon) {
         at = earlier(at, earlier(polling->due_at, polling->lent ? polling->lent_until : NEVER));
     } else if (polling->due_at < polling->reader_until) {
         at = earlier(at, polling->due_at);
+    } else {
+        at = earlier(at, later(polling->reader_until, kAbsent));
     }
     if (at < polling->alarm_at || (at > polling->alarm_at && polling->alarm_at < horizon)) {
         const struct itimerspec when = {.it_value = time_of(at != NEVER ? latest(at, 1) : 0)};
@@ -109,13 +113,20 @@ void polling_sleep(ph_agent* agent) {
     struct polling* const polling = &agent->polling;
     struct epoll_event event[4];
     pthread_mutex_unlock(&agent->lock);
-    const int count = epoll_wait(polling->set, event, sizeof event / sizeof *event, -1);
+    int count;
+    do { /* after SIGSTOP, what has come is read before a timer takes it for lost */
+        count = epoll_wait(polling->set, event, sizeof event / sizeof *event, -1);
+    } while (count < 0 && errno == EINTR);
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
     polling->alarm_at = polling->alarm_at > now ? polling->alarm_at : NEVER;
-    if (polling->lent && polling->reader == NULL && now >= polling->lent_until) {
+    if (polling->lent && polling->reader == NULL) {
+        polling->lent = now < polling->lent_until;
+        read_socket(agent, agent->sockets.joined);
+    } else if (polling->lent && now >= later(polling->reader_until, kAbsent)) {
         polling->lent = false;
-        read_socket(agent, agent->sockets.joined); /* before a timer takes its reports for lost */
+        polling->reader_until = NEVER;
+        read_socket(agent, agent->sockets.joined);
     }
     for (int i = 0; i < count; ++i) {
         if (event[i].data.u32 != NO_SOCKET && (event[i].events & ~(uint32_t)EPOLLOUT) != 0) {
@@ -132,7 +143,7 @@ static bool may_keep(const ph_agent* agent) {
 }
 
 void polling_recall(ph_agent* agent) {
-    agent->polling.lent = agent->polling.reader != NULL;
+    agent->polling.lent &= agent->polling.reader != NULL;
     arrange(agent, 0);
 }
 
@@ -157,8 +168,8 @@ struct turn {
     bool masked;
     sigset_t mask; /* the program's */
     int cancel_state;
-    struct timespec
-        wait; /* not in poll_for(): ASan misjudges a frame that cancellation has skipped */
+    /* Not in poll_for(), as ASan misjudges a frame that cancellation has skipped. */
+    struct timespec wait;
     uint64_t now, heard_at;
     uint64_t wasted; /* by the last spin, if nothing came in time */
 };
@@ -232,6 +243,7 @@ static bool sleep_and_work(struct turn* turn, uint64_t longest) {
     const unsigned index = agent->sockets.joined;
     struct pollfd ready[] = {{.fd = agent->sockets.fd[index], .events = POLLIN},
                              {.fd = agent->wake, .events = POLLIN}};
+    polling->lent = true;
     polling->reader_until = latest(turn->now, earlier(polling->due_at, turn->now + longest));
     arrange(agent, turn->now + kSoon + 2 * polling->last_wait);
     polling->reader_sleeps = true;
@@ -266,9 +278,10 @@ bool read_until_woken(struct waiter* waiter) {
     bool calm = true;
     turn.cancel_state = hold_cancel();
     polling->reader = waiter;
-    polling->lent = true;
     if (waiter->settles) {
-        polling->reader_until = 0;
+        polling->lent = true;
+        polling->reader_until = begun;
+        polling->due_at = NEVER; /* until work() has found it */
         arrange(agent, begun + kSoon + 2 * polling->last_wait);
         work(agent, begun);
         turn.now = now_us();
