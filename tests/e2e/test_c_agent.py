@@ -80,7 +80,7 @@ def test_what_cannot_be_sent_is_refused_at_once(library, agent):
     everybody = library.ph_to_all(b"a/b-c:1.2")
     assert send(library, agent, everybody) == INVALID
     assert send(library, agent, everybody, flags=0) == OK
-    assert send(library, agent, everybody, bytes(2_000), 0) == TOO_LARGE
+    assert send(library, agent, everybody, bytes(11 << 20), 0) == TOO_LARGE
     assert request(library, agent, library.ph_to(b"a"), bytes(11 << 20)) == TOO_LARGE
 
 
