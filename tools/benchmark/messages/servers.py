@@ -48,7 +48,7 @@ def free_udp_port() -> int:
 
 
 class DefaultRouter(Router):
-    """A router without the small tables and the choice of cores that tests have."""
+    """A router with the defaults of `posthaste --listen`, not the tables and cores of tests."""
 
     def configure(self, sections: list[tuple[str, dict[str, Any]]]) -> None:
         system = {"name": self.name, "run_dir": self.folder, "drain_ms": DRAIN_MS}
@@ -60,8 +60,7 @@ def start_router(lab: Laboratory, binary: pathlib.Path, buffer: int) -> Server:
     name = f"buffers-{buffer}"
     environment = {"POSTHASTE_SOCKET_BUFFER": str(buffer)}
     router = DefaultRouter(binary, name, lab.folder / name, [
-        ("eal", {"hugepages": "no", "share_cores": "yes"}),
-        ("dataplane", {"udp_port": port, "idle_sleep_us": 50}),
+        ("dataplane", {"udp_port": port}),
         ("http", {"listen": "off"}),
         socket_port("local", "edge", [HOST])])
     router.environment = environment
