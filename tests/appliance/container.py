@@ -23,6 +23,7 @@ class Container:
                 "setpriv", "--pdeathsig", "TERM", "timeout", "--foreground", LIFETIME_SECONDS,
                 "systemd-nspawn", "--boot", "--directory", root, "--machine", lab.prefix,
                 "--register=no", "--link-journal=no", "--console=read-only",
+                "--timezone=off",  # else /etc/localtime is a mount, which tzdata cannot replace
                 *([] if os.path.exists("/run/systemd/system") else ["--keep-unit"]),
                 "--capability=CAP_NET_ADMIN,CAP_IPC_LOCK",
                 f"--network-namespace-path=/run/netns/{self.space.name}"], output)

@@ -9,6 +9,7 @@ this machine. Its mounts and processes end with the command.
 from __future__ import annotations
 
 import argparse
+import fcntl
 import filecmp
 import os
 import pathlib
@@ -129,7 +130,9 @@ def main() -> None:
         with step(f"installing {options.release} in {root}"):
             run(ROOT / "tools/bootstrap", "--chroot")
             make(root, options.release)
-    copy_sources(ROOT, root / SOURCES)
+    with open(root / MARK, "rb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # commands may run side by side, but not their copying
+        copy_sources(ROOT, root / SOURCES)
     sys.exit(enter(root, options.release, options.command or ["bash"]))
 
 
