@@ -2,6 +2,7 @@
 #include "tests/support/stand_in_card.h"
 
 #include <rte_mbuf.h>
+#include <rte_version.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -18,7 +19,10 @@ constexpr auto kCardModels = std::to_array<CardModel>({
      .vlan_keeps_mac = true,
      .groups_end_all_multicast = true},
     {.name = "ena", .driver = "net_ena", .has_filters = false, .asks_host = true},
-    {.name = "i40e", .driver = "net_i40e", .refill = 32, .prunes_sources = true},
+    {.name = "i40e",
+     .driver = "net_i40e",
+     .refill = 32,
+     .prunes_sources = RTE_VERSION < RTE_VERSION_NUM(23, 7, 0, 0)},  // then the driver turns it off
     {.name = "iavf", .driver = "net_iavf", .refill = 32, .asks_host = true},
     {.name = "iavf_untrusted",
      .driver = "net_iavf",
