@@ -18,6 +18,7 @@ from container import Container
 from debian_system import install_debian, proxy_variables
 from lab.laboratory import ROOT, Laboratory, client
 from lab.namespaces import link, run, wait_until
+from lab.tshark import read_fields
 from messages import await_forwarding
 
 INSTALL = "apt-get install --yes"
@@ -184,8 +185,8 @@ def test_the_dissector_is_where_wireshark_looks(lab: Laboratory, debian: Contain
     script = f"{debian.root}{folders['Global Lua Plugins'].strip()}/posthaste.lua"
     frame = client.Message(client.NAMESPACE, client.NAMESPACE, b"seen").encode()
     wrpcap(str(lab.folder / "frame.pcap"), IP() / UDP(sport=50000, dport=4747) / frame)
-    assert run("tshark", "-X", f"lua_script:{script}", "-r", lab.folder / "frame.pcap",
-               "-Y", "posthaste").stdout.count("\n") == 1
+    assert read_fields((lab.folder / "frame.pcap").read_bytes(), ["posthaste.payload"],
+                       dissector=pathlib.Path(script)) == [[b"seen".hex()]]
 
 
 def test_remove_keeps_the_data_and_purge_deletes_it(debian: Container) -> None:

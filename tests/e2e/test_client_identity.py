@@ -17,6 +17,7 @@ import pytest
 from lab.hosts import CLIENT, TwoHosts
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
+from lab.tshark import DISSECTOR, read_fields
 
 sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance")]
 import posthaste  # noqa: E402
@@ -307,8 +308,5 @@ def test_the_dissector_shows_proofs_and_reasons(tmp_path: pathlib.Path) -> None:
     wanted = {"tag": "68" * 8, "public_key": "6b" * 32, "cookie": "63" * 24,
               "exchange_key": "78" * 32, "secret_id": "69" * 8, "token_tag": "74" * 16,
               "signature": "73" * 64, "text": "id in use"}
-    shown = subprocess.run(["tshark", "-n", "-r", capture, "-T", "fields",
-                            "-X", f"lua_script:{CLIENT.parent / 'posthaste.lua'}",
-                            *(f"-eposthaste.tlv.{name}" for name in wanted)],
-                           capture_output=True, text=True, check=True)
-    assert shown.stdout.strip().split("\t") == [*wanted.values()]
+    assert read_fields(capture.read_bytes(), [f"posthaste.tlv.{name}" for name in wanted],
+                       dissector=DISSECTOR) == [[*wanted.values()]]

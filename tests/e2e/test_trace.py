@@ -10,8 +10,9 @@ import uuid
 import pytest
 
 from lab.cluster import Cluster, exchange
-from lab.hosts import CLIENT, TwoHosts
+from lab.hosts import TwoHosts
 from lab.laboratory import client, program
+from lab.tshark import DISSECTOR, read_fields
 
 TRACE_ID, PARENT_ID = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
 TRACEPARENT = f"00-{TRACE_ID}-{PARENT_ID}-01"
@@ -61,11 +62,8 @@ def an_agent_on_each_host(lab, hosts):
     return made
 
 
-def tshark(capture, *fields, options=()):
-    done = subprocess.run(
-        ["tshark", "-n", "-r", "-", "-T", "fields", *(f"-e{field}" for field in fields), *options],
-        input=capture, capture_output=True, check=True, timeout=60)
-    return [line.split("\t") for line in done.stdout.decode().splitlines()]
+def tshark(capture, *fields, **options):
+    return read_fields(capture, fields, **options)
 
 
 def test_a_trace_shows_the_verdict_of_each_stage(hosts, agents, record):
@@ -231,7 +229,6 @@ with posthaste.blocking.Agent(sys.argv[1]) as agent:
         agent.request("billing/tax", b"fail")
     list(agent.stream("billing/tax", b"parts"))
 """
-DISSECTOR = ("-X", f"lua_script:{CLIENT.parent / 'posthaste.lua'}")
 
 
 def test_traces_and_the_dissector_name_capabilities_requests_and_answers(hosts, record):
@@ -253,7 +250,7 @@ def test_traces_and_the_dissector_name_capabilities_requests_and_answers(hosts, 
         f"{kind} from ID to ID, capability billing/tax" for kind in ("answer", "failure", "part"))}
     assert titles[1] >= requests and all("billing/tax" in title for title in titles[1])
     rows = tshark(recorders[2].output(), "_ws.col.Info", "frame.number", "posthaste.request_in",
-                  options=DISSECTOR)
+                  dissector=DISSECTOR)
     assert {row[0] for row in rows} >= {"request to billing/tax", "report", "register", *(
         f"{kind} for billing/tax" for kind in ("request", "answer", "failure", "part"))}
     first = {row[0]: row for row in reversed(rows)}
@@ -273,7 +270,7 @@ def test_the_dissector_learns_names_from_registers_and_from_its_preference(tmp_p
                    input="".join(f"000000 {frame.encode().hex(' ')}\n" for frame in frames),
                    check=True)
     rows = tshark((tmp_path / "pcap").read_bytes(), "_ws.col.Info",
-                  options=(*DISSECTOR, "-o", "posthaste.capabilities:x, a"))
+                  dissector=DISSECTOR, options=("-o", "posthaste.capabilities:x, a"))
     assert [row[0] for row in rows] == [
         *(f"register {name}" for name in names[1:]), *(f"message to {name}" for name in names),
         f"message to capability {client.capability_id('other').hex[:8]}...", "error unknown-agent"]

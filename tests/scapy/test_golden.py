@@ -3,7 +3,6 @@
 import json
 import pathlib
 import struct
-import subprocess
 import sys
 
 import pytest
@@ -17,19 +16,16 @@ GOLDEN = HERE.parent / "golden" / "frames"
 SEEDS = HERE.parent / "fuzz" / "corpus" / "frame"
 TSHARK_CHECKS = ["-o", "ip.check_checksum:TRUE", "-o", "udp.check_checksum:TRUE"]
 
-sys.path.insert(0, str(HERE))
+sys.path[:0] = [str(HERE), str(HERE.parents[1] / "tools")]
 import make_golden  # noqa: E402
 import posthaste_layer as layer  # noqa: E402
+from lab.tshark import DISSECTOR, read_fields  # noqa: E402
 
 
-def tshark(capture, *fields, arguments=()):
+def tshark(capture, *fields, dissector=None):
     """One tuple of field values per frame; several values of a field are joined by commas."""
-    wanted = [part for field in fields for part in ("-e", field)]
-    out = subprocess.run(
-        ["tshark", "-n", "-r", GOLDEN / f"{capture}.pcap", *TSHARK_CHECKS, *arguments,
-         "-T", "fields", *wanted],
-        check=True, capture_output=True, text=True).stdout
-    return [tuple(line.split("\t")) for line in out.splitlines()]
+    rows = read_fields((GOLDEN / f"{capture}.pcap").read_bytes(), fields, TSHARK_CHECKS, dissector)
+    return [tuple(row) for row in rows]
 
 
 def expectations(capture):
@@ -112,12 +108,9 @@ def test_the_layer_reads_what_it_wrote():
         assert bytes(packet) == frame, entry["name"]
 
 
-DISSECTOR = ["-X", f"lua_script:{HERE.parent.parent / 'tools' / 'posthaste.lua'}"]
-
-
 def test_the_dissector_reads_every_valid_frame():
     rows = tshark("valid", "posthaste.type", "posthaste.header_bytes", "posthaste.payload_bytes",
-                  "posthaste.source", "_ws.expert.message", arguments=DISSECTOR)
+                  "posthaste.source", "_ws.expert.message", dissector=DISSECTOR)
     frames = make_golden.valid().frames
     for entry, frame, row in zip(expectations("valid"), frames, rows, strict=True):
         header = Ether(frame)[layer.Posthaste]
@@ -129,14 +122,14 @@ def test_the_dissector_reads_every_valid_frame():
 def test_the_dissector_names_tlvs_and_registrations():
     rows = tshark("valid", "posthaste.tlv.type", "posthaste.tlv.text", "posthaste.tlv.lease_ms",
                   "posthaste.tlv.state", "posthaste.tlv.epoch", "posthaste.tlv.multi_homed",
-                  arguments=DISSECTOR)
+                  dissector=DISSECTOR)
     found = {entry["name"]: row for entry, row in zip(expectations("valid"), rows, strict=True)}
     assert found["v6-register"] == ("32,1,33,34,41", "Überholer,vision/ocr", "30000", "1", "7", "1")
     assert found["v4-tlvs"] == ("1,3,200", "vision/ocr", "", "", "", "")
 
 
 def test_the_dissector_marks_unsound_lengths_and_tlvs():
-    rows = tshark("malformed-message", "_ws.expert.message", arguments=DISSECTOR)
+    rows = tshark("malformed-message", "_ws.expert.message", dissector=DISSECTOR)
     found = {entry["name"]: row[0] for entry, row in
              zip(expectations("malformed-message"), rows, strict=True)}
     assert found["v4-payload-longer"] == "Lengths disagree with UDP"
@@ -156,7 +149,7 @@ def test_the_dissector_names_the_flags_and_tlvs_of_extended_frames(tmp_path):
 
     def read(prefix, names):
         fields = [f"{prefix}.{name}" for name in names.split()]
-        return tshark(tmp_path / "extended", *fields, arguments=DISSECTOR)
+        return tshark(tmp_path / "extended", *fields, dissector=DISSECTOR)
     assert read("posthaste.flags", "extended attempt repeated probe headers part")[:2] == [
         ("1", "3", "1", "1", "1", "1"), ("1", "3", "", "", "", "")]
     assert read("posthaste.flags", "unreachable unsettled taken final")[:2] == [
