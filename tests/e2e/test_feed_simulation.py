@@ -1,10 +1,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Messages to all providers between the cores of both clients, in virtual time."""
+import struct
+
 import pytest
 
 from test_client_simulation import FIRST_SEED, HISTORIES, cores_by_language  # noqa: F401
+from test_trace import DISSECTOR, tshark
 
-from clients.feeds import FRAGMENT, HEADER, PACKED, Audience, number_of, payload_of, run_history
+from clients.feeds import (
+    FRAGMENT, HEADER, PACKED, REPORT, Audience, number_of, payload_of, run_history)
 
 LANGUAGES = ("python", "c")
 
@@ -29,6 +33,25 @@ def test_damaged_frames_break_no_feed(cores):
         world, senders = run_history(seed, cores, LANGUAGES, damage=0.05)
         assert not any(sender.core.leftovers() for sender in senders), seed
         world.close()
+
+
+@pytest.mark.parametrize("size", [1_300, 5_000])
+def test_a_report_cannot_ask_for_bytes_beyond_a_message_or_divide_a_short_one(world, size):
+    listener = world.begin(1).listeners[0]
+    frames = []
+    world.cluster.lose = lambda frame: frames.append(frame) or bool(frame[9] & REPORT)
+    world.sender.send([size, 8])
+    world.clock.run(0.05)
+    report = next(each for each in frames if each[9] & REPORT)
+    value = struct.pack("!BQHIIHQQ", 0, 0, 128, 9_000, 0, 0, 2**23, 2**24)
+    frames.clear()
+    world.sender.carry_down(0, report[:2] + b"\x17" + report[3:64] +
+                            (bytes((67, len(value))) + value).ljust(48, b"\0"))
+    world.clock.run(0.001)
+    repeated = [payload_of(each) for each in frames if each[5] == 0x80]
+    assert repeated and all(each in world.sender.sent[0] for each in repeated)
+    assert size > 1_300 or repeated == world.sender.sent[:1]
+    assert listener.has_all(world.sender)
 
 
 def test_a_first_burst_is_packed_and_overflows_no_socket(world):
@@ -246,3 +269,21 @@ def test_a_large_audience_spreads_its_reports(world):
     assert world.seconds_until_all_have_all() < 0.3
     world.clock.run(1)
     assert world.sender.overflows == 0 and world.cluster.frames["report"] < 200 * 6
+
+
+def test_wireshark_shows_the_fields_of_a_feed(cores):
+    world, frames = Audience(1, cores, "c", ["python"]).begin(1), []
+    world.cluster.lose = lambda frame: frames.append(frame) or len(frames) == 2
+    world.sender.send([8, 8, 2_000])
+    world.seconds_until_all_have_all()
+    world.close()
+    capture = struct.pack("!IHHQII", 0xa1b2c3d4, 2, 4, 0, 65_535, 228)  # raw IPv4
+    for frame in frames:
+        size = 28 + len(frame)
+        capture += struct.pack("!QII", 0, size, size) + struct.pack(
+            "!BxH4xBB10xHHH2x", 0x45, size, 64, 17, 4747, 4747, size - 20) + frame
+    rows = tshark(capture, "_ws.col.Info", *(f"posthaste.feed.{each}" for each in (
+        "number", "total", "gap_from", "gap_until", "beginning")), options=DISSECTOR)
+    assert rows[2] == ["message to all providers of news, fragment 1 of 2", "2", "2000", "", "", ""]
+    assert ["report", "0", "", "1", "2", ""] in rows
+    assert ["probe for news", "0", "", "", "", "1"] in rows

@@ -125,15 +125,24 @@ def place_of_one_test(loopback, programs):
 def test_a_burst_of_any_sizes_arrives_whole_and_in_order(place, kind):
     listeners = [place.listener(each) for each in KINDS]
     place.await_providers(3)
-    frames = place.counted("to_all")
     sender = place.sender(kind)
-    said = send(sender, (10_000, 100))
+    said = send(sender, (5_000, 100))
     assert [each.words() for each in listeners] == [said] * 3
-    if kind == "c":  # the others are not sure to be faster than single frames
-        assert place.counted("to_all") - frames < 10_000
-    send(sender, (1, 10 * 2**20), (3, 1_360), (2, 5_000))
+    frames = place.counted("to_all")  # all are known to read packs now
+    send(sender, (5_000, 100), (1, 10 * 2**20), (3, 1_360), (2, 5_000))
     assert [each.words() for each in listeners] == \
         [["10007", str(1_000_000 + 10 * 2**20 + 14_080), "0"]] * 3
+    if kind == "c":  # the others may be slower than single frames
+        assert place.counted("to_all") - frames < 10 * 2**20 // 1_104 + 5_000
+
+
+def test_a_listener_with_a_pattern_is_paced_too(place):
+    name, place.name = f"{place.name}/ticks", f"{place.name}/*"
+    listener = place.listener("blocking")
+    place.await_providers(1)
+    place.name = name
+    sender = place.sender("c")
+    assert send(sender, (3_000, 1_000)) == listener.words()
 
 
 @pytest.mark.parametrize("kind", KINDS)

@@ -71,7 +71,8 @@ static uint8_t* record_at(const struct cursor* cursor) {
 }
 
 static size_t length_at(const struct cursor* cursor) {
-    return cursor->bundle->long_bytes + (read16(record_at(cursor)) & ~((STRUCK | SUSPECT) << 8));
+    return cursor->bundle->long_bytes +
+           (read16(record_at(cursor)) & (((unsigned)SUSPECT << 8) - 1));
 }
 
 static void pass_message(struct cursor* cursor) {
@@ -112,7 +113,9 @@ struct cursor history_seek(const struct feed* feed, uint64_t position) {
     while (number_at(cursor.position) < number_at(position)) {
         pass_message(&cursor);
     }
-    cursor.position = position;
+    if (offset_at(position) < length_at(&cursor)) { /* a report may say anything */
+        cursor.position = position;
+    }
     return cursor;
 }
 
@@ -223,8 +226,7 @@ void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const 
     frame.flags |= cut->flags | trace_flag(&cursor->bundle->trace);
     frame.data = record_at(cursor) + 2;
     frame.bytes = length_at(cursor);
-    if (offset_at(cursor->position) != 0 ||
-        header + padded(frame.tlv_bytes) + frame.bytes > cut->whole) {
+    if (header + padded(frame.tlv_bytes) + frame.bytes > cut->whole) {
         cut_fragment(feed, cursor, &frame, tlvs);
     } else if (!cut->packs || !cut_pack(feed, cursor, cut->until, &frame)) {
         pass_message(cursor);

@@ -151,9 +151,9 @@ class History:
         flags, end = OF_FEED | cut.flags | trace_flag(trace), number + 1 << OFFSET_BITS
         to, addressing = (cut.member, AGENT | TO_PROVIDER) if cut.member and not cut.via_all else \
             (self.capability, CAPABILITY_ALL)
-        if offset or header + padded(tlvs) + len(data) > cut.whole:
+        if header + padded(tlvs) + len(data) > cut.whole:
             each, total = self._payload_room(tlvs + FRAGMENT_ROOM), len(data)
-            first = offset - offset % each
+            first = offset - offset % each if offset < total else 0  # a report may say anything
             tlvs += FRAGMENT_TLV.pack(TLV_FRAGMENT, 4, first // each, -(-total // each)) + \
                 tlv(TLV_PIECE, PIECE.pack(first, total))
             data, flags = data[first:first + each], flags | FRAGMENT
