@@ -4,8 +4,8 @@ import struct
 
 import pytest
 
+from lab.tshark import DISSECTOR, read_fields
 from test_client_simulation import FIRST_SEED, HISTORIES, cores_by_language  # noqa: F401
-from test_trace import DISSECTOR, tshark
 
 from clients.feeds import (
     FRAGMENT, HEADER, PACKED, REPORT, Audience, number_of, payload_of, run_history)
@@ -282,8 +282,8 @@ def test_wireshark_shows_the_fields_of_a_feed(cores):
         size = 28 + len(frame)
         capture += struct.pack("!QII", 0, size, size) + struct.pack(
             "!BxH4xBB10xHHH2x", 0x45, size, 64, 17, 4747, 4747, size - 20) + frame
-    rows = tshark(capture, "_ws.col.Info", *(f"posthaste.feed.{each}" for each in (
-        "number", "total", "gap_from", "gap_until", "beginning")), options=DISSECTOR)
+    rows = read_fields(capture, ["_ws.col.Info", *(f"posthaste.feed.{each}" for each in (
+        "number", "total", "gap_from", "gap_until", "beginning"))], dissector=DISSECTOR)
     assert rows[2] == ["message to all providers of news, fragment 1 of 2", "2", "2000", "", "", ""]
     assert ["report", "0", "", "1", "2", ""] in rows
     assert ["probe for news", "0", "", "", "", "1"] in rows
