@@ -5,6 +5,7 @@ from __future__ import annotations
 import concurrent.futures
 import os
 import pathlib
+import re
 import shutil
 import statistics
 import time
@@ -124,10 +125,12 @@ def test_a_wrong_file_fails_the_start_with_a_reason(debian: Container, ini: path
 
 def test_the_production_example_can_change_its_keys(debian: Container, ini: pathlib.Path) -> None:
     shutil.copy(debian.root / "usr/share/doc/posthaste/production.ini", ini)
-    for old, new in (("hugepages = yes", "hugepages = no"), ("= 1000000", "= 10000"),
+    for old, new in (("hugepages = yes", "hugepages = no"),
                      ("cores = 1, 2, 3", "share_cores = yes"),
                      ("0000:03:00.0", "net_null0,no-rx=1"), ("0000:04:00.0", "net_null1,no-rx=1")):
         replace(ini, old, new)
+    ini.write_text(re.sub(r"(?m)^(agents|providers|claims)_max = .*", r"\1_max = 10000",
+                          ini.read_text()))
     debian.space.address("lo", "192.168.10.1/32")
     new_key = "head -c 32 /dev/urandom | base64"
     debian.shell(f"{new_key} >keyring; install -o posthaste -m 600 keyring /var/lib/posthaste; "
