@@ -25,12 +25,13 @@ add_project_arguments(
     '-Wold-style-cast',
     '-Wnon-virtual-dtor',
     '-Wno-interference-size',
+    '-Wno-missing-designated-field-initializers', # clang 19: members are left out on purpose
     '-Wno-restrict', # g++ 12 at -O3: false reports from std::string
   ),
   language: 'cpp',
 )
 if compiler.get_id() == 'gcc'
-  # g++ also reports designated initializers, which leave members out on purpose. clang does not.
+  # g++ also reports designated initializers, which leave members out on purpose.
   add_project_arguments('-Wno-missing-field-initializers', language: 'cpp')
 endif
 if get_option('unity') != 'off'
