@@ -153,6 +153,14 @@ def test_two_routers_run_side_by_side_and_one_starts_again_after_a_kill(laptop):
     assert laptop.start("--listen", "localhost:4747").socket == first.socket
 
 
+def test_a_check_that_waits_finds_a_router_that_starts_later(laptop):
+    command = [*laptop.prefix, laptop.posthastectl, "cluster", "check", "--wait=40"]
+    with subprocess.Popen(list(map(str, command)), env=laptop.environment, text=True,
+                          stderr=subprocess.PIPE) as waiting:
+        laptop.start("--listen", "127.0.0.1:4747")
+        assert "not in a cluster" in waiting.stderr.read()
+
+
 def test_all_clients_take_an_address_with_a_port(laptop, build):
     def greets(*command):
         """The examples wait for two seconds only."""

@@ -147,6 +147,9 @@ int run(int argc, char** argv) {
         return print(refuse_to_choose(found.sockets, line));
     }
     RouterClient router(line.settings.socket, line.settings.timeout_ms);
+    if (app.count("--socket") == 0 && found.sockets.empty()) {
+        router.search_with([&choice] { return controlplane::find_user_routers().choice(choice); });
+    }
     if (!line.words.empty()) {
         return print(run_command(router, line.words, line.settings, [](const std::string& part) {
             std::cout << part << std::flush;

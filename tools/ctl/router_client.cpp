@@ -89,6 +89,9 @@ tl::expected<Json, std::string> RouterClient::read_answer(long deadline_ms) {
 }
 
 tl::expected<void, std::string> RouterClient::connect() {
+    if (std::string found = find_ ? find_() : ""; !found.empty()) {
+        path_ = std::move(found);
+    }
     const std::string prefix = "cannot reach the router at " + path_ + ": ";
     is_denied_ = false;
     sockaddr_un address{};
@@ -110,6 +113,7 @@ tl::expected<void, std::string> RouterClient::connect() {
         disconnect();
         return tl::unexpected(prefix + advice_for(error));
     }
+    find_ = nullptr;
     return {};
 }
 

@@ -6,6 +6,7 @@
 // request is never sent twice, since the router may already have executed it.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <tl/expected.hpp>
@@ -22,6 +23,10 @@ class RouterClient {
   public:
     RouterClient(std::string path, int timeout_ms)
         : path_(std::move(path)), timeout_ms_(timeout_ms) {}
+
+    // For a router that may still be starting: until the first connection, `find` is asked for the
+    // path before each try. An empty answer keeps the path.
+    void search_with(std::function<std::string()> find) { find_ = std::move(find); }
 
     // Sends a command and returns the answer, also if it reports an error. Returns an error text
     // only if there is no valid answer: the router cannot be reached, the time limit passed, or the
@@ -45,6 +50,7 @@ class RouterClient {
     [[nodiscard]] bool is_stale() const;
 
     std::string path_;
+    std::function<std::string()> find_;
     int timeout_ms_;
     int waits_ms_ = 0;  // time limit of the current request
     controlplane::Descriptor socket_;
