@@ -20,7 +20,8 @@ PATIENCE = 5
 PYTEST_PARTS = {"e2e": ("end to end", "e2e/test_*.py"), "vm": ("emulated cards", "vm/test_*.py"),
                 "numa": ("NUMA nodes", "vm/numa_matrix.py"),
                 "package": ("Debian packages", "appliance/test_package.py"),
-                "image": ("disk image", "appliance/test_image.py")}
+                "image": ("disk image", "appliance/test_image.py"),
+                "container": ("container image", "appliance/test_container.py")}
 PYTEST = ("/usr/bin/python3", "-m", "pytest", "-q", "-rs", "-p", "no:cacheprovider")
 EARLIER_BUILD = "POSTHASTE_EARLIER_BUILD"
 
@@ -98,10 +99,10 @@ def say_measured(report: Report, log: pathlib.Path) -> None:
 
 
 def run_appliance(report: Report, build: Build, part: str) -> None:
-    """Tests the packages or the image, and prints the times that the tests have measured."""
+    """Tests the packages or an image, and prints the times that the tests have measured."""
     log = build.folder / f"log/{part}.txt"
-    if report.run(f"{part}: install tools", [ROOT / "tools/bootstrap", "--appliance"], log,
-                  quiet=True):
+    tools = "--podman" if part == "container" else "--appliance"
+    if report.run(f"{part}: install tools", [ROOT / "tools/bootstrap", tools], log, quiet=True):
         run_pytest(report, build, [f"tests/{PYTEST_PARTS[part][1]}"], part)
         say_measured(report, log)
 

@@ -32,9 +32,10 @@ FUZZ_SECONDS = 20
 HISTORY_SECONDS = 3600
 END_TO_END = ("-n", "3", "--dist", "loadgroup", "tests/e2e", "tests/scapy")
 PARTS = ("sources", "build", "e2e", "vm", "asan", "fuzz", "tsan")
-APPLIANCE = ("package", "image")  # they download a Debian system, so they run only by name
+# They download a Debian system, so they run only by name.
+APPLIANCE = ("package", "image", "container")
 NAMED = ("release", *APPLIANCE, "numa", "history")
-CHROOT_STEPS = (*FIRST_STEPS, *PARTS, *APPLIANCE)  # unless others are named
+CHROOT_STEPS = (*FIRST_STEPS, *PARTS, "package", "image")  # unless others are named
 FAST = {"sources", "asan"}
 
 
@@ -155,6 +156,7 @@ def parse_arguments() -> argparse.Namespace:
                         "unit and component tests with AddressSanitizer; fuzzing; thread tests "
                         "with ThreadSanitizer. Only by name: whether a release compiles; the "
                         "Debian packages in a container; the disk image in virtual machines; "
+                        "the container image under Podman; "
                         "starts in emulated servers with up to eight NUMA nodes; "
                         "an hour of faults on a whole site, with goals for the gaps; "
                         "bootstrap, quickstart, tests, packages and image on that release of "

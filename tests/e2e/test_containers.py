@@ -1,0 +1,160 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The files of configs/containers, and routers that live as in containers: with an address that
+they get at the start, and seeds that are host names. No container engine runs here; for that, see
+tests/appliance/test_container.py."""
+import base64
+import os
+import signal
+
+import pytest
+import yaml
+
+from lab.laboratory import ROOT, client, program
+from lab.namespaces import link, run, wait_until
+
+EXAMPLES = ROOT / "configs/containers"
+# Arguments: the host name, the folder of the site, ro or rw, and the command.
+ENTER = """hostname "$1"
+mount --bind "$2/hosts" /etc/hosts
+mount --bind "$2/nsswitch.conf" /etc/nsswitch.conf
+mount -t tmpfs none /run
+mkdir /run/secrets
+mount --bind -o "$3" "$2/secrets" /run/secrets
+shift 3
+exec "$@"
+"""
+
+
+def ini_of(example):
+    if example == "compose":
+        return (EXAMPLES / "router.ini").read_text()
+    objects = yaml.safe_load_all((EXAMPLES / "kubernetes.yaml").read_text())
+    return next(one for one in objects if one["kind"] == "ConfigMap")["data"]["router.ini"]
+
+
+class Box:
+    """A network namespace with a host name, a hosts file and secrets, as a container has them."""
+
+    def __init__(self, site, name):
+        self.site, self.name, self.secrets = site, name, "ro"
+        self.space = site.lab.namespace(name)
+
+    def command(self, *command):
+        return self.space.command("unshare", "--uts", "sh", "-ec", ENTER, "sh", self.name,
+                                  self.site.lab.folder, self.secrets, *command)
+
+    def move(self, address):
+        self.space.ip("address", "flush", "dev", "eth0")
+        self.space.address("eth0", f"{address}/24")
+
+
+class Boxes:
+    """Routers with the file of compose.yaml, on one bridge. Agents run beside the bridge."""
+
+    def __init__(self, lab):
+        self.lab = lab
+        self.host = lab.namespace("host")
+        self.host.ip("link", "add", "bridge0", "up", "type", "bridge")
+        self.host.address("bridge0", "10.89.0.1/24")
+        (lab.folder / "nsswitch.conf").write_text("hosts: files\n")
+        (lab.folder / "secrets").mkdir()
+        (lab.folder / "secrets/keyring").write_bytes(base64.b64encode(os.urandom(32)))
+        (lab.folder / "secrets/keyring").chmod(0o644)
+        self.publish()
+
+    def publish(self, **addresses):
+        (self.lab.folder / "hosts").write_text(
+            "".join(f"{address} {name}\n" for name, address in addresses.items()))
+
+    def router(self, name, address=None):
+        box = Box(self, name)
+        link(box.space, "eth0", self.host, name)
+        self.host.ip("link", "set", name, "master", "bridge0")
+        if address:
+            box.move(address)
+        router = self.lab.router(name, [], box)
+        text = ini_of("compose").replace("/var/lib/posthaste", str(router.folder))
+        router.ini.write_text(f"[system]\nrun_dir = {router.folder}\ndrain_ms = 300\n"
+                              f"[admin]\nsocket = {router.socket}\n"
+                              + text.replace("[cluster]\n", "[cluster]\nprofile = local\n"))
+        return router
+
+    def agent(self, router_address):
+        made = self.lab.agent(self.host, "10.89.0.1", router_address)
+        made.register()
+        return made
+
+
+def await_linked(router, **addresses):
+    def linked():
+        return {row["name"]: row["address"].partition(":")[0]
+                for row in router.command("show", "peers")["peers"] if row["session"]}
+    wait_until(lambda: linked() == addresses, 60.0, lambda: f"{addresses}, not {linked()}", 0.05)
+
+
+def await_delivery(sender, receiver):
+    def arrives():
+        sender.send(receiver.id, b"hello")
+        message = client.Agent.receive(receiver, 0.2)
+        return message is not None and message.payload == b"hello"
+    wait_until(arrives, 30.0, "a message arrives at the other router")
+
+
+@pytest.mark.parametrize("example", ["compose", "kubernetes"])
+def test_the_file_of_an_example_is_valid(build, tmp_path, example):
+    (tmp_path / "router.ini").write_text(ini_of(example))
+    checked = run(program(build, "posthaste"), "--check", tmp_path / "router.ini", "--elsewhere")
+    assert ": ok" in checked.stdout and checked.stderr == ""
+
+
+def test_the_examples_mount_what_their_files_name():
+    compose = yaml.safe_load((EXAMPLES / "compose.yaml").read_text())
+    assert f"seeds = {', '.join(compose['services'])}\n" in ini_of("compose")
+    for name, service in compose["services"].items():
+        assert service["hostname"] == name
+        assert f"./router.ini:{service['command'][0]}:ro" in service["volumes"]
+        assert f"keyring = /run/secrets/{service['secrets'][0]}\n" in ini_of("compose")
+    *_, routers = yaml.safe_load_all((EXAMPLES / "kubernetes.yaml").read_text())
+    container, = routers["spec"]["template"]["spec"]["containers"]
+    mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
+    assert container["args"] == [f"{mounts['config']}/router.ini"]
+    for line in (f"seeds = {routers['spec']['serviceName']}",
+                 f"keyring = {mounts['keyring']}/keyring", f"path = {mounts['store']}/store.db"):
+        assert f"{line}\n" in ini_of("kubernetes")
+
+
+def test_routers_meet_when_their_names_resolve_and_again_at_a_new_address(lab):
+    site = Boxes(lab)
+    one, two = site.router("router1", "10.89.0.11"), site.router("router2", "10.89.0.12")
+    one.launch()
+    two.start()
+    one.await_ready()
+    one.await_logged("no seed of the cluster answers (router1: ", seconds=40.0)
+    assert "router_alone" in [found["code"] for found in one.command("check")["findings"]]
+
+    site.publish(router1="10.89.0.11", router2="10.89.0.12")
+    await_linked(one, router2="10.89.0.12")
+    await_delivery(site.agent("10.89.0.11"), site.agent("10.89.0.12"))
+
+    two.signal(signal.SIGKILL)
+    two.wait()
+    two.namespace.move("10.89.0.22")
+    two.start()
+    await_linked(one, router2="10.89.0.22")
+    await_linked(two, router1="10.89.0.11")
+    await_delivery(site.agent("10.89.0.11"), site.agent("10.89.0.22"))
+    for router in (one, two):
+        assert "[cluster] node" not in router.log_text(), "it is no conflict of names"
+
+
+def test_a_router_without_an_address_says_so(lab):
+    refused = Boxes(lab).router("router1").run()
+    assert refused.returncode != 0
+    assert "[cluster] address: no interface that is up has such an address" in refused.stderr
+
+
+def test_only_a_read_only_secret_may_be_open_to_others(lab):
+    router = Boxes(lab).router("router1", "10.89.0.11")
+    assert router.run("--check").returncode == 0
+    router.namespace.secrets = "rw"
+    assert "other users have access to the file" in router.run("--check").stderr
