@@ -118,7 +118,7 @@ def test_an_unknown_driver_is_a_start_error_that_names_the_port(lab):
 
 
 def test_more_queues_than_a_device_has_is_a_start_error_that_says_how_many(lab, space):
-    router = lab.router("west", [("port many", {"device": "net_tap0,iface=many", "queues": 64,
+    router = lab.router("west", [("port many", {"device": "net_ring0", "queues": 64,
                                                 "addresses": EDGE})], space)
     done = router.run(timeout=30)
     assert done.returncode > 0, done
@@ -292,8 +292,9 @@ def test_frames_wait_in_the_ring_of_a_port_and_losses_there_are_counted(
     agent = lab.agent(lab.namespaces["a1"], "10.1.1.2", "10.1.1.1")
     agent.register()
     router.signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, router.process.pid, os.WSTOPPED)  # until then, the worker still receives
     for _ in range(2000):
         agent.send(client.ROUTER_ID, b"to nobody")
     router.signal(signal.SIGCONT)
     missed = router.ports()["edge1"]["missed"]
-    assert (missed > 1000) if loses else missed == 0
+    assert (missed > 1000) if loses else missed == 0, missed
