@@ -176,8 +176,9 @@ def test_a_router_and_keepalived_share_an_ipv6_address(lab, listed):
     router = lan.router(2, priority=200, shared_address=SHARED6)
     await_state(router, "master")
     keepalived = Keepalived(lan, 3, priority=150, addresses=(*listed, f"{SHARED6}/64"))
-    keepalived.await_state("MASTER")  # until the router advertises the same list
-    keepalived.await_state("BACKUP", times=2)
+    # keepalived 2.2 is master until the router advertises the same list; 2.3 follows it at once.
+    wait_until(lambda: keepalived.text().count("Entering BACKUP STATE") >= 2 or
+               "master set to fe80::" in keepalived.text(), 20.0, keepalived.text)
     agent, other = lan.agent(host, 50, SHARED6), lan.agent(host, 50, "fd00:7::2")
     agent.register()
     other.register()
