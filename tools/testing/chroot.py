@@ -26,7 +26,7 @@ SOURCES = "posthaste"  # the copy of the working tree, in the chroot
 MARK = "etc/debian_chroot"  # names the release; bash shows it in its prompt
 CACHE = "var/cache/builds"  # has what ccache keeps, and the earlier release
 # tools/bootstrap must install all else.
-FIRST_PACKAGES = ("ccache", "git")
+FIRST_PACKAGES = ("ccache", "git", "mount")
 VARIABLES = {"HOME": "/root", "LANG": "C.UTF-8", "PATH": "/usr/sbin:/usr/bin",
              "XDG_CACHE_HOME": f"/{CACHE}"}
 # With pivot_root, since Linux allows no user namespace after a plain chroot(), and tests use them.
