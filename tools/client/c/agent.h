@@ -19,7 +19,6 @@ enum {
     SOCKET_BYTES = 4 << 20, /* asked for; the system may grant less */
     STAGE_BYTES = 56 << 10, /* its messages make about one train */
     STAGE_US = 200,         /* a message that follows another one sooner waits for others */
-    STALE_MS = 50,          /* since the socket was empty; then a request's deadline may be near */
     OPEN_MS = 10000,
     ADDRESS_MS = 1250, /* a silent router is left after 1 s */
     SILENCE_MS =

@@ -265,6 +265,7 @@ struct deliveries {
     uint64_t due_at;         /* the first of them, after the last deliveries_due() */
     uint64_t stalled_until;  /* see has_stalled() */
     unsigned datagram_bytes; /* that the agent's own network takes */
+    uint64_t busy_timeout;   /* the least for a few frames, while the host is busy; else 0 */
     unsigned burst_frames;   /* long ones that a socket's buffer holds; 0: not known */
     uint64_t timeouts;       /* of all paths */
     unsigned round;          /* the number of the last round of probes */

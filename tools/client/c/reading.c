@@ -83,6 +83,30 @@ static struct notes notes_of(struct mmsghdr* message) {
     return notes;
 }
 
+/* --- a host that is short of processors --- */
+
+enum {
+    BUSY_READS = 16
+}; /* late ones, each within kBusyFor of the previous; one stall is no sign */
+
+static const uint64_t kBusyWait = 10 * MS; /* of a datagram in its socket makes a read late */
+static const uint64_t kBusyFor = 250 * MS;
+static const uint64_t kBusyTimeout = 200 * MS;
+
+/* Of all agents of the process. An update that is lost in a race does no harm. */
+static _Atomic uint64_t late_at;
+static atomic_uint late_reads;
+
+/* Other agents on such a host are late too. Repetitions would only take more of their time. */
+static void note_wait(ph_core* core, uint64_t waited, uint64_t now) {
+    unsigned count = now < late_at + kBusyFor ? late_reads : 0;
+    if (waited >= kBusyWait) {
+        late_reads = count = (unsigned)earlier(count + 1, BUSY_READS);
+        late_at = now;
+    }
+    core->deliveries.busy_timeout = count == BUSY_READS ? kBusyTimeout : 0;
+}
+
 uint64_t read_socket(ph_agent* agent, unsigned index) {
     struct sockets* const sockets = &agent->sockets;
     struct buffer* const buffer = buffer_take();
@@ -94,14 +118,15 @@ uint64_t read_socket(ph_agent* agent, unsigned index) {
     const int count =
         recvmmsg(sockets->fd[index], buffer->message, (unsigned)slots, MSG_DONTWAIT, NULL);
     const uint64_t now = now_us();
-    const bool stale = now > sockets->empty_at + STALE_MS * MS;
-    const uint64_t real_now = stale ? clock_us(CLOCK_REALTIME) : 0;
+    const uint64_t real_now = now > sockets->empty_at + kBusyWait ? clock_us(CLOCK_REALTIME) : 0;
     size_t sum = 0;
+    uint64_t longest_wait = 0;
     for (int i = 0; i < count; ++i) {
         const size_t bytes = buffer->message[i].msg_len;
         const struct notes notes = notes_of(&buffer->message[i]);
         const uint64_t late =
             earlier(real_now - earlier(real_now, notes.came_at), now - sockets->empty_at);
+        longest_wait = latest(longest_wait, late);
         for (size_t at = notes.each; at < bytes; at += notes.each) {
             seen_prefetch(agent->core, buffer->bytes[i] + at, earlier(notes.each, bytes - at));
         }
@@ -117,6 +142,7 @@ uint64_t read_socket(ph_agent* agent, unsigned index) {
     }
     sockets->long_trains = count > 0 ? sum / (size_t)count > SLOT_BYTES / 4 : sockets->long_trains;
     sockets->empty_at = count < slots ? now : sockets->empty_at;
+    note_wait(agent->core, longest_wait, now);
     buffer_return(buffer);
     return now;
 }

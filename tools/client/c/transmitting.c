@@ -8,6 +8,7 @@ enum {
     PERSISTENT = 3,   /* timeouts in a row, after which the window starts anew (RFC 9002, 7.6) */
     CALLS_PER_SECOND = 1000, /* to one capability; waits grow beyond kTimeoutMax to keep to it */
     REORDERING_MAX = 1024,
+    FEW_FRAMES = 4,
     BURST_MIN = 96, /* frames; two trains, which any socket holds */
 };
 
@@ -58,6 +59,10 @@ uint64_t path_timeout(const ph_core* core, const struct path* path) {
 
 static uint64_t backed_off(const ph_core* core, const struct path* path) {
     const uint64_t first = path_timeout(core, path);
+    /* Many frames may have overflowed a buffer, so they wait no longer on a busy host. */
+    if (path->timeouts == 0 && path->flying <= FEW_FRAMES) {
+        return latest(first, core->deliveries.busy_timeout);
+    }
     return earlier(first << earlier(path->timeouts, 8), latest(kTimeoutMax, 2 * first));
 }
 
