@@ -27,7 +27,7 @@ def sources_of(suites: tuple[str, ...]) -> set[pathlib.Path]:
     programs = {str(DEVELOPMENT.folder / name) for name in DEVELOPMENT.targets(suites)}
     return {pathlib.Path(source) for target in DEVELOPMENT.introspect("targets")
             if target["filename"][0] in programs
-            for group in target["target_sources"] for source in group["sources"]}
+            for group in target["target_sources"] for source in group.get("sources", ())}
 
 
 @pytest.mark.usefixtures("configured")

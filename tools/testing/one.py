@@ -77,7 +77,7 @@ class Program:
         self.path = path
         self.target: dict[str, Any] = next(
             target for target in DEVELOPMENT.introspect("targets")
-            if any(str(path) in group["sources"] for group in target["target_sources"]))
+            if any(str(path) in group.get("sources", ()) for group in target["target_sources"]))
         self.test: dict[str, Any] = next(
             test for test in DEVELOPMENT.introspect("tests")
             if self.target["filename"][0] in test["cmd"])
