@@ -248,7 +248,9 @@ TEST(worker, errors_go_back_over_the_fabric_with_the_relayed_flag) {
     spec.destination_ip = ip("10.2.0.1");
     router.arrive(kFabric, build(spec));
     router.turn();
-    EXPECT_EQ(router.leave(kFabric), Frames{as_sent(answer_to(spec, Type::error, 1))});
+    FrameSpec error = answer_to(spec, Type::error, 1);
+    error.destination_port = 4750;  // on which that router receives
+    EXPECT_EQ(router.leave(kFabric), Frames{as_sent(error)});
     EXPECT_EQ(router.drops(kFabric, Drop::unknown_agent), 1U);
     EXPECT_EQ(router.port(kFabric).answered.read(), 1U);
     EXPECT_EQ(router.broken_law(), "");
