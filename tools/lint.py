@@ -228,6 +228,8 @@ class CompileFlags:
             self.by_source, key=lambda source: len(os.path.commonprefix([source, path])))
         language = "c" if neighbour.endswith(".c") else "c++"
         kind = [f"-x{language}-header"] if path.endswith(".h") else []
+        if kind and language == "c":  # its static inline functions are for the files that include it
+            kind.append("-Wno-unused-function")
         return [*kind, *self.by_source[neighbour]]
 
 

@@ -21,7 +21,7 @@ class ListeningRouter(Router):
                  environment: Mapping[str, str] | None = None) -> None:
         super().__init__(binary, name, folder, [])
         self.prefix = prefix
-        self.environment = environment
+        self.whole_environment = environment
         self.greeting = ""
         self.port = 0
 
@@ -33,7 +33,7 @@ class ListeningRouter(Router):
             self.process = subprocess.Popen(
                 [str(word) for word in (*self.prefix, self.binary, *arguments)],
                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log,
-                env=self.environment, start_new_session=True)
+                env=self.whole_environment, start_new_session=True)
         return self
 
     def await_ready(self) -> "ListeningRouter":

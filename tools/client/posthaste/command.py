@@ -72,7 +72,7 @@ async def send(agent: Agent, options: argparse.Namespace) -> None:
 
 
 async def listen(agent: Agent, options: argparse.Namespace) -> None:
-    """Prints each message as a line of JSON, and how many messages to all it has missed."""
+    """Prints each message as a line of JSON. Tells how many messages to all it has missed."""
     untold: collections.Counter[tuple[uuid.UUID, str]] = collections.Counter()
     enough, count = asyncio.Event(), 0
 
