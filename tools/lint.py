@@ -228,9 +228,9 @@ class CompileFlags:
             self.by_source, key=lambda source: len(os.path.commonprefix([source, path])))
         language = "c" if neighbour.endswith(".c") else "c++"
         kind = [f"-x{language}-header"] if path.endswith(".h") else []
-        if kind and language == "c":  # its static inline functions are for the files that include it
-            kind.append("-Wno-unused-function")
-        return [*kind, *self.by_source[neighbour]]
+        # The inline functions of a C header are for the files that include it.
+        unused = ["-Wno-unused-function"] if kind and language == "c" else []
+        return [*kind, *self.by_source[neighbour], *unused]
 
 
 @functools.lru_cache(maxsize=None)
