@@ -64,7 +64,9 @@ void check_rewrite(std::span<const std::uint8_t> first,
     const std::size_t there = std::min<std::size_t>(first.size() - view.message, message_bytes);
     const auto block = std::make_unique<std::uint8_t[]>(outer + there);
     std::copy_n(first.data() + view.message, there, block.get() + outer);
-    const HeaderChange change{7, flag::relayed, 1000};
+    // A router only adds flags. Some addressing bytes are valid only with a flag of the sender.
+    const std::uint16_t flags = header_of(first.data(), view).flags;
+    const HeaderChange change{7, static_cast<std::uint16_t>(flags | flag::relayed), 1000};
     const OldOuter old = read_outer(first.data(), view);
     const bool written =
         rewrite_frame(block.get(), {block.get() + outer, there}, message_bytes, old, hop, change);
