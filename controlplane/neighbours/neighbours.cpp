@@ -166,7 +166,7 @@ void Neighbours::set_port_up(std::uint16_t port, bool up, std::uint64_t now_ms) 
         return;
     }
     ports_[port].up = up;
-    ports_[port].announcements_left = up ? kAnnouncements : 0;
+    ports_[port].announcing.follow_link(up, now_ms);
     ports_[port].report_at_ms = 0;
     if (up) {
         // The port is used meanwhile, as the operator has configured its addresses.
@@ -241,7 +241,7 @@ void Neighbours::set_port(std::uint16_t port, NeighbourPort next, std::uint64_t 
     ports_[port].sweep_from = IpAddress{};
     sweep(port, now_ms);
     if (ports_[port].up) {
-        ports_[port].announcements_left = kAnnouncements;
+        ports_[port].announcing.repeat(now_ms);
         announce(port, now_ms);
     }
     for (const std::uint16_t slot : affected) {
@@ -255,7 +255,7 @@ void Neighbours::set_served_address(std::uint16_t port,
                                     Family family) {
     ports_[port].served[family == Family::ipv6 ? 1 : 0] = served;
     if (served && ports_[port].up) {
-        ports_[port].announcements_left = kAnnouncements;
+        ports_[port].announcing.repeat(now_ms);
         announce(port, now_ms);
     }
 }
@@ -286,7 +286,7 @@ bool Neighbours::advance(std::uint64_t now_ms) {
         }
     }
     for (std::uint16_t port = 0; port < ports_.size(); ++port) {
-        if (ports_[port].announcements_left > 0 && ports_[port].announce_at_ms <= now_ms) {
+        if (ports_[port].announcing.take_due(now_ms) && ports_[port].up) {
             announce(port, now_ms);
         }
         if (ports_[port].report_at_ms != 0 && ports_[port].report_at_ms <= now_ms) {
@@ -301,6 +301,14 @@ bool Neighbours::advance(std::uint64_t now_ms) {
     return swept != ports_.end() || is_due();
 }
 
+std::optional<std::uint64_t> Neighbours::Port::deadline_ms() const {
+    if (sweep_from) {
+        return 0;
+    }
+    const std::optional<std::uint64_t> at_ms = announcing.deadline_ms();
+    return report_at_ms == 0 ? at_ms : std::min(at_ms.value_or(report_at_ms), report_at_ms);
+}
+
 std::optional<std::uint64_t> Neighbours::next_deadline_ms() const {
     std::optional<std::uint64_t> next = holds_.next_deadline_ms();
     const auto sooner = [&next](std::uint64_t at) { next = std::min(next.value_or(at), at); };
@@ -308,14 +316,8 @@ std::optional<std::uint64_t> Neighbours::next_deadline_ms() const {
         sooner(timers_.first()->first);
     }
     for (const Port& port : ports_) {
-        if (port.sweep_from) {
-            sooner(0);
-        }
-        if (port.announcements_left > 0) {
-            sooner(port.announce_at_ms);
-        }
-        if (port.report_at_ms != 0) {
-            sooner(port.report_at_ms);
+        if (const auto at_ms = port.deadline_ms()) {
+            sooner(*at_ms);
         }
     }
     return next;
@@ -414,6 +416,10 @@ void Neighbours::update_adjacency(std::uint16_t adjacency, const std::optional<M
     output_.adjacencies_changed = true;
 }
 
+void Neighbours::follow_failover(std::uint16_t port, std::uint64_t now_ms) {
+    ports_[port].announcing.follow_failover(now_ms);
+}
+
 void Neighbours::send(std::uint16_t port, FrameBytes bytes) {
     output_.frames.push_back({port, std::move(bytes)});
 }
@@ -424,8 +430,6 @@ void Neighbours::announce(std::uint16_t port, std::uint64_t now_ms) {
         send(port, std::move(announcement));
         ++counters_.announcements;
     }
-    ports_[port].announcements_left -= ports_[port].announcements_left > 0 ? 1 : 0;
-    ports_[port].announce_at_ms = now_ms + kAnnounceIntervalMs;
 }
 
 void Neighbours::report_groups(std::uint16_t port, std::uint64_t now_ms) {

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "controlplane/config/config.h"
+#include "controlplane/neighbours/announcement_timer.h"
 #include "controlplane/neighbours/hold_queue.h"
 #include "controlplane/neighbours/neighbour_frames.h"
 #include "controlplane/neighbours/neighbour_port.h"
@@ -133,8 +134,7 @@ class Neighbours {
     // Echo replies per second and port. ARP and ND share another limit: neighbours_max, and at
     // least this. So all hosts of a full table can ask within a second.
     static constexpr std::uint32_t kReplyRate = 1'000;
-    static constexpr std::uint32_t kAnnouncements = 2;  // RFC 5227
-    static constexpr std::uint32_t kAnnounceIntervalMs = 2'000;
+    static constexpr std::uint32_t kAnnounceIntervalMs = AnnouncementTimer::kRepeatMs;
     // Shorter than the interval of MLD queriers (125 s, RFC 2710), so queries need no answer.
     static constexpr std::uint32_t kGroupReportMs = 30'000;
     static constexpr std::uint32_t kDefendIntervalMs = 10'000;  // RFC 5227
@@ -184,8 +184,9 @@ class Neighbours {
     // Applies new addresses, gateway or MAC of a port after a reload or reconnect. All next hops
     // are resolved again.
     void set_port(std::uint16_t port, NeighbourPort next, std::uint64_t now_ms);
-    // Tells switches and hosts where the addresses of a port are. The port must be up.
-    void announce(std::uint16_t port, std::uint64_t now_ms);
+    // Another member of the port's bond has become active; advance() tells the switches. The port
+    // must exist, and may still be down.
+    void follow_failover(std::uint16_t port, std::uint64_t now_ms);
     // The port must exist.
     void set_mtu(std::uint16_t port, std::uint16_t mtu);
     // From now on the port also answers for this address, and announces it; none: no longer
@@ -248,13 +249,14 @@ class Neighbours {
         bool up = false;
         std::uint32_t link_changes = 0;
         std::optional<routing::IpAddress> sweep_from;  // entries from here on await sweep()
-        std::uint32_t announcements_left = 0;
-        std::uint64_t announce_at_ms = 0;
+        AnnouncementTimer announcing;
         std::uint64_t report_at_ms = 0;  // next MLD report; 0: no IPv6 addresses
         std::uint64_t defended_at_ms = 0;
         bool defended = false;
         routing::TokenBucket replies{kReplyRate};
         routing::TokenBucket echoes{kReplyRate};
+
+        [[nodiscard]] std::optional<std::uint64_t> deadline_ms() const;
     };
 
     struct Wanted {  // the arguments of acquire()
@@ -318,6 +320,8 @@ class Neighbours {
     void update_adjacency(std::uint16_t adjacency, const std::optional<routing::Mac>& mac);
 
     void send(std::uint16_t port, FrameBytes bytes);
+    // Tells switches and hosts where the addresses of a port are.
+    void announce(std::uint16_t port, std::uint64_t now_ms);
     void report_groups(std::uint16_t port, std::uint64_t now_ms);
 
     NeighboursConfig limits_;

@@ -167,7 +167,7 @@ void NeighboursModule::follow_port(std::uint16_t port, PortChange change, std::u
             neighbours_.set_mtu(port, slot.mtu);
             return;
         case PortChange::member:
-            neighbours_.announce(port, now_ms);
+            neighbours_.follow_failover(port, now_ms);
             return;
         case PortChange::settings:
             neighbours_.set_port(port, settings_of(slot), now_ms);

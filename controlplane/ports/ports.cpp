@@ -218,7 +218,7 @@ void Ports::drive_ports(std::uint64_t now_ms) {
 }
 
 void Ports::follow_members(std::uint16_t index, std::uint64_t now_ms) {
-    if (bonds_[index]->poll(now_ms, ports_[index].up) && ports_[index].up) {
+    if (bonds_[index]->poll(now_ms, ports_[index].up)) {
         for (const std::uint16_t port : sharing(index)) {
             tell(port, PortChange::member, now_ms);
         }

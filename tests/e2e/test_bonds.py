@@ -15,6 +15,7 @@ from lab.open_vswitch import OpenVSwitch
 from lab.router import Router, af_packet
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+ALL_FRAMES = 3  # ETH_P_ALL
 
 
 def member_metrics(router):
@@ -56,6 +57,31 @@ def test_each_member_loses_its_link_and_no_acknowledged_message_is_lost(lab, mod
         re.findall(r"^posthaste_bond\w+", (ROOT / "tests/golden/metrics.txt").read_text(), re.M))
     for port in router.command("show", "fast-path")["ports"]:
         assert port["share_percent"] > 90
+
+
+def test_a_switch_that_misses_the_first_announcement_of_a_failover_finds_the_router(lab):
+    net = BondedRouter(lab, "active-backup")
+    net.router.start()
+    net.await_states("active", "standby")
+    red, blue = net.agent("red"), net.agent("blue")
+    red.reaches(blue.id)
+    wire = net.switch.space.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ALL_FRAMES))
+    lab.closing.append(wire)
+    wire.bind(("s1", 0))
+    wire.settimeout(20)
+
+    def await_announcement():
+        while True:
+            frame = Ether(wire.recv(2000))
+            if ARP in frame and frame[ARP].psrc == frame[ARP].pdst == "10.1.0.1":
+                return
+
+    net.switch.configure("del-port", "s1")  # as if spanning tree still blocked the link
+    net.switch.set_link("s0", up=False)
+    for _ in range(3):  # the first of the failover, a repetition, and maybe one of the start
+        await_announcement()
+    net.switch.add_port("s1")
+    red.reaches(blue.id)
 
 
 def test_an_lacp_bond_is_up_only_while_the_switch_speaks_lacp(lab):

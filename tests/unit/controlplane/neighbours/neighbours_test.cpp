@@ -21,6 +21,38 @@ TEST_F(neighbours, start_with_announcements_of_every_address) {
     EXPECT_EQ(box_.counters().announcements, 4U);
 }
 
+TEST_F(neighbours, repeat_their_announcements_for_half_a_minute_after_a_failover) {
+    up_to(now_ + Neighbours::kAnnounceIntervalMs);
+    sent();
+    const std::uint64_t begin = now_;
+    box_.follow_failover(0, now_);
+    std::vector<std::uint64_t> times;
+    while (now_ < begin + 200'000) {
+        up_to(box_.next_deadline_ms().value_or(begin + 200'000));
+        if (!sent().empty()) {
+            times.push_back(now_ - begin);
+        }
+    }
+    const std::vector<std::uint64_t> expected = {
+        0, 125, 375, 875, 1'875, 3'875, 7'875, 15'875, 31'875};
+    EXPECT_EQ(times, expected);
+}
+
+TEST_F(neighbours, announce_a_failover_only_while_the_port_is_up) {
+    box_.follow_failover(0, now_);
+    box_.set_port_up(0, false, now_);
+    EXPECT_EQ(box_.next_deadline_ms(), std::nullopt);
+    sent();
+    box_.follow_failover(0, now_);  // a bond without links gets one, on another member
+    up_to(now_);
+    EXPECT_TRUE(sent().empty());
+    box_.set_port_up(0, true, now_);
+    up_to(now_ + 20'000);
+    sent();
+    up_to(now_ + 20'000);
+    EXPECT_FALSE(sent().empty());
+}
+
 TEST_F(neighbours, say_again_and_again_which_groups_the_port_listens_to) {
     sent();
     EXPECT_EQ(group_reports_, 1U);
