@@ -6,12 +6,14 @@
 // With bit 5 it gets the ids of the last request to the router, and so answers it.
 // Holds: what leaves are whole frames that fit a datagram, and a pause ends every wait.
 #include <posthaste.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <random>
 #include <span>
 #include <vector>
 
@@ -28,10 +30,17 @@ void check_notice(void* /*context*/, ph_error /*what*/, const char* text) {
 }
 
 constexpr ph_identity kIdentity{.notify = check_notice};
+constexpr ph_options kOptions{.id = {{9}}};
+
+// The client's random numbers. They begin anew for each input, so that a crash can be repeated.
+std::minstd_rand& entropy() {
+    static std::minstd_rand numbers;
+    return numbers;
+}
 
 class Scene {
   public:
-    Scene() : core_(ph_core_new_as(nullptr, &kIdentity, 2, now_)) { CHECK(core_ != nullptr); }
+    Scene() : core_(ph_core_new_as(&kOptions, &kIdentity, 2, now_)) { CHECK(core_ != nullptr); }
 
     ~Scene() { ph_core_delete(core_); }
 
@@ -116,7 +125,15 @@ class Scene {
 
 }  // namespace
 
+extern "C" int getentropy(void* buffer, std::size_t length) {
+    std::generate_n(static_cast<std::uint8_t*>(buffer), length, [] {
+        return static_cast<std::uint8_t>(entropy()() >> 8);
+    });
+    return 0;
+}
+
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    entropy().seed();
     Scene scene;
     std::span<const std::uint8_t> input(data, size);
     while (input.size() >= 3) {
