@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""How the tests of a build folder are run: meson's suites, end to end, fuzzing."""
+"""How the tests of a build folder are run: meson's suites, and those of pytest."""
 from __future__ import annotations
 
 import os
@@ -129,19 +129,3 @@ def run_history(report: Report, build: Build, *arguments: str) -> None:
                            f"--build={build.folder}", *arguments], log)
     if tables := re.search(r"^\| fault .*", log.read_text(errors="replace"), re.M | re.S):
         print(tables.group(0), flush=True)
-
-
-def fuzz_targets(build: Build) -> list[pathlib.Path]:
-    return sorted(path for path in (build.folder / "tests/fuzz").glob("*_fuzz") if path.is_file())
-
-
-def run_fuzzer(report: Report, build: Build, target: pathlib.Path, seconds: int) -> None:
-    """One libFuzzer target for a while, from its corpus; what it finds stays in fuzz/."""
-    found = build.folder / "fuzz" / target.name
-    found.mkdir(parents=True, exist_ok=True)
-    corpus = ROOT / "tests/fuzz/corpus" / target.name.removesuffix("_fuzz")
-    report.run(f"{build.name}: fuzzing ({target.name}, {seconds} s)",
-               [target, f"-max_total_time={seconds}", "-print_final_stats=1", "-timeout=10",
-                f"-artifact_prefix={found}/crash-", found,
-                *([corpus] if corpus.is_dir() else [])],
-               build.folder / f"log/{target.name}.txt", env=build.env)

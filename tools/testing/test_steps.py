@@ -21,14 +21,13 @@ from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from testing.builds import ADDRESS, OPTIMIZED, THREAD  # noqa: E402
+from testing.fuzzing import fuzz_targets, run_fuzzer  # noqa: E402
 from testing.one import run_one  # noqa: E402
 from testing.releases import FIRST_STEPS, RELEASES, run_release, skip_release  # noqa: E402
 from testing.report import ROOT, Cases, Report, Skip, junit  # noqa: E402
-from testing.suites import (PYTEST, build_earlier_release, fuzz_targets,  # noqa: E402
-                            run_appliance, run_fuzzer, run_history, run_numa_matrix, run_pytest,
-                            run_suites, skip_pytest)
+from testing.suites import (PYTEST, build_earlier_release, run_appliance,  # noqa: E402
+                            run_history, run_numa_matrix, run_pytest, run_suites, skip_pytest)
 
-FUZZ_SECONDS = 20
 HISTORY_SECONDS = 3600
 END_TO_END = ("-n", "3", "--dist", "loadgroup", "tests/e2e", "tests/scapy")
 PARTS = ("sources", "build", "e2e", "vm", "asan", "fuzz", "tsan")
@@ -168,8 +167,9 @@ def parse_arguments() -> argparse.Namespace:
                         help="keep the chroot in this folder, and use the one that is there")
     parser.add_argument("--counts", type=pathlib.Path, metavar="FILE",
                         help="also write the sums, the skipped and the failed cases there, as JSON")
-    parser.add_argument("--fuzz-seconds", type=int, default=FUZZ_SECONDS,
-                        help="per fuzz target (%(default)s)")
+    parser.add_argument("--fuzz-seconds", type=int, default=0,
+                        help="search this long with each fuzz target, from a new seed; without it "
+                        "each gets a fixed number of inputs from a fixed seed")
     parser.add_argument("--history-seconds", type=int, default=HISTORY_SECONDS,
                         help="of --only history (%(default)s)")
     parser.add_argument("--history-seed", type=int, default=1,

@@ -1,0 +1,11 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The seeded runs of tools/testing/fuzzing.py."""
+from testing.fuzzing import RUNS
+from testing.report import ROOT
+
+
+def test_each_target_gets_more_inputs_than_its_corpus_has():
+    folder = ROOT / "tests/fuzz"
+    assert set(RUNS) == {path.name.removesuffix("_fuzz.cpp") for path in folder.glob("*_fuzz.cpp")}
+    for name, runs in RUNS.items():
+        assert runs > len(list((folder / "corpus" / name).iterdir())) + 1, name
