@@ -96,6 +96,7 @@ controlplane_lib = static_library(
     'config/config_table.cpp',
     'config/config_values.cpp',
     'config/config_words.cpp',
+    'config/tenant_rules.cpp',
     'config/endpoint_text.cpp',
     'config/ini_scan.cpp',
     'config/ini_values.cpp',

@@ -1,6 +1,7 @@
 routing_lib = static_library(
   'routing',
   [
+    'access/access_rules.cpp',
     'base/address.cpp',
     'base/agent_id.cpp',
     'base/qsbr_domain.cpp',

@@ -241,6 +241,8 @@ class ConfigReader {
             tenant.line.number = section.line;
             check_name(section, name);
             read_keys(section, SectionKind::tenant, &tenant);
+            tenant.accept_from_line.number = findings_.line_of(section.line, "accept_from");
+            tenant.exclusive_line.number = findings_.line_of(section.line, "exclusive");
         }
     }
 

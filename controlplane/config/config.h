@@ -303,8 +303,13 @@ struct TenantConfig {  // [tenant NAME]
     std::vector<std::string> capabilities;  // empty: all
     std::vector<std::string> ports;         // empty: all
     std::uint32_t agents_max = 0;           // 0: no limit
-    std::vector<std::string> secrets;       // of the file, by with_secrets(); never printed
+    std::vector<std::string> accept_from;   // empty: everyone
+    bool exclusive = false;
+    bool enforce = true;
+    std::vector<std::string> secrets;  // of the file, by with_secrets(); never printed
     FileLine line;
+    FileLine accept_from_line;  // that of the section, if it lacks the key
+    FileLine exclusive_line;
 
     friend bool operator==(const TenantConfig&, const TenantConfig&) = default;
 };

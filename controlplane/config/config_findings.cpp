@@ -77,8 +77,12 @@ int Findings::line_of(SectionKind section) const {
 }
 
 int Findings::line_of(SectionKind section, std::string_view key) const {
-    const IniEntry* written = entry(line_of(section), key);
-    return written != nullptr ? written->line : line_of(section);
+    return line_of(line_of(section), key);
+}
+
+int Findings::line_of(int section_line, std::string_view key) const {
+    const IniEntry* written = entry(section_line, key);
+    return written != nullptr ? written->line : section_line;
 }
 
 bool Findings::has_key(int section_line, std::string_view key) const {

@@ -40,6 +40,7 @@ class Findings {
     [[nodiscard]] int line_of(SectionKind section) const;
     // The line of the key, or of its section's header if the key is missing.
     [[nodiscard]] int line_of(SectionKind section, std::string_view key) const;
+    [[nodiscard]] int line_of(int section_line, std::string_view key) const;
 
     // Whether the section has an invalid value. Such a value was replaced by its default, so
     // checks against other sections would report errors that nobody made.

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks of tenants, and of what ports demand of agents.
 #include <algorithm>
-
 #include <map>
+#include <set>
+
 #include "controlplane/config/config_findings.h"
+#include "controlplane/config/near_word.h"
 #include "controlplane/config/saved_text.h"
+#include "routing/access/access_rules.h"
 #include "routing/capability/capability_name.h"
 
 namespace posthaste::controlplane {
@@ -69,6 +72,67 @@ void check_id_overlaps(const Config& config, Findings& findings) {
     }
 }
 
+void check_accepted_tenants(const Config& config, Findings& findings) {
+    std::vector<std::string_view> known{routing::kAllTenantsWord, routing::kNoTenantWord};
+    for (const TenantConfig& tenant : config.tenants) {
+        known.emplace_back(tenant.name);
+    }
+    const std::set<std::string_view> names(known.begin(), known.end());
+    for (const TenantConfig& tenant : config.tenants) {
+        const auto wrong = std::ranges::find_if_not(
+            tenant.accept_from, [&names](const std::string& item) { return names.contains(item); });
+        if (wrong == tenant.accept_from.end()) {
+            continue;
+        }
+        const std::string_view near = near_word(lower_case(*wrong), known);
+        findings.add(tenant.line.number,
+                     *find_key(SectionKind::tenant, "accept_from"),
+                     "there is no [tenant " + *wrong + "]" +
+                         (near.empty() ? "" : ", did you mean " + std::string(near) + "?"),
+                     "names of tenants (" + tenant.name +
+                         " alone admits no others), @tenants for all of them, @anonymous for "
+                         "agents without one");
+    }
+}
+
+// In the order of their beginnings, a rule with a star comes just before the rules that it covers.
+void check_exclusive_lists(const Config& config, Findings& findings) {
+    struct Listed {
+        const TenantConfig* tenant;
+        const std::string* rule;
+    };
+
+    std::multimap<std::pair<std::string, bool>, Listed> all;  // by beginning, and: it is a name
+    for (const TenantConfig& tenant : config.tenants) {
+        if (!tenant.exclusive || findings.is_broken(tenant.line.number)) {
+            continue;
+        }
+        if (tenant.capabilities.empty()) {
+            findings.add(tenant.line.number,
+                         *find_key(SectionKind::tenant, "exclusive"),
+                         "the tenant has no list of capabilities to keep for itself",
+                         "no, or yes with capabilities");
+        }
+        for (const std::string& rule : tenant.capabilities) {
+            all.emplace(std::pair(rule.substr(0, rule.find('*')), !rule.ends_with('*')),
+                        Listed{&tenant, &rule});
+        }
+    }
+    auto wide = all.begin();
+    for (auto next = wide; next != all.end(); ++next) {
+        const auto& [beginning, is_name] = wide->first;
+        if (is_name ? next->first != wide->first : !next->first.first.starts_with(beginning)) {
+            wide = next;
+        } else if (next->second.tenant != wide->second.tenant) {
+            findings.add(next->second.tenant->line.number,
+                         *find_key(SectionKind::tenant, "capabilities"),
+                         *next->second.rule + " overlaps " + *wide->second.rule + " of tenant " +
+                             wide->second.tenant->name + ", and both tenants are exclusive",
+                         "each capability in one exclusive tenant");
+        }
+    }
+}
+
 void check_port_demands(const Config& config, const PortConfig& port, Findings& findings) {
     const auto fail = [&](const char* key, const char* why, const char* allowed) {
         findings.add(port.line.number, *find_key(SectionKind::port, key), why, allowed);
@@ -93,6 +157,8 @@ std::string id_beginning(const std::string& item) {
 
 void check_identity(const Config& config, Findings& findings) {
     check_id_overlaps(config, findings);
+    check_accepted_tenants(config, findings);
+    check_exclusive_lists(config, findings);
     for (const TenantConfig& tenant : config.tenants) {
         check_tenant(config, tenant, findings);
     }

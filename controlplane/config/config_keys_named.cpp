@@ -440,6 +440,24 @@ constexpr KeyRow kNamedSectionKeys[] = {
                                       .max = 16'000'000,
                                       .reloadable = true,
                                       .help = "Agents of the tenant at this router. 0: no limit."}),
+    field<&TenantConfig::accept_from>(
+        {.name = "accept_from",
+         .max = kTenantsMax + 2,
+         .item_max = 32,
+         .reloadable = true,
+         .example = "billing",
+         .help = "Tenants that may send to its agents and capabilities. Its own agents always may, "
+                 "so its own name alone admits no others. @tenants stands for all tenants, "
+                 "@anonymous for agents without one. Not set: everyone."}),
+    field<&TenantConfig::exclusive>(
+        {.name = "exclusive",
+         .reloadable = true,
+         .help = "No other agent may offer what capabilities lists, by name or by pattern."}),
+    field<&TenantConfig::enforce>(
+        {.name = "enforce",
+         .reloadable = true,
+         .help = "no: messages that its accept_from or its rate limits would refuse are only "
+                 "counted. It has no effect on exclusive."}),
 };
 
 static_assert(std::ranges::is_sorted(kNamedSectionKeys, std::less{}, &KeyRow::section));

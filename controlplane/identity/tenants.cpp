@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "controlplane/config/endpoint_text.h"
+#include "routing/access/access_rules.h"
 #include "routing/base/big_endian.h"
 
 namespace posthaste::controlplane {
@@ -48,9 +49,7 @@ std::string id_advice(const TenantConfig& tenant) {
 Tenants::Tenants(const std::vector<TenantConfig>& tenants, const Tenants& before)
     : removed_(before.removed_) {
     for (const TenantConfig& config : tenants) {
-        Tenant tenant{
-            config,
-            leading_number(routing::fingerprint_of(routing::view_of_text(config.name)).bytes) | 1};
+        Tenant tenant{config, routing::tenant_number(config.name)};
         for (std::string& id : tenant.config.ids) {
             id = id_beginning(id);
             reserved_.insert(id);

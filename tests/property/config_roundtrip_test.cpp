@@ -200,7 +200,8 @@ void draw_tenants(Draw& draw, Config& config) {
         tenant.name = "t" + std::to_string(i);
         tenant.secret_file = "/etc/" + draw.name();
         tenant.ids = {"7e5" + std::to_string(i) + "*"};
-        tenant.capabilities = {"vision/*", "mail/send"};
+        tenant.capabilities = {"vision" + std::to_string(i) + "/*", "mail/" + tenant.name};
+        tenant.accept_from = {"t1", "@anonymous"};
         tenant.ports = {"p0"};
     }
 }

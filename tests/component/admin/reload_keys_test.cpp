@@ -151,6 +151,9 @@ const std::map<std::string, Change> kChanges = {
     {"tenant capabilities", {"billing/*"}},
     {"tenant ports", {"edge1"}},
     {"tenant agents_max", {"77"}},
+    {"tenant accept_from", {"billing"}},
+    {"tenant exclusive", {"yes", {{"capabilities", "billing/*"}}}},
+    {"tenant enforce", {"no"}},
 };
 
 // No part keeps a copy of these. They are read from the running configuration at each use.

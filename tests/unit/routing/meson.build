@@ -3,6 +3,7 @@ test(
   executable(
     'unit-routing',
     [
+      'access/access_rules_test.cpp',
       'base/address_test.cpp',
       'base/agent_id_test.cpp',
       'base/fair_shares_test.cpp',

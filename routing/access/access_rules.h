@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// AccessRules: which tenant may send to which, compiled. Immutable, so any thread may read it.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace posthaste::routing {
+
+// What stands for a tenant in Credentials, in the store and between routers: a hash of its name.
+// It is never 0, which stands for no tenant.
+[[nodiscard]] std::uint64_t tenant_number(std::string_view name);
+
+// What stands for a tenant within one process.
+using TenantIndex = std::uint16_t;
+inline constexpr TenantIndex kNoTenant = 0;
+inline constexpr TenantIndex kUnknownTenant = 1;  // only another router, or an earlier file, has it
+inline constexpr std::size_t kTenantIndexes = 512;
+
+// Items of `accept_from` beside names. No tenant can have such a name.
+inline constexpr std::string_view kAllTenantsWord = "@tenants";
+inline constexpr std::string_view kNoTenantWord = "@anonymous";
+
+struct AccessRule {
+    std::string tenant;
+    std::vector<std::string> accept_from{};  // empty: everyone
+    bool enforce = true;
+    std::string place{};  // FILE:LINE of accept_from, or of the section if it lacks the key
+};
+
+enum class AccessVerdict : std::uint8_t {
+    allowed,
+    counted,  // it would be refused, but the rule is not enforced
+    refused,
+};
+
+class AccessRules {
+  public:
+    static constexpr std::size_t kRulesMax = kTenantIndexes - 2;
+
+    // Everyone may send to everyone.
+    AccessRules() = default;
+    // One rule for each tenant. A tenant keeps the index that it has in `before`. The index of a
+    // removed tenant is reused as late as possible; until then it counts as kUnknownTenant.
+    AccessRules(std::span<const AccessRule> rules, const AccessRules& before);
+
+    // Whether any tenant has `accept_from`.
+    [[nodiscard]] bool any() const noexcept { return any_; }
+
+    // Whether the tenant has `accept_from`.
+    [[nodiscard]] bool is_guarded(TenantIndex to) const noexcept { return has(guarded_, to); }
+
+    // Whether the rule of `to` names `from`, or there is none. It ignores `enforce`.
+    [[nodiscard]] bool accepts(TenantIndex from, TenantIndex to) const noexcept {
+        return !has(unwanted_[to], from);
+    }
+
+    [[nodiscard]] AccessVerdict judge(TenantIndex from, TenantIndex to) const noexcept {
+        if (accepts(from, to)) {
+            return AccessVerdict::allowed;
+        }
+        return has(enforced_, to) ? AccessVerdict::refused : AccessVerdict::counted;
+    }
+
+    // From a tenant_number(), or 0. Lcores may call it.
+    [[nodiscard]] TenantIndex index_of(std::uint64_t number) const noexcept {
+        if (number == 0) {
+            return kNoTenant;
+        }
+        std::size_t slot = first_slot(number);
+        while (slots_[slot] != kNoTenant && numbers_[slots_[slot]] != number) {
+            slot = (slot + 1) % slots_.size();
+        }
+        return slots_[slot] == kNoTenant ? kUnknownTenant : slots_[slot];
+    }
+
+    // 0: no tenant has the index.
+    [[nodiscard]] std::uint64_t number_of(TenantIndex index) const noexcept {
+        return numbers_[index];
+    }
+
+    // The rule that decides about messages to the tenant. Null: no tenant has the index.
+    [[nodiscard]] const AccessRule* rule_of(TenantIndex index) const noexcept {
+        return numbers_[index] == 0 ? nullptr : &rules_[rule_at_[index]];
+    }
+
+    [[nodiscard]] std::optional<TenantIndex> find(std::string_view name) const;
+
+    [[nodiscard]] std::span<const AccessRule> rules() const noexcept { return rules_; }
+
+  private:
+    using Bits = std::array<std::uint64_t, kTenantIndexes / 64>;
+
+    [[nodiscard]] static bool has(const Bits& bits, TenantIndex index) noexcept {
+        return (bits[index / 64] >> (index % 64) & 1) != 0;
+    }
+
+    // The lowest bit of a number is always set.
+    [[nodiscard]] static std::size_t first_slot(std::uint64_t number) noexcept {
+        return (number >> 1) % (2 * kTenantIndexes);
+    }
+
+    static void put(Bits& bits, TenantIndex index, bool value) noexcept;
+    void give_indexes(const AccessRules& before);
+    void enter(std::size_t rule, std::uint64_t number, TenantIndex index);
+    void compile(const AccessRule& rule);
+
+    alignas(64) std::array<Bits, kTenantIndexes> unwanted_{};  // by receiver: a bit for each sender
+    Bits guarded_{};
+    Bits enforced_{};
+    std::array<std::uint64_t, kTenantIndexes> numbers_{};
+    std::array<TenantIndex, 2 * kTenantIndexes> slots_{};  // by number, with linear probing
+    std::array<std::uint16_t, kTenantIndexes> rule_at_{};
+    std::vector<AccessRule> rules_;
+    std::map<std::string, TenantIndex, std::less<>> index_by_name_;
+    TenantIndex last_given_ = kUnknownTenant;
+    bool any_ = false;
+};
+
+}  // namespace posthaste::routing
