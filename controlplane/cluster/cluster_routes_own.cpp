@@ -78,7 +78,8 @@ void ClusterRoutes::claim(const AgentRecord& session) {
         .moves = registration.moves,
         .since = registration.since,
         .offers = parts_.rib.offers_of(session.offers),
-        .owner = registration.credentials.owner};
+        .owner = registration.credentials.owner,
+        .tenant = registration.credentials.tenant};
     if (!parts_.plane.own().attach(agent, attachment, now_ms_ + claims_ahead_ms_)) {
         parts_.rib.set_refused(agent);
         return;

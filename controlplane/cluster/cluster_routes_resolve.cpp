@@ -102,6 +102,7 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     target.router = *slot_of(claim.router);
     target.adjacency = routers[target.router].adjacency;
     target.state = claim.body.state;
+    target.tenant = claim.body.tenant;
     target.masked = ranked_[*decision_.claim].reach == Reach::out;
     target.left = target.masked && !claim.body.multi &&
                   has_left(parts_.fib.find(agent), target.router, found_, routers_at_);

@@ -2,7 +2,8 @@
 // A router as its member tags describe it: role=posthaste, rid (16 hex digits), rp (port of the
 // route plane), dp (ADDRESS:PORT of the fabric), dp2 (a second address there, optional), gso=1
 // (its fabric takes GSO trains in one piece), pt=1 (it answers path tests), hq=1 (it answers
-// questions about the holder of an id), hb=1 (also those for a stray heartbeat), pq=1 (it answers
+// questions about the holder of an id), hb=1 (also those for a stray heartbeat), ar=1 (it
+// enforces access rules, and its claims name the tenants of agents), pq=1 (it answers
 // the questions of controlplane/peers/), http (ADDRESS:PORT of its status page, unless that is off
 // or on loopback), ver (its version; routers of 0.1.0 have no such tag).
 #pragma once
@@ -40,6 +41,7 @@ struct RouterMember {
     bool answers_holder_questions = false;
     bool answers_peer_questions = false;
     bool judges_heartbeats = false;
+    bool enforces_access = false;
     gossip::claims::Membership membership = gossip::claims::Membership::alive;
     bool leaving = false;    // it will leave, but still forwards
     bool connected = false;  // its route connection is up

@@ -76,7 +76,8 @@ Tags router_tags(RouterId id,
                  {"dp", text_of(fabric)},
                  {"pt", "1"},
                  {"hq", "1"},
-                 {"hb", "1"}};
+                 {"hb", "1"},
+                 {"ar", "1"}};
     if (second) {
         tags.emplace("dp2", text_of(socket_address(*second, fabric.port)));
     }
@@ -112,6 +113,7 @@ tl::expected<std::optional<RouterMember>, MemberRefusal> router_of(const MemberV
                         .answers_holder_questions = !tag(member.tags, "hq").empty(),
                         .answers_peer_questions = !tag(member.tags, kPeerQuestionsTag).empty(),
                         .judges_heartbeats = !tag(member.tags, "hb").empty(),
+                        .enforces_access = !tag(member.tags, "ar").empty(),
                         .membership = membership_of(member.status),
                         .leaving = member.status == MemberStatus::leaving,
                         .failed = member.status == MemberStatus::failed};

@@ -106,6 +106,7 @@ void ClaimStore::fill(Slot& slot, Keyspace& keyspace, const Entry& entry) {
         slot.since = body.since;
         slot.epoch = body.epoch;
         slot.owner = body.owner;
+        slot.tenant = body.tenant;
         slot.mobility = body.mobility;
         slot.state = static_cast<std::uint8_t>(body.state) & 3U;
         slot.sticky = body.sticky ? 1 : 0;
@@ -296,7 +297,8 @@ ClaimBody ClaimStore::body_of(const Slot& slot) const {
             .mobility = slot.mobility,
             .since = slot.since,
             .capabilities = sets_.hash(slot.set),
-            .owner = slot.owner};
+            .owner = slot.owner,
+            .tenant = slot.tenant};
 }
 
 Entry ClaimStore::entry_of(const Slot& slot) const {

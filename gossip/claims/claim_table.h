@@ -41,9 +41,10 @@ struct Slot {
     std::uint8_t multi : 1 = 0;
     std::uint8_t gone : 1 = 0;
     routing::Fingerprint owner{};
+    std::uint64_t tenant = 0;
 };
 
-static_assert(sizeof(Slot) == 80);
+static_assert(sizeof(Slot) == 88);
 
 class ClaimTable {
   public:

@@ -143,6 +143,13 @@ class Writer {
         }
     }
 
+    void operator()(const ClaimTenants& told) {
+        out_.u32(static_cast<std::uint32_t>(told.tenants.size()));
+        for (const std::uint64_t tenant : told.tenants) {
+            out_.u64(tenant);
+        }
+    }
+
     void operator()(const HolderQuestion& question) {
         out_.u64(question.number);
         out_.id(question.agent);

@@ -54,16 +54,17 @@ enum class MessageKind : std::uint8_t {
     owners,
     holder_question,
     holder_answer,
+    tenants,
 };
 
-inline constexpr std::array<std::string_view, 25> kMessageNames = {
-    "none",         "hello",       "digest-root", "digest-rows",
-    "pull",         "range-begin", "range-chunk", "range-commit",
-    "range-abort",  "push",        "load",        "version-mismatch",
-    "superseded",   "not-here",    "discover",    "discovered",
-    "buckets-ask",  "buckets",     "bucket-ask",  "bucket-entries",
-    "rows-ask",     "providers",   "owners",      "holder-question",
-    "holder-answer"};
+inline constexpr std::array<std::string_view, 26> kMessageNames = {
+    "none",          "hello",       "digest-root", "digest-rows",
+    "pull",          "range-begin", "range-chunk", "range-commit",
+    "range-abort",   "push",        "load",        "version-mismatch",
+    "superseded",    "not-here",    "discover",    "discovered",
+    "buckets-ask",   "buckets",     "bucket-ask",  "bucket-entries",
+    "rows-ask",      "providers",   "owners",      "holder-question",
+    "holder-answer", "tenants"};
 
 [[nodiscard]] constexpr std::string_view name_of(MessageKind kind) noexcept {
     return kMessageNames[static_cast<std::size_t>(kind)];
@@ -219,6 +220,12 @@ struct Owners {
     std::vector<routing::Fingerprint> keys;
 };
 
+// The tenant of each claim of the next message but `Owners`: a push, a chunk, or the answer to a
+// question. It is a message of its own for the same reason.
+struct ClaimTenants {
+    std::vector<std::uint64_t> tenants;
+};
+
 // In the order of MessageKind.
 using Message = std::variant<std::monostate,
                              Hello,
@@ -244,7 +251,8 @@ using Message = std::variant<std::monostate,
                              Providers,
                              Owners,
                              HolderQuestion,
-                             HolderAnswer>;
+                             HolderAnswer,
+                             ClaimTenants>;
 
 [[nodiscard]] inline MessageKind kind_of(const Message& message) noexcept {
     return static_cast<MessageKind>(message.index());

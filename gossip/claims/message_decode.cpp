@@ -200,6 +200,15 @@ Decoded read_owners(OctetReader& in) {
     return owners;
 }
 
+Decoded read_tenants(OctetReader& in) {
+    ClaimTenants told;
+    told.tenants.resize(read_count(in, sizeof(std::uint64_t)));
+    for (std::uint64_t& tenant : told.tenants) {
+        tenant = in.u64();
+    }
+    return told;
+}
+
 Decoded read_holder_question(OctetReader& in) {
     HolderQuestion question{in.u64(), in.id(), {in.id().bytes}};
     question.ip.family = read_flag(in) ? routing::Family::ipv6 : routing::Family::ipv4;
@@ -275,6 +284,8 @@ Decoded read_body(MessageKind kind, OctetReader& in) {
             return read_holder_question(in);
         case MessageKind::holder_answer:
             return read_holder_answer(in);
+        case MessageKind::tenants:
+            return read_tenants(in);
     }
     return tl::unexpected(Refusal::unknown_message);
 }

@@ -53,6 +53,7 @@ struct Attachment {
     routing::Load load{};
     std::vector<routing::Offer> offers{};
     routing::Fingerprint owner{};
+    std::uint64_t tenant = 0;
 };
 
 enum class AttachOutcome : std::uint8_t { attached, refreshed, changed };

@@ -227,7 +227,8 @@ struct PlaneState {
         Position from;
         Position to;
         std::vector<std::uint8_t> bytes;
-        std::vector<std::uint8_t> owners{};  // the frame before it; empty: none
+        std::vector<std::uint8_t> owners{};   // the frame before it; empty: none
+        std::vector<std::uint8_t> tenants{};  // the frame before that
     };
 
     PlaneOptions options;

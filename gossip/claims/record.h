@@ -35,6 +35,7 @@ struct ClaimBody {
     // The agent's key. Earlier releases do not know it, so the keyspace's fingerprint leaves it
     // out.
     routing::Fingerprint owner{};
+    std::uint64_t tenant = 0;  // as in routing::Credentials; left out like the owner
 
     friend bool operator==(const ClaimBody&, const ClaimBody&) = default;
 };

@@ -57,6 +57,7 @@ void Session::on_bytes(std::span<const std::uint8_t> bytes, std::uint64_t now_ms
             }
             auto message = decode((*frame)->kind, (*frame)->body);
             if (message) {
+                add_tenants(*message);
                 add_owners(*message);
                 dispatch(*message, now_ms);
             } else if (message.error() == Refusal::unknown_message && established_) {
@@ -131,6 +132,7 @@ void Session::send(const Message& message) {
     if (closed_) {
         return;
     }
+    send_tenants(tenants_frame(message));
     if (const auto* const chunk = std::get_if<RangeChunk>(&message)) {
         send_owners(owners_frame(chunk->entries));
     }

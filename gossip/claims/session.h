@@ -167,6 +167,11 @@ class Session {
     void send_owners(std::span<const std::uint8_t> frame);
     void add_owners(Message& message);
     void take(const Owners& owners, std::uint64_t now_ms);
+    // Empty if no claim of the message has a tenant.
+    [[nodiscard]] std::vector<std::uint8_t> tenants_frame(const Message& message) const;
+    void send_tenants(std::span<const std::uint8_t> frame);
+    void add_tenants(Message& message);
+    void take(const ClaimTenants& told, std::uint64_t now_ms);
     void take(const HolderQuestion& question, std::uint64_t now_ms);
     void take(const HolderAnswer& answer, std::uint64_t now_ms);
 
@@ -202,6 +207,7 @@ class Session {
     std::uint64_t connected_ms_ = 0;
     FrameReader frames_;
     std::vector<routing::Fingerprint> owners_;  // for the next message
+    std::vector<std::uint64_t> tenants_;
     std::vector<std::uint8_t> out_;
     std::size_t out_start_ = 0;
     Position pushed_;  // position of our keyspace that the peer has or will pull

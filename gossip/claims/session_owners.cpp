@@ -1,11 +1,30 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Session: the owners of claims, and questions about the holder of an id.
+// Session: the owners and tenants of claims, and questions about the holder of an id.
 #include <algorithm>
 #include <utility>
 
 #include "gossip/claims/session.h"
 
 namespace posthaste::gossip::claims {
+namespace {
+
+// Calls `use` for the body of each record in a message.
+template <typename AnyMessage, typename Use>
+void for_each_body(AnyMessage& message, const Use& use) {
+    std::visit(
+        [&use]<typename Kind>(Kind& part) {
+            if constexpr (requires { part.entries.front().body; }) {
+                for (auto& entry : part.entries) {
+                    use(entry.body);
+                }
+            } else if constexpr (std::is_same_v<const Kind, const Discovered>) {
+                use(part.body);
+            }
+        },
+        message);
+}
+
+}  // namespace
 
 std::vector<std::uint8_t> Session::owners_frame(std::span<const Entry> entries) const {
     if (std::ranges::all_of(entries,
@@ -42,6 +61,38 @@ void Session::add_owners(Message& message) {
             entries[i].body.owner = keys[i];
         }
     }
+}
+
+std::vector<std::uint8_t> Session::tenants_frame(const Message& message) const {
+    bool any = false;
+    for_each_body(message, [&any](const ClaimBody& body) { any = any || body.tenant != 0; });
+    if (!any) {
+        return {};
+    }
+    ClaimTenants told;
+    for_each_body(message, [&told](const ClaimBody& body) { told.tenants.push_back(body.tenant); });
+    return encode(told, state_.cluster);
+}
+
+void Session::send_tenants(std::span<const std::uint8_t> frame) {
+    if (!frame.empty()) {
+        send_frame(MessageKind::tenants, frame);
+    }
+}
+
+void Session::take(const ClaimTenants& told, std::uint64_t /*now_ms*/) {
+    tenants_ = told.tenants;
+}
+
+void Session::add_tenants(Message& message) {
+    if (tenants_.empty() || std::holds_alternative<Owners>(message)) {
+        return;
+    }
+    const std::vector<std::uint64_t> tenants = std::exchange(tenants_, {});
+    std::size_t next = 0;
+    for_each_body(message, [&](ClaimBody& body) {
+        body.tenant = next < tenants.size() ? tenants[next++] : 0;
+    });
 }
 
 void Session::take(const HolderQuestion& question, std::uint64_t /*now_ms*/) {

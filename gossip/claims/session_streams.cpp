@@ -156,6 +156,7 @@ Session::Pushed Session::push() {
     }
     pushed_ = row.at;
     if (!made.bytes.empty()) {
+        send_tenants(made.tenants);
         send_owners(made.owners);
         send_frame(MessageKind::push, made.bytes);
     } else {
@@ -183,8 +184,10 @@ void Session::make_push(const DigestRow& row, PlaneState::PushFrame& made) {
         store.read(reader, state_.options.push_entries_max, update.entries) == ReadOutcome::end;
     store.close_reader(reader);
     if (whole) {
-        made.bytes = encode(update, state_.cluster);
         made.owners = owners_frame(update.entries);
+        const Message message(std::move(update));
+        made.bytes = encode(message, state_.cluster);
+        made.tenants = tenants_frame(message);
     }
 }
 

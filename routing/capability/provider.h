@@ -32,6 +32,7 @@ struct alignas(32) Provider {
     std::uint16_t priority = kProviderPriorityDefault;
     std::uint16_t weight = kProviderWeightDefault;
     AgentState state = AgentState::running;
+    std::uint16_t tenant = 0;  // as in its Fib entry
 
     [[nodiscard]] bool local() const noexcept { return router == kNoRouter; }
 

@@ -113,6 +113,11 @@ bool Fib::allocate() {
     if (entry_slot_ != nullptr) {
         advise_hugepages(entry_slot_, entry_count_ * sizeof *entry_slot_);
     }
+    const std::size_t numbers = entry_count_ + std::size_t{1};
+    entry_tenant_ = static_cast<std::uint16_t*>(std::calloc(numbers, sizeof *entry_tenant_));
+    if (entry_tenant_ != nullptr) {
+        advise_hugepages(entry_tenant_, numbers * sizeof *entry_tenant_);
+    }
     load_slots_ = allocate_slots();
     const std::uint32_t stripes = change_stripes_for(entry_count_);
     change_counts_ = static_cast<std::atomic<std::uint32_t>*>(
@@ -121,8 +126,8 @@ bool Fib::allocate() {
                            RTE_CACHE_LINE_SIZE,
                            options_.socket));
     if (entries_ == nullptr || last_heard_ == nullptr || slot_entry_ == nullptr ||
-        entry_slot_ == nullptr || load_slots_ == nullptr || change_counts_ == nullptr ||
-        !session_keys_.allocate(entry_count_)) {
+        entry_slot_ == nullptr || entry_tenant_ == nullptr || load_slots_ == nullptr ||
+        change_counts_ == nullptr || !session_keys_.allocate(entry_count_)) {
         rte_errno = ENOMEM;
         return false;
     }
@@ -165,6 +170,7 @@ Fib::~Fib() {
     owned_index_.reset();
     rte_free(change_counts_);
     rte_free(load_slots_);
+    std::free(entry_tenant_);
     std::free(entry_slot_);
     rte_free(slot_entry_);
     rte_free(last_heard_);
@@ -188,6 +194,9 @@ const FibEntry* Fib::put(const FibEntry& entry, std::uint32_t last_heard_ms) {
     FibEntry& slot = entries_[index];
     slot = entry;
     slot.agent_slot = entry_slot_[index] = agent_slot;
+    if (entry_tenant_[index + 1] != entry.tenant) {  // without tenants its pages stay unused
+        entry_tenant_[index + 1] = entry.tenant;
+    }
     slot.host_place = slot.is_attached() && !fits_next_hop(slot.endpoint)
                           ? hosts_.acquire(slot.endpoint)
                           : HostTable::kNoPlace;

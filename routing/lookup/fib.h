@@ -55,10 +55,11 @@ struct alignas(64) FibEntry {
     // remote: only `adjacency` (the router's) is set, and see has_left(); capability: see
     // provider_set()
     Endpoint endpoint;
-    RouteKind kind = RouteKind::local;
-    AgentState state = AgentState::running;
-    Stability stability = Stability::normal;
+    RouteKind kind : 2 = RouteKind::local;
+    AgentState state : 3 = AgentState::running;
+    Stability stability : 3 = Stability::normal;
     std::uint8_t host_place = HostTable::kNoPlace;  // set by the Fib
+    std::uint16_t tenant = 0;  // its slot (routing/identity/tenant_slots.h); 0: none
     // remote: index of the router. local: where the agent runs, too, while it is draining or
     // stopped here; kNoRouter: nowhere
     std::uint16_t router = kNoRouter;
@@ -333,6 +334,9 @@ class Fib {
         return entry_slot_[number - 1];
     }
 
+    // FibEntry::tenant by the number of an entry, which is not read for it. Number 0 has none.
+    [[nodiscard]] const std::uint16_t* tenants() const noexcept { return entry_tenant_; }
+
     void prefetch_slot(std::uint32_t agent_slot) const noexcept {
         prefetch_line(slot_entry_ + agent_slot);
     }
@@ -408,8 +412,9 @@ class Fib {
     std::uint32_t* last_heard_ = nullptr;  // lease slots, atomic access
     std::uint32_t* slot_entry_ =
         nullptr;  // by agent slot: number of its entry, 0: none; atomic access
-    std::uint32_t* entry_slot_ = nullptr;  // by entry: its agent slot
-    std::uint32_t* load_slots_ = nullptr;  // memory of loads_
+    std::uint32_t* entry_slot_ = nullptr;    // by entry: its agent slot
+    std::uint16_t* entry_tenant_ = nullptr;  // by number of the entry
+    std::uint32_t* load_slots_ = nullptr;    // memory of loads_
     // memory of changes_ and capability_changes_
     std::atomic<std::uint32_t>* change_counts_ = nullptr;
     std::unique_ptr<VersionStripes> changes_;

@@ -14,7 +14,7 @@ constexpr std::size_t kClaimsLookedAt = 128;  // to find one that gives way
 bool is_same(const FibEntry& one, const FibEntry& other) noexcept {
     return one.kind == other.kind && one.state == other.state && one.stability == other.stability &&
            one.router == other.router && one.fresh_until_ms == other.fresh_until_ms &&
-           one.has_left() == other.has_left() &&
+           one.has_left() == other.has_left() && one.tenant == other.tenant &&
            (one.kind == RouteKind::local ? one.endpoint == other.endpoint
                                          : one.endpoint.adjacency == other.endpoint.adjacency);
 }
@@ -79,6 +79,9 @@ bool FibWriter::write(const AgentId& id) {
     }
     if (target.source != RouteSource::none) {
         FibEntry next = entry_of(agent, target, session, route);
+        next.tenant = rib_.tenant_slots().slot_of(target.source == RouteSource::session
+                                                      ? session->registration.credentials.tenant
+                                                      : target.tenant);
         return put(before, target, next, session, route);
     }
     if (before != nullptr) {
@@ -118,7 +121,7 @@ bool FibWriter::put(const FibEntry* before,
     if (next.kind == RouteKind::local) {
         fib_.set_session_key(next.agent_slot, session->registration.credentials.session);
     }
-    Shown now{.router = next.router, .state = next.state};
+    Shown now{.router = next.router, .state = next.state, .tenant = next.tenant};
     if (target.source == RouteSource::static_route) {
         now.offers = route->offers;
     } else if (target.router == kNoRouter) {
@@ -194,6 +197,7 @@ FibWriter::Shown FibWriter::shown_by(const FibEntry* entry) const {
     return {
         .router = entry->router,
         .state = elsewhere == state_elsewhere_.end() ? entry->state : elsewhere->second,
+        .tenant = entry->tenant,
         .offers = entry->agent_slot < offers_.size() ? offers_[entry->agent_slot] : OfferList()};
 }
 
@@ -293,7 +297,8 @@ void FibWriter::announce(const AgentId& agent,
                          std::uint32_t agent_slot,
                          const Shown& before,
                          const Shown& now) {
-    const bool same = before.router == now.router && before.state == now.state;
+    const bool same =
+        before.router == now.router && before.state == now.state && before.tenant == now.tenant;
     const HeldOffer* old = before.offers.begin();
     const auto gone = [&](const HeldOffer& offer) {
         offer_changes_.push_back({.number = offer.number, .remove = true});
@@ -312,7 +317,8 @@ void FibWriter::announce(const AgentId& agent,
                                                    .router = now.router,
                                                    .priority = offer.priority,
                                                    .weight = offer.weight,
-                                                   .state = now.state}});
+                                                   .state = now.state,
+                                                   .tenant = now.tenant}});
         }
         old += had ? 1 : 0;
     }

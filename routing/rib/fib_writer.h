@@ -56,8 +56,9 @@ struct AgentRoute {
     std::uint16_t router = kNoRouter;
     std::uint16_t adjacency = kNoAdjacency;
     AgentState state = AgentState::running;
-    bool masked = false;  // the router is out
-    bool left = false;    // see FibEntry::has_left()
+    bool masked = false;       // the router is out
+    bool left = false;         // see FibEntry::has_left()
+    std::uint64_t tenant = 0;  // of the claim, as in Credentials
 };
 
 // What the claims of other routers change in that.
@@ -152,6 +153,7 @@ class FibWriter {
     struct Shown {
         std::uint16_t router = kNoRouter;
         AgentState state = AgentState::running;
+        TenantSlot tenant = TenantSlots::kNone;
         OfferList offers{};
     };
 

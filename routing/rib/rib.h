@@ -35,6 +35,7 @@
 #include "routing/capability/offer_names.h"
 #include "routing/frame/message.h"
 #include "routing/identity/refusal_cause.h"
+#include "routing/identity/tenant_slots.h"
 #include "routing/identity/token_counts.h"
 #include "routing/lookup/fib.h"
 #include "routing/lookup/key_hash.h"
@@ -277,6 +278,11 @@ class Rib {
     // The number of other routers in the cluster, which share the tables.
     void set_other_routers(unsigned count) noexcept;
 
+    // Of the tenants in Fib entries and providers.
+    [[nodiscard]] TenantSlots& tenant_slots() noexcept { return tenant_slots_; }
+
+    [[nodiscard]] const TenantSlots& tenant_slots() const noexcept { return tenant_slots_; }
+
   private:
     friend class FibWriter;
 
@@ -351,6 +357,7 @@ class Rib {
     Routes routes_;
     FairShares ports_;  // the places of agents; user 0 stands for the other routers
     std::unordered_map<std::uint16_t, RouterRoutes> routes_per_router_;
+    TenantSlots tenant_slots_;
     TokenCounts tokens_;
     std::size_t both_ = 0;  // local agents that have a route, too
     Leases leases_;
