@@ -284,6 +284,7 @@ router_lib = static_library(
     'ports/ports.cpp',
     'reload/reload_module.cpp',
     'router.cpp',
+    'router_cycle.cpp',
     'routes/explain_lookup.cpp',
     'routes/live_fib.cpp',
     'routes/lookup_module.cpp',
