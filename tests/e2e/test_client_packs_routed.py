@@ -159,8 +159,7 @@ asyncio.run(main(sys.argv[2]))
 def test_a_policy_stops_one_message_of_a_stream(peers, calling, providing, conversation):
     provider, caller = peers.provider(providing, offer=GUARDED), peers.caller(calling)
     caller.post(GUARDED, [100] * COUNT, conversation=conversation)
-    # Gone: the refusal has come while a repetition was on its way, which the caller cannot judge.
-    assert caller.outcome().name in ("Refused", "Gone")
+    assert caller.outcome()[:2] == ("Refused", False)
     got, = got_by([provider], COUNT - 1)
     assert ([int(each.word) for each in got] if conversation else numbers(got)) == \
         [number for number in range(COUNT) if number != 1234]

@@ -6,8 +6,8 @@ from ctypes import POINTER, byref, c_bool, c_char_p, c_int, c_size_t, c_uint, c_
 from .calls import Received
 
 OK, ANSWER, PENDING, ACKNOWLEDGE, NEVER = 0, 1, 114, 1, 2**64 - 1
-ERRORS = {1: "UnknownAgent", 2: "NoProvider", 3: "NoProvider", 100: "NoAnswer", 101: "Failed",
-          110: "Gone", 111: "NoAnswer"}
+ERRORS = {1: "UnknownAgent", 2: "NoProvider", 3: "NoProvider", 7: "Refused", 100: "NoAnswer",
+          101: "Failed", 110: "Gone", 111: "NoAnswer"}
 REPEATS = ("if-gone", "never", "if-silent")
 STRATEGIES = ("sticky", "priority", "weighted")
 Id = ctypes.c_ubyte * 16

@@ -41,10 +41,13 @@ class Call:
     answer_size: int = 8
     parts: int = 0
     part_pause: float = 0.0  # of the caller
+    text: bytes = b""  # that a policy looks for
+    text_at: int = 8
 
     def begin(self, number, process):
         self.number, self.process, self.clock = number, process, process.clock
         self.data = data_of(number, self.size)
+        self.data = self.data[:self.text_at] + self.text + self.data[self.text_at:]
         self.started_at, self.ended_at = self.clock.now, math.inf
         self.outcome = self.delivered = self.handle = self.stream = None
         self.begun = []  # (time, process)

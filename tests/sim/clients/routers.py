@@ -41,6 +41,7 @@ class Cluster:
         self.clock = clock
         self.up = [True] * routers
         self.crashed_at = [0.0] * routers
+        self.restarted_at = [0.0] * routers
         self.sessions = {}
         self.datagram_bytes = 1_472
         self.tells_limit = False  # in the error too-large
@@ -61,7 +62,7 @@ class Cluster:
         self.crashed_at[router] = self.clock.now
 
     def restart(self, router):
-        self.up[router] = True
+        self.up[router], self.restarted_at[router] = True, self.clock.now
         self.sessions = {agent: session for agent, session in self.sessions.items()
                          if session.router != router}
         self.unsettled_until = self.clock.now + SETTLE_SECONDS

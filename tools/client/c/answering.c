@@ -161,16 +161,19 @@ bool ph_core_has_room(const ph_core* core, const ph_message* request) {
 }
 
 /* A router does not let the answer pass, so the caller gets a failure instead. */
-static void tell_blocked(ph_core* core, struct job* job, ph_error code, uint64_t now) {
+static void tell_blocked(ph_core* core, const struct delivery* answer, uint64_t now) {
+    struct job* const job = answer->job;
     const ph_message request = {
         .from = job->from, .conversation = job->conversation, .number = job->number};
     const ph_address to = ph_to_agent(job->from);
     char text[64];
-    snprintf(text, sizeof text, "the answer was not delivered: %s", ph_error_text(code));
+    snprintf(text, sizeof text, "the answer was not delivered: %s", ph_error_text(answer->code));
     job_abandon(core, job, now);
     struct delivery* const failure = delivery_new(AN_ANSWER, &to, text, strlen(text), NULL);
     if (failure != NULL) {
         failure->performative = FAILURE;
+        /* So that late errors for the answer match no open attempt. */
+        failure->attempt = answer->role == AN_ANSWER ? answer->attempt : 0;
     }
     send_answer(core, &request, NULL, failure, now);
 }
@@ -180,7 +183,7 @@ void answer_ended(ph_core* core, const struct delivery* answer, ph_error error, 
     core->deliveries.answer_bytes -= answer->bytes;
     if (job != NULL && !job->abandoned && answer->performative == INFORM &&
         (answer->code == PH_UNAUTHORISED || answer->code == PH_TOO_LARGE)) {
-        tell_blocked(core, job, answer->code, now);
+        tell_blocked(core, answer, now);
     }
     if (job != NULL && answer->role == AN_ANSWER) {
         job_forget(core, job);

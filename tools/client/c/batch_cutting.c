@@ -239,20 +239,23 @@ static void scatter_unsent(ph_core* core, struct path* peer, struct path* origin
     }
 }
 
-/* A router of an earlier release calls a pack malformed. Others refuse one for good in which a
- * policy acts on some message. Alone, each message gets its own verdict. */
-bool batch_refused(ph_core* core,
-                   struct delivery* delivery,
-                   const struct frame* error,
-                   uint64_t now) {
-    const bool unknown = error->performative == MALFORMED;
-    if (!is_batch(delivery) || (!unknown && (error->flags & FINAL) == 0)) {
-        return unknown; /* that is about the pack in which it was */
+void batch_dismiss_lead(ph_core* core, struct delivery* lead, uint64_t now) {
+    struct delivery* const followers = separate(lead);
+    lead->origin->flow.overdue -= lead->overdue ? 1 : 0;
+    lead->leads = lead->overdue = false;
+    if (followers != NULL) {
+        launch(core, followers, NULL, now);
     }
+}
+
+void batch_unpack(ph_core* core,
+                  struct delivery* delivery,
+                  const struct frame* error,
+                  uint64_t now) {
+    const bool unknown = error->performative == MALFORMED;
     struct path *const peer = delivery->path, *const origin = delivery->origin;
     const bool is_first = now >= origin->flow.alone_until;
     pause_packs(origin, unknown ? kAloneAtOldRouter : kAlone, now);
-    close_attempt(delivery, attempt_of(error));
     if (unknown && !peer->flow.has_packs) {
         delivery->open = 0; /* no copy has passed that router */
     }
@@ -270,7 +273,6 @@ bool batch_refused(ph_core* core,
     if (is_first) {
         scatter_unsent(core, peer, origin, now);
     }
-    return true;
 }
 
 /* No batch begins while a lead is overdue, so a silent provider keeps its share of the stream. */

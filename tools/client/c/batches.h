@@ -40,10 +40,13 @@ bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* holder, uint6
 /* A delivery has ended that is or was part of a batch. `peer` has reported it, if any has. */
 void batch_ended(
     ph_core* core, struct delivery* delivery, struct path* peer, ph_error error, uint64_t now);
-/* Takes a router's error. False: it is handled as for any other message. */
-bool batch_refused(ph_core* core,
-                   struct delivery* delivery,
-                   const struct frame* error,
-                   uint64_t now);
+/* A policy redirects the message, so its followers need another lead. */
+void batch_dismiss_lead(ph_core* core, struct delivery* lead, uint64_t now);
+/* A router of an earlier release calls a pack malformed, or does not say on which of its messages a
+ * policy acts. Alone, each message gets its own verdict. */
+void batch_unpack(ph_core* core,
+                  struct delivery* delivery,
+                  const struct frame* error,
+                  uint64_t now);
 /* Releases the messages that wait for a silent lead. */
 void leads_due(ph_core* core, uint64_t now);

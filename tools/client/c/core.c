@@ -335,7 +335,8 @@ const char* ph_error_text(ph_error error) {
                                          "too large",
                                          "bad version",
                                          "superseded",
-                                         "conflict"};
+                                         "conflict",
+                                         "redirected"};
     static const char* const kOwn[] = {
         "no answer",
         "the other agent failed",

@@ -77,6 +77,11 @@ struct delivery {
     bool searched;   /* since the first copy */
     bool was_silent; /* no provider has said anything of it for a while */
 
+    bool follows; /* a policy redirects its frames, and any agent may report them */
+    bool has_taker, has_left;
+    ph_id taker; /* the agent that does so */
+    ph_id left;  /* the receiver from before the redirect */
+
     size_t payload_bytes; /* with the headers, if they are sent */
     unsigned count, fragment_bytes;
     uint64_t divided_at;
@@ -113,6 +118,11 @@ static inline bool is_probe(const struct delivery* delivery) {
 /* Whether a router chooses its receiver. */
 static inline bool is_for_any(const struct delivery* delivery) {
     return delivery->to.addressing != TO_AGENT;
+}
+
+/* Whether one known agent reports its frames, so that a missing report means a loss. */
+static inline bool is_bound(const struct delivery* delivery) {
+    return delivery->follows ? delivery->has_taker : delivery->held;
 }
 
 /* Whether a copy may have reached the program where it is sent to now. */

@@ -56,7 +56,9 @@ struct bundle {
     struct bundle* next;
     uint64_t conversation;
     struct trace trace;
-    size_t long_bytes; /* its record has the length 0 */
+    size_t long_bytes;  /* its record has the length 0 */
+    unsigned divisions; /* how often its messages were divided anew */
+    uint64_t divided_at;
     size_t used, size;
     uint8_t data[];
 };
@@ -260,6 +262,11 @@ uint64_t history_frame_since(const struct feed* feed, uint64_t time);
 /* The position must lie from the floor on, and before the unsent messages. */
 struct cursor history_seek(const struct feed* feed, uint64_t position);
 /* Marks the message there; SUSPECT also the rest of its frame. */
+/* Whether the message there is too long for a frame. */
+bool history_is_divided(const ph_core* core, const struct feed* feed, uint64_t position);
+/* A router must search that message from its start. The first fragment of a new count makes all
+ * providers begin anew, and they ask for the rest. */
+void history_divide_anew(ph_core* core, struct feed* feed, uint64_t position, uint64_t now);
 void history_mark(const struct feed* feed, uint64_t position, uint8_t mark);
 /* Forgets the frames that nobody needs. Returns when to do it again. */
 uint64_t history_trim(ph_core* core, struct feed* feed, uint64_t now);

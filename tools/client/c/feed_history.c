@@ -9,9 +9,11 @@ enum {
     KEPT_MAX = 1 << 20, /* of frames that all members have; a newcomer may need them */
     KEPT_FOR_LAGGARDS_MAX = 16 << 20,
     ALL_KEPT_MAX = 64 << 20,
+    DIVISIONS_MAX = 7, /* beyond the first one of a message; routers take no more */
 };
 
 static const uint64_t kKeep = 5000 * MS;
+static const uint64_t kDivision = 200 * MS; /* errors may come so late after their frames */
 
 static void count_kept(ph_core* core, struct feed* feed, size_t added, size_t removed) {
     feed->kept = feed->kept + added - removed;
@@ -169,7 +171,10 @@ static void cut_fragment(const struct feed* feed,
                          struct frame* frame,
                          uint8_t* tlvs) {
     const size_t added = 2 + FRAGMENT_BYTES + 2 + PIECE_BYTES, total = frame->bytes;
-    const size_t each = payload_room(feed, frame->tlv_bytes + added);
+    size_t each = payload_room(feed, frame->tlv_bytes + added);
+    for (unsigned i = 0; i < cursor->bundle->divisions; ++i) {
+        each = (total - 1) / ((total + each - 1) / each);
+    }
     const size_t index = offset_at(cursor->position) / each, first = index * each;
     uint8_t* at = mempcpy(tlvs + frame->tlv_bytes, (uint8_t[]){TLV_FRAGMENT, FRAGMENT_BYTES}, 2);
     at = write16(write16(at, (uint16_t)index), (uint16_t)((total + each - 1) / each));
@@ -234,7 +239,8 @@ void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const 
     if (cut->member != NULL) {
         frame.flags |= (frame.flags & PACKED) != 0 ? 0 : WANT_ERROR | REPEATS_ONE;
         frame.addressing |= cut->via_all ? 0 : TO_PROVIDER;
-    } else if (header + padded(frame.tlv_bytes + 2 + PACING_BYTES) + frame.bytes <= feed->size) {
+    } else if (cursor == &feed->unsent &&
+               header + padded(frame.tlv_bytes + 2 + PACING_BYTES) + frame.bytes <= feed->size) {
         uint8_t* const at =
             mempcpy(tlvs + frame.tlv_bytes, (uint8_t[]){TLV_PACING, PACING_BYTES}, 2);
         write16(write32(at, cut->pause_ms), feed->has_list ? (uint16_t)feed->member_count : 0);
@@ -243,6 +249,27 @@ void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const 
     uint8_t* const data = output_frame(core, &frame);
     if (data != NULL) {
         memcpy(data, frame.data, frame.bytes);
+    }
+}
+
+bool history_is_divided(const ph_core* core, const struct feed* feed, uint64_t position) {
+    const struct cursor cursor = history_seek(feed, position);
+    const size_t tlv_bytes =
+        2 + strlen(feed->to.capability) + trace_tlv_bytes(&cursor.bundle->trace);
+    return HEADER + tag_room(&core->identity, TYPE_MESSAGE) + padded(tlv_bytes) +
+               length_at(&cursor) >
+           feed->size;
+}
+
+void history_divide_anew(ph_core* core, struct feed* feed, uint64_t position, uint64_t now) {
+    struct cursor cursor = history_seek(feed, position);
+    struct bundle* const bundle = cursor.bundle;
+    if (bundle->divisions < DIVISIONS_MAX &&
+        (bundle->divisions == 0 || now >= bundle->divided_at + kDivision)) {
+        ++bundle->divisions;
+        bundle->divided_at = now;
+        cursor.position = position_of(number_at(position));
+        history_cut(core, feed, &cursor, &(struct cut){.whole = feed->size, .flags = WANTS_REPORT});
     }
 }
 
@@ -300,7 +327,13 @@ static void free_bundles(ph_core* core, struct feed* feed, const struct bundle* 
 
 uint64_t history_trim(ph_core* core, struct feed* feed, uint64_t now) {
     const size_t most = feed->has_laggards ? KEPT_FOR_LAGGARDS_MAX : KEPT_MAX;
-    while (feed->first_frame < earlier(feed->frames, feed->slowest)) {
+    uint64_t needed = feed->slowest;
+    if (needed >= feed->first_frame && needed != NEVER &&
+        offset_at(start_of_frame(feed, needed)) != 0) {
+        /* Its provider may have to begin the message anew. */
+        needed = history_frame_at(feed, position_of(number_at(start_of_frame(feed, needed))));
+    }
+    while (feed->first_frame < earlier(feed->frames, needed)) {
         const uint64_t sent_at = sent_frame(feed, feed->first_frame)->at;
         if (now < sent_at + kKeep && feed->kept <= feed->queued + most &&
             core->feeds.kept <= core->feeds.queued + ALL_KEPT_MAX) {

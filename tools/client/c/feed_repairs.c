@@ -223,6 +223,11 @@ static void take_account(ph_core* core,
                          uint64_t now) {
     const uint64_t next = earlier(account->next, next_message_at(feed->unsent.position));
     const bool moved = (account->flags & UNPLACED) == 0 && next > member->next;
+    if (next < member->next && number_at(next) == number_at(member->next) &&
+        account->gap_count != 0) {
+        member->next = next; /* it has begun a long message anew */
+        member->repaired = member->repeats = 0;
+    }
     if (account->stamp != 0) {
         note_trip(member, (uint32_t)(stamp_of(now) - account->stamp));
         if (member->repaired != 0 && !precedes(account->stamp, member->repaired_stamp)) {
@@ -320,14 +325,20 @@ void repairs_error(ph_core* core, const struct frame* error, uint64_t now) {
     size_t bytes = 0;
     const uint8_t* const limit = tlv_find(error->data, error->bytes, TLV_LIMIT, &bytes);
     const bool final = (error->flags & FINAL) != 0;
+    const bool is_kept =
+        feed->first_frame != feed->frames && number_at(position) >= number_at(floor_of(feed));
+    const uint64_t kept = latest(position, floor_of(feed));
+    const bool is_long = is_kept && history_is_divided(core, feed, kept);
     if (error->performative == PH_TOO_LARGE && limit != NULL && bytes == 2) {
         lower_size(feed, read16(limit), now);
     } else if (error->performative == MALFORMED) {
         feed->packs_at = feed->old_router_until = now + kAfterOldRouter;
-    } else if (final && (error->flags & ATTEMPT_BITS) != REPEATS_ONE) {
+    } else if (error->performative == OVERLOADED && is_long &&
+               tlv_find(error->data, error->bytes, TLV_BEGIN_AGAIN, &bytes) != NULL) {
+        history_divide_anew(core, feed, kept, now);
+    } else if (final && (error->flags & ATTEMPT_BITS) != REPEATS_ONE && !is_long) {
         feed->packs_at = latest(feed->packs_at, now + kAfterPolicy);
-    } else if (final && feed->first_frame != feed->frames &&
-               number_at(position) >= number_at(floor_of(feed))) {
-        history_mark(feed, latest(position, floor_of(feed)), STRUCK);
+    } else if (final && is_kept) {
+        history_mark(feed, kept, STRUCK);
     }
 }

@@ -23,6 +23,7 @@ bool frame_read(struct frame* frame, const uint8_t* datagram, size_t bytes) {
     frame->type = datagram[3];
     frame->performative = datagram[4];
     frame->addressing = datagram[5];
+    frame->follows = (datagram[6] & 1) != 0;
     frame->flags = read16(datagram + 8);
     frame->lifetime_ms = read32(datagram + 12);
     memcpy(&frame->to, datagram + 16, sizeof frame->to);
@@ -87,8 +88,8 @@ uint8_t* output_frame(ph_core* core, const struct frame* frame) {
     at[3] = frame->type;
     at[4] = frame->performative;
     at[5] = frame->addressing;
-    at[6] = 5 << 4; /* normal priority */
-    at[7] = 8;      /* hop limit */
+    at[6] = 5 << 4 | (frame->follows ? 1 : 0); /* normal priority */
+    at[7] = 8;                                 /* hop limit */
     write16(at + 8, frame->flags);
     write16(at + 10, (uint16_t)frame->bytes);
     write32(at + 12, frame->lifetime_ms);

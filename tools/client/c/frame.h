@@ -45,6 +45,7 @@ enum { UNREACHABLE = 512, UNSETTLED = 1024, ID_TAKEN = 2048, FINAL = 32768 };
 #define DRAINING ((ph_error)9)
 #define OVERLOADED ((ph_error)10)
 #define SUPERSEDED ((ph_error)13)
+#define REDIRECT ((ph_error)15)
 
 /* What a report says of a message. */
 enum { TAKEN = 1, HELD, PARTIAL, REFUSED, NOT_SEEN, READY };
@@ -60,6 +61,8 @@ enum { FAILURE = 0x07, INFORM = 0x08, REQUEST = 0x13 }; /* FIPA00069 */
 enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_TRACE = 3, TLV_TAG = 4, TLV_ERROR = 5, TLV_ADDS = 42 };
 
 enum { TLV_LIMIT = 9 }; /* in the error too-large */
+
+enum { TLV_STRUCK = 12, TLV_BEGIN_AGAIN, TLV_STANDING }; /* in the errors of policies */
 
 enum { TLV_ORDER = 7, TLV_PART = 8, ORDER_BYTES = 12, PART_BYTES = 12, FRAGMENT_BYTES = 4 };
 
@@ -115,6 +118,7 @@ struct frame {
     uint8_t type;
     uint8_t performative;
     uint8_t addressing;
+    bool follows; /* a redirect */
     const uint8_t* tlvs;
     size_t tlv_bytes;
     const uint8_t* data;

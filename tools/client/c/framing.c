@@ -92,6 +92,7 @@ bool divide(ph_core* core, struct delivery* delivery, uint64_t now) {
     undivide(delivery);
     delivery->fragment_bytes = bytes;
     delivery->divided_at = now;
+    delivery->follows = false;
     if (count > 1) {
         const bool known = delivery->held && delivery->path->incarnation != 0;
         delivery->fragments = fragments;
@@ -111,7 +112,7 @@ static uint16_t count_attempt(struct delivery* delivery, uint64_t now) {
     if (delivery->open == 0) {
         delivery->first_at = now;
         delivery->first_number = path->next_number;
-    } else if (delivery->whole && !is_probe(delivery) &&
+    } else if (delivery->whole && !is_probe(delivery) && !delivery->follows &&
                (delivery->repeat == PH_NEVER ||
                 (delivery->repeat == PH_IF_GONE && !delivery->held))) {
         flags |= REPEATED;
@@ -120,12 +121,13 @@ static uint16_t count_attempt(struct delivery* delivery, uint64_t now) {
     const unsigned attempt = delivery->attempt < ATTEMPT_MAX ? delivery->attempt + 1 : 2;
     delivery->attempt = attempt;
     delivery->open |= 1U << attempt | (delivery->open >> attempt & 1);
-    return (uint16_t)(path->basic ? flags : flags | attempt << ATTEMPT_SHIFT);
+    const bool is_counted = !path->basic || (delivery->flags & PACKED) != 0;
+    return (uint16_t)(is_counted ? flags | attempt << ATTEMPT_SHIFT : flags);
 }
 
 static uint8_t addressing_of(const struct delivery* delivery) {
     if (!delivery->held) {
-        return delivery->to.addressing;
+        return delivery->follows ? TO_ANY : delivery->to.addressing;
     }
     return is_batch(delivery) ? TO_PROVIDER : TO_AGENT;
 }
@@ -148,6 +150,7 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64
                           .type = TYPE_MESSAGE,
                           .performative = delivery->performative,
                           .addressing = addressing_of(delivery),
+                          .follows = delivery->follows,
                           .tlvs = tlvs,
                           .bytes = delivery->payload_bytes};
     if (index == 0) {

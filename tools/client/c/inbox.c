@@ -21,7 +21,7 @@ static struct delivery* request_for(ph_core* core,
                at->role != A_REQUEST) {
         }
     }
-    if (at == NULL || (!is_for_any(at) && !same_id(&at->to.id, from)) ||
+    if (at == NULL || (!is_for_any(at) && !same_id(&at->to.id, from) && !at->follows) ||
         (at->stream != NULL && at->stream->begun && !is_from(at, from))) {
         return NULL;
     }
@@ -35,7 +35,7 @@ static struct delivery* stream_for(ph_core* core, const struct arrival* part) {
         part->is_part ? request_for(core, &frame->from, frame->conversation, part->request) : NULL;
     const struct path* const peer = path_find(core, &frame->from);
     if (request == NULL || request->stream == NULL || request->state == WAITING || peer == NULL ||
-        (request->held && request->path != peer) ||
+        (request->held && request->path != peer && !request->follows) ||
         part->incarnation == peer->previous_incarnation) {
         return NULL;
     }

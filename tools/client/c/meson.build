@@ -57,6 +57,7 @@ client_sources = files(
   'signals.c',
   'sizing.c',
   'sockets.c',
+  'striking.c',
   'subscription_order.c',
   'subscriptions.c',
   'table.c',
@@ -66,6 +67,7 @@ client_sources = files(
   'transfer.c',
   'transmitting.c',
   'trials.c',
+  'verdicts.c',
   'waiting.c',
 )
 client_lib = library(

@@ -284,9 +284,10 @@ const char* offers_name_of(ph_core* core, const struct frame* frame) {
     size_t length = 0;
     const char* const said =
         (const char*)tlv_find(frame->tlvs, frame->tlv_bytes, TLV_NAME, &length);
-    if (said != NULL && is_name(said, length)) {
-        asked->id = frame->to;
+    if (!same_id(&asked->id, &frame->to) && said != NULL && is_name(said, length)) {
+        /* Routers apply the policies of the id, so a name counts only if it belongs to that. */
         *(char*)mempcpy(asked->name, said, length) = 0;
+        asked->id = ph_to_all(asked->name).id;
     }
     return same_id(&asked->id, &frame->to) ? asked->name : NULL;
 }

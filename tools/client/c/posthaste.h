@@ -36,7 +36,7 @@ typedef enum ph_error {
     PH_UNKNOWN_AGENT = 1,
     PH_UNKNOWN_CAPABILITY = 2,
     PH_NO_PROVIDER = 3,
-    PH_UNAUTHORISED = 7,
+    PH_UNAUTHORISED = 7, /* of a message: a content policy drops it, and no other message */
     PH_TOO_LARGE = 11,
     PH_CONFLICT = 14,   /* another process claims this id; the agent stays registered */
     PH_NO_ANSWER = 100, /* nobody answered in time; the message may have arrived */

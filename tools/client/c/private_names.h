@@ -23,9 +23,10 @@
 #define await_despite_signals ph_private_await_despite_signals
 #define batch_add ph_private_batch_add
 #define batch_cut ph_private_batch_cut
+#define batch_dismiss_lead ph_private_batch_dismiss_lead
 #define batch_ended ph_private_batch_ended
-#define batch_refused ph_private_batch_refused
 #define batch_room ph_private_batch_room
+#define batch_unpack ph_private_batch_unpack
 #define batches_due ph_private_batches_due
 #define batches_send_to ph_private_batches_send_to
 #define block_data ph_private_block_data
@@ -56,7 +57,9 @@
 #define delivery_find ph_private_delivery_find
 #define delivery_finish ph_private_delivery_finish
 #define delivery_new ph_private_delivery_new
+#define delivery_rewrite ph_private_delivery_rewrite
 #define delivery_start ph_private_delivery_start
+#define detach ph_private_detach
 #define divide ph_private_divide
 #define enqueue ph_private_enqueue
 #define errors_frame ph_private_errors_frame
@@ -76,6 +79,7 @@
 #define frame_read ph_private_frame_read
 #define frames_fit ph_private_frames_fit
 #define ground ph_private_ground
+#define has_reported_fragments ph_private_has_reported_fragments
 #define has_stalled ph_private_has_stalled
 #define hash_key ph_private_hash_key
 #define headers_are_valid ph_private_headers_are_valid
@@ -83,8 +87,10 @@
 #define history_add ph_private_history_add
 #define history_close ph_private_history_close
 #define history_cut ph_private_history_cut
+#define history_divide_anew ph_private_history_divide_anew
 #define history_frame_at ph_private_history_frame_at
 #define history_frame_since ph_private_history_frame_since
+#define history_is_divided ph_private_history_is_divided
 #define history_mark ph_private_history_mark
 #define history_pack_room ph_private_history_pack_room
 #define history_seek ph_private_history_seek
@@ -167,6 +173,8 @@
 #define pace_take_interval ph_private_pace_take_interval
 #define pace_take_lease ph_private_pace_take_lease
 #define pace_tells_conflict ph_private_pace_tells_conflict
+#define pack_scatter ph_private_pack_scatter
+#define pack_strike ph_private_pack_strike
 #define packs_due ph_private_packs_due
 #define packs_send_to ph_private_packs_send_to
 #define path_find ph_private_path_find
@@ -210,6 +218,7 @@
 #define registration_doubt ph_private_registration_doubt
 #define registration_due ph_private_registration_due
 #define registration_start ph_private_registration_start
+#define release_fragments ph_private_release_fragments
 #define repairs_ask ph_private_repairs_ask
 #define repairs_end ph_private_repairs_end
 #define repairs_error ph_private_repairs_error
@@ -318,6 +327,7 @@
 #define undivide ph_private_undivide
 #define unstage ph_private_unstage
 #define unstage_all ph_private_unstage_all
+#define verdicts_error ph_private_verdicts_error
 #define waiter_add ph_private_waiter_add
 #define waiter_remove ph_private_waiter_remove
 #define waiter_sleep ph_private_waiter_sleep

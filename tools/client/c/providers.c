@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Which provider a message goes to: it is found, kept and watched, and left when it is gone. */
 #include "internal.h"
+#include "verdicts.h"
 
 static const uint64_t kWatch = 500 * MS; /* between two pings while requests are in hand */
 static const uint64_t kPing = 3000 * MS; /* for how long one is repeated */
@@ -155,11 +156,7 @@ void redirect(
 }
 
 void replace(ph_core* core, struct delivery* request, const ph_id* agent, uint64_t now) {
-    if (request->sequence != NULL) {
-        leave_sequence(core, request, false, now);
-        --request->sequence->users;
-        request->sequence = NULL;
-    }
+    detach(core, request, now);
     reset(core, request, now);
     request->careful = true;
     request->first_at = now;

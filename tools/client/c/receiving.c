@@ -219,9 +219,10 @@ void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t came_at, 
         return;
     }
     if ((now > came_at + kLate || !same_id(&frame->to, &core->id)) &&
-        (frame->flags & EXTENDED) != 0 && !is_answer(frame->performative) &&
+        (frame->flags & EXTENDED) != 0 && !is_answer(frame->performative) && !frame->follows &&
         pace_may_have_lapsed(&core->registration.pace, now)) {
-        /* Its sender may take this agent for gone, and give it to another one. */
+        /* Its sender may take this agent for gone, and give it to another one. One that follows a
+         * redirect could not send it to this agent's id. */
         arrival.frame.flags |= REPEATED;
     }
     arrival.hash = hash_key(core, &frame->from, frame->conversation, frame->number);
@@ -240,6 +241,9 @@ void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t came_at, 
         if ((frame->flags & FRAGMENT) != 0) {
             transfer_fragment(core, &arrival, now);
         } else if (arrival_admit(core, &arrival, now)) {
+            if (core->arrivals.transfers.count != 0) { /* a failure takes the place of an answer */
+                transfer_end(core, transfer_find(core, frame, arrival.hash));
+            }
             arrival_complete(core, &arrival, now);
         }
     } else if (arrival.order != NULL) { /* in a new run; it only takes its turn */

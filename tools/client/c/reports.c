@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What the reports of receivers mean for the messages on their way. */
 #include "internal.h"
+#include "verdicts.h"
 
 struct report {
     struct path* peer;
@@ -18,7 +19,7 @@ static struct delivery* find(ph_core* core,
     struct delivery* at = NULL;
     while ((at = delivery_find(core, read64(ids), read64(ids + 8), at)) != NULL) {
         if (at->state != WAITING &&
-            (at->path == peer || (is_for_any(at) && (taken || !at->held)))) {
+            (at->path == peer || at->follows || (is_for_any(at) && (taken || !at->held)))) {
             break;
         }
     }
@@ -116,6 +117,10 @@ static void taken(ph_core* core, struct delivery* delivery, const struct report*
     } else if (r->peer->basic && delivery->state == CALLING) {
         count_loss(delivery);
     }
+    if (delivery->follows && delivery->has_left && !same_id(&delivery->left, &r->peer->id)) {
+        release_fragments(core, delivery, &delivery->left, now);
+        delivery->has_left = false;
+    }
     pin(core, delivery, r->peer, now);
     const struct sequence* const sequence = delivery->sequence;
     if (sequence != NULL && r->bytes == RUN_BYTES && sequence->held &&
@@ -165,6 +170,23 @@ static void held(ph_core* core, struct delivery* delivery, const struct report* 
     admit(core, delivery->sequence, now);
 }
 
+/* False: a report of fragments is from the receiver that had them before a redirect. */
+static bool is_taker(struct delivery* delivery, const struct path* peer, unsigned attempt) {
+    if (!delivery->follows) {
+        return true;
+    }
+    if (attempt != 0 && (delivery->open >> attempt & 1) == 0) {
+        delivery->left = delivery->has_left ? delivery->left : peer->id;
+        delivery->has_left = true;
+        return false;
+    }
+    if (attempt != 0 || !delivery->has_left || !same_id(&delivery->left, &peer->id)) {
+        delivery->taker = peer->id;
+        delivery->has_taker = true;
+    }
+    return !delivery->has_taker || same_id(&delivery->taker, &peer->id);
+}
+
 static void partial(ph_core* core,
                     struct delivery* delivery,
                     const struct report* r,
@@ -173,7 +195,9 @@ static void partial(ph_core* core,
     if (fragments_arrived(core, delivery, has, r->attempt, r->delay, now)) {
         ++core->deliveries.progress;
     }
-    pin(core, delivery, r->peer, now);
+    if (!delivery->follows) {
+        pin(core, delivery, r->peer, now);
+    }
     if (delivery->sequence != NULL) {
         admit(core, delivery->sequence, now);
     }
@@ -205,7 +229,9 @@ static void not_seen(ph_core* core,
                      struct delivery* delivery,
                      const struct report* r,
                      uint64_t now) {
-    if (!delivery->held && may_have_arrived(delivery)) {
+    if (delivery->follows) {
+        call(core, delivery, CALLING, false, now);
+    } else if (!delivery->held && may_have_arrived(delivery)) {
         if (delivery->search == NULL && delivery->repeat != PH_NEVER && !is_probe(delivery)) {
             count_loss(delivery);
             call(core, delivery, CALLING, false, now);
@@ -238,7 +264,7 @@ static void leave(ph_core* core, struct delivery* delivery, ph_error code, uint6
 }
 
 static void refused(ph_core* core, struct delivery* delivery, ph_error code, uint64_t now) {
-    const bool chosen = is_for_any(delivery); /* another provider may take it */
+    const bool chosen = is_for_any(delivery) && !delivery->follows; /* another one may take it */
     const bool is_next = !delivery->numbered || first_open(delivery->sequence) == delivery;
     if (code == PH_UNKNOWN_CAPABILITY && !delivery->held && !delivery->named) {
         delivery->path->named = true;
@@ -252,7 +278,7 @@ static void refused(ph_core* core, struct delivery* delivery, ph_error code, uin
                                          !delivery->careful)) {
         leave(core, delivery, code, now);
     } else if (delivery->state != RESTING) {
-        if (delivery->held) {
+        if (delivery->held && !delivery->follows) {
             count_loss(delivery);
         }
         if (is_next) {
@@ -272,7 +298,7 @@ static void other(ph_core* core, struct delivery* delivery, const struct report*
     } else if (r->state == PARTIAL && r->bytes >= 4) {
         const struct received has = {read16(r->details + 2), r->details + 4, r->bytes - 4};
         /* Without a provider, only the fate of the first frame tells where the rest may go. */
-        if (read16(r->details) == delivery->count &&
+        if (read16(r->details) == delivery->count && is_taker(delivery, r->peer, r->attempt) &&
             (delivery->held || is_received(&has, 0) || !delivery->grounded)) {
             partial(core, delivery, r, &has, now);
             go_on(core, delivery, has.received + fragments_ahead(delivery), &has);
@@ -315,6 +341,9 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* report, uint6
     }
     if (has.received >= delivery->count) {
         taken(core, delivery, &r, now);
+        return;
+    }
+    if (!is_taker(delivery, peer, 0)) {
         return;
     }
     partial(core, delivery, &r, &has, now);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "internal.h"
+#include "verdicts.h"
 
 static const uint64_t kCancel = 5000 * MS; /* for how long a cancellation is repeated */
 
@@ -220,9 +221,9 @@ uint64_t ph_core_stream(ph_core* core,
 
 /* Tells the provider that nobody waits for the answer. */
 static void cancel(ph_core* core, const struct delivery* request, uint64_t now) {
-    if (may_have_arrived(request) && request->deadline > now) {
+    if ((may_have_arrived(request) || has_reported_fragments(request)) && request->deadline > now) {
         struct delivery* const probe =
-            probe_new(core, TELLS, request, request->held ? &request->path->id : NULL, CANCEL);
+            probe_new(core, TELLS, request, receiver_of(request), CANCEL);
         if (probe != NULL) {
             probe->deadline = earlier(request->deadline, now + kCancel);
             delivery_start(core, probe, now);

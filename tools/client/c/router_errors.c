@@ -2,6 +2,7 @@
 /* What the errors of routers mean for the messages on their way. */
 #include "batches.h"
 #include "internal.h"
+#include "verdicts.h"
 
 static const uint64_t kGrace = 150 * MS; /* for the news of a registration to reach all routers */
 /* The request of a new process may be faster than that news. */
@@ -170,11 +171,18 @@ void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
         delivery_find(core, frame->conversation, frame->number, delivery) != NULL) {
         return;
     }
-    if (delivery->batched && batch_refused(core, delivery, frame, now)) {
-        return;
-    }
     const unsigned attempt = attempt_of(frame);
     const ph_error code = frame->performative;
+    if (code != PH_OK && verdicts_error(core, delivery, frame, now)) {
+        return;
+    }
+    if (delivery->batched && code == MALFORMED) {
+        if (is_batch(delivery)) { /* else it is about the pack in which it was */
+            close_attempt(delivery, attempt);
+            batch_unpack(core, delivery, frame, now);
+        }
+        return;
+    }
     /* Without an attempt, it may be about a later fragment that was sent again. */
     if (code == PH_OK ||
         ((attempt != 0 || !delivery->resent) && !close_attempt(delivery, attempt))) {
@@ -187,7 +195,7 @@ void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
         absent(core, delivery, frame, now);
     } else if (code == PH_TOO_LARGE) {
         too_large(core, delivery, limit_of(frame), now);
-    } else if ((frame->flags & FINAL) != 0 || !is_transient(code)) {
+    } else if (!is_transient(code)) {
         delivery_fail(core, delivery, code < PH_NO_ANSWER ? code : MALFORMED, now);
     } else if (delivery->state == SENDING) {
         if (code == OVERLOADED || code == RATE_LIMITED) {

@@ -5,6 +5,7 @@
 #include "batches.h"
 #include "delivery.h"
 #include "internal.h"
+#include "verdicts.h"
 
 static const uint64_t kStall = 500 * MS; /* by which a timer is late if the process stood still */
 static const uint64_t kAfterStall = 1000 * MS; /* until silent agents have had their timeouts */
@@ -113,6 +114,23 @@ bool delivery_enter(ph_core* core, struct delivery* delivery, uint64_t now) {
     return true;
 }
 
+void delivery_rewrite(ph_core* core, struct delivery* pack, size_t bytes, unsigned records) {
+    struct table* const by_ids = &core->deliveries.by_ids;
+    table_remove(by_ids, &pack->by_ids);
+    pack->number = next_ticket(core);
+    for (unsigned i = 1; i < records; ++i) {
+        next_ticket(core);
+    }
+    table_add(by_ids, &pack->by_ids, hash_ids(core, pack->conversation, pack->number));
+    count_unreported(core, pack, false);
+    pack->bytes = pack->payload_bytes = bytes;
+    count_unreported(core, pack, true);
+    undivide(pack);
+    pack->records = records;
+    pack->fragment_bytes = 0;
+    pack->open = may_have_arrived(pack) ? 1 : 0;
+}
+
 bool delivery_start(ph_core* core, struct delivery* delivery, uint64_t now) {
     struct sequence* const sequence = delivery->sequence;
     if (!delivery_enter(core, delivery, now)) {
@@ -170,6 +188,10 @@ void launch(ph_core* core, struct delivery* delivery, const ph_id* holder, uint6
     if (is_batch(delivery) && delivery->sequence == NULL &&
         batch_cut(core, delivery, holder, now)) {
         return;
+    }
+    if (delivery->follows) { /* only a router may choose the provider of the policy's capability */
+        delivery->follows = false;
+        holder = is_for_any(delivery) ? NULL : &delivery->to.id;
     }
     struct path* const path =
         holder != NULL && is_for_any(delivery) ? path_get(core, holder) : delivery->origin;
@@ -243,15 +265,26 @@ void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived, uint
     list_remove(&delivery->in_sequence);
     list_remove(&delivery->parked);
     delivery->numbered = false;
+    if (!arrived && is_answer(delivery->performative)) {
+        return; /* the parts behind it must not arrive without it */
+    }
     struct delivery* const first = first_open(sequence);
     if (was_first && first != NULL && first->state == EARLY) {
         /* Its report may be lost. Or the receiver must learn that nothing comes before it. */
-        call(core, first, EARLY, !arrived, now);
+        call(core, first, EARLY, !arrived || first->turn != delivery->turn + 1, now);
     }
     if (arrived || was_first) {
         unpark(core, sequence);
     }
     admit(core, sequence, now);
+}
+
+void detach(ph_core* core, struct delivery* delivery, uint64_t now) {
+    if (delivery->sequence != NULL) {
+        leave_sequence(core, delivery, false, now);
+        --delivery->sequence->users;
+        delivery->sequence = NULL;
+    }
 }
 
 static void reported(ph_core* core, struct delivery* delivery, bool arrived, uint64_t now) {
@@ -363,6 +396,9 @@ static void expire(ph_core* core, struct delivery* delivery, uint64_t now) {
     } else if (is_undelivered(delivery) && delivery->has_context) {
         error = PH_NOT_DELIVERED;
     }
+    if (delivery->state != IN_HAND && has_reported_fragments(delivery)) {
+        release_fragments(core, delivery, receiver_of(delivery), now);
+    }
     if (delivery->job != NULL && delivery->patience == 0) {
         job_cancel(core, delivery->job);
     }
@@ -406,7 +442,7 @@ static void wake(ph_core* core, struct delivery* delivery, uint64_t now) {
     if (now >= delivery->again_at && delivery->state == RESTING) {
         resend(core, delivery, true);
     } else if (now >= delivery->again_at) {
-        if (delivery->state == CALLING && !delivery->held) {
+        if (delivery->state == CALLING && !delivery->held && !delivery->follows) {
             search_note(core, delivery, now);
         }
         call(core, delivery, delivery->state, true, now);

@@ -9,6 +9,8 @@ struct piece {
     struct link link; /* among the held ones; then its TLVs and data follow */
     uint64_t start, end;
     size_t total; /* bytes of the message, if it is a fragment */
+    size_t each;  /* and of the fragments before the last */
+    uint64_t at;  /* when it came */
     struct frame frame;
 };
 
@@ -29,6 +31,7 @@ struct subscription {
     struct link held; /* pieces, by their start */
     size_t held_count;
     ph_message* partial; /* the long message at `next` */
+    struct piece last;   /* of its fragments; without TLVs and data */
     uint64_t missed;     /* since the last message for the program */
 
     uint64_t heard_at, report_at, reminded_at;
@@ -41,7 +44,7 @@ struct subscription {
 
 /* --- subscription_order.c --- */
 /* False: the frame is malformed. */
-bool piece_read(struct piece* piece, const struct frame* frame);
+bool piece_read(struct piece* piece, const struct frame* frame, uint64_t now);
 /* Gives the program its messages, or holds the piece until its turn. */
 void subscription_take(ph_core* core, struct subscription* subscription, const struct piece* piece);
 /* Hands over the held pieces whose turn it is, and passes what lies below the floor. */

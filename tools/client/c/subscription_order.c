@@ -19,9 +19,33 @@ static unsigned count_records(const struct frame* frame) {
     return at == frame->bytes ? count : 0;
 }
 
-bool piece_read(struct piece* piece, const struct frame* frame) {
+/* False: the fragment does not lie where its index says, and so policies have not searched it
+ * there. */
+static bool read_division(struct piece* piece, size_t offset) {
+    const struct frame* const frame = &piece->frame;
+    size_t bytes = 0;
+    const uint8_t* const value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_FRAGMENT, &bytes);
+    if (value == NULL || bytes != FRAGMENT_BYTES || (frame->flags & PACKED) != 0) {
+        return false;
+    }
+    const size_t index = read16(value);
+    const size_t each = piece->each = index != 0 ? latest(1, offset / index) : frame->bytes;
+    return offset == index * each && frame->bytes == earlier(each, piece->total - offset) &&
+           read16(value + 2) == (piece->total + each - 1) / each;
+}
+
+/* Whether both are fragments of one message that policies have not searched together. */
+static bool pieces_differ(const struct piece* a, const struct piece* b) {
+    return a->total != 0 && b->total != 0 && number_at(a->start) == number_at(b->start) &&
+           (a->total != b->total || a->each != b->each ||
+            a->frame.conversation != b->frame.conversation ||
+            latest(a->at, b->at) - earlier(a->at, b->at) >= GIVE_UP_MS * MS);
+}
+
+bool piece_read(struct piece* piece, const struct frame* frame, uint64_t now) {
     const uint64_t start = position_of(frame->number);
-    *piece = (struct piece){.start = start, .end = start + position_of(1), .frame = *frame};
+    *piece =
+        (struct piece){.start = start, .end = start + position_of(1), .at = now, .frame = *frame};
     if ((frame->flags & PROBE) != 0) {
         piece->frame.bytes = 0;
     } else if ((frame->flags & FRAGMENT) != 0) {
@@ -32,7 +56,8 @@ bool piece_read(struct piece* piece, const struct frame* frame) {
         }
         const uint64_t end = (uint64_t)read32(value) + frame->bytes;
         piece->total = read32(value + 4);
-        if (frame->bytes == 0 || end > piece->total || piece->total > MESSAGE_MAX) {
+        if (frame->bytes == 0 || end > piece->total || piece->total > MESSAGE_MAX ||
+            !read_division(piece, read32(value))) {
             return false;
         }
         piece->start += read32(value);
@@ -117,7 +142,7 @@ static bool take_messages(ph_core* core,
 static bool take_fragment(ph_core* core,
                           struct subscription* subscription,
                           const struct piece* piece) {
-    const size_t offset = offset_at(subscription->next), had = subscription->next - piece->start;
+    const size_t offset = offset_at(piece->start);
     if (subscription->partial == NULL) {
         const bool fits = core->subscriptions.long_bytes + piece->total <= LONG_BYTES_MAX;
         struct block* const block = fits ? block_new(1, piece->total) : NULL;
@@ -129,11 +154,8 @@ static bool take_fragment(ph_core* core,
         core->subscriptions.long_bytes += piece->total;
     }
     struct block* const block = block_of(subscription->partial);
-    if (piece->total != subscription->partial->bytes) {
-        miss_until(core, subscription, piece->end);
-        return true;
-    }
-    memcpy(block_data(block) + offset, piece->frame.data + had, piece->frame.bytes - had);
+    memcpy(block_data(block) + offset, piece->frame.data, piece->frame.bytes);
+    subscription->last = *piece;
     subscription->next = piece->end;
     if (offset_at(piece->end) == 0) {
         core->subscriptions.long_bytes -= piece->total;
@@ -193,11 +215,33 @@ static void hold(ph_core* core, struct subscription* subscription, const struct 
     }
 }
 
-static void drop_first(ph_core* core, struct subscription* subscription) {
-    struct piece* const piece = OWNER(list_take(&subscription->held), struct piece, link);
+static void drop_piece(ph_core* core, struct subscription* subscription, struct piece* piece) {
+    list_remove(&piece->link);
     --subscription->held_count;
     core->subscriptions.held_bytes -= size_of_piece(piece);
     free(piece);
+}
+
+static void drop_first(ph_core* core, struct subscription* subscription) {
+    drop_piece(core, subscription, OWNER(list_take(&subscription->held), struct piece, link));
+}
+
+/* Begins the long message anew if the sender has divided it otherwise. */
+static void follow_division(ph_core* core,
+                            struct subscription* subscription,
+                            const struct piece* piece) {
+    if (subscription->partial == NULL || piece == NULL ||
+        !pieces_differ(piece, &subscription->last)) {
+        return;
+    }
+    subscription_drop_partial(core, subscription);
+    subscription->next = position_of(number_at(subscription->next));
+    for (struct link *at = subscription->held.next, *next; at != &subscription->held; at = next) {
+        next = at->next;
+        if (pieces_differ(OWNER(at, struct piece, link), piece)) {
+            drop_piece(core, subscription, OWNER(at, struct piece, link));
+        }
+    }
 }
 
 void subscription_drop_held(ph_core* core, struct subscription* subscription) {
@@ -208,6 +252,7 @@ void subscription_drop_held(ph_core* core, struct subscription* subscription) {
 
 void subscription_release(ph_core* core, struct subscription* subscription) {
     while (subscription->placed) {
+        follow_division(core, subscription, first_held(subscription));
         const struct piece* const piece = first_held(subscription);
         if (piece != NULL && piece->start <= subscription->next) {
             if (piece->end > subscription->next && !take_piece(core, subscription, piece)) {
@@ -229,6 +274,7 @@ void subscription_release(ph_core* core, struct subscription* subscription) {
 void subscription_take(ph_core* core,
                        struct subscription* subscription,
                        const struct piece* piece) {
+    follow_division(core, subscription, piece);
     if (piece->end <= subscription->next) {
         return;
     }

@@ -256,12 +256,14 @@ bool subscriptions_frame(ph_core* core, const struct frame* frame, uint64_t now)
     struct piece piece;
     const bool valid =
         status != NULL ? bytes >= STATUS_BYTES
-                       : piece_read(&piece, frame) &&
+                       : piece_read(&piece, frame, now) &&
                              (!is_probe_frame ||
                               tlv_find(frame->tlvs, frame->tlv_bytes, TLV_VOID, &bytes) != NULL);
     struct subscription* const subscription =
         valid ? subscription_for(core, frame, name, length) : NULL;
-    if (subscription == NULL) {
+    /* Policies have judged the frame by its destination. */
+    if (subscription == NULL ||
+        (!same_id(&frame->to, &core->id) && !same_id(&frame->to, &subscription->to.id))) {
         return true;
     }
     list_append(&core->subscriptions.by_age, &subscription->by_age);

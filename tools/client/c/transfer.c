@@ -252,13 +252,31 @@ static void join(ph_core* core,
     }
 }
 
+/* Whether policies have searched both as one message. A fragment that a policy has redirected to
+ * this agent must not complete the message for another capability. */
+static bool agrees(const ph_core* core, const struct frame* fragment, const struct arrival* first) {
+    if (((fragment->flags ^ first->frame.flags) & (PACKED | HEADERS)) != 0) {
+        return false;
+    }
+    if (same_id(&fragment->to, &core->id) || same_id(&fragment->to, &first->frame.to)) {
+        return true;
+    }
+    if (!same_id(&first->frame.to, &core->id) || first->name[0] == 0) {
+        return false;
+    }
+    const ph_id capability = offers_id_of(core, first->name);
+    return same_id(&fragment->to, &capability);
+}
+
 /* The message that a fragment belongs to, if it has room. */
 static struct transfer* transfer_for(
     ph_core* core, struct arrival* arrival, unsigned index, unsigned count, uint64_t now) {
     const struct frame* const frame = &arrival->frame;
     struct transfer* transfer = transfer_find(core, frame, arrival->hash);
     if (transfer != NULL &&
-        (transfer->count != count || transfer->first.incarnation != arrival->incarnation)) {
+        (transfer->count != count || transfer->first.incarnation != arrival->incarnation ||
+         now >= transfer->progress_at + GIVE_UP_MS * MS ||
+         !agrees(core, frame, &transfer->first))) {
         transfer_end(core, transfer); /* the sender has divided it anew, or restarted */
         transfer = NULL;
     }

@@ -45,10 +45,10 @@ static void fly(ph_core* core, struct delivery* delivery, unsigned index, uint64
     ++delivery->flying;
 }
 
-/* Basic clients ignore the flag REPEATED. */
+/* Basic clients ignore the flag REPEATED, and a redirect may reach any provider. */
 static bool may_repeat(const struct delivery* delivery) {
     return delivery->repeat != PH_NEVER || !may_have_arrived(delivery) ||
-           (delivery->held && delivery->path->incarnation != 0);
+           (delivery->held && delivery->path->incarnation != 0 && !delivery->follows);
 }
 
 /* --- the window --- */
@@ -311,7 +311,7 @@ void ground(ph_core* core, struct delivery* delivery) {
 void lose(ph_core* core, struct fragment* fragment, uint64_t now) {
     struct delivery* const delivery = fragment->delivery;
     struct path* const path = fragment->path;
-    if (!delivery->held) {
+    if (!is_bound(delivery)) {
         /* One provider may be slow and the others well. This is a loss only if a provider says that
          * it has not seen the message. */
         call(core, delivery, CALLING, true, now);
@@ -364,7 +364,7 @@ static void time_out(ph_core* core, struct path* path, uint64_t now) {
         path->trip.least = 0;
     }
     for (struct fragment* at; (at = oldest(path)) != NULL;) {
-        if (at->delivery->path == path && at->delivery->held && may_repeat(at->delivery)) {
+        if (at->delivery->path == path && is_bound(at->delivery) && may_repeat(at->delivery)) {
             fly(core, at->delivery, 0, now);
             break;
         }

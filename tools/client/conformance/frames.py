@@ -38,7 +38,7 @@ class Frame(NamedTuple):
         (magic, length, kind, performative, addressing, priority, hops, flags, payload, _,
          destination, source, conversation, message) = HEADER.unpack_from(datagram)
         header = (length & 15) * 16
-        assert (magic, length >> 4, priority & 15, hops) == (0x5048, 1, 0, 8), "the header is wrong"
+        assert (magic, length >> 4, priority & 14, hops) == (0x5048, 1, 0, 8), "the header is wrong"
         assert header + payload == len(datagram), "the lengths do not fill the datagram"
         assert len(datagram) <= 1_472, "the datagram does not fit an Ethernet frame"
         return cls(kind, performative, addressing, flags, destination, source, conversation,
@@ -48,6 +48,11 @@ class Frame(NamedTuple):
     @property
     def ids(self) -> tuple[int, int]:
         return self.conversation, self.message
+
+    @property
+    def follows(self) -> bool:
+        """Whether a frame that was decoded follows a redirect."""
+        return bool(self.datagram[6] & 1)
 
     @property
     def lifetime(self) -> int:

@@ -271,9 +271,9 @@ class Stage:
 
     # What routers send.
 
-    def error(self, frame: Frame, code: int, flags: int = 0) -> None:
+    def error(self, frame: Frame, code: int, flags: int = 0, data: bytes = b"") -> None:
         self.send(Frame(ERROR, code, 0, EXTENDED | frame.flags & ATTEMPT | flags, frame.source,
-                        ROUTER, *frame.ids))
+                        ROUTER, *frame.ids, data=data))
 
     def query(self) -> Frame:
         return self.expect("a query", lambda frame: frame.type == QUERY)

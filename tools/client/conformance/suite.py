@@ -48,7 +48,7 @@ from stage import Stage
 THREADS = 6  # for the extended scenarios, which mostly wait for the client's timers
 
 for topic in ("sending", "errors", "providers", "calling", "answering", "receiving", "congestion",
-              "waits", "reports", "limits", "routers", "moves", "basic", "packs"):
+              "waits", "reports", "limits", "routers", "moves", "basic", "packs", "policies"):
     importlib.import_module(f"extended_{topic}")
 
 

@@ -90,9 +90,12 @@ class Answers:
         now = self.deliveries.now
         conversation, message = IDS.unpack_from(job.key, 16)
         self.abandon(job, now)
-        self.deliveries.start(Delivery(
-            job.key[:16], f"the answer was not delivered: {error}".encode(), conversation, message,
-            FAILURE, min(job.deadline, now + PATIENCE), ignore), now)
+        failure = Delivery(job.key[:16], f"the answer was not delivered: {error}".encode(),
+                           conversation, message, FAILURE, min(job.deadline, now + PATIENCE),
+                           ignore)
+        if job.answer is not None:  # so that late errors for the answer match no open attempt
+            failure.attempt = job.answer.attempt
+        self.deliveries.start(failure, now)
 
     def abandon(self, job: Job, now: float) -> None:
         """Cancels the job, and ends what is on its way for it."""

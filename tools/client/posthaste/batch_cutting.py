@@ -10,7 +10,7 @@ from posthaste_client import HEADER_BYTES
 from .delivery import Delivery, Done, Sequence, ignore
 from .errors import Closed, NoAnswer, PosthasteError, Refused
 from .frame import (
-    FINAL, MALFORMED, ORDER_TLV, PACKED, RECORD_IDS, TAG_ROOM, TLV_LEAD, Frame, name_tlv, padded)
+    MALFORMED, ORDER_TLV, PACKED, RECORD_IDS, TAG_ROOM, TLV_LEAD, Frame, name_tlv, padded)
 from .path import Path
 from .sending import ABSENT, Deliveries
 from .timers import NEVER
@@ -184,18 +184,22 @@ class Cutter:
         elif now < followers.deadline:
             self._scatter(followers, b"", now)
 
-    def refused(self, delivery: Delivery, peer: Path, error: Frame, now: float) -> bool:
-        """Takes a router's error. False: it is handled as for any other message.
+    def dismiss_lead(self, lead: Delivery, now: float) -> None:
+        """A policy redirects the message, so its followers need another lead."""
+        if lead.tlvs == LEAD:
+            lead.tlvs = b""
+        if (origin := self.overdue.pop(lead, None)) is not None:
+            origin.overdue -= 1
+        if (followers := self.followers.pop(lead, None)) is not None and followers.records:
+            self.deliveries.launch(followers, b"", now)
 
-        A router of an earlier release calls a pack malformed. Others refuse one for good in which a
-        policy acts on some message. Alone, each message gets its own verdict."""
+    def unpack(self, delivery: Delivery, peer: Path, error: Frame, now: float) -> None:
+        """A router of an earlier release calls a pack malformed, or does not say on which of its
+        messages a policy acts. Alone, each message gets its own verdict."""
         unknown = error.performative == MALFORMED
-        if not delivery.records or not (unknown or error.flags & FINAL):
-            return unknown  # that is about the pack in which it was
         origin = self.paths[delivery.destination]
         is_first = now >= origin.alone_until
         pause_packs(origin, ALONE_AT_OLD_ROUTER if unknown else ALONE_SECONDS, now)
-        delivery.close_attempt(error.attempt)
         if unknown and not peer.has_packs:
             delivery.open = 0  # no copy has passed that router
         if delivery.sequence is not None:  # the messages need numbers of their own, so a new run
@@ -207,7 +211,6 @@ class Cutter:
             if each.records and each.destination == origin.id and each.sequence is None and \
                     not each.attempt:
                 self._scatter(each, b"", now)
-        return True
 
     def _look_at(self, lead: Delivery, followers: Delivery, now: float) -> None:
         """No batch begins while a lead is overdue, so a silent provider keeps its share of the

@@ -19,9 +19,9 @@ from .feed import FEED_MASK, OF_FEED
 from .feed_history import Outlet
 from .feeds import Feeds
 from .frame import (
-    ACKNOWLEDGE, ANSWERS, CANCEL, DATAGRAM_MIN, EXTENDED, INFORM, MESSAGE_BYTES_MAX, NUMBERS,
-    PACKED, PART, PROBE_PAYLOAD, READY, REPEATED, REPORT, REQUEST, TAG_ROOM, TOO_LARGE,
-    UNAUTHORISED, UNSETTLED, Frame, Record, name_tlv, padded)
+    ACKNOWLEDGE, ANSWERS, CANCEL, DATAGRAM_MIN, EXTENDED, FOLLOWS, INFORM, MESSAGE_BYTES_MAX,
+    NUMBERS, PACKED, PART, PRIORITY_AT, PROBE_PAYLOAD, READY, REPEATED, REPORT, REQUEST, TAG_ROOM,
+    TOO_LARGE, UNAUTHORISED, UNSETTLED, Frame, Record, name_tlv, padded)
 from .inbox import Inbox
 from .jobs import Jobs
 from .packing import RECORD_ROOM, Packs
@@ -169,9 +169,10 @@ class Core:
         if request.state == DELIVERY_ENDED:
             return
         deliveries = self.deliveries
-        if request.may_have_arrived() and request.deadline > now and not self.ended:
+        if (request.may_have_arrived() or request.arrived) and request.deadline > now and \
+                not self.ended:
             deliveries.probe(request, PROBE_PAYLOAD.pack(CANCEL, request.message), now, ignore,
-                             request.holder, min(request.deadline, now + CANCEL_SECONDS))
+                             request.receiver(), min(request.deadline, now + CANCEL_SECONDS))
         if error is None:
             request.done = ignore
         deliveries.finish(request, with_delivery(error or Closed("given up"), request.delivered()),
@@ -322,7 +323,8 @@ class Core:
                 self.reports.frame(frame, peer, now)
             elif self.pace.may_have_lapsed(now) and flags & EXTENDED and \
                     flags & ACKNOWLEDGE and frame.performative not in ANSWERS and \
-                    (waited > LATE_SECONDS or frame.destination != self.agent):
+                    (waited > LATE_SECONDS or frame.destination != self.agent) and \
+                    not data[PRIORITY_AT] & FOLLOWS:  # that could not come to this agent's id
                 # Its sender may take this agent for gone, and give it to another one.
                 self.arrivals.frame(frame._replace(flags=flags | REPEATED), now, now - waited)
             else:

@@ -53,6 +53,7 @@ class Delivery:
 
     batched = False  # it is a batch to a capability, or a piece of one
     records: list[tuple[bytes, Done]] | None = None  # of one that has several messages
+    dones: list[Done] | None = None  # of the messages of a pack for an agent
     once = False  # its program has asked for no acknowledgement
 
     state = WAITING
@@ -67,6 +68,10 @@ class Delivery:
     searched = False  # since the first copy
     asks = False  # it is a probe of a search
     asks_everyone = False  # in a search
+
+    follows = False  # a policy redirects its frames, and any agent may report them
+    taker = b""  # the agent that does so
+    left = b""  # the receiver from before the redirect, if it is known
 
     payload = b""  # with the headers
     count = 1  # fragments
@@ -104,6 +109,20 @@ class Delivery:
 
     def first_holder(self) -> bytes:
         return self.destination if self.addressing == AGENT else b""
+
+    def undivide(self) -> None:
+        """Makes it one frame again, that was never sent."""
+        self.sent = self.arrived = 0
+        self.count = self.limit = 1
+        self.lost = None
+
+    def receiver(self) -> bytes:
+        """The agent that has some of it, if that is known."""
+        return self.follows and self.taker or self.holder
+
+    def is_bound(self) -> bool:
+        """Whether one known agent reports its frames, so that a missing report means a loss."""
+        return bool(self.taker if self.follows else self.holder)
 
     def fragments_ahead(self) -> int:
         """Of the first missing one. A report about them is no longer than a fragment."""
@@ -148,6 +167,12 @@ class Sequence:
 
     def first(self) -> Delivery:
         return next(iter(self.open))
+
+    def unnumber(self, delivery: Delivery) -> None:
+        if delivery.number >= 0:
+            del self.open[delivery]
+            self.parked.pop(delivery, None)
+            delivery.number = -1
 
     def may_send_next(self) -> bool:
         """One message after the other gets into the window, so that other conversations get their

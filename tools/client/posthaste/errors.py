@@ -74,7 +74,9 @@ class IdentityError(PosthasteError):
 
 
 class Refused(PosthasteError):
-    """A router or the other agent answered with an error code. No program has got the message."""
+    """A router or the other agent answered with an error code. No program has got the message.
+
+    For a message, the `name` "unauthorised" means that a content policy drops it."""
 
     delivered = False
 

@@ -126,6 +126,9 @@ class Audience:
         history = self.history
         position = min(account.next, next_message_at(history.unsent))
         moved = not account.flags & UNPLACED and position > member.next
+        if position < member.next and not (position ^ member.next) >> OFFSET_BITS and \
+                account.gaps:  # it has begun a long message anew
+            member.next, member.repaired, member.repeats = position, 0, 0
         if account.stamp:
             self._note_trip(member, (stamp_of(now) - account.stamp) % NUMBERS / 1e6)
             if member.repaired and not precedes(account.stamp, member.repaired_stamp):

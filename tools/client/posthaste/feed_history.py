@@ -10,7 +10,7 @@ from posthaste_client import AGENT, CAPABILITY_ALL, FRAGMENT, HEADER_BYTES, WANT
 
 from .feed import (
     NUMBER_BITS, OF_FEED, OFFSET, OFFSET_BITS, PACING, PIECE, REPEATS_ONE, TLV_PACING, TLV_PIECE,
-    TLV_VOID, next_message_at, tlv)
+    TLV_VOID, WANTS_REPORT, next_message_at, tlv)
 from .frame import (
     DATAGRAM_SMALL, FRAGMENT_TLV, INFORM, PACKED, PROBE, RECORD, TAG_ROOM, TLV_FRAGMENT,
     TO_PROVIDER, Frame, name_tlv, padded)
@@ -22,6 +22,8 @@ MESSAGE_COST, FRAME_COST = 64, 64  # bytes beside the data
 KEPT_MAX = 2**20  # of frames that all members have; a newcomer may need them
 KEPT_FOR_LAGGARDS_MAX, ALL_KEPT_MAX = 16 * 2**20, 64 * 2**20
 KEEP_SECONDS = 5.0
+DIVISIONS_MAX = 7  # beyond the first one of a message; routers take no more
+DIVISION_SECONDS = 0.2  # errors may come so late after the frames that they are about
 PACING_ROOM = bytes(2 + PACING.size)
 FRAGMENT_ROOM = bytes(FRAGMENT_TLV.size + 2 + PIECE.size)
 
@@ -64,6 +66,7 @@ class History:
         self._skipped = 0  # messages before those
         self.count = 0  # that were accepted
         self.marks: dict[int, int] = {}  # by number
+        self._divisions: dict[int, tuple[int, float]] = {}  # by number: how often anew, and when
         self.unsent = 0  # all before this position has gone to all
         self.queued = self.kept = 0
         self._starts: list[int] = []  # of the frames that went to all
@@ -112,6 +115,20 @@ class History:
         for number in range(position >> OFFSET_BITS, next_message_at(end) >> OFFSET_BITS):
             self.marks[number] = self.marks.get(number, 0) | mark
 
+    def is_divided(self, number: int) -> bool:
+        """Whether a message that is still kept is too long for a frame."""
+        data, _, trace = self._messages[number - self._skipped]
+        return HEADER_BYTES + self.outlet.tag_room() + padded(self.name_tlv + trace) + len(data) > \
+            self.size
+
+    def divide_anew(self, number: int, now: float) -> None:
+        """A router must search the message from its start. The first fragment of a new count makes
+        all providers begin anew, and they ask for the rest."""
+        times, at = self._divisions.get(number, (0, -NEVER))
+        if times < DIVISIONS_MAX and now >= at + DIVISION_SECONDS:
+            self._divisions[number] = times + 1, now
+            self.cut(number << OFFSET_BITS, Cut(b"", 0, False, self.size, WANTS_REPORT))
+
     # Frames.
 
     def _payload_room(self, tlvs: bytes) -> int:
@@ -153,6 +170,8 @@ class History:
             (self.capability, CAPABILITY_ALL)
         if header + padded(tlvs) + len(data) > cut.whole:
             each, total = self._payload_room(tlvs + FRAGMENT_ROOM), len(data)
+            for _ in range(self._divisions.get(number, (0, 0.0))[0]):
+                each = (total - 1) // -(-total // each)
             first = offset - offset % each if offset < total else 0  # a report may say anything
             tlvs += FRAGMENT_TLV.pack(TLV_FRAGMENT, 4, first // each, -(-total // each)) + \
                 tlv(TLV_PIECE, PIECE.pack(first, total))
@@ -163,7 +182,7 @@ class History:
             addressing, end = addressing | TO_PROVIDER, number + len(records) << OFFSET_BITS
         if cut.member:
             flags |= 0 if flags & PACKED else WANT_ERROR | REPEATS_ONE
-        elif header + padded(tlvs + PACING_ROOM) + len(data) <= self.size:
+        elif cut.pacing and header + padded(tlvs + PACING_ROOM) + len(data) <= self.size:
             tlvs += tlv(TLV_PACING, cut.pacing)
         self.outlet.emit(Frame(
             to, self.outlet.agent, data, addressing=addressing,
@@ -201,6 +220,8 @@ class History:
         """Forgets the frames before `needed` that nobody may want. Returns when to do it again."""
         most, first, again_at = KEPT_FOR_LAGGARDS_MAX if has_laggards else KEPT_MAX, \
             self.first_frame, NEVER
+        if first <= needed < NEVER and (inside := self.start_of(int(needed))) & OFFSET:
+            needed = self.frame_at(inside & ~OFFSET)  # its provider may have to begin it anew
         while self.first_frame < min(self.frames, needed):
             sent_at = self.time_of(self.first_frame)
             if now < sent_at + KEEP_SECONDS and self.kept <= most and \
@@ -213,6 +234,7 @@ class History:
             for number in range(start >> OFFSET_BITS, self.floor() >> OFFSET_BITS):
                 self._messages[number - self._skipped] = b"", 0, b""
                 self.marks.pop(number, None)
+                self._divisions.pop(number, None)
         if self.first_frame != first and \
                 2 * (self.first_frame - self._skipped_frames) >= len(self._starts):
             number = self.floor() >> OFFSET_BITS

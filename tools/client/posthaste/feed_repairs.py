@@ -12,8 +12,8 @@ from .feed import (
     Member, position_of, tlv)
 from .feed_history import STRUCK, SUSPECT, Cut, History
 from .frame import (
-    DATAGRAM_MIN, DATAGRAM_SMALL, FINAL, INFORM, NUMBERS, PROBE, TLV_LIMIT, TOO_LARGE, Frame,
-    padded, read_tlvs)
+    DATAGRAM_MIN, DATAGRAM_SMALL, FINAL, INFORM, NUMBERS, OVERLOADED, PROBE, TLV_BEGIN_AGAIN,
+    TLV_LIMIT, TOO_LARGE, Frame, padded, read_tlvs)
 from .timers import NEVER
 
 # Rounds without progress, in which the member has answered.
@@ -163,12 +163,18 @@ class Repairs:
         history, position = self.history, position_of(error.message)
         if position >= history.unsent:
             return
+        number = position >> OFFSET_BITS
+        is_kept = number >= history.floor() >> OFFSET_BITS
+        is_long = is_kept and history.is_divided(number)
         if error.performative == TOO_LARGE:
             if len(limit := read_tlvs(error.payload).get(TLV_LIMIT, b"")) == 2:
                 self._lower_size(int.from_bytes(limit, "big"), now)
         elif error.performative == MALFORMED:
             self.packs_at = self.old_router_until = now + AFTER_OLD_ROUTER
-        elif error.flags & FINAL and error.flags & ATTEMPT_BITS != REPEATS_ONE:
+        elif error.performative == OVERLOADED and is_long and \
+                TLV_BEGIN_AGAIN in read_tlvs(error.payload):
+            history.divide_anew(number, now)
+        elif error.flags & FINAL and error.flags & ATTEMPT_BITS != REPEATS_ONE and not is_long:
             self.packs_at = max(self.packs_at, now + AFTER_POLICY)
-        elif error.flags & FINAL and position >> OFFSET_BITS >= history.floor() >> OFFSET_BITS:
+        elif error.flags & FINAL and is_kept:
             history.mark(position, STRUCK)

@@ -22,7 +22,7 @@ UNREACHABLE, UNSETTLED, ID_TAKEN, FINAL = 512, 1024, 2048, 32768
  TOO_LARGE, SUPERSEDED) = map(ERROR_NAMES.index, (
      "unknown-agent", "unknown-capability", "no-available-provider", "unauthorised",
      "rate-limited", "draining", "overloaded", "too-large", "superseded"))
-MALFORMED = ERROR_NAMES.index("malformed")
+MALFORMED, REDIRECT = map(ERROR_NAMES.index, ("malformed", "redirected"))
 # Errors of routers after which the same frame may well arrive a little later.
 TRANSIENT = {ERROR_NAMES.index("lifetime"), UNAUTHORISED, RATE_LIMITED, DRAINING, OVERLOADED}
 
@@ -31,6 +31,7 @@ ANSWERS = (INFORM, FAILURE)
 TAKEN, HELD, PARTIAL, REFUSED, NOT_SEEN, READY = range(1, 7)  # what a report says of a message
 ASK, CANCEL = 1, 2  # what a probe wants
 TLV_NAME, TLV_FRAGMENT, TLV_ORDER, TLV_PART, TLV_LIMIT = 1, 2, 7, 8, 9
+TLV_STRUCK, TLV_BEGIN_AGAIN, TLV_STANDING = 12, 13, 14  # in the errors of policies
 TO_PROVIDER, TLV_LEAD = 0x80, 60  # of a pack for a capability, and of its lead
 MESSAGE_BYTES_MAX = 10 * 2**20
 FIRST_FRAGMENTS = 32  # sent before the receiver has said anything
@@ -40,6 +41,7 @@ DATAGRAM_MIN = 548  # fits any IPv4 network
 NUMBERS = 2**32  # of the messages of a run; then they begin at 0 again
 DELAY_UNIT = 0.000_01  # seconds, in a report
 PRIORITY_NORMAL = 5 << 4
+PRIORITY_AT, FOLLOWS = 6, 1  # a bit beside the priority: the frame follows a redirect
 HOP_LIMIT = 8
 TAG_ROOM = 16  # bytes that a tag adds to a header
 

@@ -40,7 +40,8 @@ class Inbox:
         request = self.deliveries.open.get((frame.conversation, message))
         while request is not None and request.performative != REQUEST:
             request = request.same
-        if request is None or request.addressing == AGENT and request.destination != frame.source:
+        if request is None or request.addressing == AGENT and \
+                request.destination != frame.source and not request.follows:
             return None
         if request.parts is not None and request.parts.begun and request.holder != frame.source:
             return None
@@ -53,7 +54,7 @@ class Inbox:
         message, incarnation = PART_VALUE.unpack(value)
         request = self._request(frame, message)
         if request is None or request.parts is None or request.state == WAITING or \
-                request.holder not in (b"", frame.source) or \
+                request.holder not in (b"", frame.source) and not request.follows or \
                 incarnation == self.deliveries.paths[frame.source].previous_incarnation:
             return None
         return request, request.parts, incarnation

@@ -78,13 +78,12 @@ class Offers:
         itself. None: only the sender knows which name it means, since a pattern covers it."""
         if destination == self.agent:
             return name
-        if not name:
-            return self.names.get(destination)
-        if destination not in self.names:
+        # Routers apply the policies of the id, so a name counts only if it belongs to that.
+        if name and destination not in self.names and capability_id(name).bytes == destination:
             if len(self.names) >= NAMES_MAX + len(self.offered):
                 self.names = {capability_id(each).bytes: each for each in [*self.offered]}
             self.names[destination] = name
-        return name
+        return self.names.get(destination)
 
     def handler(self, name: str | None) -> Handler | None:
         """Of a result of name_of()."""

@@ -82,6 +82,7 @@ class Packs:
         delivery = Delivery(destination, data, conversation, message, 0, now + pack.timeout,
                             pack.tell)
         delivery.flags |= PACKED
+        delivery.dones = pack.done
         delivery.sequence = self.deliveries.sequence(destination, AGENT, conversation)
         self.deliveries.start(delivery, now)
 

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Protocol
 
-from posthaste_client import FRAGMENT, Malformed
+from posthaste_client import FRAGMENT, Malformed, capability_id
 
 from .frame import (
     ACKNOWLEDGE, ANSWERS, ASK, CANCEL, DRAINING, EXTENDED, HEADERS, HELD, IDS, NOT_SEEN, NUMBERS,
@@ -129,6 +129,8 @@ class Arrivals:
         elif flags & FRAGMENT:
             self._fragment(frame, tlvs, order, number, now, came_at)
         elif self._admit(frame, tlvs, order is not None and number != order.next, now):
+            if self.transfers and key in self.transfers:  # a failure takes the place of an answer
+                self._forget(key)
             self._complete(frame, tlvs, order, number, now, came_at)
 
     def _name(self, frame: Frame, tlvs: dict[int, bytes]) -> str:
@@ -283,6 +285,10 @@ class Arrivals:
         if not frame.payload:
             return  # no sender has a reason for it
         transfer = self.transfers.get(frame.key)
+        if transfer is not None and (now >= transfer.progress_at + GIVE_UP or
+                                     not self._agrees(frame, transfer.first)):
+            self._forget(frame.key)
+            transfer = None
         if transfer is None or not transfer.room or transfer.count != count or \
                 transfer.origin != tlvs.get(TLV_PART):  # it was divided anew, or by another process
             transfer = self._begin(frame, tlvs, order is not None and number != order.next, now)
@@ -312,6 +318,16 @@ class Arrivals:
             self.growing = None if frame.flags & REPEATED else transfer
         else:
             self._grant(transfer, now)
+
+    def _agrees(self, fragment: Frame, first: Frame) -> bool:
+        """Whether policies have searched both as one message. A fragment that a policy has
+        redirected to this agent must not complete the message for another capability."""
+        if (fragment.flags ^ first.flags) & (PACKED | HEADERS):
+            return False
+        if fragment.destination in (self.agent, first.destination):
+            return True
+        name = self._name(first, read_tlvs(first.tlvs)) if first.destination == self.agent else ""
+        return bool(name) and capability_id(name).bytes == fragment.destination
 
     def follow(self, transfer: Transfer, datagrams: Sequence[bytes], at: int) -> int:
         """The datagram before `at` has made the transfer grow. The fragments in a row behind it
@@ -408,13 +424,15 @@ class Arrivals:
 
     def _check(self, now: float) -> None:
         self.orders.drop_silent(now - GIVE_UP)
-        self.check_at = now + GIVE_UP if self.orders.holding or self.transfers else NEVER
+        self.check_at = now + GIVE_UP if self.orders.holding else NEVER
         # The fragments of one sender queue behind those of the others.
         senders = max(1, sum(now - each.progress_at < STALLED for each in self.room.holders))
         for key, transfer in [*self.transfers.items()]:
             if now >= transfer.progress_at + GIVE_UP:
                 self._forget(key)
-            elif transfer.room and not transfer.first.flags & EXTENDED:
+                continue
+            self.check_at = min(self.check_at, transfer.progress_at + GIVE_UP)
+            if transfer.room and not transfer.first.flags & EXTENDED:
                 at = max(transfer.progress_at, transfer.asked_at) + \
                     min(ASK_MAX, transfer.wait * senders)
                 if now >= at:

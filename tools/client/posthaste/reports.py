@@ -51,7 +51,7 @@ class Reports:
         """A policy may have redirected a message, so any provider can have taken it."""
         delivery = self.deliveries.open.get((conversation, message))
         while delivery is not None and (delivery.state == WAITING or not (
-                delivery.path is peer or
+                delivery.path is peer or delivery.follows or
                 delivery.addressing != AGENT and (taken or not delivery.holder))):
             delivery = delivery.same
         return delivery
@@ -113,6 +113,9 @@ class Reports:
             self.transmitter.arrived(delivery, ALL, attempt, delay, now)
         elif peer.basic and delivery.state == CALLING:
             self._count_loss(delivery)
+        if delivery.follows and delivery.left not in (b"", peer.id):
+            self.deliveries.release(delivery, delivery.left, now)
+            delivery.left = b""
         if delivery.path is not peer:
             self.deliveries.pin(delivery, peer, now)
         sequence = delivery.sequence
@@ -143,7 +146,8 @@ class Reports:
             # they were sent again, or they would fly for ever.
             bits = (bits | (1 << received) - 1) & (1 << max(1, min(count, delivery.sent))) - 1
             # Without a provider, only the fate of the first frame tells where the rest may go.
-            if count == delivery.count and (delivery.holder or bits & 1 or not delivery.grounded):
+            if count == delivery.count and self._is_taker(delivery, peer, attempt) and \
+                    (delivery.holder or bits & 1 or not delivery.grounded):
                 self._partial(delivery, peer, bits, attempt, delay, now)
                 self._go_on(delivery, received + delivery.fragments_ahead(), bits)
         elif state == READY:
@@ -158,6 +162,18 @@ class Reports:
                 self._refused(delivery, peer, details[0], now)
             elif len(details) == WORD.size:
                 self._not_seen(delivery, peer, WORD.unpack(details)[0] / 1_000, now)
+
+    @staticmethod
+    def _is_taker(delivery: Delivery, peer: Path, attempt: int) -> bool:
+        """False: a report of fragments is from the receiver that had them before a redirect."""
+        if not delivery.follows:
+            return True
+        if attempt and not delivery.open >> attempt & 1:
+            delivery.left = delivery.left or peer.id
+            return False
+        if attempt or peer.id != delivery.left:
+            delivery.taker = peer.id
+        return delivery.taker in (b"", peer.id)
 
     def _held(self, delivery: Delivery, peer: Path, attempt: int, delay: float, now: float) -> None:
         sequence = delivery.sequence
@@ -179,7 +195,7 @@ class Reports:
         if bits & ~delivery.arrived:
             self.deliveries.progress += 1
         self.transmitter.arrived(delivery, bits, attempt, delay, now)
-        if delivery.path is not peer:
+        if delivery.path is not peer and not delivery.follows:
             self.deliveries.pin(delivery, peer, now)
         if delivery.sequence is not None:
             self.deliveries.admit(delivery.sequence, now)
@@ -205,8 +221,8 @@ class Reports:
             self._refused(delivery, peer, report.code, now)
         elif report.received >= delivery.count:
             self._taken(delivery, peer, 1, None, b"", now)
-        else:
-            bits = (1 << report.received) - 1
+        elif self._is_taker(delivery, peer, 0):
+            bits = (1 << min(report.received, max(1, delivery.sent))) - 1
             self._partial(delivery, peer, bits, 1, None, now)
             # Such a receiver also asks for fragments that are still on their way.
             young = now - peer.trip.smoothed
@@ -222,7 +238,9 @@ class Reports:
             path.window.lost(delivery.first_number, path.next_number, path.trip)
 
     def _not_seen(self, delivery: Delivery, peer: Path, offered: float, now: float) -> None:
-        if not delivery.holder and delivery.may_have_arrived():
+        if delivery.follows:
+            self.transmitter.call(delivery, now)
+        elif not delivery.holder and delivery.may_have_arrived():
             if delivery.search is None and delivery.repeat != REPEAT_NEVER:
                 self._count_loss(delivery)
                 self.transmitter.call(delivery, now)
@@ -238,7 +256,7 @@ class Reports:
     def _refused(self, delivery: Delivery, peer: Path, code: int, now: float) -> None:
         path, sequence = delivery.path, delivery.sequence
         assert path is not None
-        chosen = delivery.addressing != AGENT  # another provider may take it
+        chosen = delivery.addressing != AGENT and not delivery.follows  # another one may take it
         if code == UNKNOWN_CAPABILITY and not delivery.holder and not delivery.named:
             path.named = True
             self.transmitter.resend(delivery)
@@ -257,7 +275,7 @@ class Reports:
             self.deliveries.redirect([delivery], peer, code, now)
         elif delivery.state != RESTING:
             delivery.code = code
-            if delivery.holder:
+            if delivery.holder and not delivery.follows:
                 self._count_loss(delivery)
             if sequence is None or delivery.number < 0 or sequence.first() is delivery:
                 self.transmitter.rest(delivery, now)

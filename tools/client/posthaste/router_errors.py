@@ -7,7 +7,7 @@ from posthaste_client import AGENT
 from .batch_cutting import Cutter
 from .delivery import CALLING, EARLY, IN_HAND, REPEAT_NEVER, RESTING, SENDING, WAITING, Delivery
 from .frame import (
-    ANSWERS, DATAGRAM_MIN, DATAGRAM_SMALL, EXTENDED, FINAL, NO_PROVIDER, OVERLOADED, PROBE,
+    ANSWERS, DATAGRAM_MIN, DATAGRAM_SMALL, EXTENDED, MALFORMED, NO_PROVIDER, OVERLOADED, PROBE,
     RATE_LIMITED, TLV_LIMIT, TOO_LARGE, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED,
     Frame, read_tlvs)
 from .path import Path
@@ -15,6 +15,7 @@ from .refusals import reason_of
 from .search import Searches
 from .sending import ABSENT, Deliveries
 from .timers import NEVER
+from .verdicts import Verdicts
 
 GRACE_SECONDS = 0.15  # for the news of a registration to reach all routers
 ANSWER_GRACE_SECONDS = 1.0  # the request of a new process may be faster than that news
@@ -34,6 +35,7 @@ class RouterErrors:
         self.deliveries = deliveries
         self.transmitter = deliveries.transmitter
         self.searches = searches
+        self.verdicts = Verdicts(deliveries, cutter)
 
     def frame(self, frame: Frame, now: float) -> None:
         delivery = self.deliveries.open.get((frame.conversation, frame.message))
@@ -44,7 +46,12 @@ class RouterErrors:
             return
         path, code = delivery.path, frame.performative
         assert path is not None
-        if delivery.batched and self.cutter.refused(delivery, path, frame, now):
+        if self.verdicts.error(delivery, path, frame, now):
+            return
+        if delivery.batched and code == MALFORMED:  # else it is about the pack in which it was
+            if delivery.records:
+                delivery.close_attempt(frame.attempt)
+                self.cutter.unpack(delivery, path, frame, now)
             return
         if frame.attempt:
             if not delivery.close_attempt(frame.attempt):
@@ -53,7 +60,7 @@ class RouterErrors:
             return  # about a fragment to a provider that it has left
         elif not delivery.resent and not delivery.close_attempt(0):
             return  # with `resent` it may be about a later fragment
-        if frame.flags & FINAL or code not in (*TRANSIENT, *ABSENT, TOO_LARGE):
+        if code not in (*TRANSIENT, *ABSENT, TOO_LARGE):
             self.deliveries.fail(delivery, code, now, reason_of(frame))
         elif code == TOO_LARGE:
             self._too_large(delivery, path, frame, now)

@@ -13,8 +13,8 @@ from .delivery import (
     ignore)
 from .errors import Gone, NoAnswer, PosthasteError, Refused, Unsupported, refusal, with_delivery
 from .frame import (
-    ACKNOWLEDGE, EXTENDED, HEADERS, INFORM, NO_PROVIDER, NUMBERS, PROBE, UNKNOWN_AGENT,
-    UNKNOWN_CAPABILITY)
+    ACKNOWLEDGE, ANSWERS, CANCEL, EXTENDED, HEADERS, INFORM, NO_PROVIDER, NUMBERS, PACKED, PART,
+    PROBE, PROBE_PAYLOAD, UNKNOWN_AGENT, UNKNOWN_CAPABILITY)
 from .path import Path, Paths
 from .registration import Registration
 from .timers import NEVER, Random
@@ -98,6 +98,17 @@ class Deliveries:
                 self._fresh_until = now + FRESH_SECONDS
             self._fresh.append(delivery)
 
+    def rewrite(self, pack: Delivery, data: bytes, records: int) -> None:
+        """Gives a pack other records, and new ids, which no late error has."""
+        del self.open[pack.conversation, pack.message]
+        pack.message = self.next_message(records)
+        pack.same = self.open.get((pack.conversation, pack.message))
+        self.open[pack.conversation, pack.message] = pack
+        self.unreported_bytes += len(data) - len(pack.data)
+        pack.undivide()
+        pack.data = pack.payload = data
+        pack.open, pack.fragment_bytes = int(pack.may_have_arrived()), 0
+
     def _count_unreported(self, delivery: Delivery, more: int) -> None:
         self.unreported += more
         self.unreported_bytes += more * len(delivery.data)
@@ -133,6 +144,8 @@ class Deliveries:
         """Begins to send it to an agent, or else to its capability."""
         if delivery.records and delivery.sequence is None and self.cut(delivery, holder, now):
             return
+        if delivery.follows:  # only a router may choose the provider of the policy's capability
+            delivery.follows, holder = False, delivery.first_holder()
         delivery.holder = holder
         path = delivery.path = self.paths[holder or delivery.destination]
         path.deliveries[delivery] = None
@@ -256,7 +269,7 @@ class Deliveries:
                 sequence.parked.clear()
                 sequence.holder, sequence.run = to, self.random() % NUMBERS
             for delivery in reversed(again):
-                self._unnumber(delivery, sequence)
+                sequence.unnumber(delivery)
                 sequence.waiting[delivery] = None
                 sequence.waiting.move_to_end(delivery, last=False)
             self.admit(sequence, now)
@@ -270,15 +283,18 @@ class Deliveries:
         delivery.state, delivery.again_at, delivery.wait = WAITING, NEVER, 0.0
         delivery.doubt |= begun
         delivery.whole = delivery.again = delivery.was_silent = delivery.searched = False
-        delivery.open = delivery.sent = delivery.arrived = 0
-        delivery.count = delivery.limit = 1
-        delivery.lost = None
+        delivery.open = 0
+        delivery.undivide()
 
-    def replace(self, delivery: Delivery, agent: bytes, now: float) -> None:
-        """Sends a request to another provider, although the first one may live."""
+    def detach(self, delivery: Delivery, now: float) -> None:
+        """Takes it out of its conversation's order."""
         if delivery.sequence is not None:
             self._leave_sequence(delivery, delivery.sequence, False, now)
             delivery.sequence = None
+
+    def replace(self, delivery: Delivery, agent: bytes, now: float) -> None:
+        """Sends a request to another provider, although the first one may live."""
+        self.detach(delivery, now)
         self._reset(delivery, delivery.may_have_arrived())
         delivery.careful, delivery.first_at = True, now
         self.launch(delivery, agent, now)
@@ -313,21 +329,17 @@ class Deliveries:
         if delivery.sequence is not None:
             self._leave_sequence(delivery, delivery.sequence, arrived, now)
 
-    @staticmethod
-    def _unnumber(delivery: Delivery, sequence: Sequence) -> None:
-        if delivery.number >= 0:
-            del sequence.open[delivery]
-            sequence.parked.pop(delivery, None)
-            delivery.number = -1
-
     def _leave_sequence(self, delivery: Delivery, sequence: Sequence, arrived: bool,
                         now: float) -> None:
         sequence.waiting.pop(delivery, None)
         was_first = delivery.number >= 0 and sequence.first() is delivery
-        self._unnumber(delivery, sequence)
+        following = (delivery.number + 1) % NUMBERS
+        sequence.unnumber(delivery)
+        if not arrived and delivery.performative in ANSWERS:
+            return  # the parts behind it must not arrive without it
         if was_first and sequence.open and (first := sequence.first()).state == EARLY:
             # Its report may be lost. Or the receiver must learn that nothing comes before it.
-            self.transmitter.call(first, now, at_once=not arrived, state=EARLY)
+            self.transmitter.call(first, now, not arrived or first.number != following, EARLY)
         if sequence.parked:
             if (first := sequence.first()) in sequence.parked:
                 sequence.parked.move_to_end(first, last=False)
@@ -367,6 +379,15 @@ class Deliveries:
             gone.code = code
             self.finish(delivery, gone, now)
 
+    def release(self, delivery: Delivery, agent: bytes, now: float) -> None:
+        """Has a receiver drop the fragments of a message that it will not get. That would also
+        keep out what has the same ids: a failure after an answer, or a record after its pack."""
+        if delivery.count > 1 and not delivery.flags & PACKED and \
+                (delivery.performative not in ANSWERS or delivery.flags & PART or delivery.once) \
+                and not (agent and self.paths[agent].basic):
+            self.probe(delivery, PROBE_PAYLOAD.pack(CANCEL, delivery.message), now, ignore, agent,
+                       now + SILENCE_SECONDS)
+
     def _expire(self, delivery: Delivery, now: float) -> None:
         sequence = delivery.sequence
         path = delivery.path or self.paths[sequence and sequence.holder or delivery.destination]
@@ -389,6 +410,8 @@ class Deliveries:
             elif code:
                 why = f"the last error was {error_name(code)}"
             error = with_delivery(NoAnswer(why), delivered)
+        if delivery.arrived and delivery.state != IN_HAND:
+            self.release(delivery, delivery.receiver(), now)
         self.finish(delivery, error, now)
 
     def end(self, error: Callable[[], PosthasteError], now: float) -> None:
@@ -424,7 +447,8 @@ class Deliveries:
         if delivery.state == ENDED:
             return
         if now >= delivery.again_at:
-            if delivery.state == CALLING and not delivery.holder and delivery.path is not None:
+            if delivery.state == CALLING and delivery.path is not None and \
+                    not (delivery.holder or delivery.follows):
                 self.unheard(delivery, delivery.path, now)
             self.transmitter.wake(delivery, now)
         if delivery.repeat == REPEAT_IF_SILENT and delivery.addressing != AGENT and \

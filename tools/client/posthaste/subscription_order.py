@@ -12,7 +12,7 @@ from .feed import (
     GAP, GAPS_MAX, NUMBER_BITS, OFFSET, OFFSET_BITS, PIECE, TLV_PIECE, WINDOW_MAX, next_message_at,
     position_of)
 from .frame import MESSAGE_BYTES_MAX, OVERLOADED, PACKED, PROBE, Frame
-from .receiving import Arrival
+from .receiving import GIVE_UP, Arrival, position
 from .tracing import traceparent_in
 
 HELD_MAX = WINDOW_MAX  # frames of one feed
@@ -26,15 +26,17 @@ class Piece(NamedTuple):
     start: int
     end: int
     total: int  # bytes of the message, if it is a fragment
+    each: int  # and of the fragments before the last
     messages: list[bytes]  # or the fragment; none: the message will not come
     conversation: int
     traceparent: str | None
     size: int
+    at: float  # when it came
 
     @classmethod
-    def read(cls, frame: Frame, tlvs: dict[int, bytes]) -> Piece:
+    def read(cls, frame: Frame, tlvs: dict[int, bytes], now: float) -> Piece:
         """Raises Malformed."""
-        start, data, total = position_of(frame.message), frame.payload, 0
+        start, data, total, each = position_of(frame.message), frame.payload, 0, 0
         end, messages = start + (1 << OFFSET_BITS), [] if frame.flags & PROBE else [data]
         if messages and frame.flags & FRAGMENT:
             if len(value := tlvs.get(TLV_PIECE, b"")) != PIECE.size:
@@ -42,6 +44,11 @@ class Piece(NamedTuple):
             offset, total = PIECE.unpack(value)
             if not offset < offset + len(data) <= total <= MESSAGE_BYTES_MAX:
                 raise Malformed("a fragment to all lies outside of its message")
+            index, count = position(tlvs)
+            each = max(1, offset // index) if index else len(data)
+            if offset != index * each or len(data) != min(each, total - offset) or \
+                    count != -(-total // each) or frame.flags & PACKED:
+                raise Malformed("a fragment to all does not lie where policies have searched it")
             end = start + offset + len(data) if offset + len(data) < total else end
             start += offset
         elif messages and frame.flags & PACKED:
@@ -54,8 +61,14 @@ class Piece(NamedTuple):
             end = start + (len(messages) << OFFSET_BITS)
         if end >> 64:
             raise Malformed("the numbers of a feed run past their end")
-        return cls(start, end, total, messages, frame.conversation, traceparent_in(tlvs),
-                   PIECE_COST + len(data))
+        return cls(start, end, total, each, messages, frame.conversation, traceparent_in(tlvs),
+                   PIECE_COST + len(data), now)
+
+    def differs_from(self, other: Piece) -> bool:
+        """Whether both are fragments of one message that policies have not searched together."""
+        return bool(self.total and other.total) and not (self.start ^ other.start) & ~OFFSET and (
+            self.total != other.total or self.each != other.each or
+            self.conversation != other.conversation or abs(self.at - other.at) >= GIVE_UP)
 
 
 class Inlet:
@@ -86,13 +99,14 @@ class Order:
         self.held: list[Piece] = []  # by their start
         self.partial: list[bytes] = []  # of the long message at `next`
         self._total = 0  # its length
+        self._last: Piece | None = None  # of its fragments
 
     def place(self, position: int) -> None:
         self.placed, self.next = True, max(self.next, next_message_at(position))
 
     def drop_partial(self) -> None:
         self.inlet.long_bytes -= self._total
-        self.partial, self._total = [], 0
+        self.partial, self._total, self._last = [], 0, None
 
     def close(self) -> None:
         self.drop_partial()
@@ -117,9 +131,18 @@ class Order:
             arrival.missed, self.missed = self.missed, 0
             accept(arrival)
 
+    def _follow_division(self, piece: Piece) -> None:
+        """Begins the long message anew if the sender has divided it otherwise."""
+        if self._last is not None and piece.differs_from(self._last):
+            self.drop_partial()
+            self.next &= ~OFFSET
+            self.inlet.held_bytes -= sum(each.size for each in self.held
+                                         if each.differs_from(piece))
+            self.held[:] = [each for each in self.held if not each.differs_from(piece)]
+
     def _take(self, piece: Piece) -> bool:
         """False: there is no room. The piece may begin before `next`."""
-        if not piece.messages or self._total and piece.total not in (0, self._total):
+        if not piece.messages:
             self._miss_until(piece.end)
             return True
         code = 0 if self._total else self.inlet.refusal(self.capability, self.name)
@@ -134,8 +157,8 @@ class Order:
             self._hand_over(piece, piece.messages[self.next - piece.start >> OFFSET_BITS:])
         else:
             self.inlet.long_bytes += piece.total - self._total
-            self._total = piece.total
-            self.partial.append(piece.messages[0][self.next - piece.start:])
+            self._total, self._last = piece.total, piece
+            self.partial.append(piece.messages[0])
             if not piece.end & OFFSET:
                 data = b"".join(self.partial)
                 self.drop_partial()
@@ -155,6 +178,8 @@ class Order:
         """Hands over the held pieces whose turn it is, and passes what lies below the floor."""
         held = self.held
         while self.placed:
+            if held:
+                self._follow_division(held[0])
             if held and held[0].start <= self.next:
                 if held[0].end > self.next and not self._take(held[0]):
                     self.full = True
@@ -168,6 +193,7 @@ class Order:
 
     def take(self, piece: Piece) -> None:
         """Gives the program its messages, or holds the piece until its turn."""
+        self._follow_division(piece)
         if piece.end > self.next:
             has_turn = self.placed and piece.start <= self.next
             taken = has_turn and self._take(piece)

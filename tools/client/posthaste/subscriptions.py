@@ -175,8 +175,10 @@ class Subscriptions:
         status = tlvs.get(TLV_STATUS) if is_probe else None
         if len(status) < STATUS.size if status is not None else is_probe and TLV_VOID not in tlvs:
             raise Malformed("a probe of a feed says nothing")
-        piece = Piece.read(frame, tlvs) if status is None else None
+        piece = Piece.read(frame, tlvs, now) if status is None else None
         each = self._find(frame, tlvs[TLV_NAME].decode(errors="replace"))
+        if frame.destination not in (self.registration.agent, each.capability):
+            raise Malformed("a frame to all names another capability than it was sent to")
         each.heard_at = now
         self._follow_offers(each)
         if piece is not None:

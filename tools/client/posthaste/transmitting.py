@@ -7,16 +7,16 @@ import operator
 from collections.abc import Callable
 
 from posthaste_client import (
-    AGENT, FRAGMENT, HEADER, HEADER_BYTES, MAGIC, MESSAGE, VERSION, WANT_ERROR)
+    AGENT, CAPABILITY_ANY, FRAGMENT, HEADER, HEADER_BYTES, MAGIC, MESSAGE, VERSION, WANT_ERROR)
 
 from .bursts import Bursts
 from .congestion import TIMEOUT_MIN, WINDOW_FIRST, WINDOW_MIN
 from .delivery import (
     CALLING, EARLY, REPEAT_IF_GONE, REPEAT_NEVER, RESTING, SENDING, Delivery, Sequence)
 from .frame import (
-    ATTEMPT_MAX, ATTEMPT_SHIFT, DATAGRAM_MIN, FIRST_FRAGMENTS, FRAGMENT_TLV, HOP_LIMIT,
-    MESSAGE_BYTES_MAX, ORDER, ORDER_TLV, PRIORITY_NORMAL, PROBE, RANGE, REPEATED, REQUEST, TAG_ROOM,
-    TLV_FRAGMENT, TLV_ORDER, TO_PROVIDER, name_tlv, padded)
+    ATTEMPT_MAX, ATTEMPT_SHIFT, DATAGRAM_MIN, FIRST_FRAGMENTS, FOLLOWS, FRAGMENT_TLV, HOP_LIMIT,
+    MESSAGE_BYTES_MAX, ORDER, ORDER_TLV, PACKED, PRIORITY_NORMAL, PROBE, RANGE, REPEATED, REQUEST,
+    TAG_ROOM, TLV_FRAGMENT, TLV_ORDER, TO_PROVIDER, name_tlv, padded)
 from .path import Path, Sent
 from .registration import Registration
 from .sizing import Sizes
@@ -98,7 +98,7 @@ class Transmitter:
             each = -(-size // (count + 1))
         delivery.fragment_bytes = each
         delivery.count = max(1, -(-size // each))
-        delivery.divided_at = now
+        delivery.divided_at, delivery.follows = now, False
         delivery.sent = delivery.arrived = 0
         delivery.lost = []
         known = delivery.holder and path.incarnation
@@ -149,13 +149,13 @@ class Transmitter:
         index_at = HEADER_BYTES + len(tlvs) - RANGE.size
         if tlvs:
             tlvs = tlvs.ljust(padded(tlvs), b"\0")
-        addressing = delivery.addressing
+        addressing = CAPABILITY_ANY if delivery.follows else delivery.addressing
         if delivery.holder:
             addressing = TO_PROVIDER if delivery.records else AGENT
         header = HEADER.pack(
             MAGIC, VERSION << 4 | (HEADER_BYTES + len(tlvs)) >> 4, MESSAGE, delivery.performative,
-            addressing, PRIORITY_NORMAL, HOP_LIMIT, flags, len(data), lifetime, path.id, self.agent,
-            delivery.conversation, delivery.message) + tlvs
+            addressing, PRIORITY_NORMAL | FOLLOWS * delivery.follows, HOP_LIMIT, flags, len(data),
+            lifetime, path.id, self.agent, delivery.conversation, delivery.message) + tlvs
         self.emit(header + data)
         if index:
             self._around_index = header[:index_at], header[index_at + 2:]
@@ -171,7 +171,7 @@ class Transmitter:
         flags = WANT_ERROR
         if not delivery.open:
             delivery.first_at, delivery.first_number = now, path.next_number
-        elif delivery.whole and not delivery.flags & PROBE and (
+        elif delivery.whole and not delivery.flags & PROBE and not delivery.follows and (
                 delivery.repeat == REPEAT_NEVER or
                 delivery.repeat == REPEAT_IF_GONE and not delivery.holder):
             flags |= REPEATED
@@ -179,7 +179,8 @@ class Transmitter:
             delivery.named = True
         attempt = delivery.attempt = delivery.attempt + 1 if delivery.attempt < ATTEMPT_MAX else 2
         delivery.open |= 1 << attempt | delivery.open >> attempt & 1
-        return flags if path.basic else flags | attempt << ATTEMPT_SHIFT
+        is_counted = not path.basic or delivery.flags & PACKED
+        return flags | attempt << ATTEMPT_SHIFT if is_counted else flags
 
     def _fly(self, delivery: Delivery, path: Path, index: int, now: float) -> None:
         if index in delivery.flying:
@@ -215,9 +216,9 @@ class Transmitter:
 
     @staticmethod
     def _may_repeat(delivery: Delivery, path: Path) -> bool:
-        """Basic clients ignore the flag REPEATED."""
+        """Basic clients ignore the flag REPEATED, and a redirect may reach any provider."""
         return delivery.repeat != REPEAT_NEVER or not delivery.may_have_arrived() or \
-            bool(delivery.holder and path.incarnation)
+            bool(delivery.holder and path.incarnation) and not delivery.follows
 
     # The window.
 
@@ -358,7 +359,7 @@ class Transmitter:
     def lose(self, sent: Sent, now: float) -> None:
         delivery, path = sent.delivery, sent.path
         assert delivery is not None
-        if not delivery.holder:
+        if not delivery.is_bound():
             # One provider may be slow and the others well. This is a loss only if a provider says
             # that it has not seen the message.
             self.call(delivery, now, at_once=True)
@@ -421,7 +422,7 @@ class Transmitter:
         for sent in [*path.flight]:
             if (delivery := sent.delivery) is None:
                 continue
-            if delivery.path is not path or not delivery.holder or \
+            if delivery.path is not path or not delivery.is_bound() or \
                     not self._may_repeat(delivery, path):
                 self.lose(sent, now)
             elif not probed:

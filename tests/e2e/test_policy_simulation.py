@@ -1,0 +1,271 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""What both cores do about the verdicts of content policies, in virtual time."""
+import contextlib
+import struct
+
+import pytest
+
+from test_client_packs import flags_of, frames_to
+from test_client_simulation import (  # noqa: F401  (fixtures)
+    FIRST_SEED, HISTORIES, LANGUAGES, MIB, cores_by_language, maker_of_scenes)
+
+from clients.feeds import NAME, Audience, Malformed
+from clients.policies import (
+    DIVERTED, DROPPED, OVERLOADED, PROBE, SCAN, UNAUTHORISED, PolicedHistory, Policies)
+
+
+@pytest.fixture(name="scene")
+def scene_with_policies(scenes):
+    scene = scenes()
+    scene.policies = Policies(scene.cluster)
+    scene.provider, = scene.providers
+    scene.scanner = scene.start(scene.languages[1], [SCAN])
+    scene.clock.run(3)
+    return scene
+
+
+def address(scene, by):
+    return "job" if by == "name" else scene.provider.id
+
+
+@pytest.mark.parametrize("faults", [False, True])
+def test_seeded_histories_with_policies_keep_the_contract(cores, faults):
+    outcomes = set()
+    for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 10):
+        try:
+            history = PolicedHistory(seed, cores, faults).run()
+            outcomes.update(call.outcome for call in history.matched)
+        except AssertionError as error:
+            raise AssertionError(f"seed {seed}: {error}") from error
+    assert {"ok", "Refused"} <= outcomes
+
+
+@pytest.mark.parametrize("by", ["name", "id"])
+def test_a_dropped_request_fails_at_once_and_its_conversation_goes_on(scene, by):
+    to = address(scene, by)
+    calls = [scene.ask(to, size, conversation=1, text=text, text_at=at)
+             for size in (100, 5_000, 100_000) for at in (8, 1_340, size)
+             for text in (DROPPED, b"")]
+    scene.settle(0.1)
+    assert [(call.outcome, call.delivered) for call in calls] == \
+        [("Refused", False), ("ok", None)] * 9
+    assert scene.provider.received == calls[1::2]
+
+
+def test_a_repetition_on_its_way_leaves_no_doubt(scene):
+    scene.seconds(scene.provider.id)
+    scene.policies.reload()
+    scene.caller.down.delay = 0.3
+    call = scene.ask(scene.provider.id, 100, text=DROPPED)
+    scene.settle()
+    assert scene.policies.errors[UNAUTHORISED] > 2
+    assert (call.outcome, call.delivered) == ("Refused", False)
+
+
+@pytest.mark.parametrize("is_new, outcome", [(False, "Refused"), (True, "Gone")])
+def test_a_lost_copy_leaves_doubt_only_if_the_policy_is_newer(scene, is_new, outcome):
+    scene.caller.up.cut = True
+    call = scene.ask("job", 100, text=DROPPED)
+    scene.caller.up.cut = False
+    if is_new:
+        scene.clock.after(0.01, scene.policies.reload)
+    scene.settle()
+    assert call.outcome == outcome
+
+
+@pytest.mark.parametrize("struck_max", [63, 1, 0])
+@pytest.mark.parametrize("by, conversation", [("id", None), ("name", 1), ("name", None)])
+def test_only_the_messages_of_a_pack_that_match_are_taken_out(scene, by, conversation, struck_max):
+    to, scene.policies.struck_max = address(scene, by), struck_max
+    scene.seconds(to)
+    before = scene.caller.up.datagrams
+    texts = {500: DROPPED, 501: DIVERTED, 503: DROPPED, 600: DIVERTED, 699: DROPPED}
+    calls = [scene.ask(to, 30, is_request=False, conversation=conversation,
+                       text=texts.get(number, b"")) for number in range(700)]
+    scene.settle(0.2)
+    received = scene.provider.received[1:]
+    if (by, conversation) == ("name", None):
+        received.sort(key=lambda call: call.number)
+    elif struck_max:
+        assert scene.caller.up.datagrams - before < 100
+    assert received == [call for call in calls if not call.text]
+    assert sorted(call.number for call in scene.scanner.received) == [502, 601]
+    if scene.languages[0] == "python":
+        assert [call.outcome for call in calls] == \
+            ["Refused" if call.text == DROPPED else "ok" for call in calls]
+
+
+def test_a_pack_that_has_arrived_before_its_policy_is_not_taken_again(scene):
+    scene.seconds(scene.provider.id)
+    scene.policies.active, scene.provider.up.cut = False, True
+    calls = [scene.ask(scene.provider.id, 30, is_request=False, text=DROPPED * (number == 5))
+             for number in range(10)]
+    scene.clock.run(0.002)
+    scene.policies.active = True
+    scene.policies.reload()
+    assert scene.clock.run(1, lambda: scene.policies.errors)
+    scene.provider.up.cut = False
+    scene.settle()
+    assert scene.provider.received[1:] == calls and calls[5].delivered is not False
+
+
+@pytest.mark.parametrize("by", ["name", "id"])
+@pytest.mark.parametrize("loss", [0, 0.03])
+def test_a_redirected_request_is_answered_and_its_conversation_stays(scene, by, loss):
+    scene.caller.up.loss = scene.scanner.down.loss = loss
+    calls = [scene.ask(address(scene, by), size, conversation=1, text=text, text_at=at, parts=parts)
+             for size, parts in ((100, 0), (100, 3), (5_000, 0), (300_000, 0))
+             for at in (8, size) for text in (DIVERTED, b"")]
+    scene.settle(3)
+    assert {call.outcome for call in calls} == {"ok"} and scene.provider.received == calls[1::2]
+    assert sorted(scene.scanner.received, key=lambda call: call.number) == calls[::2]
+
+
+def test_a_redirect_without_a_provider_fails_only_its_message(scene):
+    del scene.cluster.sessions[scene.scanner.id]
+    scene.scanner.kill()
+    slow = scene.ask(scene.provider.id, work=1)
+    lost = scene.ask(scene.provider.id, 100, text=DIVERTED)
+    scene.clock.run(0.01)
+    assert scene.seconds(scene.provider.id) < 0.01
+    assert (slow.outcome, lost.outcome, lost.delivered) == ("ok", "NoProvider", False)
+    assert lost.ended_at - lost.started_at < 0.25
+
+
+def test_a_silent_provider_of_a_redirect_slows_no_other_message(scene):
+    scene.scanner.stall(2)
+    calls = [scene.ask(scene.provider.id, 2_000, text=DIVERTED * (number % 2))
+             for number in range(200)]
+    scene.clock.run(0.5)
+    assert {call.outcome for call in calls[::2]} == {"ok"}
+    scene.settle()
+    assert len(scene.scanner.received) == 100
+
+
+def test_a_redirect_that_has_ended_meanwhile_leaves_the_message_to_its_receiver(scene):
+    call = scene.ask("job", 200_000, text=DIVERTED, text_at=100_000, strategy="weighted")
+    assert scene.clock.run(1, lambda: scene.policies.errors)
+    scene.policies.active = False
+    scene.settle(1)
+    assert call.outcome == "ok" and scene.provider.received == [call]
+
+
+@pytest.mark.parametrize("text", [DROPPED, DIVERTED])
+@pytest.mark.parametrize("size", [100, 100_000])
+def test_a_caller_learns_that_a_policy_takes_its_answer(scene, text, size):
+    call, frames = scene.ask(), frames_to(scene.scanner)
+    scene.provider._answer = lambda _, request, sent: scene.provider.core.reply(
+        request, bytes(size) + text, {}, True, scene.clock.now)
+    scene.settle(0.1)
+    scene.clock.run(0.1)
+    assert call.outcome == "Failed" and not scene.caller.core.leftovers()
+    assert any(frame.endswith(text) for frame in frames) == (text == DIVERTED)
+
+
+@pytest.mark.parametrize("text", [DROPPED, DIVERTED])
+@pytest.mark.parametrize("at", [20_000, 60_000])  # before the first report, and after it
+def test_the_first_receiver_drops_the_fragments_of_a_message_that_was_taken(scene, text, at):
+    frames = frames_to(scene.provider)
+    scene.ask("job", 100_000, text=text, text_at=at)
+    scene.settle()
+    scene.clock.run(0.01)
+    first, last = frames[0], frames[-1]
+    assert flags_of(last) & PROBE and last[64:].endswith(b"\2" + first[56:64])
+    assert not scene.provider.core.leftovers()
+
+
+def test_dropped_long_messages_leave_room_for_a_harmless_one(scene):
+    """Seven of them would fill the receiver for 2 s."""
+    for _ in range(7):
+        scene.ask("job", 9 * MIB, text=DROPPED, text_at=20_000)
+        scene.settle()
+    assert scene.seconds("job", 2 * MIB) < 0.2
+
+
+@pytest.mark.parametrize("text", [b"", DIVERTED])
+def test_a_long_message_begins_again_after_each_reload(scene, text):
+    scene.caller.up.bits_per_second = 1e8
+    call = scene.ask("job", 400_000, text=text)
+    for turn in range(1, 4):
+        scene.clock.after(turn * 0.02, scene.policies.reload)
+    scene.settle()
+    assert scene.policies.errors[OVERLOADED] and len(scene.policies.searches) <= 4
+    assert call.outcome == "ok"
+    assert [taker for _, taker in call.begun] == [scene.scanner if text else scene.provider]
+
+
+@pytest.fixture(name="audience", params=LANGUAGES)
+def audience_with_policies(cores, request):
+    world = Audience(1, cores, request.param, LANGUAGES).begin(2)
+    world.policies = Policies(world.cluster)
+    yield world
+    world.close()
+
+
+@pytest.mark.parametrize("loss", [0, 0.02])
+@pytest.mark.parametrize("text", [DROPPED, DIVERTED])
+def test_a_feed_loses_only_the_messages_that_match(audience, text, loss):
+    audience.listeners[0].down.loss = audience.sender.up.loss = loss
+    for size in (100, 5_000, 300_000):
+        audience.sender.send([100] * 99)
+        audience.sender.send([size], text + bytes(size // 2))
+    audience.sender.send([100])
+    audience.clock.run(2)
+    for each in audience.listeners:
+        assert each.got[audience.sender] == [n for n in range(301) if n % 100 != 99]
+        assert each.core.missed() == 3
+
+
+@pytest.mark.parametrize("loss", [0, 0.02])
+def test_a_long_message_to_all_begins_again_after_a_reload(audience, loss):
+    audience.listeners[0].down.loss = loss
+    audience.sender.send([100, 2 * MIB, 100])
+    assert audience.clock.run(1, lambda: audience.sender.up.bytes > 1.5 * MIB)
+    audience.policies.reload()
+    audience.clock.run(2)
+    assert audience.policies.errors[OVERLOADED]
+    assert all(each.has_all(audience.sender) for each in audience.listeners)
+
+
+def with_position(frame, index, count):
+    """A fragment of a feed with other values in TLV 2."""
+    at = 64 + 2 + len(NAME) + 2
+    return frame[:at] + struct.pack("!HH", index, count) + frame[at + 4:]
+
+
+FORGERIES = {
+    "none": lambda frame: frame,
+    "index": lambda frame: with_position(frame, 2, 3),
+    "count": lambda frame: with_position(frame, 1, 4),
+    "conversation": lambda frame: frame[:48] + bytes(8) + frame[56:],
+    "destination": lambda frame: frame[:16] + bytes(16) + frame[32:],
+    "packed": lambda frame: frame[:9] + bytes((frame[9] | 32,)) + frame[10:],
+    "late": lambda frame: frame}
+
+
+@pytest.mark.parametrize("forgery", FORGERIES)
+def test_a_listener_joins_only_fragments_that_a_router_has_searched_together(audience, forgery):
+    frames = []
+    audience.cluster.lose = lambda frame: frames.append(frame) or True
+    audience.sender.send([3_000])
+    audience.clock.run(0.01)
+    first, second, third = (frame for frame in frames if frame[9] & 16)
+    for each in audience.listeners:
+        now = audience.clock.now
+        each.core.input(first, now, 0)
+        now += 31 * (forgery == "late")
+        for frame in FORGERIES[forgery](second), third:
+            with contextlib.suppress(Malformed):
+                each.core.input(frame, now, 0)
+        assert (each.core.receive(now) is not None) == (forgery == "none")
+
+
+@pytest.mark.parametrize("pause, arrives", [(29, True), (31, False)])
+def test_a_receiver_forgets_fragments_before_routers_do(scene, pause, arrives):
+    frames = frames_to(scene.provider, lambda _: None)
+    scene.ask(scene.provider.id, 2_000, is_request=False)
+    scene.clock.run(0.001)
+    core, now = scene.provider.core, scene.clock.now
+    core.input(frames[0], now, 0)
+    core.input(frames[1], now + pause, 0)
+    assert (core.receive(now + pause) is not None) == arrives
