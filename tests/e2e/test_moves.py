@@ -25,6 +25,8 @@ def test_who_moved_is_not_taken_back_by_a_router_that_returns(three):
         three.await_route(agent.id, 1)
     three.routers[1].kill()
     three.await_status(1, "failed", [2, 3])
+    for agent in old:  # the path tests may notice it later than the members
+        three.await_route(agent.id, None, by=[2])
     moved = [three.agent(2, agent.id, lease_ms=600_000) for agent in old]
     for agent in moved:
         three.await_route(agent.id, 2, by=[3])
