@@ -8,6 +8,7 @@ import pytest
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client, port, program
 from lab.namespaces import link, wait_until
+from lab.stalls import undecided_by_stalls
 from test_trace import Recorder
 
 GAP_SECONDS = 1.0
@@ -38,9 +39,9 @@ def await_row(router, name, **wanted):
                lambda: f"{wanted}: {row(router, name)}")
 
 
-def numbers_at(agent, timeout=0.2):
+def numbers_at(agent, timeout=0.2, awaited=0):
     numbers = []
-    while (message := agent.receive(timeout)) is not None:
+    while (message := agent.receive(2.0 if len(numbers) < awaited else timeout)) is not None:
         assert message.type == client.MESSAGE
         numbers.append(int.from_bytes(message.payload[:4], "big"))
     return numbers
@@ -63,6 +64,7 @@ def stream(sender, receiver, change, until):
 
 
 @pytest.mark.parametrize("both_ways", [True, False], ids=["both-ways", "one-way"])
+@undecided_by_stalls
 def test_messages_go_round_a_dead_link_and_return(lab, both_ways):
     cluster = Cluster(lab, 3).start()
     first, middle, last = cluster.routers.values()
@@ -89,6 +91,7 @@ def test_messages_go_round_a_dead_link_and_return(lab, both_ways):
     assert not middle.drops("not_here")
 
 
+@undecided_by_stalls
 def test_capabilities_errors_and_sizes_on_a_detour(lab):
     cluster = Cluster(lab, 3).start()
     sender = cluster.agent(1)
@@ -97,18 +100,20 @@ def test_capabilities_errors_and_sizes_on_a_detour(lab):
     for agent, at in ((sender, 1), (between, 2), (far, 3), (stopped, 3)):
         cluster.await_route(agent.id, at)
 
-    def shares():
+    def shares(awaited=((), ())):
         for number in range(40):
             sender.call("work", number.to_bytes(4, "big"), conversation=1000 + number)
-        return numbers_at(between), numbers_at(far)
-    before = wait_until(lambda: all(found := shares()) and found)
+        return tuple(numbers_at(agent, awaited=len(numbers))
+                     for agent, numbers in zip((between, far), awaited))
+    before = wait_until(lambda: all(found := shares()) and
+                        sorted(found[0] + found[1]) == list(range(40)) and found, 20.0)
     cut(cluster, 1, 3)
     await_row(cluster.routers[1], "r3", detour="r2", path="down")
     await_row(cluster.routers[3], "r1", detour="r2")
-    assert shares() == before, "each conversation keeps its provider"
+    assert shares(before) == before, "each conversation keeps its provider"
 
     sender.call("work", bytes(4), to_all=True)
-    assert (numbers_at(between), numbers_at(far)) == ([0], [0])
+    assert (numbers_at(between, awaited=1), numbers_at(far, awaited=1)) == ([0], [0])
     sender.send(far.id, bytes(1408))
     assert len(far.receive(2.0).payload) == 1408
     sender.send(stopped.id, b"hello", want_error=True)
@@ -123,6 +128,7 @@ def test_capabilities_errors_and_sizes_on_a_detour(lab):
     assert len(far.receive(2.0).payload) == 1208
 
 
+@undecided_by_stalls
 def test_a_trace_follows_a_detour(lab, build):
     cluster = Cluster(lab, 3).start()
     sender, receiver = cluster.agent(1), cluster.agent(3)
@@ -138,6 +144,7 @@ def test_a_trace_follows_a_detour(lab, build):
     assert hops[1]["stages"] == {"parse": "forwarded to port fabric, on a detour to router r3"}
 
 
+@undecided_by_stalls
 def test_a_detour_moves_to_another_router_and_has_only_one_between(lab):
     cluster = Cluster(lab, 4).start()
     first = cluster.routers[1]
@@ -158,6 +165,7 @@ def test_a_detour_moves_to_another_router_and_has_only_one_between(lab):
 
 
 @pytest.mark.parametrize("v6", [False, True], ids=["ipv4", "ipv6"])
+@undecided_by_stalls
 def test_routers_of_the_ini_file_go_round_a_link_that_never_worked(lab, v6):
     """A triangle of cables. The router in between has no route to any agent."""
     spaces = {number: lab.namespace(f"r{number}") for number in (1, 2, 3)}

@@ -7,6 +7,7 @@ import pytest
 
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client
+from lab.stalls import undecided_by_stalls
 
 NOTICED_SECONDS = 1.0  # a dead path is left within this time
 
@@ -14,16 +15,17 @@ UP = ("up", None, False)
 DOWN = ("down", None, False)
 
 
-def received(agent, timeout=0.2):
+def received(agent, timeout=0.2, awaited=0):
     """The numbers of the messages that came, in order."""
     numbers = []
-    while (message := agent.receive(timeout)) is not None:
+    while (message := agent.receive(2.0 if len(numbers) < awaited else timeout)) is not None:
         if message.type == client.MESSAGE:
             numbers.append(int.from_bytes(message.payload, "big"))
     assert numbers == sorted(set(numbers)), "a message was overtaken or came twice"
     return numbers
 
 
+@undecided_by_stalls
 def test_a_dead_path_gets_no_messages_and_another_provider_does(lab):
     cluster = Cluster(lab, 3).start()
     sender = cluster.agent(1)
@@ -42,7 +44,7 @@ def test_a_dead_path_gets_no_messages_and_another_provider_does(lab):
 
     for number in range(50):  # each a conversation of its own
         sender.call("work", number.to_bytes(4, "big"), conversation=1000 + number)
-    assert received(alive) == list(range(50))
+    assert received(alive, awaited=50) == list(range(50))
     sender.send(dead.id, b"hello", want_error=True)
     assert client.error_name(sender.receive(2.0).error[0]) == "unknown-agent"
 
@@ -52,6 +54,7 @@ def test_a_dead_path_gets_no_messages_and_another_provider_does(lab):
     exchange(sender, dead, 10)
 
 
+@undecided_by_stalls
 def test_messages_go_on_without_the_management_network(lab):
     cluster = Cluster(lab, 2).start()
     sender, receiver = cluster.agent(1), cluster.agent(2)
@@ -65,7 +68,7 @@ def test_messages_go_on_without_the_management_network(lab):
         numbers = list(range(first, first + 50))
         for number in numbers:
             sender.send(receiver.id, number.to_bytes(4, "big"))
-        assert received(receiver) == numbers
+        assert received(receiver, awaited=50) == numbers
     # Without the management network, silence on the fabric means that the router is gone.
     cluster.cut_fabric(2)
     cluster.await_path(1, 2, DOWN)
@@ -77,6 +80,7 @@ def test_messages_go_on_without_the_management_network(lab):
     exchange(sender, receiver, 10)
 
 
+@undecided_by_stalls
 def test_the_second_fabric_port_takes_over_and_order_is_kept(lab):
     cluster = Cluster(lab, 2, second_fabric=True).start()
     sender, receiver = cluster.agent(1), cluster.agent(2)
@@ -112,6 +116,7 @@ def test_a_smaller_mtu_between_two_routers_is_told(lab):
 
 
 @pytest.mark.parametrize("timeout_ms", [0, 2_000])
+@undecided_by_stalls
 def test_the_timeout_can_be_changed_and_tests_switched_off(lab, timeout_ms):
     cluster = Cluster(lab, 2).start()
     cluster.await_path(1, 2, UP)

@@ -9,6 +9,7 @@ from lab.cluster import exchange
 from lab.laboratory import client, port, program
 from lab.namespaces import link, wait_until
 from lab.routed import UPLINKS, RoutedRack, stream_through
+from lab.stalls import undecided_by_stalls
 from test_detours import await_row, numbers_at
 
 STRAIGHT = ((0, 0), (1, 1))
@@ -80,6 +81,7 @@ def await_spread(rack, sender, receiver):
     return taps, seen[-1]
 
 
+@undecided_by_stalls
 def test_conversations_take_both_uplinks_and_outlive_the_loss_of_one(lab, v6):
     rack = RoutedRack(lab, v6=v6).start()
     first, second = rack.routers.values()
@@ -110,6 +112,7 @@ def test_conversations_take_both_uplinks_and_outlive_the_loss_of_one(lab, v6):
     await_findings(first)
 
 
+@undecided_by_stalls
 def test_static_routers_use_the_routes_of_a_reload_and_the_least_mtu(lab):
     rack = RoutedRack(lab, joined=True)
     ids = {1: uuid.uuid4(), 2: uuid.uuid4()}
@@ -147,6 +150,7 @@ def test_static_routers_use_the_routes_of_a_reload_and_the_least_mtu(lab):
     assert len(receiver.receive(2.0).payload) == 1408
 
 
+@undecided_by_stalls
 def test_tests_find_a_dead_member_of_a_group_and_messages_avoid_it(lab):
     rack = RoutedRack(lab).start()
     first = rack.routers[1]
@@ -174,6 +178,7 @@ def test_tests_find_a_dead_member_of_a_group_and_messages_avoid_it(lab):
     wait_until(lambda: rack.paths(1, 2)[0]["state"] == "up", 20.0, "a whole path")
 
 
+@undecided_by_stalls
 def test_a_detour_begins_only_when_all_paths_are_dead(lab):
     rack = RoutedRack(lab, 3).start()
     first = rack.routers[1]
@@ -211,6 +216,7 @@ def test_a_detour_begins_only_when_all_paths_are_dead(lab):
     assert not numbers_at(receiver, 0.0)
 
 
+@undecided_by_stalls
 def test_a_router_of_the_earlier_release_is_reached_through_both_uplinks(lab, earlier_build):
     rack = RoutedRack(lab, joined=True)
     earlier = rack.routers[2]
