@@ -9,6 +9,7 @@ from test_client_packs import flags_of, frames_to
 from test_client_simulation import (  # noqa: F401  (fixtures)
     FIRST_SEED, HISTORIES, LANGUAGES, MIB, cores_by_language, maker_of_scenes)
 
+from clients.damage import run_damaged
 from clients.feeds import NAME, Audience, Malformed
 from clients.policies import (
     DIVERTED, DROPPED, OVERLOADED, PROBE, SCAN, UNAUTHORISED, PolicedHistory, Policies)
@@ -33,11 +34,16 @@ def test_seeded_histories_with_policies_keep_the_contract(cores, faults):
     outcomes = set()
     for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 10):
         try:
-            history = PolicedHistory(seed, cores, faults).run()
+            history = PolicedHistory(seed, cores, faults=faults).run()
             outcomes.update(call.outcome for call in history.matched)
         except AssertionError as error:
             raise AssertionError(f"seed {seed}: {error}") from error
     assert {"ok", "Refused"} <= outcomes
+
+
+def test_damaged_verdicts_break_no_core(cores):
+    for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 20):
+        assert any(call.text and call.outcome for call in run_damaged(seed, cores, PolicedHistory))
 
 
 @pytest.mark.parametrize("by", ["name", "id"])
@@ -50,6 +56,14 @@ def test_a_dropped_request_fails_at_once_and_its_conversation_goes_on(scene, by)
     assert [(call.outcome, call.delivered) for call in calls] == \
         [("Refused", False), ("ok", None)] * 9
     assert scene.provider.received == calls[1::2]
+
+
+def test_dropped_messages_cause_no_heartbeats(scene):
+    before = len(scene.cluster.requests)
+    for _ in range(20):
+        scene.ask("job", 100, text=DROPPED)
+        scene.settle()
+    assert len(scene.cluster.requests) - before <= len(scene.processes)
 
 
 def test_a_repetition_on_its_way_leaves_no_doubt(scene):

@@ -40,9 +40,9 @@ class DamagedProcess(Process):
         return super().call(call)
 
 
-def run_damaged(seed, cores):
+def run_damaged(seed, cores, kind=History):
     """Returns the calls."""
-    history = History(seed, cores, DamagedProcess)
+    history = kind(seed, cores, DamagedProcess)
     try:
         history.clock.run(SECONDS + 30)
     finally:

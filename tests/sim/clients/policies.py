@@ -128,9 +128,9 @@ class Policies:
 class PolicedHistory(History):
     """Without `faults`, only the links are bad, and each outcome is certain."""
 
-    def __init__(self, seed, cores, faults):
+    def __init__(self, seed, cores, process=None, faults=True):
         self.faults = faults
-        super().__init__(seed, cores)
+        super().__init__(seed, cores, process)
         self.policies = Policies(self.world.cluster)
         self.policies.struck_max = self.random.choice((63, 63, 63, 1, 0))
         self.scanner = self._start([SCAN])

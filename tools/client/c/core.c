@@ -289,8 +289,8 @@ bool ph_core_input_late(
         } else if (frame.type == TYPE_ERROR) {
             repairs_error(core, &frame, now);
             errors_frame(core, &frame, now);
-            if (frame.performative == PH_UNAUTHORISED) { /* perhaps the router has started anew */
-                registration_check(core, now);
+            if (frame.performative == PH_UNAUTHORISED && (frame.flags & FINAL) == 0) {
+                registration_check(core, now); /* perhaps the router has started anew */
             } else if ((frame.flags & UNSETTLED) != 0) {
                 registration_doubt(core, now);
             }

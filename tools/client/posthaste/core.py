@@ -19,7 +19,7 @@ from .feed import FEED_MASK, OF_FEED
 from .feed_history import Outlet
 from .feeds import Feeds
 from .frame import (
-    ACKNOWLEDGE, ANSWERS, CANCEL, DATAGRAM_MIN, EXTENDED, FOLLOWS, INFORM, MESSAGE_BYTES_MAX,
+    ACKNOWLEDGE, ANSWERS, CANCEL, DATAGRAM_MIN, EXTENDED, FINAL, FOLLOWS, INFORM, MESSAGE_BYTES_MAX,
     NUMBERS, PACKED, PART, PRIORITY_AT, PROBE_PAYLOAD, READY, REPEATED, REPORT, REQUEST, TAG_ROOM,
     TOO_LARGE, UNAUTHORISED, UNSETTLED, Frame, Record, name_tlv, padded)
 from .inbox import Inbox
@@ -335,7 +335,7 @@ class Core:
                 not self.queries.answer(frame, now) and frame.type == ERROR:
             self.feeds.error(frame, now)
             self.errors.frame(frame, now)
-            if frame.performative == UNAUTHORISED:
+            if frame.performative == UNAUTHORISED and not frame.flags & FINAL:
                 self.registration.check(now)
             elif frame.flags & UNSETTLED:
                 self.registration.doubt(now)
