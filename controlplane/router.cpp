@@ -38,6 +38,7 @@
 #include "controlplane/routes/route_commands.h"
 #include "controlplane/routes/routes_module.h"
 #include "controlplane/routes/settling_module.h"
+#include "controlplane/rules/rules_module.h"
 #include "controlplane/service/service_module.h"
 #include "controlplane/shared_address/shared_address_module.h"
 #include "controlplane/site_address/kernel_module.h"
@@ -82,6 +83,7 @@ using AllModules = ModuleKinds<Tables,
                                StrayModule,
                                AgentCommands,
                                CapabilityCommands,
+                               RulesModule,
                                ClusterModule,
                                ServiceModule,
                                SiteAddressModule,
@@ -291,6 +293,8 @@ void Router::add_agents() {
                              workers,
                              agents.capabilities(),
                              agents.patterns()});
+    add<RulesModule>(
+        {config_, clock_, tables, get<PolicyModule>().policies(), routes.router_table(), agents});
 }
 
 Router::Result Router::open_devices() {

@@ -46,6 +46,8 @@ routing_lib = static_library(
     'lookup/route_table.cpp',
     'lookup/route_table_probe.cpp',
     'memory_estimate.cpp',
+    'pattern/exclusive_names.cpp',
+    'pattern/name_automaton.cpp',
     'pattern/pattern.cpp',
     'pattern/pattern_database.cpp',
     'pattern/pattern_directory.cpp',

@@ -17,6 +17,7 @@
 #include "controlplane/config/endpoint_text.h"
 #include "controlplane/config/ip_routes.h"
 #include "controlplane/config/port_addresses.h"
+#include "controlplane/config/tenant_rules.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/identity/identity_report.h"
 #include "controlplane/workers/source_numbers.h"
@@ -337,6 +338,11 @@ Reply AgentCommands::add_agent(const AgentAddition& addition) {
     }
     registration.name = addition.name;
     registration.offers = routing::offers_from_texts(addition.capabilities);
+    if (auto why = exclusive_refusal(
+            exclusive_names_of(parts_.config.tenants, true), registration.offers, 0);
+        !why.empty()) {
+        return {refuse(code::conflict, std::move(why))};
+    }
     const auto outcome =
         parts_.router_table.add_agent(std::move(registration), parts_.clock.now_ms());
     if (!outcome.has_value()) {

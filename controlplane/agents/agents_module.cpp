@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "controlplane/config/tenant_rules.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/core/punted_frame.h"
 #include "controlplane/core/table_watch.h"
@@ -89,6 +90,7 @@ const ModuleInterface AgentsModule::kInterface{.metrics = kRequestMetricGroups};
 AgentsModule::AgentsModule(const Parts& parts)
     : parts_(parts),
       rib_(parts.tables.rib()),
+      foreign_offers_(rib_, parts.tables.fib(), parts.fib_writer, parts.config),
       capabilities_(rib_,
                     parts.tables.fib(),
                     parts.tables.qsbr(),
@@ -177,6 +179,8 @@ void AgentsModule::receive_frames() {
 
 tl::expected<void, std::string> AgentsModule::configure(const Config& config,
                                                         std::uint64_t /*now_ms*/) {
+    foreign_offers_.configure(config);
+    capabilities_.set_access_rules(access_rules_of(config));
     capabilities_.set_options(config.capabilities);
     patterns_.set_options(config.capabilities);
     patterns_.share_waiting(share_limits(config, 0));
@@ -198,7 +202,7 @@ bool AgentsModule::poll(Phase phase, std::uint64_t now_ms) {
         case Phase::timers:
             parts_.publisher.invalidate_if(told_heartbeat_ms() !=
                                            parts_.publisher.state().heartbeat_ms);
-            return expire_leases(now_ms);
+            return expire_leases(now_ms) || foreign_offers_.is_reviewing();
         case Phase::routes:
             apply_changes(now_ms);
             break;
@@ -216,7 +220,7 @@ bool AgentsModule::poll(Phase phase, std::uint64_t now_ms) {
 }
 
 bool AgentsModule::is_work_pending() const {
-    return capabilities_.index().next_due_ms().has_value() ||
+    return capabilities_.index().next_due_ms().has_value() || foreign_offers_.is_reviewing() ||
            patterns_.directory().next_due_ms().has_value();
 }
 
@@ -363,10 +367,11 @@ void AgentsModule::serve_capability(unsigned worker, const Punted& punted, std::
 
 // The Fib has the changed agents by now. That matters, because providers are agents.
 void AgentsModule::apply_changes(std::uint64_t now_ms) {
-    patterns_.take_changes(
-        capabilities_.take_changes(parts_.fib_writer.take_offer_changes(), now_ms), now_ms);
+    patterns_.take_changes(capabilities_.take_changes(foreign_offers_.take_changes(), now_ms),
+                           now_ms);
     parts_.publisher.invalidate_if(patterns_.any() != parts_.publisher.state().patterns);
     capabilities_.publish(now_ms);
+    patterns_.drop(foreign_offers_.take_unserved(capabilities_.index()));
 }
 
 void AgentsModule::set_unreachable(const ClosedPort& closed, std::uint64_t now_ms) {

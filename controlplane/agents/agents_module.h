@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "controlplane/agents/capabilities.h"
+#include "controlplane/agents/foreign_offers.h"
 #include "controlplane/agents/patterns.h"
 #include "controlplane/agents/registrar.h"
 #include "controlplane/agents/share_reports.h"
@@ -70,6 +71,8 @@ class AgentsModule final : public Module {
 
     [[nodiscard]] Capabilities& capabilities() noexcept { return capabilities_; }
 
+    [[nodiscard]] const ForeignOffers& foreign_offers() const noexcept { return foreign_offers_; }
+
     [[nodiscard]] Patterns& patterns() noexcept { return patterns_; }
 
     [[nodiscard]] Registrar& registrar() noexcept { return registrar_; }
@@ -99,6 +102,7 @@ class AgentsModule final : public Module {
 
     Parts parts_;
     routing::Rib& rib_;
+    ForeignOffers foreign_offers_;
     Capabilities capabilities_;
     Patterns patterns_;
     Registrar registrar_;

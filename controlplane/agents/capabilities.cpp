@@ -65,7 +65,8 @@ std::vector<std::uint32_t> Capabilities::take_changes(std::span<const routing::O
     std::vector<std::uint32_t> patterns;
     for (const routing::OfferChange& change : changes) {
         index_.apply(change, now_ms);
-        if (rib_.names().at(change.number).kind != routing::OfferKind::name) {
+        const routing::OfferNames::Name& name = rib_.names().at(change.number);
+        if (name.kind != routing::OfferKind::name && !(change.remove && name.is_contested)) {
             patterns.push_back(change.number);
         }
     }
@@ -95,7 +96,7 @@ const routing::ProviderSet* Capabilities::providers(std::string_view name, std::
         return set;
     }
     const routing::AgentId id = routing::capability_id(name);
-    if (offer != 0 || patterns_ == nullptr || !patterns_->any() ||
+    if (index_.is_offered(offer) || patterns_ == nullptr || !patterns_->any() ||
         patterns_->answer(id, name, now_ms, static_cast<std::uint32_t>(rib_.version())) !=
             Patterns::Answer::matched) {
         return nullptr;
@@ -107,7 +108,8 @@ const routing::ProviderSet* Capabilities::providers(std::string_view name, std::
 void Capabilities::discover(std::string_view name, std::uint64_t now_ms) {
     // If an agent here offers the name, the index will show it soon. Other routers need not be
     // asked.
-    if (discovery_ != nullptr && rib_.names().find(routing::OfferKind::name, name) == 0) {
+    if (discovery_ != nullptr &&
+        !index_.is_offered(rib_.names().find(routing::OfferKind::name, name))) {
         static_cast<void>(
             discovery_->want(routing::capability_key(routing::capability_id(name)), now_ms));
     }
@@ -127,6 +129,18 @@ std::vector<routing::AgentId> Capabilities::providers_here(const routing::AgentI
         }
     }
     return agents;
+}
+
+void Capabilities::set_access_rules(std::span<const routing::AccessRule> rules) {
+    access_rules_ = std::make_unique<const routing::AccessRules>(rules, *access_rules_);
+}
+
+bool Capabilities::hides(const routing::Provider& provider, std::uint64_t asker) const {
+    const routing::AccessRules& rules = *access_rules_;
+    return rules.any() &&
+           rules.judge(rules.index_of(asker),
+                       rules.index_of(rib_.tenant_slots().hash_of(provider.tenant))) ==
+               routing::AccessVerdict::refused;
 }
 
 routing::Load Capabilities::load(const routing::Provider& provider) const {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "controlplane/config/config.h"
 #include "controlplane/process/spare_threads.h"
 #include "controlplane/routes/router_table.h"
+#include "routing/access/access_rules.h"
 #include "routing/base/qsbr_domain.h"
 #include "routing/capability/provider_sets.h"
 #include "routing/lookup/fib.h"
@@ -54,6 +56,13 @@ class Capabilities final : public Directory, public ProvidersHere {
 
     void set_options(const CapabilitiesConfig& config);
 
+    // Queries show only the providers that these rules let the asker use.
+    void set_access_rules(std::span<const routing::AccessRule> rules);
+
+    [[nodiscard]] const routing::AccessRules& access_rules() const noexcept {
+        return *access_rules_;
+    }
+
     // `patterns` is searched for names that no agent offers. It must outlive the last call of
     // providers().
     void match_by(Patterns& patterns) noexcept { patterns_ = &patterns; }
@@ -64,6 +73,7 @@ class Capabilities final : public Directory, public ProvidersHere {
     [[nodiscard]] const routing::ProviderSet* providers(std::string_view name,
                                                         std::uint64_t now_ms) override;
     void discover(std::string_view name, std::uint64_t now_ms) override;
+    [[nodiscard]] bool hides(const routing::Provider& provider, std::uint64_t asker) const override;
     [[nodiscard]] routing::Load load(const routing::Provider& provider) const override;
     [[nodiscard]] const routing::RouterMask& routers() const override;
     [[nodiscard]] std::uint64_t out_for_ms(const routing::Provider& provider,
@@ -90,6 +100,8 @@ class Capabilities final : public Directory, public ProvidersHere {
     Patterns* patterns_ = nullptr;
     routing::Discovery* discovery_ = nullptr;
     bool cycle_begins_ = true;
+    std::unique_ptr<const routing::AccessRules> access_rules_ =
+        std::make_unique<const routing::AccessRules>();
     routing::ProviderSets sets_;
     routing::CapabilityIndex index_;
 };

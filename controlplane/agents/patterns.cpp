@@ -169,6 +169,12 @@ void Patterns::take_changes(std::span<const std::uint32_t> offers, std::uint64_t
     }
 }
 
+void Patterns::drop(std::span<const std::uint32_t> patterns) {
+    for (const std::uint32_t number : patterns) {
+        directory_.remove(number);
+    }
+}
+
 void Patterns::turn(std::uint64_t now_ms) {
     try_regexes();
     build(now_ms);
@@ -240,7 +246,7 @@ Patterns::Answer Patterns::answer(const routing::AgentId& id,
                                   std::uint64_t now_ms,
                                   std::uint32_t version) {
     // The frame may be older than the offer of this name.
-    if (names_.find(OfferKind::name, name) != 0) {
+    if (index_.is_offered(names_.find(OfferKind::name, name))) {
         return Answer::offered;
     }
     const auto found = directory_.look_up(id, name, now_ms);

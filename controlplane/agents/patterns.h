@@ -66,6 +66,9 @@ class Patterns final : public PatternValidator {
     // `offers`: those that gained their first or lost their last provider since the last call.
     // Call it before the Rib frees their numbers.
     void take_changes(std::span<const std::uint32_t> offers, std::uint64_t now_ms);
+    // These have holders, but no providers.
+    void drop(std::span<const std::uint32_t> patterns);
+
     // Submits compilations to the builder, and removes expired names from the index.
     void turn(std::uint64_t now_ms);
 

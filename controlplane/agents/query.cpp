@@ -18,8 +18,9 @@ using routing::Tlv;
 constexpr std::size_t kCursorBytes = routing::kTlvHeadBytes + 4;
 constexpr std::size_t kProviderFixedBytes = 16 + 2 + 2 + 2 + 1 + 1;
 constexpr std::size_t kRouterNameMax = 32;
-// Providers behind a router that has long been out, which one reply passes over at most.
-constexpr std::size_t kLongOutPerReply = 2'048;
+// Providers that one reply passes over at most: hidden ones, and those behind a router that has
+// long been out.
+constexpr std::size_t kPassedPerReply = 2'048;
 static_assert(routing::kTlvHeadBytes + kProviderFixedBytes + kRouterNameMax + kCursorBytes ==
               kQueryRoom);
 
@@ -137,6 +138,21 @@ std::size_t next_wanted(const routing::ProviderSet& set,
     return at < running_end || unavailable ? at : totals.count;
 }
 
+const routing::ProviderSet* providers_for(const Query& query,
+                                          Directory& directory,
+                                          std::uint64_t now_ms) {
+    const routing::ProviderSet* const set = directory.providers(query.name, now_ms);
+    if (set == nullptr) {
+        directory.discover(query.name, now_ms);
+        return nullptr;
+    }
+    const routing::ProviderList all = set->providers();
+    const auto is_hidden = [&](const Provider& one) { return directory.hides(one, query.tenant); };
+    const bool hides_all = !all.empty() && all.size() <= kPassedPerReply &&
+                           std::all_of(all.begin(), all.end(), is_hidden);
+    return hides_all ? nullptr : set;
+}
+
 std::optional<std::size_t> write_reply(const Query& query,
                                        const routing::ProviderSet& set,
                                        const Directory& directory,
@@ -151,8 +167,9 @@ std::optional<std::size_t> write_reply(const Query& query,
     };
     std::size_t at = next(query.cursor);
     std::size_t passed = 0;
-    for (; at < all.size() && passed < kLongOutPerReply; at = next(at + 1)) {
-        if (is_long_out(all[at], query, directory, now_ms)) {
+    for (; at < all.size() && passed < kPassedPerReply; at = next(at + 1)) {
+        if (directory.hides(all[at], query.tenant) ||
+            is_long_out(all[at], query, directory, now_ms)) {
             ++passed;
             continue;
         }
@@ -163,7 +180,7 @@ std::optional<std::size_t> write_reply(const Query& query,
         tlvs.put(Tlv::provider, std::span<const std::uint8_t>(value).first(bytes));
     }
     if (at < all.size()) {
-        if (tlvs.size() == 0 && (passed < kLongOutPerReply || room.size() < kQueryRoom)) {
+        if (tlvs.size() == 0 && (passed < kPassedPerReply || room.size() < kQueryRoom)) {
             return std::nullopt;  // a cursor alone would return the same page for ever
         }
         tlvs.put_u32(Tlv::cursor, static_cast<std::uint32_t>(at));

@@ -32,6 +32,7 @@ struct Query {
     std::uint8_t flags = 0;
     // Providers that have been at a router out of use for longer are left out.
     std::optional<std::uint32_t> since_ms;
+    std::uint64_t tenant = 0;  // of the asker, as in Credentials; it is not in the payload
 };
 
 // The data that queries are answered from. Valid for one call.
@@ -46,6 +47,12 @@ class Directory {
     [[nodiscard]] virtual routing::Load load(const routing::Provider& provider) const = 0;
     // Routers that are out of service. No frame reaches the agents behind them.
     [[nodiscard]] virtual const routing::RouterMask& routers() const = 0;
+
+    // Whether the provider's tenant refuses messages of the asker's.
+    [[nodiscard]] virtual bool hides(const routing::Provider& /*provider*/,
+                                     std::uint64_t /*asker*/) const {
+        return false;
+    }
 
     // For how long the provider has been at a router that is out of use. 0: its router is in use,
     // or the time is not known.
@@ -72,6 +79,12 @@ class Directory {
                                       std::size_t from,
                                       const routing::RouterMask& routers,
                                       std::uint8_t flags) noexcept;
+
+// The providers of the query's name. Null: there are none, or none that the asker may use; in a
+// very large set, that shows only in empty replies. If there are none, other routers are asked.
+[[nodiscard]] const routing::ProviderSet* providers_for(const Query& query,
+                                                        Directory& directory,
+                                                        std::uint64_t now_ms);
 
 // Bytes for one provider and a cursor. A query whose payload has this length always gets at
 // least one provider.

@@ -375,14 +375,12 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
     if (!within_rate(ingress, now_ms)) {
         return tl::unexpected(Refusal{ErrorCode::rate_limited, "too many requests"});
     }
-    const auto query = parse_query(request.payload());
+    auto query = parse_query(request.payload());
     if (!query) {
         return tl::unexpected(Refusal{ErrorCode::malformed, query.error()});
     }
-    const routing::ProviderSet* const set = directory_.providers(query->name, now_ms);
-    if (set == nullptr) {
-        directory_.discover(query->name, now_ms);
-    }
+    query->tenant = asker->registration.credentials.tenant;
+    const routing::ProviderSet* const set = providers_for(*query, directory_, now_ms);
     if (set == nullptr && (query->flags & query_flag::unavailable_only) == 0) {
         return tl::unexpected(Refusal{ErrorCode::unknown_capability, "nobody has " + query->name});
     }

@@ -107,7 +107,7 @@ std::string_view allowed(ValueKind kind) noexcept {
         case ValueKind::policy:
             return "the name of a policy";
         case ValueKind::payload:
-            return "1 to 9000 bytes as hexadecimal digits; posthastectl also accepts a file";
+            return "1 to 32000 bytes as hexadecimal digits; posthastectl also accepts a file";
         case ValueKind::number:
             return "a number from 1 to 1000";
         case ValueKind::count:
@@ -139,7 +139,7 @@ std::string_view allowed(ValueKind kind) noexcept {
 }
 
 static_assert(kPageMax == 1'000, "allowed(number) says so in words");
-static_assert(kPayloadBytesMax == 9'000, "allowed(payload) says so in words");
+static_assert(kPayloadBytesMax == 32'000, "allowed(payload) says so in words");
 
 bool is_valid(ValueKind kind, std::string_view value) noexcept {
     switch (kind) {

@@ -42,8 +42,8 @@ inline constexpr std::size_t kRequestBytesMax = 64 * 1024;
 // Longest answer line. A command with a longer answer returns pages, or the error too_large.
 inline constexpr std::size_t kAnswerBytesMax = 4 * 1024 * 1024;
 
-// Longest payload for a test of policies. No policy searches further.
-inline constexpr std::size_t kPayloadBytesMax = 9'000;
+// Longest payload for a test of policies. As hexadecimal digits it must fit into a request.
+inline constexpr std::size_t kPayloadBytesMax = 32'000;
 
 inline constexpr unsigned kPageDefault = 100;  // rows of a paged command
 inline constexpr unsigned kPageMax = 1'000;    // rows of one answer; `next` leads to the others

@@ -7,6 +7,7 @@
 #include "controlplane/config/config_findings.h"
 #include "controlplane/config/near_word.h"
 #include "controlplane/config/saved_text.h"
+#include "controlplane/config/tenant_rules.h"
 #include "routing/access/access_rules.h"
 #include "routing/capability/capability_name.h"
 
@@ -133,6 +134,27 @@ void check_exclusive_lists(const Config& config, Findings& findings) {
     }
 }
 
+// Static agents have no tenant.
+void check_static_offers(const Config& config, Findings& findings) {
+    const routing::ExclusiveNames names = exclusive_names_of(config.tenants, true);
+    const auto check = [&](SectionKind kind, const auto& sections) {
+        for (const auto& section : sections) {
+            const std::string why =
+                exclusive_refusal(names, routing::offers_from_texts(section.capabilities), 0);
+            if (!why.empty()) {
+                findings.add(section.line.number,
+                             *find_key(kind, "capabilities"),
+                             why,
+                             "capabilities that no tenant keeps for itself");
+            }
+        }
+    };
+    if (!names.empty()) {
+        check(SectionKind::agent, config.static_agents);
+        check(SectionKind::route, config.routes);
+    }
+}
+
 void check_port_demands(const Config& config, const PortConfig& port, Findings& findings) {
     const auto fail = [&](const char* key, const char* why, const char* allowed) {
         findings.add(port.line.number, *find_key(SectionKind::port, key), why, allowed);
@@ -159,6 +181,7 @@ void check_identity(const Config& config, Findings& findings) {
     check_id_overlaps(config, findings);
     check_accepted_tenants(config, findings);
     check_exclusive_lists(config, findings);
+    check_static_offers(config, findings);
     for (const TenantConfig& tenant : config.tenants) {
         check_tenant(config, tenant, findings);
     }

@@ -456,8 +456,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
     field<&TenantConfig::enforce>(
         {.name = "enforce",
          .reloadable = true,
-         .help = "no: messages that its accept_from or its rate limits would refuse are only "
-                 "counted. It has no effect on exclusive."}),
+         .help =
+             "no: what its accept_from, exclusive or rate limits would refuse is only counted."}),
 };
 
 static_assert(std::ranges::is_sorted(kNamedSectionKeys, std::less{}, &KeyRow::section));

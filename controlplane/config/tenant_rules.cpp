@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/config/tenant_rules.h"
 
+#include <utility>
+
 namespace posthaste::controlplane {
 
 static_assert(kTenantsMax <= routing::AccessRules::kRulesMax);
@@ -19,6 +21,36 @@ std::vector<routing::AccessRule> access_rules_of(const Config& config) {
                          .place = place_of(config, tenant.accept_from_line)});
     }
     return rules;
+}
+
+routing::ExclusiveNames exclusive_names_of(std::span<const TenantConfig> tenants, bool enforce) {
+    std::vector<routing::ExclusiveName> items;
+    for (const TenantConfig& tenant : tenants) {
+        if (!tenant.exclusive || tenant.enforce != enforce) {
+            continue;
+        }
+        const std::uint64_t number = routing::tenant_number(tenant.name);
+        for (const std::string& rule : tenant.capabilities) {
+            items.push_back(
+                {rule.substr(0, rule.find('*')), rule.ends_with('*'), tenant.name, number});
+        }
+    }
+    return routing::ExclusiveNames(std::move(items));
+}
+
+std::string exclusive_refusal(const routing::ExclusiveNames& names,
+                              std::span<const routing::Offer> offers,
+                              std::uint64_t tenant) {
+    for (const routing::Offer& offer : offers) {
+        if (const auto* const item = names.against(offer.kind, offer.text, tenant)) {
+            const std::string what = offer.kind == routing::OfferKind::name
+                                         ? offer.text
+                                         : offer.text + " overlaps " + item->text +
+                                               (item->is_beginning ? "*" : "") + ", which";
+            return what + " is exclusive to tenant " + item->tenant;
+        }
+    }
+    return {};
 }
 
 }  // namespace posthaste::controlplane

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The rules of the [tenant] sections, in the form that routing/access compiles. Pure.
+// The rules of the [tenant] sections, in the forms of routing/. Pure.
 #pragma once
 
+#include <span>
 #include <string>
 #include <vector>
 
 #include "controlplane/config/config.h"
 #include "routing/access/access_rules.h"
+#include "routing/pattern/exclusive_names.h"
 
 namespace posthaste::controlplane {
 
@@ -14,5 +16,14 @@ namespace posthaste::controlplane {
 [[nodiscard]] std::string place_of(const Config& config, FileLine line);
 
 [[nodiscard]] std::vector<routing::AccessRule> access_rules_of(const Config& config);
+
+// Of the exclusive tenants whose key `enforce` has this value.
+[[nodiscard]] routing::ExclusiveNames exclusive_names_of(std::span<const TenantConfig> tenants,
+                                                         bool enforce);
+
+// Why an agent of this tenant (0: none) may not have these offers, as one sentence. Empty: it may.
+[[nodiscard]] std::string exclusive_refusal(const routing::ExclusiveNames& names,
+                                            std::span<const routing::Offer> offers,
+                                            std::uint64_t tenant);
 
 }  // namespace posthaste::controlplane

@@ -100,17 +100,18 @@ void Authenticator::note_changes(const Rules& next) {
     }
 }
 
-// A new tenant concerns only the ids that it lists, and agents whose secret was unknown.
+// A new tenant concerns only the ids and capabilities that it reserves, and agents whose secret was
+// unknown.
 bool Authenticator::concerns_agents(const Rules& next) const {
     const auto lacks = [](const Rules& rules, const TenantConfig& tenant) {
         return std::ranges::find(rules.tenants, tenant) == rules.tenants.end();
     };
     const auto is_changed = [&](const TenantConfig& old) { return lacks(next, old); };
-    const auto takes_ids = [&](const TenantConfig& added) {
-        return !added.ids.empty() && lacks(rules_, added);
+    const auto reserves = [&](const TenantConfig& added) {
+        return (!added.ids.empty() || added.exclusive) && lacks(rules_, added);
     };
     return next.ports != rules_.ports || std::ranges::any_of(rules_.tenants, is_changed) ||
-           std::ranges::any_of(next.tenants, takes_ids) ||
+           std::ranges::any_of(next.tenants, reserves) ||
            rib_.tokens().of_secret(routing::Credentials::kUnknownSecret) > 0;
 }
 
@@ -256,7 +257,9 @@ tl::expected<bool, routing::RibError> Authenticator::admit(const ControlRequest&
         credentials.owner = routing::fingerprint_of(request.public_key);
     }
     const Checked allowed = check_demands(request, port, credentials.owner).and_then([&] {
-        return tenants_.admit(request, wanted, port, rib_);
+        return tenants_.admit(request, wanted, port, rib_).and_then([&] {
+            return tenants_.check_exclusive(wanted);
+        });
     });
     if (!allowed) {
         return tl::unexpected(allowed.error());

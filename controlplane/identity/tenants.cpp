@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "controlplane/config/endpoint_text.h"
+#include "controlplane/config/tenant_rules.h"
 #include "routing/access/access_rules.h"
 #include "routing/base/big_endian.h"
 
@@ -47,7 +48,7 @@ std::string id_advice(const TenantConfig& tenant) {
 }  // namespace
 
 Tenants::Tenants(const std::vector<TenantConfig>& tenants, const Tenants& before)
-    : removed_(before.removed_) {
+    : exclusive_(exclusive_names_of(tenants, true)), removed_(before.removed_) {
     for (const TenantConfig& config : tenants) {
         Tenant tenant{config, routing::tenant_number(config.name)};
         for (std::string& id : tenant.config.ids) {
@@ -126,6 +127,11 @@ Tenants::Checked Tenants::check_rules(const Tenant& tenant,
     return {};
 }
 
+Tenants::Checked Tenants::check_exclusive(const routing::Registration& wanted) const {
+    const std::string why = exclusive_refusal(exclusive_, wanted.offers, wanted.credentials.tenant);
+    return why.empty() ? Checked() : unauthorised(RefusalCause::exclusive_capability, why);
+}
+
 const Tenants::Tenant* Tenants::of_secret(std::uint64_t id) const {
     const auto known = by_secret_.find(id);
     return known == by_secret_.end() ? nullptr : &tenants_[known->second];
@@ -135,6 +141,13 @@ bool Tenants::admits_as_before(const routing::AgentRecord& agent,
                                const PortConfig& port,
                                const routing::Rib& rib) const {
     const routing::Credentials& shown = agent.registration.credentials;
+    const auto is_foreign = [&](const routing::HeldOffer& offer) {
+        const routing::OfferNames::Name& name = rib.names().at(offer.number);
+        return exclusive_.against(name.kind, name.text, shown.tenant) != nullptr;
+    };
+    if (!exclusive_.empty() && std::ranges::any_of(agent.offers, is_foreign)) {
+        return false;
+    }
     if (shown.secret == 0) {
         return !is_reserved(agent.registration.agent);
     }

@@ -12,6 +12,7 @@
 
 #include "controlplane/config/config.h"
 #include "controlplane/identity/control_request.h"
+#include "routing/pattern/exclusive_names.h"
 #include "routing/rib/rib.h"
 
 namespace posthaste::controlplane {
@@ -44,6 +45,10 @@ class Tenants {
                                                               const PortConfig& port,
                                                               const routing::Rib& rib);
 
+    // Whether the agent offers nothing that is exclusive to another tenant. Call it after admit().
+    [[nodiscard]] tl::expected<void, routing::RibError> check_exclusive(
+        const routing::Registration& wanted) const;
+
     // Null: no tenant has it.
     [[nodiscard]] const Tenant* of_secret(std::uint64_t id) const;
 
@@ -74,6 +79,7 @@ class Tenants {
                                       const routing::Rib& rib) const;
 
     std::vector<Tenant> tenants_;
+    routing::ExclusiveNames exclusive_;
     std::unordered_map<std::uint64_t, std::size_t> by_secret_;  // index in tenants_
     std::set<std::string> reserved_;     // beginnings of ids; none begins with another one
     std::deque<std::uint64_t> removed_;  // ids of the secrets that reloads have removed

@@ -27,6 +27,7 @@ Json object_of(const PeerReport& report) {
                    {"asked_ms", report.asked_ms},
                    {"tenants", report.tenants.rules},
                    {"secrets", report.tenants.secrets},
+                   {"access", report.tenants.access},
                    {"served", report.served}};
     if (!report.findings) {
         return object;
@@ -79,6 +80,9 @@ std::optional<PeerMessage> report_of(Json& object) {
     object["asked_ms"].get_to(report.asked_ms);
     object["tenants"].get_to(report.tenants.rules);
     object["secrets"].get_to(report.tenants.secrets);
+    if (is_number(object["access"])) {
+        object["access"].get_to(report.tenants.access);
+    }
     object["served"].get_to(report.served);
     if (!object["findings"].is_array()) {
         return report;

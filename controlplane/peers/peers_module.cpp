@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/peers/peers_module.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "controlplane/core/module_interface.h"
@@ -15,7 +16,23 @@ constexpr std::uint64_t kFindingsPauseMs = 50;
 constexpr FindingKind kTenantsDiffer{"tenants_differ", Severity::warning, Fails::cluster_check};
 constexpr FindingKind kSecretsDiffer{"secrets_differ", Severity::warning, Fails::cluster_check};
 constexpr FindingKind kTwoMasters{"two_masters", Severity::warning, Fails::cluster_check};
-constexpr FindingKind kPeerFindings[] = {kTenantsDiffer, kSecretsDiffer, kTwoMasters};
+// An upgrade is the cure, so this must not stop one.
+constexpr FindingKind kRouterTooOld{"router_too_old", Severity::warning};
+constexpr FindingKind kPeerFindings[] = {
+    kTenantsDiffer, kSecretsDiffer, kTwoMasters, kRouterTooOld};
+
+// The kinds of rules in `config` that routers without the tag `ar` do not enforce.
+std::string rules_of_new_routers(const Config& config) {
+    std::string kinds;
+    const auto add_if = [&kinds](bool is_used, const char* kind) {
+        kinds += is_used ? (kinds.empty() ? "" : ", ") + std::string(kind) : "";
+    };
+    const auto is_guarded = [](const TenantConfig& tenant) { return !tenant.accept_from.empty(); };
+    add_if(std::ranges::any_of(config.tenants, is_guarded), "accept_from");
+    add_if(std::ranges::any_of(config.tenants, &TenantConfig::exclusive), "exclusive");
+    add_if(!config.content_policies.empty(), "policies on whole messages");
+    return kinds;
+}
 
 void judge_peers(const Json& snapshot, HealthFindings& found) {
     const Json& peers = snapshot.at("peers");
@@ -30,6 +47,11 @@ void judge_peers(const Json& snapshot, HealthFindings& found) {
                   "router " + router.get<std::string>() +
                       " has other secrets of tenants than this router, so agents that move may be "
                       "refused; compare posthastectl tenant at both, and reload");
+    }
+    for (const Json& old : peers.value("too_old", Json::array())) {
+        found.add(kRouterTooOld,
+                  "router " + old.at("router").get<std::string>() + " is too old to enforce " +
+                      old.at("rules").get<std::string>() + "; upgrade it");
     }
     for (const Json& rival : peers.at("rival_masters")) {
         const auto router = rival.at("router").get<std::string>();
@@ -57,6 +79,7 @@ PeersModule::PeersModule(const Parts& parts) : parts_(parts) {
 tl::expected<void, std::string> PeersModule::configure(const Config& config,
                                                        std::uint64_t /*now_ms*/) {
     tenants_ = digest_of(config.tenants);
+    new_rules_ = rules_of_new_routers(config);
     return {};
 }
 
@@ -76,9 +99,17 @@ void PeersModule::report(Json& snapshot) {
                                        {"other_secrets", Json::array()},
                                        {"rival_masters", Json::array()}};
     for (const auto& [router, tenants] : reports_.tenants(parts_.clock.now_ms())) {
-        if (tenants != tenants_) {
-            peers[tenants.rules != tenants_.rules ? "other_tenants" : "other_secrets"].push_back(
-                router);
+        if (tenants.has_other_rules(tenants_)) {
+            peers["other_tenants"].push_back(router);
+        } else if (tenants.secrets != tenants_.secrets) {
+            peers["other_secrets"].push_back(router);
+        }
+    }
+    if (parts_.cluster != nullptr && !new_rules_.empty()) {
+        for (const RouterMember& router : parts_.cluster->cluster().routers()) {
+            if (!router.enforces_access && router.membership == gossip::claims::Membership::alive) {
+                peers["too_old"].push_back({{"router", router.name}, {"rules", new_rules_}});
+            }
         }
     }
     for (const RivalMasters::Rival& rival : rival_masters_.rivals()) {

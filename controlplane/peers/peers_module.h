@@ -65,6 +65,7 @@ class PeersModule final : public Module, public MemberHealth {
 
     Parts parts_;
     TenantDigest tenants_;
+    std::string new_rules_;  // the kinds in use that older routers do not enforce
     PeerReports reports_;
     RivalMasters rival_masters_;
     RemoteNames names_;

@@ -31,6 +31,7 @@ std::uint64_t hash_of_lines(const std::set<std::string>& lines) {
 TenantDigest digest_of(std::span<const TenantConfig> tenants) {
     std::set<std::string> rules;
     std::set<std::string> secrets;
+    std::set<std::string> access;
     for (const TenantConfig& tenant : tenants) {
         rules.insert(tenant.name);
         for (const std::string& id : tenant.ids) {
@@ -39,12 +40,26 @@ TenantDigest digest_of(std::span<const TenantConfig> tenants) {
         for (const std::string& capability : tenant.capabilities) {
             rules.insert(tenant.name + " capability " + capability);
         }
+        for (const std::string& sender : tenant.accept_from) {
+            access.insert(tenant.name + " accepts " + sender);
+        }
+        if (!tenant.accept_from.empty()) {
+            access.insert(tenant.name + " accepts " + tenant.name);  // listed or not
+        }
+        if (tenant.exclusive) {
+            access.insert(tenant.name + " is exclusive");
+        }
+        if (!tenant.enforce && (tenant.exclusive || !tenant.accept_from.empty())) {
+            access.insert(tenant.name + " only counts");
+        }
         for (const std::string& secret : tenant.secrets) {
             secrets.insert(tenant.name + ' ' +
                            std::to_string(keyed_hash(secret, "posthaste secret digest")));
         }
     }
-    return {.rules = hash_of_lines(rules), .secrets = hash_of_lines(secrets)};
+    return {.rules = hash_of_lines(rules),
+            .secrets = hash_of_lines(secrets),
+            .access = hash_of_lines(access) | 1};
 }
 
 }  // namespace posthaste::controlplane

@@ -20,8 +20,6 @@ using routing::PolicyAction;
 using routing::PolicyDirection;
 using routing::PolicySet;
 
-static_assert(kPayloadBytesMax == routing::kPolicyDepthMax, "no policy looks deeper");
-
 constexpr std::array<std::string_view, 4> kActionNames = {"count", "drop", "mirror", "redirect"};
 constexpr std::array<std::string_view, 2> kDirectionNames = {"in", "out"};
 

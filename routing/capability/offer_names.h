@@ -25,7 +25,8 @@ class OfferNames {
     struct Name {
         AgentId id;  // offer_id()
         OfferKind kind = OfferKind::name;
-        TableUser user{};  // the first; it has taken the place until the last user is gone
+        bool is_contested = false;  // some agents have it who may not offer it
+        TableUser user{};           // the first; it has taken the place until the last user is gone
         std::string text;
         std::uint32_t holders = 0;
     };
@@ -44,6 +45,10 @@ class OfferNames {
     [[nodiscard]] std::uint32_t find(const AgentId& id) const;
 
     [[nodiscard]] const Name& at(std::uint32_t number) const { return names_[number - 1]; }
+
+    void set_contested(std::uint32_t number, bool is_contested) {
+        names_[number - 1].is_contested = is_contested;
+    }
 
     // Deletes the text if it has no users. True: deleted, and the number may be reused.
     bool free(std::uint32_t number);

@@ -24,6 +24,7 @@ enum class RefusalCause : std::uint8_t {
     tenant_id,
     tenant_capability,
     tenant_full,
+    exclusive_capability,
     regex_forbidden,
     id_in_use,
     not_registered,
@@ -35,12 +36,18 @@ enum class RefusalCause : std::uint8_t {
 };
 
 // In the order of the enum.
-inline constexpr std::array<std::string_view, 21> kRefusalCauseNames = {
-    "other",          "no_token",          "unknown_secret",  "removed_secret",  "wrong_token",
-    "no_key",         "wrong_key",         "wrong_signature", "reserved_id",     "tenant_port",
-    "tenant_id",      "tenant_capability", "tenant_full",     "regex_forbidden", "id_in_use",
-    "not_registered", "superseded",        "malformed",       "rate_limited",    "overloaded",
-    "draining"};
+inline constexpr std::array<std::string_view, 22> kRefusalCauseNames = {
+    "other",           "no_token",
+    "unknown_secret",  "removed_secret",
+    "wrong_token",     "no_key",
+    "wrong_key",       "wrong_signature",
+    "reserved_id",     "tenant_port",
+    "tenant_id",       "tenant_capability",
+    "tenant_full",     "exclusive_capability",
+    "regex_forbidden", "id_in_use",
+    "not_registered",  "superseded",
+    "malformed",       "rate_limited",
+    "overloaded",      "draining"};
 
 static_assert(kRefusalCauseNames.size() == static_cast<std::size_t>(RefusalCause::draining) + 1);
 

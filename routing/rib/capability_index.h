@@ -76,6 +76,18 @@ class CapabilityIndex {
     [[nodiscard]] std::uint32_t set_of(std::uint32_t offer) const noexcept;
     [[nodiscard]] const ProviderSet* providers_of(std::uint32_t offer) const noexcept;
 
+    // Whether the offer has unpublished changes.
+    [[nodiscard]] bool is_changing(std::uint32_t offer) const noexcept {
+        return offer != 0 && offer <= places_.size() && places_[offer - 1].feed.waits;
+    }
+
+    // Whether the offer has providers, or will have. False for 0, and if only agents that may not
+    // offer it do so. Patterns apply to such a name.
+    [[nodiscard]] bool is_offered(std::uint32_t offer) const noexcept {
+        return offer != 0 &&
+               (!names_.at(offer).is_contested || set_of(offer) != 0 || is_changing(offer));
+    }
+
     // --- names that match patterns only ---
     // Sends frames for this name to the providers of all given patterns (numbers of offers, at
     // least one). Names with the same patterns share a set. False, with nothing changed: no room,

@@ -13,7 +13,7 @@ namespace posthaste::routing {
 bool CapabilityIndex::put_matched(const AgentId& id,
                                   std::span<const std::uint32_t> patterns,
                                   std::uint32_t version) {
-    if (names_.find(id) != 0) {
+    if (is_offered(names_.find(id))) {
         return false;
     }
     std::vector<std::uint32_t> wanted(patterns.begin(), patterns.end());
@@ -40,7 +40,7 @@ bool CapabilityIndex::put_matched(const AgentId& id,
 bool CapabilityIndex::put_unmatched(const AgentId& id,
                                     std::uint32_t until_ms,
                                     std::uint32_t version) {
-    if (names_.find(id) != 0 || !put_entry(id, 0, until_ms == 0 ? 1 : until_ms, version)) {
+    if (is_offered(names_.find(id)) || !put_entry(id, 0, until_ms == 0 ? 1 : until_ms, version)) {
         return false;
     }
     leave(std::exchange(matched_[id], 0U), id);

@@ -115,6 +115,19 @@ class FibWriter {
         return std::exchange(offer_changes_, {});
     }
 
+    // The offers of the agent in an agent slot below offer_slots(). Higher slots have none.
+    [[nodiscard]] const OfferList& offers_in(std::uint32_t agent_slot) const {
+        return offers_[agent_slot];
+    }
+
+    [[nodiscard]] std::size_t offer_slots() const noexcept { return offers_.size(); }
+
+    // Reports the offers of the agent in this agent slot as changed.
+    void announce_again(std::uint32_t agent_slot) {
+        const FibEntry* const entry = fib_.of_slot(agent_slot);
+        announce(entry->agent, agent_slot, {}, shown_by(entry));
+    }
+
     // Agents in the Fib.
     [[nodiscard]] std::size_t agents() const noexcept { return agents_; }
 

@@ -25,9 +25,9 @@ bool is_hex(const std::string& word) {
            word.find_first_not_of("0123456789abcdefABCDEF") == std::string::npos;
 }
 
-tl::expected<std::string, std::string> read_as_hex(const std::string& path) {
+tl::expected<std::string, std::string> read_as_hex(const std::string& path, bool may_cut) {
     const std::unique_ptr<std::FILE, CloseFile> file(std::fopen(path.c_str(), "rb"));
-    std::string bytes(controlplane::kPayloadBytesMax, '\0');
+    std::string bytes(controlplane::kPayloadBytesMax + (may_cut ? 0 : 1), '\0');
     if (file != nullptr) {
         bytes.resize(std::fread(bytes.data(), 1, bytes.size(), file.get()));
     }
@@ -38,6 +38,11 @@ tl::expected<std::string, std::string> read_as_hex(const std::string& path) {
     if (bytes.empty()) {
         return tl::unexpected(path + " is empty");
     }
+    if (bytes.size() > controlplane::kPayloadBytesMax) {
+        return tl::unexpected(path + " has more than " +
+                              std::to_string(controlplane::kPayloadBytesMax) +
+                              " bytes, which is the most that the router can try");
+    }
     std::string digits;
     for (const char c : bytes) {
         const auto byte = static_cast<unsigned char>(c);
@@ -47,11 +52,13 @@ tl::expected<std::string, std::string> read_as_hex(const std::string& path) {
     return digits;
 }
 
-// Finds the first word that is neither an option nor the value of one.
-std::vector<std::string>::iterator find_payload(std::vector<std::string>& words) {
+// Of the words that are neither an option nor the value of one, finds that behind the first
+// `skipped`.
+std::vector<std::string>::iterator find_payload(std::vector<std::string>& words, int skipped) {
     auto word = words.begin() + 2;
-    while (word != words.end() && word->starts_with("--")) {
-        const bool has_value = *word == "--port" || *word == "--capability";
+    while (word != words.end() && (word->starts_with("--") || skipped-- > 0)) {
+        const bool has_value = *word == "--port" || *word == "--capability" ||
+                               *word == "--from-port" || *word == "--to-port";
         word += has_value && word + 1 != words.end() ? 2 : 1;
     }
     return word;
@@ -60,14 +67,15 @@ std::vector<std::string>::iterator find_payload(std::vector<std::string>& words)
 }  // namespace
 
 tl::expected<std::vector<std::string>, std::string> load_payload(std::vector<std::string> words) {
-    if (words.size() < 3 || words[0] != "policy" || words[1] != "test") {
+    if (words.size() < 3 || words[0] != "policy" || (words[1] != "test" && words[1] != "explain")) {
         return words;
     }
-    const auto payload = find_payload(words);
+    const bool explains = words[1] == "explain";
+    const auto payload = find_payload(words, explains ? 2 : 0);
     if (payload == words.end() || is_hex(*payload)) {
         return words;
     }
-    auto digits = read_as_hex(*payload);
+    auto digits = read_as_hex(*payload, !explains);
     if (!digits) {
         return tl::unexpected(std::move(digits.error()));
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// load_payload: replaces "policy test FILE" by "policy test HEX", since the router does not read
-// the operators' files.
+// load_payload: replaces the FILE of "policy test" and "policy explain" by hexadecimal digits,
+// since the router does not read the operators' files.
 #pragma once
 
 #include <string>
@@ -10,7 +10,8 @@
 namespace posthaste::tools {
 
 // Other commands are unchanged, and so is a word of hexadecimal digits. A file with such a name is
-// written ./NAME. Only the bytes that policies can scan are read. The error is one sentence.
+// written ./NAME. `policy test` gets the first kPayloadBytesMax bytes of a longer file, and `policy
+// explain` refuses it. The error is one sentence.
 [[nodiscard]] tl::expected<std::vector<std::string>, std::string> load_payload(
     std::vector<std::string> words);
 

@@ -24,7 +24,8 @@ int exit_code_of_answer(const Json& data) {
         return kExitUnanswered;
     }
     const bool failed = *result == "different" || *result == "incomplete" || *result == "partial" ||
-                        *result == "compiling";
+                        *result == "compiling" || *result == "refused" || *result == "redirected" ||
+                        *result == "depends";
     return failed ? kExitFailed : kExitOk;
 }
 

@@ -11,7 +11,7 @@ namespace posthaste::tools {
 
 // kExitOk, unless "result" reports a problem. cluster check: 1 if routers differ, are missing or
 // are not healthy, 2 if not all answered. cluster keys: 1 if a member failed. reload: 1 if nothing
-// is applied yet.
+// is applied yet. policy explain: 1 unless the message reaches its receiver on every way.
 [[nodiscard]] int exit_code_of_answer(const controlplane::Json& data);
 // True for cluster check, whose errors have an exit code of their own.
 [[nodiscard]] bool is_check(std::span<const std::string> words);

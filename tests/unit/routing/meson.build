@@ -35,6 +35,7 @@ test(
       'lookup/route_cache_test.cpp',
       'lookup/router_mask_test.cpp',
       'memory_estimate_test.cpp',
+      'pattern/exclusive_names_test.cpp',
       'pattern/pattern_database_test.cpp',
       'pattern/pattern_names_test.cpp',
       'pattern/pattern_table_test.cpp',

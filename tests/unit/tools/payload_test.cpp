@@ -50,6 +50,16 @@ TEST_F(payload, of_a_long_file_as_much_is_read_as_policies_look_at) {
     EXPECT_EQ(words->back().size(), 2 * controlplane::kPayloadBytesMax);
 }
 
+TEST_F(payload, explain_takes_its_third_word_and_cuts_nothing) {
+    const std::string path = file("message", "a");
+    EXPECT_EQ(load_payload({"policy", "explain", "a", "--to-port", "p", "b", path}),
+              (Words{"policy", "explain", "a", "--to-port", "p", "b", "61"}));
+    EXPECT_EQ(load_payload({"policy", "explain", "a", "b"}),
+              (Words{"policy", "explain", "a", "b"}));
+    const std::string longer = file("long", std::string(controlplane::kPayloadBytesMax + 1, 'x'));
+    EXPECT_FALSE(load_payload({"policy", "explain", "a", "b", longer}));
+}
+
 TEST_F(payload, what_cannot_be_read_is_named) {
     EXPECT_EQ(load_payload({"policy", "test", "abc"}).error(),
               "abc is neither hexadecimal nor a readable file: No such file or directory");

@@ -18,7 +18,7 @@ Kind after_its_way(const Kind& message) {
 
 TEST(peer_message, a_report_arrives_unchanged) {
     const PeerReport sent{.asked_ms = 7,
-                          .tenants = {~std::uint64_t{0}, 2},
+                          .tenants = {~std::uint64_t{0}, 2, 5},
                           .served = {3, 4},
                           .findings = RouterFindings{{"port_down", "port a is down", true, true}}};
     const PeerReport got = after_its_way(sent);
