@@ -11,6 +11,7 @@ from lab.cluster import Cluster
 from lab.hosts import CLIENT
 from lab.laboratory import client, port
 from lab.namespaces import link, wait_until
+from lab.stalls import undecided_by_stalls
 
 sys.path.insert(0, str(CLIENT))
 import posthaste  # noqa: E402
@@ -20,7 +21,6 @@ RATE = 300  # messages a second
 BEYOND_SECONDS = 1.0  # 0.1 s where the machine is idle
 
 
-@pytest.fixture(name="cluster")
 def two_routers(lab):
     """Two routers, and a host 'both' with a link to each."""
     cluster = Cluster(lab, 2)
@@ -65,12 +65,13 @@ class AtBoth:
 class Stream:
     """Numbered messages at a rate, until stop()."""
 
-    def __init__(self, send, received, look=lambda: None):
+    def __init__(self, lab, send, received, look=lambda: None):
         self.send, self.received, self.look = send, received, look
         self.sent, self.times = 0, {}
         self.ended = threading.Event()
         self.thread = threading.Thread(target=self.run)
         self.thread.start()
+        lab.closing.append(self)
 
     def run(self):
         began = looked = time.monotonic()
@@ -99,6 +100,11 @@ class Stream:
         self.thread.join()
         return self
 
+    def close(self):
+        """After a failure. The thread may wait for a router that is gone."""
+        self.ended.set()
+        self.thread.join(2.0)
+
     def lost(self):
         try:
             wait_until(lambda: self.take() or len(self.times) == self.sent, 5.0)
@@ -111,9 +117,11 @@ class Stream:
         return max(later - earlier for earlier, later in zip(times, times[1:]))
 
 
-def test_agents_at_both_routers_lose_nothing_while_these_restart(cluster):
+@undecided_by_stalls
+def test_agents_at_both_routers_lose_nothing_while_these_restart(lab):
+    cluster = two_routers(lab)
     sender, receiver = AtBoth(cluster), AtBoth(cluster)
-    stream = Stream(lambda data: sender.sessions[sender.at].send(receiver.id, data),
+    stream = Stream(cluster.lab, lambda data: sender.sessions[sender.at].send(receiver.id, data),
                     receiver.received, sender.look)
     stream.flows()
     for number, router in cluster.routers.items():
@@ -141,13 +149,15 @@ def client_at(cluster, routers, states):
     return agent
 
 
-def test_a_client_with_two_routers_moves_before_its_router_ends(cluster):
+@undecided_by_stalls
+def test_a_client_with_two_routers_moves_before_its_router_ends(lab):
+    cluster = two_routers(lab)
     states = []
     agent = client_at(cluster, ["10.1.2.1", "10.2.2.1"], states)
     sender = cluster.agent(2)
     cluster.await_route(agent.id, 1, by=[2])
-    stream = Stream(lambda data: sender.send(agent.id, data), lambda: numbers_to(agent),
-                    sender.heartbeat)
+    stream = Stream(cluster.lab, lambda data: sender.send(agent.id, data),
+                    lambda: numbers_to(agent), sender.heartbeat)
     stream.flows()
     assert cluster.routers[1].stop() == 0
     stream.flows()
@@ -165,12 +175,15 @@ def stream_to_one(cluster):
     def received():
         while (message := agent.receive(0)) is not None:
             yield struct.unpack("!I", message.payload)[0]
-    stream = Stream(lambda data: sender.send(agent.id, data), received, sender.heartbeat)
+    stream = Stream(cluster.lab, lambda data: sender.send(agent.id, data), received,
+                    sender.heartbeat)
     stream.flows()
     return agent, stream
 
 
-def test_an_agent_at_one_router_is_away_only_while_that_starts(cluster):
+@undecided_by_stalls
+def test_an_agent_at_one_router_is_away_only_while_that_starts(lab):
+    cluster = two_routers(lab)
     agent, stream = stream_to_one(cluster)
     assert cluster.routers[1].stop() == 0
     ended = time.monotonic()
@@ -181,7 +194,9 @@ def test_an_agent_at_one_router_is_away_only_while_that_starts(cluster):
     agent.heartbeat()
 
 
-def test_a_new_process_takes_over_from_the_running_one(cluster):
+@undecided_by_stalls
+def test_a_new_process_takes_over_from_the_running_one(lab):
+    cluster = two_routers(lab)
     agent, stream = stream_to_one(cluster)
     router = cluster.routers[1]
     before = router.process
@@ -192,7 +207,8 @@ def test_a_new_process_takes_over_from_the_running_one(cluster):
     agent.heartbeat()
 
 
-def test_an_agent_that_registered_elsewhere_is_told_so_at_its_old_router(cluster):
+def test_an_agent_that_registered_elsewhere_is_told_so_at_its_old_router(lab):
+    cluster = two_routers(lab)
     here = cluster.agent(1)
     cluster.agent(2, agent=here.id, epoch=1)
     cluster.await_route(here.id, 2, by=[1])
