@@ -238,11 +238,14 @@ subdir('monitoring')
 router_lib = static_library(
   'router',
   [
+    'access/access_module.cpp',
+    'access/access_text.cpp',
     'admin/admin_module.cpp',
     'agents/agent_commands.cpp',
     'agents/agents_module.cpp',
     'agents/capability_commands.cpp',
     'agents/stray_module.cpp',
+    'agents/tenant_query.cpp',
     'agents/port_removal.cpp',
     'agents/foreign_offers.cpp',
     'backup/backup_module.cpp',

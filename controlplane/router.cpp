@@ -5,6 +5,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "controlplane/access/access_module.h"
 #include "controlplane/admin/admin_module.h"
 #include "controlplane/agents/agent_commands.h"
 #include "controlplane/agents/agents_module.h"
@@ -73,6 +74,7 @@ using AllModules = ModuleKinds<Tables,
                                SharedAddressModule,
                                PolicyModule,
                                LookupModule,
+                               AccessModule,
                                RoutesModule,
                                PathsModule,
                                HostMtuModule,
@@ -214,6 +216,7 @@ void Router::add_routes() {
     auto& io = get<FrameIo>();
     Neighbours& neighbours = get<NeighboursModule>().neighbours();
     auto& lookups = add<LookupModule>({config_, clock_, fib, rib, get<Workers>(), io});
+    add<AccessModule>({fib, rib, *publisher_, lookups.fib_maintenance()});
     auto& routes = add<RoutesModule>(
         {config_, clock_, fib, rib, events_, neighbours, lookups.fib_maintenance()});
     auto& paths = add<PathsModule>({config_,
@@ -274,6 +277,7 @@ void Router::add_agents() {
                                       maintenance.discovery(),
                                       maintenance.access(),
                                       identity});
+    agents.registrar().ask_tenants(std::bind_front(&AccessModule::tenant_of, &get<AccessModule>()));
     add<StrayModule>(
         {config_, tables, *publisher_, io, neighbours, identity.ownership(), agents.registrar()});
     add<AgentCommands>({config_,

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "dataplane/stages/access.h"
 #include "dataplane/stages/account_and_free.h"
 #include "dataplane/stages/answer.h"
 #include "dataplane/stages/ask_routers.h"
@@ -339,6 +340,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     timer.lap(Stage::lookup, frames);
     source_check(burst_, forwarding);
     check_tags(burst_, forwarding, fib_.session_keys(), tag_hash_);
+    check_access(burst_, tables, negatives_);
     timer.lap(Stage::source_check, frames);
     heartbeat(burst_, forwarding, fib_, tx_);
     timer.lap(Stage::heartbeat, frames);
@@ -350,6 +352,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     }
     capability(burst_, flows_, tables);
     burst_.live |= std::exchange(burst_.routed, LaneMask());
+    guide_access(burst_, tables);
     sampler_.sample(burst_, burst_.live | (checked & burst_.dropped), fib_, sample_ring_);
     timer.lap(Stage::capability, frames);
     fan_out_.run(

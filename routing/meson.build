@@ -2,6 +2,8 @@ routing_lib = static_library(
   'routing',
   [
     'access/access_rules.cpp',
+    'access/access_table.cpp',
+    'access/ways_back.cpp',
     'base/address.cpp',
     'base/agent_id.cpp',
     'base/qsbr_domain.cpp',

@@ -26,12 +26,14 @@ local errors = {
     [1] = "unknown-agent", [2] = "unknown-capability", [3] = "no-available-provider",
     [4] = "hop-limit", [5] = "lifetime", [6] = "malformed", [7] = "unauthorised",
     [8] = "rate-limited", [9] = "draining", [10] = "overloaded", [11] = "too-large",
-    [12] = "bad-version", [13] = "superseded", [14] = "conflict",
+    [12] = "bad-version", [13] = "superseded", [14] = "conflict", [15] = "redirected",
+    [16] = "forbidden",
 }
 local tlv_types = {
     [0] = "padding", [1] = "capability-name", [2] = "fragment", [3] = "trace-context",
     [4] = "auth-tag", [5] = "error", [6] = "redirect-endpoint", [7] = "order", [8] = "part",
     [9] = "limit", [10] = "router-address", [11] = "detour-offer",
+    [15] = "about-agent", [16] = "tenant",
     [32] = "agent-name", [35] = "load", [36] = "capability", [37] = "pattern", [38] = "provider",
     [39] = "cursor", [40] = "query-flags",
     [33] = "lease-ms", [34] = "agent-state", [41] = "session", [42] = "adds", [43] = "public-key",

@@ -375,6 +375,12 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
     if (!within_rate(ingress, now_ms)) {
         return tl::unexpected(Refusal{ErrorCode::rate_limited, "too many requests"});
     }
+    if (auto told =
+            answer_tenant_query(request.payload(), asker->registration, tenant_of_, now_ms)) {
+        return told->map([&](const std::vector<std::uint8_t>& reply) {
+            return ControlOutcome{.answer_bytes = answer_with(request, Type::query_reply, reply)};
+        });
+    }
     auto query = parse_query(request.payload());
     if (!query) {
         return tl::unexpected(Refusal{ErrorCode::malformed, query.error()});

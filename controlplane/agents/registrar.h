@@ -24,6 +24,7 @@
 #include "controlplane/agents/query.h"
 #include "controlplane/agents/register_request.h"
 #include "controlplane/agents/share_reports.h"
+#include "controlplane/agents/tenant_query.h"
 #include "controlplane/identity/authenticator.h"
 #include "dataplane/burst/forwarding_state.h"
 #include "routing/base/shared_rate.h"
@@ -132,6 +133,9 @@ class Registrar {
         may_wait_ = std::move(may_wait);
     }
 
+    // Default: a query for a tenant is malformed.
+    void ask_tenants(TenantOf tenant_of) { tenant_of_ = std::move(tenant_of); }
+
     void set_options(const RegistrarOptions& options);
 
     // Sets the admission check for new agents, which must outlive the registrar. Default: all
@@ -195,6 +199,7 @@ class Registrar {
     std::string_view no_growth_;
     std::function<bool(const routing::AgentId&)> is_unsaved_ = [](const auto&) { return false; };
     std::function<bool(std::uint16_t)> may_wait_ = [](std::uint16_t) { return true; };
+    TenantOf tenant_of_;
     bool draining_ = false;
     bool unsettled_ = false;
     routing::RouterCondition condition_ = routing::RouterCondition::well;

@@ -322,6 +322,7 @@ tl::expected<void, std::string> ClusterModule::configure(const Config& config,
         applied_ = config.cluster;
         cluster_->set_config(applied_);
     }
+    cluster_->routes().set_needs_tenants(!config.tenants.empty());
     return {};
 }
 

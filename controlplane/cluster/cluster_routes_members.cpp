@@ -48,6 +48,8 @@ void ClusterRoutes::serve_router(const RouterMember& member) {
     if (member.id == parts_.plane.store().self()) {
         return;
     }
+    parts_.plane.set_tells_tenants(
+        member.id, member.enforces_access && member.membership == Membership::alive);
     const auto known = peers_.find(id);
     const bool waits = refused_routers_.erase(id) > 0;
     if (member.membership == Membership::forgotten) {

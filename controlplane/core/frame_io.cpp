@@ -125,7 +125,10 @@ void FrameIo::offer_to_hold(unsigned worker,
     HeldFrame held = held_frame(punted.frame, punted.ingress, now_ms);
     held.adjacency = punted.adjacency;
     held.lifetime_ms = header->lifetime_ms;
-    if (const Drop why = keep(held, header->destination); why != Drop::none) {
+    // A relayed frame never waits for its destination's route, but may for its sender's.
+    const bool relayed = (header->flags & routing::flag::relayed) != 0;
+    if (const Drop why = keep(held, relayed ? header->source : header->destination);
+        why != Drop::none) {
         drop_answered(punted.frame, punted.ingress, why, now_ms);
     }
 }

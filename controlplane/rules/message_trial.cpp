@@ -154,13 +154,6 @@ class MessageTrial {
 
 }  // namespace
 
-std::string tenant_text(const routing::AccessRules& access, routing::TenantIndex tenant) {
-    if (const routing::AccessRule* const rule = access.rule_of(tenant)) {
-        return rule->tenant;
-    }
-    return std::string(tenant == routing::kNoTenant ? routing::kNoTenantWord : "@unknown");
-}
-
 Outcome try_message(const MessageWays& ways,
                     std::span<const std::uint8_t> payload,
                     const routing::AccessRules& access,

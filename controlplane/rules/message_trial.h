@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 
+#include "controlplane/access/access_text.h"
 #include "controlplane/command/outcome.h"
 #include "controlplane/config/config.h"
 #include "routing/access/access_rules.h"
@@ -36,9 +37,5 @@ struct MessageWays {
                                   const routing::AccessRules& access,
                                   const routing::PolicySet* policies,
                                   const Config& config);
-
-// Its name, or a word for agents without a tenant or with one that this router lacks.
-[[nodiscard]] std::string tenant_text(const routing::AccessRules& access,
-                                      routing::TenantIndex tenant);
 
 }  // namespace posthaste::controlplane

@@ -162,6 +162,10 @@ Json describe_stages(const FrameRecord& record, const TraceHost& host) {
         } else if (record.has_entered(stage) && stage != dataplane::Stage::fast_path) {
             stages[name] = passed_text(stage, record, host);
         }
+        if (stage == dataplane::Stage::source_check &&
+            record.access.outcome != dataplane::AccessOutcome::none) {
+            stages["access"] = host.access_text(record.access);
+        }
     }
     if (stages.empty()) {
         stages[record.origin == dataplane::Origin::copied ? "fan_out" : "control"] =

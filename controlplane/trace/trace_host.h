@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "dataplane/burst/access_note.h"
 #include "routing/base/agent_id.h"
 
 namespace posthaste::dataplane {
@@ -34,6 +35,11 @@ class TraceHost {
     [[nodiscard]] virtual std::string router_name(std::uint16_t router) const = 0;
     // Empty: no agent of the cluster offers a capability of this id.
     [[nodiscard]] virtual std::string capability_name(const routing::AgentId& id) const = 0;
+
+    // What an access rule has said of a frame, with the rule's line.
+    [[nodiscard]] virtual std::string access_text(const dataplane::AccessNote& /*note*/) const {
+        return {};
+    }
 
     [[nodiscard]] virtual std::uint64_t now_ms() const = 0;
     [[nodiscard]] virtual std::uint64_t nanoseconds(std::uint64_t cycles) const = 0;

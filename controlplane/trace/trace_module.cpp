@@ -7,9 +7,12 @@
 #include <string>
 #include <vector>
 
+#include "controlplane/access/access_text.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/trace/trace_commands.h"
 #include "dataplane/trace/recording.h"
+
+#include "routing/access/access_table.h"
 
 namespace posthaste::controlplane {
 
@@ -42,6 +45,11 @@ class LiveTraceHost final : public TraceHost {
     std::string capability_name(const routing::AgentId& id) const override {
         const std::uint32_t offer = parts_.offers.find(id);
         return offer == 0 ? "" : parts_.offers.at(offer).text;
+    }
+
+    std::string access_text(const dataplane::AccessNote& note) const override {
+        const auto& access = parts_.publisher.state().access;
+        return access == nullptr ? "the rules were removed since" : text_of(note, access->rules());
     }
 
     std::uint64_t now_ms() const override { return parts_.clock.now_ms(); }

@@ -11,6 +11,7 @@
 #include <array>
 #include <cstdint>
 
+#include "dataplane/burst/access_note.h"
 #include "dataplane/burst/lane_mask.h"
 #include "dataplane/burst/slow_reason.h"
 #include "routing/frame/drop.h"
@@ -66,6 +67,8 @@ struct BurstLanes {
     LaneMask unrouted;        // no usable route here: other routers are asked
     LaneMask traced;          // the fast path leaves them to the stages
     LaneMask fast;            // the fast path has handled them; the others have a `slow_reason`
+    LaneMask judged;          // check_access has set `access`
+    LaneMask awaits_sender;   // subset: other routers must tell the sender's tenant
     LaneMask surplus_of;      // lanes that have an entry in `surplus`
 };
 
@@ -86,6 +89,7 @@ struct Burst : BurstLanes {
     std::array<std::uint16_t, kBurstMax> bytes_max;    // if too_large: the UDP payload that fits
     std::array<PuntClass, kBurstMax> punt_class;
     std::array<SlowReason, kBurstMax> slow_reason;
+    std::array<AccessNote, kBurstMax> access;
     std::array<std::uint8_t*, kBurstMax> message;  // set by the fast path: the message header
 
     std::array<rte_mbuf*, kBurstMax> surplus;  // segments cut off; release() frees them

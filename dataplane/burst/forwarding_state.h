@@ -20,8 +20,9 @@
 #include "routing/lookup/fib.h"
 
 namespace posthaste::routing {
+class AccessTable;
 class PolicySet;
-}
+}  // namespace posthaste::routing
 
 namespace posthaste::dataplane {
 
@@ -109,6 +110,8 @@ struct ForwardingState {
     // Null: no policies. Several ForwardingStates may share one set. Only the control thread makes
     // and frees ForwardingStates, so workers never change the reference count.
     std::shared_ptr<const routing::PolicySet> policies;
+    // Null: everyone may send to everyone. Shared like `policies`.
+    std::shared_ptr<const routing::AccessTable> access;
     // Traces and captures that run, at most kRecordingsMax. Shared like `policies`.
     std::vector<std::shared_ptr<Recording>> recordings;
 

@@ -20,6 +20,7 @@ enum class SlowReason : std::uint8_t {
     shed,         // dropped under overload
     traced,       // a trace follows it through the stages
     unavailable,  // no route table; a CPU without AVX2 and AES; heartbeats whose acks have TLVs
+    access,       // an access rule does not allow it, or the sender's tenant is not known
     count
 };
 
@@ -37,6 +38,7 @@ inline constexpr std::array<std::string_view, kSlowReasonCount> kSlowReasonNames
     "shed",
     "traced",
     "unavailable",
+    "access",
 };
 
 static_assert(!kSlowReasonNames.back().empty(), "every SlowReason has a name");

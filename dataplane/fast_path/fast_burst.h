@@ -6,6 +6,7 @@
 #include <rte_mbuf.h>
 
 #include <array>
+#include <bit>
 #include <cstdint>
 
 #include "dataplane/burst/burst.h"
@@ -46,6 +47,13 @@ struct FastBurst {
         return port.wants_tags() ? open : open & heartbeats;
     }
 
+    // The first lane of the run that a lane continues.
+    [[nodiscard]] unsigned run_before(unsigned lane) const noexcept {
+        const LaneMask of_family = ipv6.has(lane) ? runs & ipv6 : runs - ipv6;
+        return static_cast<unsigned>(std::bit_width((of_family & LaneMask::first(lane)).bits())) -
+               1;
+    }
+
     Burst& burst;
     const CapabilityTables& tables;
     const ForwardingState& forwarding;
@@ -75,6 +83,10 @@ struct FastBurst {
 
     // --- set by verify_tags() ---
     std::array<std::uint32_t, kBurstMax> sender_slot;
+
+    // --- with access rules only ---
+    std::array<std::uint16_t, kBurstMax> sender_router;       // of relayed messages
+    std::array<const routing::AgentId*, kBurstMax> provider;  // of anycast messages
 
     // Number of the Fib entry that burst.dst_nexthop belongs to.
     std::array<std::uint32_t, kBurstMax> entry;

@@ -7,6 +7,7 @@
 #include "dataplane/fast_path/headers.h"
 #include "dataplane/fast_path/heartbeats.h"
 #include "dataplane/fast_path/providers.h"
+#include "dataplane/fast_path/rights.h"
 #include "dataplane/fast_path/senders.h"
 
 namespace posthaste::dataplane {
@@ -44,6 +45,9 @@ void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
         verify_tags(fast, tagged, tags_);
     }
 
+    if (tables.forwarding.access != nullptr) {
+        find_sender_entries(fast);
+    }
     const std::uint64_t with_room = ports_with_room(burst.received.count());
     LaneMask heartbeats = fast.heartbeats & fast.open;
     if (heartbeats.any()) {
@@ -54,7 +58,8 @@ void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
     Egress egress(fast, with_room);
     LaneMask messages;
     if (const LaneMask to_agents = fast.to_agents & fast.open; to_agents.any()) {
-        messages = egress.to_agents(to_agents);
+        messages = tables.forwarding.access == nullptr ? egress.to_agents(to_agents)
+                                                       : forward_by_rights(fast, to_agents, egress);
     }
     if (const LaneMask anycast = fast.anycast & fast.open; anycast.any()) {
         messages |= providers.forward(anycast, egress);

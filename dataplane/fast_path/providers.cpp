@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/fast_path/providers.h"
 
+#include "dataplane/fast_path/rights.h"
 #include "routing/capability/capability_name.h"
 #include "routing/capability/nearest_avx2.h"
 
@@ -187,6 +188,22 @@ POSTHASTE_AVX2_AES LaneMask Providers::follow_conversations(LaneMask lanes) noex
     return followed;
 }
 
+POSTHASTE_AVX2_AES LaneMask Providers::allowed(LaneMask others, LaneMask nearest) noexcept {
+    if (fast_.forwarding.access == nullptr) [[likely]] {
+        return others | nearest;
+    }
+    const std::uint16_t* const tenants = tables_.fib.tenants();
+    for (const unsigned lane : others) {
+        fast_.provider[lane] = &tables_.fib.entry(fast_.entry[lane])->agent;
+        routing::prefetch_line(tenants + fast_.entry[lane]);
+    }
+    for (const unsigned lane : nearest) {
+        fast_.provider[lane] = &provider_[lane]->agent;
+        routing::prefetch_line(tenants + fast_.entry[lane]);
+    }
+    return check_rights(fast_, others | nearest);
+}
+
 // capability() counts its choices and stores them in the flow cache.
 LaneMask Providers::forward_by_stage(LaneMask lanes, Egress& egress) noexcept {
     Burst& burst = fast_.burst;
@@ -206,7 +223,7 @@ LaneMask Providers::forward_by_stage(LaneMask lanes, Egress& egress) noexcept {
         burst.dst_nexthop[lane] = routing::NextHop::of(*burst.dst_route[lane]);
         fast_.entry[lane] = tables_.fib.number_of(*burst.dst_route[lane]);
     }
-    const LaneMask done = egress.to_next_hops(chosen);
+    const LaneMask done = egress.to_next_hops(allowed(chosen, {}));
     burst.routed = chosen - done;
     burst.live = others | done;
     return done;
@@ -224,7 +241,7 @@ POSTHASTE_AVX2_AES LaneMask Providers::forward(LaneMask lanes, Egress& egress) n
         fast_.ids_found += fresh.count();
         nearest = find_routes(ask_providers(find_nearest(fresh & on_ring_)));
     }
-    LaneMask done = egress.to_next_hops(followed | nearest);
+    LaneMask done = egress.to_next_hops(allowed(followed, nearest));
     remember(nearest & done);
 
     Chosen chosen{};

@@ -41,6 +41,8 @@ class Providers {
 
     [[nodiscard]] POSTHASTE_AVX2_AES LaneMask follow_conversations(LaneMask lanes) noexcept;
     POSTHASTE_AVX2_AES void remember(LaneMask lanes) noexcept;
+    // Those that the access rules allow. `nearest` have a provider_.
+    [[nodiscard]] POSTHASTE_AVX2_AES LaneMask allowed(LaneMask others, LaneMask nearest) noexcept;
     [[nodiscard]] LaneMask forward_by_stage(LaneMask lanes, Egress& egress) noexcept;
 
     FastBurst& fast_;

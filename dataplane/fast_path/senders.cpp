@@ -158,9 +158,7 @@ POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,
     const routing::Fib& fib = fast.tables.fib;
     const routing::SessionKeys& keys = fib.session_keys();
     for (const unsigned lane : lanes - fast.runs) {
-        const LaneMask runs = fast.ipv6.has(lane) ? fast.runs & fast.ipv6 : fast.runs - fast.ipv6;
-        const int run = std::bit_width((runs & LaneMask::first(lane)).bits()) - 1;
-        fast.sender_entry[lane] = fast.sender_entry[run];
+        fast.sender_entry[lane] = fast.sender_entry[fast.run_before(lane)];
     }
     for (const unsigned lane : lanes) {
         fast.sender_slot[lane] = fib.slot_of_entry(fast.sender_entry[lane]);

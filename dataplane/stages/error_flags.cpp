@@ -77,6 +77,9 @@ std::uint16_t error_flags(const Burst& burst,
     if ((header_in(burst, lane).flags & routing::flag::extended) == 0) {
         return 0;
     }
+    if (why == Drop::access) {
+        return answer_flag::final;
+    }
     if (why == Drop::policy) {
         return burst.unchecked.has(lane) ? 0 : answer_flag::final;
     }

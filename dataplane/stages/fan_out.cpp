@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "dataplane/stages/access.h"
 #include "dataplane/stages/account_and_free.h"
 #include "dataplane/stages/receive.h"
 #include "dataplane/stages/recipient_mark.h"
@@ -109,11 +110,12 @@ FanOut::FanOut(rte_mempool* pool) : pool_(pool), copies_(std::make_unique<Burst>
 void FanOut::add_local(const Burst& burst,
                        unsigned lane,
                        const ProviderSet& set,
-                       const routing::Fib& fib) noexcept {
+                       const CapabilityTables& tables) noexcept {
     const routing::AgentId sender = sender_of(burst, lane);
     for (const Provider& provider : set.local()) {
-        const FibEntry* const entry = route_of(provider, fib, burst.now_ms);
-        if (entry != nullptr && provider.agent != sender) {
+        const FibEntry* const entry = route_of(provider, tables.fib, burst.now_ms);
+        if (entry != nullptr && provider.agent != sender &&
+            (!burst.judged.has(lane) || may_get_copy(burst, lane, *entry, tables.forwarding))) {
             recipients_[count_++] = entry;
         }
     }
@@ -155,7 +157,7 @@ Drop FanOut::find(const Burst& burst, unsigned lane, const CapabilityTables& tab
     if (set->local().size() + routers > most + 1) {  // one more: the sender may be a provider
         return Drop::fan_out;
     }
-    add_local(burst, lane, *set, tables.fib);
+    add_local(burst, lane, *set, tables);
     if (!relayed) {
         add_routers(*set, tables.forwarding, tables.fib.routers(), most);
     }
@@ -316,6 +318,9 @@ void FanOut::run(Burst& burst,
             continue;
         }
         onward.counters.capability.fan_outs.add(1);
+        for (unsigned i = 0; burst.judged.has(lane) && i < count_; ++i) {
+            open_way_back(burst, lane, *recipients_[i], tables.forwarding);
+        }
         copy(burst, lane, tables, onward);
         burst.aim(lane, recipients_[count_ - 1]);
     }

@@ -57,7 +57,7 @@ class FanOut {
     void add_local(const Burst& burst,
                    unsigned lane,
                    const routing::ProviderSet& set,
-                   const routing::Fib& fib) noexcept;
+                   const CapabilityTables& tables) noexcept;
     void add_routers(const routing::ProviderSet& set,
                      const ForwardingState& forwarding,
                      const routing::RouterMask& routers,

@@ -105,6 +105,7 @@ void BurstTracer::complete(FrameRecord& record, unsigned lane) const noexcept {
     record.error_suppressed = burst_.answer_refused.has(lane);
     record.to_capability = burst_.to_capability.has(lane);
     record.multicast = burst_.multicast.has(lane);
+    record.access = burst_.judged.has(lane) ? burst_.access[lane] : AccessNote{};
     record.from_flow_cache = burst_.followed.has(lane);
     if (record.has_entered(Stage::lookup)) {
         record.looked_up = recorded_route(looked_up_[lane]);

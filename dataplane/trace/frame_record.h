@@ -41,6 +41,7 @@ struct FrameRecord {
     bool to_capability = false;
     bool multicast = false;
     bool from_flow_cache = false;
+    AccessNote access{};
     RecordedRoute looked_up{};  // after `lookup`
     RecordedRoute route{};      // at the end
 

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "gossip/claims/consistency.h"
@@ -245,6 +246,10 @@ struct PlaneState {
     std::vector<ConnectionId> timed;
     std::unordered_map<std::uint64_t, ConnectionId> pulling;  // by owner of the keyspace
     std::unordered_map<std::uint64_t, Behind> behind;         // by router
+
+    // Live routers whose claims have tenants. Others lose them when they pass a keyspace on.
+    std::unordered_set<std::uint64_t> tell_tenants;
+    bool needs_tenants = false;
 
     // Ids that we asked other routers about.
     struct Question {};

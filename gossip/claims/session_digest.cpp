@@ -155,6 +155,10 @@ void Session::pull(RouterId router,
     if (pulls_.size() >= state_.options.pulls_max || state_.pulling.contains(number(router))) {
         return;  // the next digest will show it again
     }
+    if (state_.needs_tenants && state_.tell_tenants.contains(number(router)) &&
+        !state_.tell_tenants.contains(number(peer_))) {
+        return;
+    }
     const auto held = state_.store.row(router);
     const bool same = held && held->at.generation == generation && !repair;
     Pulling wanted{.id = next_pull_++,

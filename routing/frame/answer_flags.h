@@ -20,7 +20,7 @@ namespace answer_flag {
 inline constexpr std::uint16_t unreachable = 512;  // registered, but cannot be reached now
 inline constexpr std::uint16_t unsettled = 1'024;  // the router's tables may be incomplete
 inline constexpr std::uint16_t taken = 2'048;      // the id is registered by another sender
-inline constexpr std::uint16_t final = 32'768;     // a policy has dropped the message
+inline constexpr std::uint16_t final = 32'768;     // a policy or an access rule has refused it
 }  // namespace answer_flag
 
 // Whether the error says that the destination was not found in the tables.

@@ -52,6 +52,8 @@ enum class Drop : std::uint8_t {
     no_provider,  // no provider of the capability is available
     fan_out,      // more copies than one frame may have
     policy,       // dropped by a content policy
+    access,       // the receiver's tenant does not accept the sender
+    no_way_back,  // the same, for an answer to an agent that has not asked
     agent_stopped,
     not_here,           // relayed and redirected before, and the agent is not attached here either
     too_large,          // does not fit the egress port's MTU
@@ -117,6 +119,8 @@ inline constexpr DropReason kDropReasons[] = {
     {Drop::no_provider, "no_provider", ErrorCode::no_available_provider},
     {Drop::fan_out, "fan_out", ErrorCode::too_large},
     {Drop::policy, "policy", ErrorCode::unauthorised},
+    {Drop::access, "access", ErrorCode::forbidden},
+    {Drop::no_way_back, "no_way_back", ErrorCode::unauthorised},
     {Drop::agent_stopped, "agent_stopped", ErrorCode::no_available_provider},
     {Drop::not_here, "not_here", ErrorCode::unknown_agent},
     {Drop::too_large, "too_large", ErrorCode::too_large},

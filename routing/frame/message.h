@@ -111,9 +111,11 @@ enum class ErrorCode : std::uint8_t {
     bad_version = 12,
     superseded = 13,  // by a later request of the agent, or by its session at another router
     conflict = 14,    // another agent wants this id; no request has failed
+    redirected = 15,  // by a policy
+    forbidden = 16,   // by an access rule
 };
 
-inline constexpr std::array<std::string_view, 15> kErrorNames = {
+inline constexpr std::array<std::string_view, 17> kErrorNames = {
     "none",
     "unknown-agent",
     "unknown-capability",
@@ -129,6 +131,8 @@ inline constexpr std::array<std::string_view, 15> kErrorNames = {
     "bad-version",
     "superseded",
     "conflict",
+    "redirected",
+    "forbidden",
 };
 
 // TLVs after the fixed header, and in the payload of control frames. Type 0 is padding: it ends the
@@ -144,6 +148,8 @@ enum class Tlv : std::uint8_t {
     datagram_limit = 9,   // u16, in the error too-large: the longest UDP payload that fits
     router_address = 10,  // in a question for a detour: 4 or 16 bytes
     detour_offer = 11,    // in its answer: see path_test.h
+    about_agent = 15,     // in a query: the id whose tenant is wanted
+    tenant_name = 16,     // in its reply; empty: the agent has none
     agent_name = 32,
     lease_ms = 33,     // u32
     agent_state = 34,  // u8: AgentState

@@ -38,8 +38,9 @@ PYTHON_PEER = pathlib.Path(__file__).with_name("python_peer.py")
 NUMBERS = itertools.count()
 # The errors of the C library, by the names of Python's exceptions.
 C_ERRORS = {"0": "ok", "1": "UnknownAgent", "2": "NoProvider", "3": "NoProvider", "7": "Refused",
-            "11": "TooLarge", "100": "NoAnswer", "101": "Failed", "102": "Closed",
-            "105": "ValueError", "110": "Gone", "111": "NoAnswer", "112": "Unsupported"}
+            "11": "TooLarge", "16": "Forbidden", "100": "NoAnswer", "101": "Failed",
+            "102": "Closed", "105": "ValueError", "110": "Gone", "111": "NoAnswer",
+            "112": "Unsupported"}
 
 
 class Outcome(NamedTuple):

@@ -6,9 +6,11 @@ For plain requests and messages it needs only the package of d627855."""
 import asyncio
 import functools
 import inspect
+import os
 import pathlib
 import sys
 import threading
+import uuid
 
 import posthaste
 
@@ -26,7 +28,8 @@ def say_id(state, _):
         say("id", "x" + agent.id.hex)
 
 
-agent = (posthaste.blocking.Agent if BLOCKING else posthaste.Agent)(ROUTER, on_state=say_id)
+agent = (posthaste.blocking.Agent if BLOCKING else posthaste.Agent)(
+    ROUTER, on_state=say_id, secret_file=os.environ.get("PEER_SECRET_FILE"))
 
 
 def parts(message, verb, count, size):
@@ -153,6 +156,11 @@ class Caller:
             while self.posted:
                 self.posted.pop().result()
             say_outcome(None)
+        elif verb == "tenant":
+            tenant = self.result(agent.tenant_of(uuid.UUID(to))) or ""
+            say("ok", 1, "x", "x" + tenant.encode().hex())
+        elif verb == "to-all":
+            say_outcome(self.result(agent.send(to, data, to_all=True)))
         elif verb == "close":
             self.result(agent.close())
 

@@ -36,6 +36,7 @@ class CapabilityRouter : public RingRouter {
         made.agent = entry->agent;
         made.agent_slot = entry->agent_slot;
         made.state = entry->state;
+        made.tenant = entry->tenant;
         made.router = entry->kind == routing::RouteKind::local ? routing::kNoRouter : entry->router;
         return made;
     }

@@ -192,6 +192,10 @@ void Generator::draw(const GeneratorOptions& options) {
         if (purpose == Purpose::heartbeat) {
             item.to = item.from;
             item.destination = kToRouter;
+        } else if (purpose != Purpose::request && traffic.between_partners) {
+            const auto [sender, receiver] = population.partner(below(population.partners()));
+            item.from = agent_seed(sender);
+            item.to = agent_seed(receiver);
         } else if (purpose != Purpose::request) {
             item.to = agent_seed(population.receiver(below(population.receivers())));
         } else if (capability_of.empty()) {

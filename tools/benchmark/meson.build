@@ -34,6 +34,7 @@ benchmark_lib = static_library(
     'rig.cpp',
     'scenario.cpp',
     'tables.cpp',
+    'tenants.cpp',
     'testpmd.cpp',
     'traffic.cpp',
     'variants.cpp',

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "routing/base/address.h"
 #include "routing/base/agent_id.h"
@@ -66,6 +67,15 @@ struct Population {
     [[nodiscard]] std::uint32_t provider(std::uint32_t capability, std::uint32_t i) const noexcept {
         return receiver(
             static_cast<std::uint32_t>((std::uint64_t{capability} * providers + i) % receivers()));
+    }
+
+    // Pairs of a sender and a receiver that wait for each other's replies; the last of each.
+    [[nodiscard]] std::uint32_t partners() const noexcept {
+        return std::clamp(senders() / 8, 1U, 65'536U);
+    }
+
+    [[nodiscard]] std::pair<std::uint32_t, std::uint32_t> partner(std::uint32_t i) const noexcept {
+        return {sender(senders() - 1 - i), receiver(receivers() - 1 - i)};
     }
 
     [[nodiscard]] bool is_sender(std::uint32_t number) const noexcept {

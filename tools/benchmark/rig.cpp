@@ -19,6 +19,7 @@
 #include "controlplane/workers/port_views.h"
 #include "controlplane/workers/worker_options.h"
 #include "tools/benchmark/instructions.h"
+#include "tools/benchmark/tenants.h"
 
 namespace posthaste::tools {
 
@@ -253,6 +254,8 @@ tl::expected<void, std::string> Rig::publish_state(Router& router) {
         controlplane::configured_state(scenario.config, ports));
     add_other_router(scenario, *state);
     state->policies = policies->set;
+    state->access =
+        scenario.has_tenants ? access_table_of(scenario.config, options_.population) : nullptr;
     state->prepare();
     router.forwarding =
         std::make_unique<routing::Published<dataplane::ForwardingState>>(qsbr_, std::move(state));

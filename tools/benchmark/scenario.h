@@ -22,6 +22,7 @@ struct Scenario {
     Layout layout;
     Traffic traffic;
     bool partial_checksums = false;  // the ingress is like a veth
+    bool has_tenants = false;        // those of add_tenants()
     // The ports of the paths to the other router, if there are several. A port may have more than
     // one.
     std::vector<std::uint16_t> path_ports{};

@@ -5,6 +5,7 @@
 
 #include "routing/capability/capability_name.h"
 #include "tools/benchmark/matched_names.h"
+#include "tools/benchmark/tenants.h"
 #include "tools/benchmark/traffic.h"
 
 namespace posthaste::tools {
@@ -38,7 +39,9 @@ tl::expected<std::unique_ptr<Tables>, std::string> Tables::create(
 
 tl::expected<void, std::string> Tables::add_agents() {
     for (std::uint32_t number = 0; number <= population_.agents; ++number) {
-        const routing::FibEntry* const entry = fib_->put(route_of(population_, layout_, number), 0);
+        routing::FibEntry route = route_of(population_, layout_, number);
+        route.tenant = tenant_slot_of(population_, number);
+        const routing::FibEntry* const entry = fib_->put(route, 0);
         if (entry == nullptr) {
             return tl::unexpected("the table refused agent " + std::to_string(number));
         }
@@ -58,6 +61,7 @@ tl::expected<void, std::string> Tables::add_capabilities() {
             changes[i].provider.agent = agent.agent;
             changes[i].provider.agent_slot = agent.agent_slot;
             changes[i].provider.router = agent.router;
+            changes[i].provider.tenant = agent.tenant;
         }
         const std::uint32_t number = sets_.take_number();
         sets_.publish(number, routing::ProviderSet::make(nullptr, changes));

@@ -40,7 +40,8 @@ inline constexpr FrameKind kHeartbeatKind{.purpose = Purpose::heartbeat, .payloa
 
 struct Traffic {
     std::vector<FrameKind> kinds = {FrameKind{}};
-    bool one_sender = false;  // even if the population has many
+    bool one_sender = false;        // even if the population has many
+    bool between_partners = false;  // replies and reports; else any sender to any receiver
     // Of requests.
     routing::Addressing addressing = routing::Addressing::capability_any;
     routing::Strategy strategy = routing::Strategy::sticky;

@@ -3,6 +3,8 @@
 
 #include <array>
 
+#include "tools/benchmark/tenants.h"
+
 namespace posthaste::tools {
 
 namespace {
@@ -114,6 +116,22 @@ void with_tags(Scenario& scenario) {
     scenario.config.ports[kIngressPort].source_check = dataplane::SourceCheck::tag;
 }
 
+void with_access_rules(Scenario& scenario) {
+    scenario.has_tenants = true;
+    add_tenants(scenario.config, false);
+}
+
+void between_partners(Scenario& scenario) {
+    scenario.traffic.between_partners = true;
+}
+
+// Each request opens a way back, and replies and reports need one.
+void with_one_way_rules(Scenario& scenario) {
+    between_partners(scenario);
+    scenario.has_tenants = true;
+    add_tenants(scenario.config, scenario.traffic.has(Purpose::request));
+}
+
 void some_heartbeats(Scenario& scenario) {
     for (FrameKind& kind : scenario.traffic.kinds) {
         kind.weight = 11;  // one frame in 34 is a heartbeat
@@ -129,7 +147,7 @@ void bursts_of_one(Scenario& scenario) {
     scenario.config.dataplane.burst = 1;
 }
 
-constexpr std::array<Variant, 20> kVariants = {{
+constexpr std::array<Variant, 23> kVariants = {{
     {"trace", "with trace context", with_trace_context, kPlainKey, kLikePlain},
     {"requests", "requests alone", requests_alone, ""},
     {"names", "requests with names", requests_with_names, "requests", kLikePlain},
@@ -147,6 +165,9 @@ constexpr std::array<Variant, 20> kVariants = {{
     {"one_path", "to another router, one path", to_other_router},
     {"paths", "to another router, four paths", over_four_paths, "one_path", 0.9},
     {"tags", "tags", with_tags, kPlainKey, 0.65},
+    {"access", "access rules for 256 tenants", with_access_rules, kPlainKey, 0.9},
+    {"partners", "replies between fixed partners", between_partners, ""},
+    {"ways_back", "the same through one-way rules", with_one_way_rules, "partners"},
     {"some_heartbeats", "3 % heartbeats", some_heartbeats},
     {"heartbeats", "heartbeats with a tag, alone", heartbeats_alone, kPlainKey, 0, true},
     {"burst_1", "bursts of 1", bursts_of_one, kPlainKey, 3, true},

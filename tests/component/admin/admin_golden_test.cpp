@@ -60,6 +60,7 @@ constexpr const char* kInCluster[] = {
     "show agent " AGENT_1,
     "show agent " AGENT_2,
     "show agent " AGENT_3,
+    "show access",
     "show agents",
     "show agents --limit 1",
     "show capabilities",

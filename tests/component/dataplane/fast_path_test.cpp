@@ -12,6 +12,8 @@
 
 #include "dataplane/trace/recording.h"
 #include "tests/component/dataplane/fast_path_frames.h"
+#include "tests/component/dataplane/some_tenants.h"
+#include "tests/component/dataplane/worker_reports.h"
 #include "tests/support/fake_mbuf.h"
 
 using namespace posthaste;
@@ -20,7 +22,7 @@ using namespace posthaste::test;
 
 namespace {
 
-constexpr std::uint32_t kRounds = 3'000;
+constexpr std::uint32_t kRounds = 4'000;
 constexpr std::uint32_t kNeighbours = 30;  // agents 30 .. 59 on kEdge, besides those of small_world
 
 class Draw {
@@ -66,6 +68,18 @@ std::uint32_t any_agent(Draw& draw) {
     return draw.odd(3)      ? 1 + draw.below(18)
            : draw.one_in(6) ? kRemote
                             : kNeighbours + draw.below(32);
+}
+
+std::uint32_t first_sender(Draw& draw, std::uint16_t ingress, bool with_rules) {
+    return !with_rules ? kSender : ingress == kFabric && !draw.odd(4) ? kRemote : any_agent(draw);
+}
+
+// With rules, a burst is of one tenant. Else a frame might take a way back that another one of the
+// burst opens, and the fast path handles its frames first.
+std::uint32_t next_sender(Draw& draw, std::uint32_t last, bool with_rules) {
+    std::uint32_t sender = draw.one_in(4) ? kNeighbours + draw.below(30) : last;
+    sender = draw.odd(4) ? any_agent(draw) : sender;
+    return !with_rules || tenant_of_agent(sender) == tenant_of_agent(last) ? sender : last;
 }
 
 bool is_provider(const routing::AgentId& id) {
@@ -135,10 +149,11 @@ FrameSpec any_spec(Draw& draw,
     spec.traffic_class = static_cast<std::uint8_t>(draw.below(256));
     spec.conversation = conversation;
     spec.destination = agent(any_agent(draw));
-    spec.performative = static_cast<std::uint8_t>(draw.below(3));
+    spec.performative = draw.of<std::uint8_t>({0, 1, 0x07, 0x08, 0x08, 0x13});
     spec.message = draw.next_message();
     spec.flags |= draw.one_in(2) ? routing::flag::want_error : routing::flag::fragment;
     spec.flags |= static_cast<std::uint16_t>(draw.below(256) << 8);  // those of clients
+    spec.flags |= draw.of<std::uint16_t>({0, 0, 32, 64, 64, 128});
     spec.lifetime_ms = draw.one_in(2) ? 0 : ~static_cast<std::uint32_t>(draw.below(1'000));
     spec.hop_limit = static_cast<std::uint8_t>(draw.odd(20) ? draw.below(2) : 30);
     spec.payload.resize(draw.below(draw.of({1, 140, 300, 1'500})));
@@ -288,33 +303,6 @@ std::vector<std::uint64_t> counts(const Worker& worker) {
     return all;
 }
 
-std::vector<FrameBytes> punted(Worker& worker) {
-    std::vector<FrameBytes> frames;
-    for (unsigned of = 0; of < kPuntClassCount; ++of) {
-        std::array<Punted, kBurstMax> items;
-        while (const unsigned count = worker.punts(static_cast<PuntClass>(of)).pop(items)) {
-            for (const Punted& item : std::span(items).first(count)) {
-                frames.push_back(bytes_of_chain(item.frame));
-                frames.back().push_back(static_cast<std::uint8_t>(of));
-                rte_pktmbuf_free(item.frame);
-            }
-        }
-    }
-    return frames;
-}
-
-// What the worker tells the control thread besides punted frames.
-std::vector<routing::AgentId> reported(Worker& worker) {
-    std::vector<routing::AgentId> all(kBurstMax);
-    all.resize(worker.discovery_ring().pop(all));
-    std::array<Misrouted, kBurstMax> misrouted;
-    const unsigned count = worker.not_here_ring().pop(misrouted);
-    for (const Misrouted& report : std::span(misrouted).first(count)) {
-        all.push_back(report.destination);
-    }
-    return all;
-}
-
 RingRouterOptions options(bool fast_path) {
     RingRouterOptions made;
     made.tx_ring = 16;  // so that it fills up when nobody empties it
@@ -331,6 +319,7 @@ class TwoRouters {
                 EXPECT_TRUE(router->fib().set(edge_agent(kNeighbours + i), 0));
                 give_key(*router, kNeighbours + i);
             }
+            give_tenants(*router);
             give_key(*router, kSender);
             router->provide("a", {kReceiver, kReceiverIpv6, kRemote, kNeighbours});
             expiring_set_ = router->provide("b", {kReceiver, kNeighbours + 1});
@@ -363,6 +352,7 @@ class TwoRouters {
             entry.endpoint.ip = ipv6(200);
             entry.endpoint.mac = mac(static_cast<std::uint8_t>(number));
         }
+        entry.tenant = tenant_of_agent(number);
         const bool gone = draw.one_in(6);
         for (CapabilityRouter* router : both()) {
             if (!gone) {
@@ -400,13 +390,26 @@ class TwoRouters {
         for (std::size_t i = 0; i < of_fast.size(); ++i) {
             EXPECT_EQ(of_fast[i], of_staged[i]) << "counter " << i << " of " << of_fast.size();
         }
+        EXPECT_EQ(counts_of(*access[0]), counts_of(*access[1]));
         EXPECT_EQ(fast.broken_law(), "");
     }
 
     CapabilityRouter fast{options(true)};
     CapabilityRouter staged{options(false)};
+    std::array<std::shared_ptr<const routing::AccessTable>, 2> access{some_tenants(),
+                                                                      some_tenants()};
 
   private:
+    static void give_tenants(CapabilityRouter& router) {
+        for (std::uint32_t number = 1; number < kNeighbours + 30; ++number) {
+            if (const routing::FibEntry* const found = router.fib().find(agent(number))) {
+                routing::FibEntry entry = *found;
+                entry.tenant = tenant_of_agent(number);
+                EXPECT_TRUE(router.fib().set(entry, 0));
+            }
+        }
+    }
+
     // Some agents have none.
     static void give_key(CapabilityRouter& router, std::uint32_t number) {
         if (number % 8 != 0) {
@@ -452,7 +455,9 @@ TEST(fast_path, gives_what_the_stages_give) {
         }
         const bool router_out = draw.odd(4);
         const std::uint32_t now_ms = 1 + round * 7;
+        const bool with_rules = round % 3 == 1;
         for (CapabilityRouter* router : routers.both()) {
+            state.access = with_rules ? routers.access[router == &routers.fast ? 0 : 1] : nullptr;
             router->set_ms(now_ms);
             router->publish(state);
             state.recordings.clear();  // only the first router has the trace
@@ -465,10 +470,9 @@ TEST(fast_path, gives_what_the_stages_give) {
             routers.let_expire(draw.one_in(3) ? 0 : now_ms + draw.below(100));
         }
         std::vector<Arrival> burst(1 + draw.below(draw.one_in(3) ? 4 : kBurstMax));
-        std::uint32_t sender = kSender;
+        std::uint32_t sender = first_sender(draw, ingress, with_rules);
         for (Arrival& arrival : burst) {
-            sender = draw.one_in(4) ? kNeighbours + draw.below(30) : sender;
-            sender = draw.odd(4) ? any_agent(draw) : sender;
+            sender = next_sender(draw, sender, with_rules);
             arrival = any_arrival(draw,
                                   {ingress, state.ports[ingress], routers.backlogs_are_short()},
                                   routers.fast.fib().find(agent(sender)),
@@ -483,6 +487,7 @@ TEST(fast_path, gives_what_the_stages_give) {
             << "port " << port;
         EXPECT_EQ(routers.staged.worker().counters().fast_path[port].taken.read(), 0U);
     }
+    EXPECT_GT(routers.access[0]->ways().used(), 100U);
     for (CapabilityRouter* router : routers.both()) {
         for (std::uint16_t port = 0; port < kPortCount; ++port) {
             do {

@@ -102,6 +102,8 @@ TEST(bench_forward, forwards_the_mix_of_requests_and_all_its_variants) {
                                    "last_port",
                                    "paths",
                                    "tags",
+                                   "access",
+                                   "ways_back",
                                    "some_heartbeats"}) {
         EXPECT_GT(report["ratios"].at(name + std::string("_rate"))["value"].get<double>(), 0);
         EXPECT_TRUE(report["rows"].at(name)["fast_path"].is_number()) << name;

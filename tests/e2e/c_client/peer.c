@@ -19,7 +19,10 @@ static void print_hex(const void* data, size_t bytes) {
 }
 
 static void open_and_say_id(void) {
-    agent = open_agent();
+    const char* const secret = getenv("PEER_SECRET_FILE");
+    agent = secret == NULL ? open_agent()
+                           : ph_open_as(routers, &options, &(ph_identity){.secret_file = secret});
+    CHECK(agent != NULL);
     const ph_id id = ph_agent_id(agent);
     fputs("id", stdout);
     print_hex(id.bytes, sizeof id.bytes);
@@ -265,6 +268,11 @@ static void obey(const struct command* command) {
 #ifndef EARLIER_RELEASE
     } else if (strcmp(command->verb, "gather") == 0) {
         gather(command);
+    } else if (strcmp(command->verb, "tenant") == 0) {
+        char name[PH_TENANT_BYTES];
+        printf("%d 1 x", ph_tenant_of(agent, to.id, command->timeout_ms, name));
+        print_hex(name, strlen(name));
+        putchar('\n');
     } else {
         use_stream(command);
 #endif

@@ -4,6 +4,7 @@ test(
     'unit-routing',
     [
       'access/access_rules_test.cpp',
+      'access/ways_back_test.cpp',
       'base/address_test.cpp',
       'base/agent_id_test.cpp',
       'base/fair_shares_test.cpp',

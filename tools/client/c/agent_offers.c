@@ -102,3 +102,22 @@ ph_error ph_providers(ph_agent* agent,
     ph_free(answer);
     return error;
 }
+
+ph_error ph_tenant_of(ph_agent* agent, ph_id of, int timeout_ms, char name[PH_TENANT_BYTES]) {
+    name[0] = '\0';
+    if (agent->forked) {
+        return PH_FORKED;
+    }
+    ph_message* answer = NULL;
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    const uint64_t ticket = ph_core_tenant_of(agent->core, of, timeout_of(timeout_ms), now);
+    const ph_error error = await_answer(agent, ticket, now, &answer);
+    pthread_mutex_unlock(&agent->lock);
+    if (answer != NULL) { /* a TLV has at most 255 bytes */
+        memcpy(name, answer->data, answer->bytes);
+        name[answer->bytes] = '\0';
+    }
+    ph_free(answer);
+    return error;
+}

@@ -336,7 +336,8 @@ const char* ph_error_text(ph_error error) {
                                          "bad version",
                                          "superseded",
                                          "conflict",
-                                         "redirected"};
+                                         "redirected",
+                                         "forbidden"};
     static const char* const kOwn[] = {
         "no answer",
         "the other agent failed",

@@ -82,7 +82,7 @@ client_lib = library(
   version: '1.0.0',
   install: true,
 )
-install_headers('posthaste.h', 'posthaste_missed.h')
+install_headers('posthaste.h', 'posthaste_missed.h', 'posthaste_tenant.h')
 client = declare_dependency(
   link_with: client_lib,
   include_directories: client_folder,

@@ -30,7 +30,7 @@ extern "C" {
 #endif
 #pragma GCC visibility push(default)
 
-/* 1 to 14 are the error codes of the wire format. */
+/* 1 to 16 are the error codes of the wire format. */
 typedef enum ph_error {
     PH_OK = 0,
     PH_UNKNOWN_AGENT = 1,
@@ -39,6 +39,7 @@ typedef enum ph_error {
     PH_UNAUTHORISED = 7, /* of a message: a content policy drops it, and no other message */
     PH_TOO_LARGE = 11,
     PH_CONFLICT = 14,   /* another process claims this id; the agent stays registered */
+    PH_FORBIDDEN = 16,  /* the receiver's tenant does not accept this agent's tenant */
     PH_NO_ANSWER = 100, /* nobody answered in time; the message may have arrived */
     PH_FAILED = 101,    /* the other agent answered with an error; the answer has its text */
     PH_CLOSED = 102,    /* closed, or another process has registered this id */
@@ -133,8 +134,7 @@ typedef struct ph_options {
     uint16_t mtu;      /* of the network, 1280 to 9216; 0: 1500 */
 } ph_options;
 
-/* How an agent proves who it is. Each member may be NULL. Other users must have no access to the
- * files. */
+/* How an agent proves who it is. Each member may be NULL. No other user may access the files. */
 typedef struct ph_identity {
     /* An Ed25519 key in PEM format; created if it is missing. NULL: a new key in memory. */
     const char* key_file;
@@ -483,8 +483,7 @@ ph_error ph_core_offer(ph_core* core, const char* capability, uint64_t now);
 ph_error ph_core_withdraw(ph_core* core, const char* capability, uint64_t now);
 ph_error ph_core_drain(ph_core* core, uint64_t now);
 ph_error ph_core_set_load(ph_core* core, unsigned per_mille, uint32_t queued);
-/* Asks for the providers of a name, and returns a ticket like ph_core_request(). The data of the
- * answer are an array of ph_provider. */
+/* Returns a ticket like ph_core_request(). The data of the answer are an array of ph_provider. */
 uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now);
 /* Bytes of acknowledged messages, requests and answers that have not arrived yet. */
 size_t ph_core_unreported(const ph_core* core);
@@ -494,6 +493,7 @@ ph_error ph_core_failure(ph_core* core);
 void ph_core_end(ph_core* core, uint64_t now);
 
 #include "posthaste_missed.h"
+#include "posthaste_tenant.h"
 #pragma GCC visibility pop
 #ifdef __cplusplus
 }

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Asks the router for the providers of a name, page by page. */
+/* Asks the router for the providers of a name, page by page, or for the tenant of an agent. */
 #include <stdlib.h>
 
 #include "internal.h"
 
 enum { TLV_PROVIDER = 38, TLV_CURSOR, TLV_FLAGS, PROVIDER_BYTES = 24, PROVIDERS_MAX = 100000 };
 
-enum { TLV_SINCE = 48 };
+enum { TLV_ABOUT = 15, TLV_TENANT, TLV_SINCE = 48 };
 
 enum {
     PAGE_BYTES = 1024,                        /* a reply is never longer than its query */
@@ -21,8 +21,9 @@ struct query {
     uint64_t deadline, again_at, wait;
     ph_provider* providers;
     size_t count;
-    bool notes; /* for search_noted() */
-    bool feeds; /* for audience_listed() */
+    bool notes;        /* for search_noted() */
+    bool feeds;        /* for audience_listed() */
+    bool wants_tenant; /* of the agent `to` */
     uint8_t flags;
     uint64_t since;       /* providers whose router was out of use before are left out */
     struct link searches; /* that wait for it, if it has no ticket */
@@ -44,7 +45,12 @@ static void send_query(ph_core* core, struct query* query, uint64_t wait, uint64
     uint8_t* at = output_frame(core, &frame);
     if (at != NULL) {
         memset(at, 0, frame.bytes);
-        at += write_name(&query->to, at);
+        if (query->wants_tenant) {
+            at = mempcpy(at, (uint8_t[]){TLV_ABOUT, sizeof query->to.id}, 2);
+            at = mempcpy(at, &query->to.id, sizeof query->to.id);
+        } else {
+            at += write_name(&query->to, at);
+        }
         *at++ = TLV_CURSOR;
         *at++ = 4;
         at = write32(at, query->cursor);
@@ -104,10 +110,8 @@ bool query_for_feed(ph_core* core, const ph_address* to, uint64_t deadline) {
     return query != NULL;
 }
 
-uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now) {
-    const ph_address to = ph_to_all(capability);
-    struct query* const query =
-        to.addressing == TO_ALL ? new_query(core, &to, later(now, timeout)) : NULL;
+/* For a query of the program. Returns its ticket. */
+static uint64_t begin_query(ph_core* core, struct query* query, uint64_t now) {
     if (query == NULL) {
         return 0;
     }
@@ -120,11 +124,44 @@ uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeo
     return ticket;
 }
 
+uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now) {
+    const ph_address to = ph_to_all(capability);
+    return to.addressing == TO_ALL
+               ? begin_query(core, new_query(core, &to, later(now, timeout)), now)
+               : 0;
+}
+
+uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t now) {
+    struct query* const query = new_query(core, &(ph_address){.id = of}, later(now, timeout));
+    if (query != NULL) {
+        query->wants_tenant = true;
+    }
+    return begin_query(core, query, now);
+}
+
 static void delete_query(struct query** at) {
     struct query* const query = *at;
     *at = query->next;
     free(query->providers);
     free(query);
+}
+
+/* Ends a query of the program. The data may belong to the query. */
+static void end_with(
+    ph_core* core, struct query** at, ph_error error, const void* data, size_t bytes) {
+    struct block* const block = error == PH_OK ? block_new(1, bytes) : NULL;
+    ph_event event = {.kind = PH_ANSWER, .ticket = (*at)->ticket, .error = error};
+    if (block != NULL) {
+        const struct frame frame = {.to = core->id, .from = router_id(), .performative = INFORM};
+        if (bytes != 0) {
+            memcpy(block_data(block), data, bytes);
+        }
+        event.message = message_in(block, 0, &frame, block_data(block), bytes);
+    } else if (error == PH_OK) {
+        event.error = PH_NO_MEMORY;
+    }
+    delete_query(at);
+    core_event(core, &event);
 }
 
 static void end(ph_core* core, struct query** at, ph_error error) {
@@ -148,20 +185,7 @@ static void end(ph_core* core, struct query** at, ph_error error) {
         delete_query(at);
         return;
     }
-    const size_t bytes = query->count * sizeof *query->providers;
-    struct block* const block = error == PH_OK ? block_new(1, bytes) : NULL;
-    ph_event event = {.kind = PH_ANSWER, .ticket = query->ticket, .error = error};
-    if (block != NULL) {
-        const struct frame frame = {.to = core->id, .from = router_id(), .performative = INFORM};
-        if (bytes != 0) {
-            memcpy(block_data(block), query->providers, bytes);
-        }
-        event.message = message_in(block, 0, &frame, block_data(block), bytes);
-    } else if (error == PH_OK) {
-        event.error = PH_NO_MEMORY;
-    }
-    delete_query(at);
-    core_event(core, &event);
+    end_with(core, at, error, query->providers, query->count * sizeof *query->providers);
 }
 
 /* Adds the providers of a reply. */
@@ -209,6 +233,10 @@ bool query_answer(ph_core* core, const struct frame* frame, uint64_t now) {
     } else if (frame->type == TYPE_ERROR && !is_transient(frame->performative)) {
         const bool nobody = frame->performative == PH_UNKNOWN_CAPABILITY;
         end(core, at, nobody ? PH_OK : (ph_error)frame->performative);
+    } else if (frame->type == TYPE_QUERY_REPLY && query->wants_tenant) {
+        size_t bytes = 0;
+        const uint8_t* const name = tlv_find(frame->data, frame->bytes, TLV_TENANT, &bytes);
+        end_with(core, at, PH_OK, name, name != NULL ? bytes : 0);
     } else if (frame->type == TYPE_QUERY_REPLY) {
         const ph_error error = take_page(query, frame);
         size_t bytes = 0;

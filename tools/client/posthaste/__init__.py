@@ -8,15 +8,15 @@ posthaste.blocking.Agent is the same without asyncio."""
 from . import blocking
 from .agent import Agent
 from .errors import (
-    Closed, Failed, Gone, IdentityError, IdInUse, NoAnswer, NoProvider, PosthasteError, Refused,
-    TooLarge, Undelivered, UnknownAgent, Unsupported)
+    Closed, Failed, Forbidden, Gone, IdentityError, IdInUse, NoAnswer, NoProvider, PosthasteError,
+    Refused, TooLarge, Undelivered, UnknownAgent, Unsupported)
 from .identity import key_id
 from .message import Message
 from .queries import Provider
 from .to_all import Missed
 from .tracing import new_traceparent
 
-__all__ = ["Agent", "Closed", "Failed", "Gone", "IdInUse", "IdentityError", "Message", "Missed",
-           "NoAnswer", "NoProvider", "PosthasteError", "Provider", "Refused", "TooLarge",
+__all__ = ["Agent", "Closed", "Failed", "Forbidden", "Gone", "IdInUse", "IdentityError", "Message",
+           "Missed", "NoAnswer", "NoProvider", "PosthasteError", "Provider", "Refused", "TooLarge",
            "Undelivered", "UnknownAgent", "Unsupported", "blocking", "key_id", "new_traceparent"]
 __version__ = "1.0.0"

@@ -18,7 +18,7 @@ from .errors import Closed, NoAnswer, PosthasteError, with_delivery
 from .handlers import Handlers, next_turn
 from .headers import Headers
 from .message import Message
-from .queries import Provider
+from .queries import Provider, Query
 from .receiving import Arrival
 from .registration import ENDED
 from .signals import SIGNALS
@@ -248,9 +248,17 @@ class Agent(Base):
                         timeout: float = OPEN_SECONDS) -> list[Provider]:
         """The agents that have a capability and may get messages now. unavailable: also those that
         are draining, stopped or at a dead router. Raises NoAnswer, Refused, Closed."""
-        found: dict[uuid.UUID, Provider] = {}
-        await self._wait(functools.partial(self._query, capability, unavailable, timeout, found))
-        return [*found.values()]
+        query = Query(capability, unavailable)
+        await self._wait(functools.partial(self._query, query, timeout))
+        return [*query.found.values()]
+
+    async def tenant_of(self, agent: uuid.UUID, *, timeout: float = OPEN_SECONDS) -> str | None:
+        """The tenant of an agent, such as a message's `source`, as the router knows it now. None:
+        it has none. No sender can influence this. Raises UnknownAgent, NoAnswer, Closed; Refused
+        if the router is too old."""
+        query = Query("", about=agent.bytes)
+        await self._wait(functools.partial(self._query, query, timeout))
+        return query.tenant or None
 
     async def request(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float = 30.0,
                       conversation: int | None = None, strategy: str = "sticky",

@@ -125,13 +125,14 @@ class Base(ToAll):
     def _register_again(self, done: Done) -> None:
         self._register(done, self._draining)
 
-    def _query(self, capability: str, unavailable: bool, timeout: float,
-               found: dict[uuid.UUID, Provider], done: Done) -> None:
-        check_name(capability)
+    def _query(self, query: Query, timeout: float, done: Done) -> None:
+        if not query.about:
+            check_name(query.name)
         with self.line as (core, now):
             if core.ended:
                 raise Closed(core.ended)
-            core.queries.start(Query(capability, unavailable, now + timeout, done, found))
+            query.deadline, query.done = now + timeout, done
+            core.queries.start(query)
 
     def _refusal(self, destination: bytes, name: str) -> int:
         """An error code if a message to this destination cannot be taken now; 0: it can."""

@@ -20,7 +20,7 @@ from .delivery import Done
 from .errors import Closed, NoAnswer, PosthasteError, with_delivery
 from .headers import Headers
 from .message import Message
-from .queries import Provider
+from .queries import Provider, Query
 from .receiving import Arrival
 from .registration import ENDED
 from .signals import SIGNALS
@@ -163,9 +163,15 @@ class Agent(Base):
     def providers(self, capability: str, *, unavailable: bool = False,
                   timeout: float = OPEN_SECONDS) -> list[Provider]:
         """As Agent.providers() for asyncio."""
-        found: dict[uuid.UUID, Provider] = {}
-        self._await(functools.partial(self._query, capability, unavailable, timeout, found))
-        return [*found.values()]
+        query = Query(capability, unavailable)
+        self._await(functools.partial(self._query, query, timeout))
+        return [*query.found.values()]
+
+    def tenant_of(self, agent: uuid.UUID, *, timeout: float = OPEN_SECONDS) -> str | None:
+        """As Agent.tenant_of() for asyncio."""
+        query = Query("", about=agent.bytes)
+        self._await(functools.partial(self._query, query, timeout))
+        return query.tenant or None
 
     def drain(self, timeout: float = 30.0) -> None:
         """Takes no new conversations, and waits until messages on their way have arrived. What has

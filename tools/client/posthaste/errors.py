@@ -106,9 +106,13 @@ class TooLarge(Refused):
     """The message is longer than the receiver accepts."""
 
 
+class Forbidden(Refused):
+    """The receiver's tenant does not accept messages from this agent's tenant."""
+
+
 CLASSES: dict[str, type[Refused]] = {
     "unknown-agent": UnknownAgent, "unknown-capability": NoProvider,
-    "no-available-provider": NoProvider, "too-large": TooLarge}
+    "no-available-provider": NoProvider, "too-large": TooLarge, "forbidden": Forbidden}
 
 
 def refusal(code: int, detail: str = "") -> Refused:

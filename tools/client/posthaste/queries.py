@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Questions to the router: which agents have a capability."""
+"""Questions to the router: which agents have a capability, and which tenant an agent has."""
 from __future__ import annotations
 
 import dataclasses
@@ -12,7 +12,7 @@ from posthaste_client import (
     ERROR, HEADER_BYTES, QUERY, QUERY_REPLY, ROUTER_ID, TLV_CAPABILITY, TLV_CURSOR, TLV_PROVIDER,
     TLV_QUERY_FLAGS, decode_tlvs, encode_tlvs)
 
-from .delivery import Done
+from .delivery import Done, ignore
 from .errors import NoAnswer, PosthasteError, refusal
 from .frame import (
     DATAGRAM_MIN, EXTENDED, NUMBERS, TOO_LARGE, TRANSIENT, UNKNOWN_CAPABILITY, UNREACHABLE,
@@ -24,7 +24,7 @@ from .timers import NEVER, Random, jitter
 PAGE_BYTES = 1_024  # a reply is no longer than its query
 SMALL_PAGE_BYTES = DATAGRAM_MIN - HEADER_BYTES  # once a page was lost, or too large
 DISCOVER_SECONDS = 0.1  # for a router that knows no provider to ask the other routers
-TLV_SINCE = 48
+TLV_ABOUT, TLV_TENANT, TLV_SINCE = 15, 16, 48
 ALL_STATES, ONLY_UNAVAILABLE = 1, 4  # flags of a query
 
 
@@ -41,10 +41,10 @@ class Provider(NamedTuple):
 @dataclasses.dataclass(slots=True)
 class Query:
     name: str
-    unavailable: bool  # those are listed too
-    deadline: float
-    done: Done
-    found: dict[uuid.UUID, Provider]
+    unavailable: bool = False  # those are listed too
+    deadline: float = 0.0
+    done: Done = ignore
+    found: dict[uuid.UUID, Provider] = dataclasses.field(default_factory=dict)
     cursor: bytes = bytes(4)
     again_at: float = 0.0
     denied: bool = False  # the router has said once that nobody has it
@@ -54,6 +54,8 @@ class Query:
     unsettled: bool = False  # it says that the list may be incomplete
     wait: float = TRY_SECONDS
     page_bytes: int = PAGE_BYTES
+    about: bytes = b""  # instead of a name: the id whose tenant is wanted
+    tenant: str = ""
 
 
 class Queries:
@@ -89,6 +91,8 @@ class Queries:
                     query.found[told.agent] = Provider(*dataclasses.astuple(told))
                 elif kind == TLV_CURSOR:
                     cursor = bytes(value)
+                elif kind == TLV_TENANT:
+                    query.tenant = bytes(value).decode(errors="replace")
             del self.open[frame.message]
             query.cursor = cursor
             self.start(query) if cursor else query.done(None)
@@ -119,7 +123,9 @@ class Queries:
                 flags = ALL_STATES * query.unavailable | ONLY_UNAVAILABLE * query.only_unavailable
                 tlvs = encode_tlvs([(TLV_CAPABILITY, query.name.encode()),
                                     (TLV_CURSOR, query.cursor), (TLV_QUERY_FLAGS, bytes((flags,)))])
-                if query.since != -NEVER:
+                if query.about:
+                    tlvs = encode_tlvs([(TLV_ABOUT, query.about)])
+                elif query.since != -NEVER:
                     since_ms = min(NUMBERS - 1, round((now - query.since) * 1_000))
                     tlvs += encode_tlvs([(TLV_SINCE, WORD.pack(since_ms))])
                 self.emit(Frame(ROUTER_ID.bytes, self.agent, tlvs.ljust(query.page_bytes, b"\0"),

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "controlplane/access/access_module.h"
+
+#include <cstring>
+
+#include "controlplane/access/access_text.h"
+#include "controlplane/config/tenant_rules.h"
+#include "routing/capability/capability_name.h"
+#include "routing/lookup/key_hash.h"
+
+namespace posthaste::controlplane {
+
+namespace {
+
+using routing::AccessRules;
+using routing::TenantIndex;
+
+constexpr std::size_t kWaysSweptPerSecond = 16'384;
+static_assert(routing::WaysBack::kEntriesMax / kWaysSweptPerSecond < std::size_t{8} * 3'600);
+
+constexpr std::array kAccessCommands{
+    Command{"show access",
+            Access::monitor,
+            {},
+            {},
+            "Show whom each tenant accepts, and the frames that access rules have refused.",
+            call<&AccessModule::show_access>()},
+};
+
+constexpr MetricSource kAccessByTenant{"/access/tenants", "tenant", "tenant"};
+constexpr MetricSource kOfWaysBack{"/access/ways_back"};
+
+// clang-format off
+constexpr Metric kAccessMetrics[] = {
+    {"access_refused_to_frames", kCounter, kAccessByTenant, "refused_to",
+     "Frames to the tenant that its accept_from has refused."},
+    {"access_refused_from_frames", kCounter, kAccessByTenant, "refused_from",
+     "Frames of the tenant that an access rule has refused."},
+    {"access_would_refuse_to_frames", kCounter, kAccessByTenant, "would_refuse_to",
+     "Frames to the tenant that have passed only because it has enforce = no."},
+    {"access_would_refuse_from_frames", kCounter, kAccessByTenant, "would_refuse_from",
+     "Frames of the tenant that have passed only because their receiver has enforce = no."},
+    {"access_ways_back", kGauge, kOfWaysBack, "used",
+     "Ways that are open for answers through an access rule."},
+    {"access_ways_back_max", kGauge, kOfWaysBack, "capacity", "Size of the table of ways back."},
+    {"access_ways_back_replaced", kCounter, kOfWaysBack, "replaced",
+     "Ways back that were closed early, to make room for others."},
+};
+// clang-format on
+
+constexpr MetricGroup kAccessMetricGroups[] = {{117, kAccessMetrics}};
+
+Json access_row(TenantIndex tenant, const AccessRules& rules, const routing::AccessCounts& counts) {
+    const routing::AccessRule* const rule = rules.rule_of(tenant);
+    const bool guarded = rule != nullptr && rules.is_guarded(tenant);
+    std::string accepted;
+    for (std::size_t i = 0; guarded && i < rule->accept_from.size(); ++i) {
+        accepted += (i == 0 ? "" : ", ") + rule->accept_from[i];
+    }
+    const routing::AccessCounts::Totals totals = counts.of(tenant);
+    return {{"tenant", tenant_text(rules, tenant)},
+            {"accept_from", guarded ? Json(accepted) : Json()},
+            {"enforce", guarded ? Json(rule->enforce) : Json()},
+            {"rule", guarded ? Json(rule->place) : Json()},
+            {"refused_to", totals.refused_to},
+            {"refused_from", totals.refused_from},
+            {"would_refuse_to", totals.counted_to},
+            {"would_refuse_from", totals.counted_from}};
+}
+
+}  // namespace
+
+const ModuleInterface AccessModule::kInterface{.commands = kAccessCommands,
+                                               .metrics = kAccessMetricGroups};
+
+tl::expected<void, std::string> AccessModule::configure(const Config& config,
+                                                        std::uint64_t /*now_ms*/) {
+    const auto next = std::make_unique<const AccessRules>(access_rules_of(config), rules_);
+    routing::TenantSlots& slots = parts_.rib.tenant_slots();
+    for (const routing::AccessRule& rule : next->rules()) {
+        if (slots.slot_of(routing::tenant_number(rule.tenant)) == routing::TenantSlots::kNone) {
+            return tl::unexpected("no room for tenant " + rule.tenant +
+                                  ": this router has seen too many names of tenants; restart it");
+        }
+    }
+    if (next->any() && ways_ == nullptr) {
+        std::uint64_t secret = 0;
+        const routing::KeyHash::Key key = routing::KeyHash::random_key();
+        std::memcpy(&secret, &key, sizeof secret);
+        ways_ = routing::WaysBack::create(routing::WaysBack::entries_for(config.agents.agents_max),
+                                          secret);
+        if (ways_ == nullptr) {
+            return tl::unexpected(std::string("no memory for the ways back through access rules"));
+        }
+    }
+    for (std::size_t at = 0; at < routing::kTenantIndexes; ++at) {
+        const auto index = static_cast<TenantIndex>(at);
+        if (next->number_of(index) != rules_.number_of(index)) {
+            counts_->reset(index);
+        }
+    }
+    rules_ = *next;
+    parts_.publisher.invalidate_if(table_ != nullptr || rules_.any());
+    table_ = rules_.any() ? std::make_shared<routing::AccessTable>(rules_, slots, ways_, counts_)
+                          : nullptr;
+    return {};
+}
+
+bool AccessModule::poll(Phase phase, std::uint64_t now_ms) {
+    if (phase == Phase::every_second && ways_ != nullptr) {
+        ways_->sweep(kWaysSweptPerSecond, static_cast<std::uint32_t>(now_ms));
+    }
+    return false;
+}
+
+void AccessModule::contribute(dataplane::ForwardingState& state) const {
+    state.access = table_;
+}
+
+void AccessModule::report(Json& snapshot) {
+    const bool has_ways = ways_ != nullptr;
+    snapshot["access"] = {{"tenants", *show_access()},
+                          {"ways_back",
+                           {{"used", has_ways ? ways_->used() : 0},
+                            {"capacity", has_ways ? ways_->capacity() : 0},
+                            {"replaced", has_ways ? ways_->replaced() : 0}}}};
+}
+
+tl::expected<std::string, routing::RibError> AccessModule::tenant_of(
+    const routing::AgentId& agent, const routing::Registration& asker, std::uint64_t now_ms) {
+    using routing::AccessVerdict;
+    using routing::ErrorCode;
+    const routing::RibError unknown{ErrorCode::unknown_agent, "no such agent"};
+    if (routing::is_capability_key(agent)) {
+        return tl::unexpected(unknown);
+    }
+    const routing::FibEntry* const entry = parts_.fib.find(agent);
+    if (entry == nullptr) {
+        const bool is_asked_for = parts_.maintenance.find(agent, asker.endpoint.port, now_ms) ==
+                                  RouteWaits::Answer::awaited;
+        return tl::unexpected(
+            is_asked_for ? routing::RibError{ErrorCode::overloaded, "other routers are being asked"}
+                         : unknown);
+    }
+    const TenantIndex own = rules_.index_of(asker.credentials.tenant);
+    const TenantIndex other = rules_.index_of(parts_.rib.tenant_slots().hash_of(entry->tenant));
+    if (rules_.judge(own, other) == AccessVerdict::refused &&
+        rules_.judge(other, own) == AccessVerdict::refused) {
+        return tl::unexpected(unknown);
+    }
+    return other == routing::kNoTenant ? "" : tenant_text(rules_, other);
+}
+
+Outcome AccessModule::show_access() {
+    Json rows = Json::array();
+    for (const routing::AccessRule& rule : rules_.rules()) {
+        if (const auto tenant = rules_.find(rule.tenant)) {
+            rows.push_back(access_row(*tenant, rules_, *counts_));
+        }
+    }
+    for (const TenantIndex other : {routing::kNoTenant, routing::kUnknownTenant}) {
+        const routing::AccessCounts::Totals totals = counts_->of(other);
+        if (totals.refused_from + totals.counted_from > 0) {
+            rows.push_back(access_row(other, rules_, *counts_));
+        }
+    }
+    return rows;
+}
+
+}  // namespace posthaste::controlplane

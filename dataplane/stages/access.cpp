@@ -1,0 +1,340 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/stages/access.h"
+
+#include <rte_mbuf.h>
+
+#include "dataplane/stages/accepting_providers.h"
+#include "dataplane/stages/capability.h"
+#include "dataplane/stages/segments.h"
+#include "routing/access/way_back_frames.h"
+#include "routing/capability/capability_name.h"
+
+namespace posthaste::dataplane {
+
+namespace {
+
+using routing::AccessTable;
+using routing::AccessVerdict;
+using routing::Drop;
+using routing::FibEntry;
+using routing::TenantIndex;
+using routing::WaysBack;
+using routing::WireHeader;
+
+// In the mbuf of a frame that a policy has redirected, in case it is resubmitted. No port is set up
+// to report flexible bytes, and allocating an mbuf clears the flag.
+constexpr std::uint64_t kRedirectedMark = RTE_MBUF_F_RX_FDIR_FLX;
+
+bool comes_over_fabric(const Burst& burst, const ForwardingState& forwarding) noexcept {
+    return forwarding.ports[burst.ingress].role == Role::fabric;
+}
+
+const FibEntry* agent_or_null(const FibEntry* entry) noexcept {
+    return entry != nullptr && entry->kind != routing::RouteKind::capability ? entry : nullptr;
+}
+
+// Sets src_route and the sender's tenant. The other stages do not look up all senders.
+void find_senders(Burst& burst, LaneMask lanes, const CapabilityTables& tables) noexcept {
+    std::array<const routing::AgentId*, kBurstMax> ids{};
+    std::array<const FibEntry*, kBurstMax> found{};
+    unsigned count = 0;
+    for (const unsigned lane : lanes) {
+        ids[count++] = &header_in(burst, lane).source;
+    }
+    tables.fib.lookup(std::span(ids).first(count), found.data());
+    count = 0;
+    for (const unsigned lane : lanes) {
+        const FibEntry* const sender = burst.src_route[lane] = agent_or_null(found[count++]);
+        burst.access[lane] = {
+            .from = tables.forwarding.access->index_of(sender == nullptr ? 0 : sender->tenant)};
+    }
+    burst.judged |= lanes;
+}
+
+// The claim of an agent that has just registered may be slower than its first message.
+bool may_ask_for_sender(const Burst& burst,
+                        unsigned lane,
+                        const ForwardingState& forwarding,
+                        routing::NegativeCache& negatives) noexcept {
+    using Known = routing::NegativeCache::Known;
+    if (burst.src_route[lane] != nullptr || !forwarding.asks_routers ||
+        !comes_over_fabric(burst, forwarding)) {
+        return false;
+    }
+    const routing::AgentId& sender = header_in(burst, lane).source;
+    const Known known = negatives.find(sender, burst.now_ms);
+    if (burst.origin != Origin::received) {
+        if (known == Known::asked) {
+            negatives.insert(sender, Known::nowhere, burst.now_ms);
+        }
+        return false;
+    }
+    if (known == Known::nothing) {
+        negatives.insert(sender, Known::asked, burst.now_ms);
+    }
+    return known != Known::nowhere;
+}
+
+bool is_on_way_back(const Burst& burst, unsigned lane, const ForwardingState& forwarding) noexcept {
+    const WaysBack& ways = forwarding.access->ways();
+    const WireHeader& header = header_in(burst, lane);
+    const auto takes = [&](WaysBack::Way way) {
+        return (routing::way_back::is_answer(header) && ways.is_open(way, burst.now_ms)) ||
+               (routing::way_back::may_continue_conversation(header) &&
+                ways.is_open(ways.namer().within(way, header.conversation), burst.now_ms));
+    };
+    const FibEntry* const sender = burst.src_route[lane];
+    if (sender != nullptr && sender->router != routing::kNoRouter &&
+        comes_over_fabric(burst, forwarding) &&
+        takes(ways.namer().from_router(sender->router, header.destination))) {
+        return true;
+    }
+    return takes(ways.namer().from_agent(header.source, header.destination));
+}
+
+// For a lane whose receiver's rule does not accept the sender.
+void disallow(Burst& burst, unsigned lane, Drop why, const AccessTable& access) noexcept {
+    AccessNote& note = burst.access[lane];
+    const AccessVerdict verdict = access.rules().judge(note.from, note.to);
+    access.counts().add(note.from, note.to, verdict);
+    if (verdict == AccessVerdict::refused) {
+        note.outcome = AccessOutcome::refused;
+        burst.drop(lane, why);
+    } else {
+        note.outcome = AccessOutcome::counted;
+    }
+}
+
+void judge_for_agent(Burst& burst, unsigned lane, const ForwardingState& forwarding) noexcept {
+    const AccessTable& access = *forwarding.access;
+    AccessNote& note = burst.access[lane];
+    if (access.rules().accepts(note.from, note.to)) {
+        note.outcome = AccessOutcome::allowed;
+    } else if (is_on_way_back(burst, lane, forwarding)) {
+        note.outcome = AccessOutcome::way_back;
+    } else {
+        // After a move or a restart, the next frame of the caller opens the way again.
+        const bool may_open = routing::way_back::is_answer(header_in(burst, lane));
+        disallow(burst, lane, may_open ? Drop::no_way_back : Drop::access, access);
+    }
+}
+
+const routing::ProviderSet* providers_for(const WireHeader& header,
+                                          const CapabilityTables& tables) noexcept {
+    if (!routing::is_capability_id(header.destination)) {
+        return nullptr;
+    }
+    const routing::AgentId key = routing::capability_key(header.destination);
+    const routing::AgentId* const wanted = &key;
+    const FibEntry* entry = nullptr;
+    tables.fib.lookup({&wanted, 1}, &entry);
+    return entry != nullptr && entry->kind == routing::RouteKind::capability
+               ? tables.sets.read(entry->provider_set())
+               : nullptr;
+}
+
+AcceptingAsk accepting_ask(const Burst& burst,
+                           unsigned lane,
+                           const routing::ProviderSet& set,
+                           const ForwardingState& forwarding) noexcept {
+    return {
+        set, header_in(burst, lane), burst.access[lane].from, comes_over_fabric(burst, forwarding)};
+}
+
+// True: it has dropped the lane. The error is final only if no provider can have been overlooked.
+bool refuse_if_unwanted(Burst& burst, unsigned lane, const CapabilityTables& tables) noexcept {
+    const ForwardingState& forwarding = tables.forwarding;
+    const routing::ProviderSet* const set = providers_for(header_in(burst, lane), tables);
+    const routing::Provider* const refuses =
+        set == nullptr
+            ? nullptr
+            : refusing_provider(accepting_ask(burst, lane, *set, forwarding), *forwarding.access);
+    if (refuses == nullptr) {
+        return false;
+    }
+    const bool is_one_copy = comes_over_fabric(burst, forwarding) &&
+                             header_in(burst, lane).addressing() ==
+                                 static_cast<std::uint8_t>(routing::Addressing::capability_all);
+    const bool is_sure = set->providers().size() <= kAcceptingSearchMax && !is_one_copy &&
+                         (!forwarding.unsettled || !forwarding.asks_routers);
+    burst.access[lane].to = forwarding.access->index_of(refuses->tenant);
+    disallow(burst, lane, is_sure ? Drop::access : Drop::no_provider, *forwarding.access);
+    return true;
+}
+
+void judge_for_provider(Burst& burst, unsigned lane, const CapabilityTables& tables) noexcept {
+    const AccessTable& access = *tables.forwarding.access;
+    AccessNote& note = burst.access[lane];
+    note.to = access.index_of(burst.dst_route[lane]->tenant);
+    if (access.rules().judge(note.from, note.to) == AccessVerdict::refused) {
+        const routing::ProviderSet* const set = providers_for(header_in(burst, lane), tables);
+        const FibEntry* const other =
+            set == nullptr
+                ? nullptr
+                : choose_accepting(
+                      accepting_ask(burst, lane, *set, tables.forwarding), tables, burst.now_ms);
+        if (other == nullptr) {
+            if (!refuse_if_unwanted(burst, lane, tables)) {
+                tables.counters.no_provider.add(1);
+                burst.drop(lane, Drop::no_provider);
+            }
+            return;
+        }
+        burst.aim(lane, other);
+        note.to = access.index_of(other->tenant);
+    }
+    if (access.rules().accepts(note.from, note.to)) {
+        note.outcome = AccessOutcome::allowed;
+    } else {
+        disallow(burst, lane, Drop::access, access);
+    }
+}
+
+// The redirect's target may not accept the sender, whose reports must reach it all the same.
+void open_way_to_target(const Burst& burst,
+                        unsigned lane,
+                        const ForwardingState& forwarding) noexcept {
+    const FibEntry* const sender = burst.src_route[lane];
+    const AccessNote& note = burst.access[lane];
+    WaysBack& ways = forwarding.access->ways();
+    const routing::AgentId& target = burst.dst_route[lane]->agent;
+    if (!forwarding.access->rules().accepts(note.from, note.to)) {
+        const bool is_far = sender != nullptr && sender->kind == routing::RouteKind::remote;
+        ways.open(is_far ? ways.namer().from_router(sender->router, target)
+                         : ways.namer().from_agent(header_in(burst, lane).source, target),
+                  WaysBack::opener(burst.ingress, note.from, false),
+                  burst.now_ms);
+    }
+}
+
+// A policy makes a message anycast, but leaves it out of Burst::anycast.
+void mark_redirected(Burst& burst) noexcept {
+    constexpr auto kAny = static_cast<std::uint8_t>(routing::Addressing::capability_any);
+    const LaneMask waiting = burst.live | burst.punted;
+    for (const unsigned lane : (burst.judged & burst.to_capability & waiting) - burst.anycast) {
+        if (header_in(burst, lane).addressing() == kAny) {
+            burst.access[lane].outcome = AccessOutcome::redirected;
+            burst.frame[lane]->ol_flags |= kRedirectedMark;
+        }
+    }
+}
+
+}  // namespace
+
+void check_access(Burst& burst,
+                  const CapabilityTables& tables,
+                  routing::NegativeCache& negatives) noexcept {
+    const ForwardingState& forwarding = tables.forwarding;
+    if (forwarding.access == nullptr) [[likely]] {
+        return;
+    }
+    const AccessTable& access = *forwarding.access;
+    LaneMask messages = burst.routed;
+    for (const unsigned lane : burst.live) {
+        if (header_in(burst, lane).type == static_cast<std::uint8_t>(routing::Type::message)) {
+            messages.set(lane);
+        }
+    }
+    find_senders(burst, messages, tables);
+    for (const unsigned lane : messages) {
+        AccessNote& note = burst.access[lane];
+        if (burst.origin == Origin::resubmitted &&
+            (burst.frame[lane]->ol_flags & kRedirectedMark) != 0) {
+            note.outcome = AccessOutcome::redirected;
+        } else if (burst.to_capability.has(lane)) {
+            if (may_ask_for_sender(burst, lane, forwarding, negatives)) {
+                burst.awaits_sender.set(lane);
+            } else if (forwarding.policies != nullptr && burst.live.has(lane)) {
+                static_cast<void>(refuse_if_unwanted(burst, lane, tables));
+            }
+        } else if (const FibEntry* const target = agent_or_null(burst.dst_route[lane])) {
+            note.to = access.index_of(target->tenant);
+            if (!access.rules().accepts(note.from, note.to) &&
+                may_ask_for_sender(burst, lane, forwarding, negatives)) {
+                burst.awaits_sender.set(lane);
+            } else {
+                judge_for_agent(burst, lane, forwarding);
+            }
+        }
+    }
+}
+
+void guide_access(Burst& burst, const CapabilityTables& tables) noexcept {
+    const ForwardingState& forwarding = tables.forwarding;
+    if (!burst.judged.any()) [[likely]] {
+        return;
+    }
+    mark_redirected(burst);
+    for (const unsigned lane : burst.live& burst.judged) {
+        AccessNote& note = burst.access[lane];
+        if (note.outcome == AccessOutcome::redirected) {
+            note.to = forwarding.access->index_of(burst.dst_route[lane]->tenant);
+            open_way_to_target(burst, lane, forwarding);
+        } else if (burst.awaits_sender.has(lane)) {
+            burst.aim(lane, nullptr);
+            burst.adjacency[lane] = routing::kNoAdjacency;
+            burst.punt(lane, PuntClass::hold);
+        } else if (burst.multicast.has(lane)) {
+            static_cast<void>(refuse_if_unwanted(burst, lane, tables));
+        } else if (burst.to_capability.has(lane)) {
+            judge_for_provider(burst, lane, tables);
+        }
+        if (burst.live.has(lane) && note.outcome != AccessOutcome::none &&
+            note.outcome != AccessOutcome::way_back) {
+            open_way_back(burst, lane, *burst.dst_route[lane], forwarding);
+        }
+    }
+}
+
+bool may_get_copy(const Burst& burst,
+                  unsigned lane,
+                  const FibEntry& recipient,
+                  const ForwardingState& forwarding) noexcept {
+    const AccessTable& access = *forwarding.access;
+    const TenantIndex from = burst.access[lane].from;
+    const TenantIndex to = access.index_of(recipient.tenant);
+    const AccessVerdict verdict = access.rules().judge(from, to);
+    if (verdict != AccessVerdict::allowed) {
+        access.counts().add(from, to, verdict);
+    }
+    return verdict != AccessVerdict::refused;
+}
+
+void open_way_back(const Burst& burst,
+                   unsigned lane,
+                   const FibEntry& recipient,
+                   const ForwardingState& forwarding) noexcept {
+    const AccessTable& access = *forwarding.access;
+    const FibEntry* const sender = burst.src_route[lane];
+    const TenantIndex from = burst.access[lane].from;
+    const bool is_far = comes_over_fabric(burst, forwarding);
+    // The next router chooses among its providers, whose tenants may be any.
+    const bool may_be_any = burst.to_capability.has(lane) && recipient.router != routing::kNoRouter;
+    const bool is_needed = may_be_any
+                               ? access.rules().is_guarded(from)
+                               : !access.rules().accepts(access.index_of(recipient.tenant), from);
+    if (!is_needed && !(is_far && sender == nullptr)) {
+        return;
+    }
+    WaysBack& ways = access.ways();
+    const WireHeader& header = header_in(burst, lane);
+    const unsigned place = is_far && sender != nullptr ? 64U + sender->router : burst.ingress;
+    const auto open = [&](WaysBack::Way way) {
+        if (routing::way_back::opens_for_answers(header)) {
+            ways.open(way, WaysBack::opener(place, from, false), burst.now_ms);
+        }
+        if (routing::way_back::opens_conversation(header, recipient.tenant != 0)) {
+            ways.open(ways.namer().within(way, header.conversation),
+                      WaysBack::opener(place, from, true),
+                      burst.now_ms);
+        }
+    };
+    if (recipient.kind == routing::RouteKind::local) {
+        open(ways.namer().from_agent(recipient.agent, header.source));
+    }
+    if (recipient.router != routing::kNoRouter) {
+        open(ways.namer().from_router(recipient.router, header.source));
+    }
+}
+
+}  // namespace posthaste::dataplane

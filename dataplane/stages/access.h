@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// access: enforces who may send to whom (configs/access.md). Runs on the lcore. Without
+// rules a burst pays two branches.
+//
+// Each router on a frame's way judges it by its own rules, and keeps its own ways back.
+#pragma once
+
+#include "dataplane/burst/burst.h"
+#include "dataplane/stages/capability_tables.h"
+#include "routing/lookup/negative_cache.h"
+
+namespace posthaste::dataplane {
+
+// Judges messages to agents. If there are policies, it also refuses messages that no provider
+// accepts, so that no policy sees them. Runs before policy_in().
+void check_access(Burst& burst,
+                  const CapabilityTables& tables,
+                  routing::NegativeCache& negatives) noexcept;
+
+// Gives a message another provider if the chosen one refuses its sender, and opens the ways back.
+// Punts relayed messages whose sender's tenant is not known yet. Runs after capability().
+void guide_access(Burst& burst, const CapabilityTables& tables) noexcept;
+
+// Whether a local provider gets its copy of a multicast lane.
+[[nodiscard]] bool may_get_copy(const Burst& burst,
+                                unsigned lane,
+                                const routing::FibEntry& recipient,
+                                const ForwardingState& forwarding) noexcept;
+
+// For a lane that goes to this agent or router: lets the answers come back.
+void open_way_back(const Burst& burst,
+                   unsigned lane,
+                   const routing::FibEntry& recipient,
+                   const ForwardingState& forwarding) noexcept;
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "routing/access/access_table.h"
+
+#include <utility>
+
+namespace posthaste::routing {
+
+void AccessCounts::add(TenantIndex from, TenantIndex to, AccessVerdict verdict) noexcept {
+    const std::size_t first = verdict == AccessVerdict::refused ? 0 : 2;
+    counts_[to][first].fetch_add(1, std::memory_order_relaxed);
+    counts_[from][first + 1].fetch_add(1, std::memory_order_relaxed);
+}
+
+AccessCounts::Totals AccessCounts::of(TenantIndex tenant) const noexcept {
+    const auto& counts = counts_[tenant];
+    return {counts[0], counts[1], counts[2], counts[3]};
+}
+
+void AccessCounts::reset(TenantIndex tenant) noexcept {
+    for (std::atomic<std::uint64_t>& count : counts_[tenant]) {
+        count = 0;
+    }
+}
+
+AccessTable::AccessTable(AccessRules rules,
+                         TenantSlots& slots,
+                         std::shared_ptr<WaysBack> ways,
+                         std::shared_ptr<AccessCounts> counts)
+    : rules_(std::move(rules)), ways_(std::move(ways)), counts_(std::move(counts)) {
+    index_.fill(kUnknownTenant);
+    std::size_t end = kUnknownTenant + 1;
+    for (std::size_t index = 0; index < kTenantIndexes; ++index) {
+        if (const std::uint64_t number = rules_.number_of(static_cast<TenantIndex>(index))) {
+            index_[slots.slot_of(number)] = static_cast<TenantIndex>(index);
+            end = index + 1;
+        }
+    }
+    index_[TenantSlots::kNone] = kNoTenant;
+    for (std::size_t row = 0; row < end; ++row) {
+        for (std::size_t column = 0; column < end; ++column) {
+            const auto to = static_cast<TenantIndex>(row);
+            const auto from = static_cast<TenantIndex>(column);
+            const std::uint64_t bits = (rules_.accepts(from, to) ? kMaySend : 0) |
+                                       (rules_.accepts(to, from) ? kMayAnswer : 0);
+            rights_[to / kPerWord][from] |= bits << to % kPerWord * 2;
+        }
+    }
+}
+
+}  // namespace posthaste::routing

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// AccessTable: all that workers need to enforce access rules. Published with the ForwardingState.
+//
+// A reload makes a new table. The ways back and the counters outlast it.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <memory>
+
+#include "routing/access/access_rules.h"
+#include "routing/access/ways_back.h"
+#include "routing/identity/tenant_slots.h"
+
+namespace posthaste::routing {
+
+// Frames that a rule does not allow, by TenantIndex. All lcores add to them.
+class AccessCounts {
+  public:
+    struct Totals {
+        std::uint64_t refused_to = 0;
+        std::uint64_t refused_from = 0;
+        std::uint64_t counted_to = 0;  // by a rule that is not enforced
+        std::uint64_t counted_from = 0;
+    };
+
+    void add(TenantIndex from, TenantIndex to, AccessVerdict verdict) noexcept;
+    [[nodiscard]] Totals of(TenantIndex tenant) const noexcept;
+    // For an index that another tenant gets.
+    void reset(TenantIndex tenant) noexcept;
+
+  private:
+    std::array<std::array<std::atomic<std::uint64_t>, 4>, kTenantIndexes> counts_{};
+};
+
+class AccessTable {
+  public:
+    // Gives each tenant of the rules its slot.
+    AccessTable(AccessRules rules,
+                TenantSlots& slots,
+                std::shared_ptr<WaysBack> ways,
+                std::shared_ptr<AccessCounts> counts);
+
+    [[nodiscard]] const AccessRules& rules() const noexcept { return rules_; }
+
+    [[nodiscard]] WaysBack& ways() const noexcept { return *ways_; }
+
+    [[nodiscard]] AccessCounts& counts() const noexcept { return *counts_; }
+
+    [[nodiscard]] TenantIndex index_of(TenantSlot slot) const noexcept { return index_[slot]; }
+
+    static constexpr unsigned kMaySend = 1;
+    static constexpr unsigned kMayAnswer = 2;  // the rule of the sender accepts the receiver
+
+    // Both bits with one load.
+    [[nodiscard]] unsigned rights(TenantIndex from, TenantIndex to) const noexcept {
+        return rights_[to / kPerWord][from] >> to % kPerWord * 2 & (kMaySend | kMayAnswer);
+    }
+
+  private:
+    static constexpr unsigned kPerWord = 32;
+
+    AccessRules rules_;
+    std::shared_ptr<WaysBack> ways_;
+    std::shared_ptr<AccessCounts> counts_;
+    std::array<TenantIndex, TenantSlots::kMax> index_{};
+    // In this order the words of the lowest indexes lie together.
+    std::array<std::array<std::uint64_t, kTenantIndexes>, kTenantIndexes / kPerWord> rights_{};
+};
+
+}  // namespace posthaste::routing
