@@ -14,6 +14,7 @@
 #include "dataplane/stages/capability.h"
 #include "dataplane/stages/detours.h"
 #include "dataplane/stages/heartbeat.h"
+#include "dataplane/stages/inject.h"
 #include "dataplane/stages/lookup_timing.h"
 #include "dataplane/stages/parse.h"
 #include "dataplane/stages/path_tests.h"
@@ -72,6 +73,7 @@ Worker::Worker(const WorkerOptions& options,
       fan_out_(options.pool),
       negatives_(options.negative_ttl_ms),
       idle_(options.sockets),
+      policy_inbox_([](void* idle) { static_cast<IdleWait*>(idle)->wake(); }, &idle_),
       poll_time_(options.clock.cycles_per_ms),
       shed_budget_(rte_get_tsc_hz() / 1'000),
       ingress_(options.tx.size()),
@@ -89,6 +91,9 @@ Worker::Worker(const WorkerOptions& options,
             queue.vlans.empty() ? nullptr : std::make_unique<VlanSorter>(queue.port, queue.vlans));
     }
     now_begins_tsc_ = options.clock.origin_tsc;
+    if (options.policy_inboxes != nullptr) {
+        options.policy_inboxes->at(options.id) = &policy_inbox_;
+    }
 }
 
 Worker::~Worker() {
@@ -128,13 +133,14 @@ void Worker::run(const std::atomic<bool>& stop) noexcept {
 void Worker::sleep() noexcept {
     // The worker was woken by frames but did not receive any: they are for a port that is down, or
     // for another worker. poll() would return at once again, so it sleeps for a fixed time.
-    if (!idle_.possible() || std::exchange(woken_by_frames_, false)) {
+    if (!idle_.possible() || std::exchange(woken_by_frames_, false) ||
+        has_policy_work(policy_tables(forwarding_.read()))) {
         rte_delay_us_sleep(options_.idle_sleep_us);
         return;
     }
     qsbr_.offline(options_.id);  // so that grace periods do not wait for it
     woken_by_frames_ = idle_.wait([this] {
-        return inject_.size() != 0 || warm_up_ring_.size() != 0 ||
+        return inject_.size() != 0 || warm_up_ring_.size() != 0 || !policy_inbox_.empty() ||
                std::ranges::any_of(tx_, [](const TxBacklog& tx) { return tx.size() != 0; });
     });
     qsbr_.online(options_.id);
@@ -149,6 +155,9 @@ unsigned Worker::run_once(std::uint64_t tsc) noexcept {
     const ForwardingState& forwarding = forwarding_.read();
     DCHECK(forwarding.ports.size() >= tx_.size());
     moved += serve_rx(forwarding);
+    if (forwarding.policies != nullptr || !policy_inbox_.empty()) [[unlikely]] {
+        moved += serve_policies(forwarding);
+    }
     moved += serve_tx(forwarding);
     if (moved == 0 && warm_up_ring_.size() != 0) {
         warm_cache();
@@ -345,8 +354,8 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     heartbeat(burst_, forwarding, fib_, tx_);
     timer.lap(Stage::heartbeat, frames);
     const LaneMask checked = burst_.live | unserved;
-    const PolicyTables policies{forwarding, options_.id, counters_, tx_};
-    if (burst_.origin != Origin::resubmitted) {
+    const PolicyTables policies = policy_tables(forwarding);
+    if (burst_.is_first_pass()) {
         policy_in(burst_, policies, *resolver_);
         timer.lap(Stage::policy_in, frames);
     }
@@ -389,50 +398,33 @@ unsigned Worker::serve_inject() noexcept {
     std::array<Injected, kBurstMax> items;
     const std::span came = std::span(items).first(inject_.pop(items));
     const ForwardingState& forwarding = forwarding_.read();
-    for (const Injected& item : came) {
-        if (item.kind != InjectKind::transmit) {
-            continue;
-        }
-        PortCounters& port = counters_.port[item.port];
-        counters_.injected.add(1);
-        port.queued.add(1);
-        if (!enqueue(item.frame, tx_[item.port])) {
-            rte_pktmbuf_free(item.frame);
-            port.tx_discarded.add(1);
-        } else if (!forwarding.recordings.empty()) [[unlikely]] {
-            const FrameRecord sent{.port = item.port, .verdict = FrameVerdict::sent};
-            record_frame(forwarding, options_.id, FrameSegments::of(*item.frame), sent, now_ms_);
+    LaneMask held;
+    for (unsigned i = 0; i < came.size(); ++i) {
+        if (came[i].kind == InjectKind::resubmit) {
+            held.set(i);
+        } else if (transmit_injected(came[i], tx_, counters_) && !forwarding.recordings.empty()) {
+            const FrameRecord sent{.port = came[i].port, .verdict = FrameVerdict::sent};
+            record_frame(forwarding, options_.id, FrameSegments::of(*came[i].frame), sent, now_ms_);
         }
     }
-    resubmit(forwarding, came);
+    // Frames that waited at the control thread run through the pipeline again.
+    while (held.any()) {
+        StageTimer timer(counters_.stage, false);
+        take_resubmitted(burst_, came, held, now_ms_);
+        run_burst(forwarding, &Worker::forward, timer);
+    }
     return static_cast<unsigned>(came.size());
 }
 
-// Frames that waited at the control thread run through the pipeline again, one burst for each
-// ingress port, in their order.
-void Worker::resubmit(const ForwardingState& forwarding, std::span<const Injected> held) noexcept {
-    LaneMask left;
-    for (unsigned i = 0; i < held.size(); ++i) {
-        if (held[i].kind == InjectKind::resubmit) {
-            left.set(i);
-        }
+// Forwards the frames that policies have kept, or have handed over from other workers.
+unsigned Worker::serve_policies(const ForwardingState& forwarding) noexcept {
+    const unsigned mirrored = send_kept_frames(policy_tables(forwarding), now_ms_);
+    if (!policy_inbox_.fill(burst_, options_.pool, now_ms_)) {
+        return mirrored;
     }
-    while (left.any()) {
-        const std::uint16_t port = held[*left.begin()].port;
-        std::array<rte_mbuf*, kBurstMax> frames;
-        unsigned frame_count = 0;
-        for (const unsigned i : left) {
-            if (held[i].port == port) {
-                frames[frame_count++] = held[i].frame;
-                left.clear(i);
-            }
-        }
-        StageTimer timer(counters_.stage, false);
-        begin(burst_, port, now_ms_);
-        take(burst_, std::span(frames).first(frame_count));
-        burst_.origin = Origin::resubmitted;
-        run_burst(forwarding, &Worker::forward, timer);
-    }
+    StageTimer timer(counters_.stage, false);
+    run_burst(forwarding, &Worker::forward, timer);
+    return mirrored + burst_.received.count();
 }
 
 unsigned Worker::serve_tx(const ForwardingState& forwarding) noexcept {

@@ -24,12 +24,14 @@
 #include "dataplane/idle_wait.h"
 #include "dataplane/overload/rx_backlog.h"
 #include "dataplane/overload/shed_budget.h"
+#include "dataplane/policy/inbox.h"
 #include "dataplane/poll_time.h"
 #include "dataplane/stages/fan_out.h"
 #include "dataplane/stages/herd.h"
 #include "dataplane/stages/lookup.h"
 #include "dataplane/stages/misrouted.h"
 #include "dataplane/stages/name_check.h"
+#include "dataplane/stages/policy.h"
 #include "dataplane/stages/punt.h"
 #include "dataplane/stages/route_use.h"
 #include "dataplane/stages/transmit.h"
@@ -71,8 +73,9 @@ struct WorkerOptions {
     std::uint32_t idle_sleep_us = 0;     // 0: never sleeps
     std::vector<int> sockets{};          // of all its ports; empty: it sleeps without poll()
     WakeEvent* control = nullptr;  // wakes the control thread; null: that thread polls the rings
-    rte_mempool* pool = nullptr;   // for copies of multicast frames; null: no copies
-    std::uint32_t conversations = 131'072;  // entries of the flow cache
+    rte_mempool* pool = nullptr;   // for copies of frames; null: no copies
+    std::shared_ptr<PolicyInboxes> policy_inboxes{};  // of all workers; null: it is the only one
+    std::uint32_t conversations = 131'072;            // entries of the flow cache
     std::uint64_t conversation_seed = 0;    // secret, so that senders cannot choose hash collisions
     std::uint32_t negative_ttl_ms = 2'000;  // of the NegativeCache
     bool shed = true;                       // drop low priorities first when overloaded
@@ -165,7 +168,18 @@ class alignas(64) Worker {
     [[nodiscard]] const std::vector<RxQueue>& rx_queues() const noexcept { return options_.rx; }
 
   private:
+    [[nodiscard]] PolicyTables policy_tables(const ForwardingState& forwarding) noexcept {
+        return {forwarding,
+                options_.id,
+                counters_,
+                tx_,
+                options_.pool,
+                policy_inbox_,
+                options_.policy_inboxes.get()};
+    }
+
     unsigned serve_inject() noexcept;
+    unsigned serve_policies(const ForwardingState& forwarding) noexcept;
     unsigned serve_rx(const ForwardingState& forwarding) noexcept;
     unsigned serve_tx(const ForwardingState& forwarding) noexcept;
     using Pipeline = void (Worker::*)(const ForwardingState&, StageTimer&) noexcept;
@@ -196,7 +210,6 @@ class alignas(64) Worker {
     void run_stages(const CapabilityTables& tables, StageTimer& timer) noexcept;
     void end_burst(StageTimer& timer) noexcept;
     void set_time(std::uint64_t tsc) noexcept;
-    void resubmit(const ForwardingState& forwarding, std::span<const Injected> held) noexcept;
     void warm_cache() noexcept;
     void sleep() noexcept;
     void account_time(std::uint64_t tsc, bool busy) noexcept;
@@ -218,6 +231,7 @@ class alignas(64) Worker {
     FanOut fan_out_;
     routing::NegativeCache negatives_;
     IdleWait idle_;
+    PolicyInbox policy_inbox_;
     PollTime poll_time_;            // decides when to call idle_.wait()
     bool woken_by_frames_ = false;  // poll() reported frames, and none were received since
     std::vector<RxBacklog> rx_;     // by position in options_.rx

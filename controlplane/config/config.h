@@ -111,6 +111,7 @@ struct CapabilitiesConfig {  // [capabilities]
 
 struct PoliciesConfig {  // [policies]
     std::uint32_t database_mb = 64;
+    std::uint32_t messages_mb = 64;
 
     friend bool operator==(const PoliciesConfig&, const PoliciesConfig&) = default;
 };
@@ -285,11 +286,13 @@ struct PolicyConfig {  // [policy NAME]
     std::vector<std::string> ports;  // empty: all except mirror_port
     std::string capability;          // empty: all messages
     routing::PolicyDirection direction = routing::PolicyDirection::in;
-    std::uint16_t depth = 1'024;  // bytes of payload
+    std::uint16_t depth = routing::kPolicyDepthMax;
+    std::uint32_t message_depth = routing::kPolicyMessageDepthMax;
     routing::PolicyAction action = routing::PolicyAction::count;
     std::string mirror_port;
     std::string redirect;  // name of a capability
     std::uint16_t priority = 100;
+    bool enforce = true;
     FileLine line;
     FileLine expression_line;
 

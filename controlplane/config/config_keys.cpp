@@ -311,7 +311,15 @@ constexpr KeyRow kGeneralKeys[] = {
          .unit = "MiB",
          .reloadable = true,
          .help = "Memory for the compiled expressions of all policies. Policies that do not fit "
-                 "are refused."}),
+                 "are refused. Their copies for long messages take about as much again."}),
+    field<&PoliciesConfig::messages_mb>(
+        {.name = "messages_mb",
+         .min = 1,
+         .max = 4'096,
+         .unit = "MiB",
+         .reloadable = true,
+         .help = "Memory of each worker for the search of messages in fragments. It is taken only "
+                 "if there is a policy."}),
 
     field<&NeighboursConfig::neighbours_max>(
         {.name = "neighbours_max",

@@ -374,7 +374,17 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .max = routing::kPolicyDepthMax,
          .unit = "bytes",
          .reloadable = true,
-         .help = "Bytes of a payload that are searched, counted from its start."}),
+         .help =
+             "Bytes that are searched from the start of a message, and from the start of each of "
+             "its fragments. 9000: all."}),
+    field<&PolicyConfig::message_depth>(
+        {.name = "message_depth",
+         .min = 1,
+         .max = routing::kPolicyMessageDepthMax,
+         .unit = "bytes",
+         .reloadable = true,
+         .help = "The search ends so many bytes after the start of a message, however that is "
+                 "divided. 10485760: at its end."}),
     field<&PolicyConfig::action>(
         {.name = "action",
          .words = "count, drop, mirror, redirect",
@@ -403,6 +413,10 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .reloadable = true,
          .help = "If several policies match, the one with the highest priority decides. Among "
                  "equals it is the first in the file."}),
+    field<&PolicyConfig::enforce>(
+        {.name = "enforce",
+         .reloadable = true,
+         .help = "no: the policy only counts the messages on which it would act."}),
 
     field<&TenantConfig::secret_file>({.name = "secret_file",
                                        .min = 2,

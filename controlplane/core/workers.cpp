@@ -129,8 +129,10 @@ tl::expected<void, std::string> Workers::create(std::span<const DeviceQueues> de
     if (const std::string idle = workers_without_queue(config); !idle.empty()) {
         log_warning(idle);
     }
+    const auto policy_inboxes = std::make_shared<dataplane::PolicyInboxes>();
     for (unsigned id = 0; id < config.dataplane.workers; ++id) {
         dataplane::WorkerOptions options = worker_options(config);
+        options.policy_inboxes = policy_inboxes;
         assign_queues(options, id, config, devices);
         options.clock = parts_.clock.coarse();
         // It copies frames into the pool that fills its first queue, and watches that pool.

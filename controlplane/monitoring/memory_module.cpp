@@ -181,11 +181,12 @@ Json table_rows(const MemoryModule::Parts& parts, std::uint64_t empty_heap) {
     const std::uint64_t sets = parts.capabilities.sets().memory_bytes();
     const std::uint64_t patterns = parts.patterns.directory().table().bytes();
     const routing::PolicySet* const policies = parts.policies.current().get();
-    // One scratch space for each worker and one for operators.
+    // One scratch space for each worker and one for operators. Workers also have long messages.
     const std::uint64_t rules =
-        policies == nullptr
-            ? 0
-            : policies->database_bytes() + (parts.workers.size() + 1) * policies->scratch_bytes();
+        policies == nullptr ? 0
+                            : policies->database_bytes() + policies->stream_database_bytes() +
+                                  (parts.workers.size() + 1) * policies->scratch_bytes() +
+                                  parts.workers.size() * policies->message_bytes();
     const std::uint64_t claimed =
         claims == nullptr ? 0
                           : claims->table().bytes() + claims->sets().count() * kCapabilityListBytes;

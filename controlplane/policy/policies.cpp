@@ -70,6 +70,11 @@ PolicySums& operator+=(PolicySums& sum, const PolicySums& more) {
     return sum;
 }
 
+void add_counters(routing::LongMessageSums& sum, const routing::LongMessageSums& more) {
+    sum.evicted += more.evicted;
+    sum.unexamined += more.unexamined;
+}
+
 void log_ready(const BuiltPolicies& built) {
     if (built.set == nullptr) {
         log_notice("policies: all removed");
@@ -163,6 +168,7 @@ void Policies::fold_retired() {
         }
         add(retired, carried_hits_, carried_sums_);
         carried_work_ += retired.set->work();
+        add_counters(carried_messages_, retired.set->long_messages());
         return true;
     });
 }
@@ -203,6 +209,16 @@ routing::PolicyWork Policies::work() const noexcept {
         work += running_.set->work();
     }
     return work;
+}
+
+routing::LongMessageSums Policies::long_messages() const noexcept {
+    auto sums =
+        running_.set == nullptr ? routing::LongMessageSums() : running_.set->long_messages();
+    add_counters(sums, carried_messages_);
+    for (const Retired& retired : retired_) {
+        add_counters(sums, retired.set->long_messages());
+    }
+    return sums;
 }
 
 std::vector<PolicySums> Policies::sums() const {

@@ -45,6 +45,9 @@ class Policies {
     // Sum over all policy sets since the start.
     [[nodiscard]] routing::PolicyWork work() const noexcept;
 
+    // The gauges of current(), and the counters since the start.
+    [[nodiscard]] routing::LongMessageSums long_messages() const noexcept;
+
     // Number of old sets that lcores may still use.
     [[nodiscard]] std::size_t retired_count() const noexcept { return retired_.size(); }
 
@@ -68,7 +71,8 @@ class Policies {
     // Hits from sets that no longer exist, by rule and policy of the current one.
     std::vector<std::uint64_t> carried_hits_;
     std::vector<routing::PolicySums> carried_sums_;
-    routing::PolicyWork carried_work_;  // of sets that no longer exist
+    routing::PolicyWork carried_work_;           // of sets that no longer exist
+    routing::LongMessageSums carried_messages_;  // their counters
 };
 
 }  // namespace posthaste::controlplane

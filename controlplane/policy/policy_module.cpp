@@ -135,10 +135,19 @@ constexpr std::array kPolicyCommands{
 };
 
 constexpr MetricSource kByPolicy{"/policies", "policy", "policy"};
+constexpr MetricSource kOfLongMessages{"/long_messages"};
 
 // clang-format off
 constexpr Metric kPolicyMetrics[] = {
-    {"policy_matches", kCounter, kByPolicy, "matched", "Frames that matched a content policy."},
+    {"policy_matches", kCounter, kByPolicy, "matched", "Messages that matched a content policy."},
+    {"policy_open_messages", kGauge, kOfLongMessages, "open",
+     "Messages in fragments that policies are searching."},
+    {"policy_message_bytes", kGauge, kOfLongMessages, "bytes",
+     "Memory in use for messages in fragments."},
+    {"policy_evicted_messages", kCounter, kOfLongMessages, "evicted",
+     "Messages in fragments that were forgotten early, for lack of room."},
+    {"policy_unexamined_fragments", kCounter, kOfLongMessages, "unexamined",
+     "Fragments that count and mirror policies could not search with their message."},
 };
 // clang-format on
 
@@ -162,6 +171,7 @@ void PolicyModule::contribute(dataplane::ForwardingState& state) const {
 
 void PolicyModule::report(Json& snapshot) {
     snapshot["policies"] = show_policies()->at("policies");
+    snapshot["long_messages"] = long_messages();
 }
 
 void PolicyModule::add_names(ValueKind kind, std::vector<std::string>& names) const {
@@ -187,6 +197,16 @@ std::string_view PolicyModule::policies_state() const {
     return policies_.current() == nullptr ? "none" : "ready";
 }
 
+Json PolicyModule::long_messages() const {
+    const routing::LongMessageSums sums = policies_.long_messages();
+    return {{"open", sums.open},
+            {"open_max", sums.open_max},
+            {"bytes", sums.bytes},
+            {"bytes_max", sums.bytes_max},
+            {"evicted", sums.evicted},
+            {"unexamined", sums.unexamined}};
+}
+
 Outcome PolicyModule::show_policies() {
     const Policies& policies = policies_;
     const PolicySet* const set = policies.current().get();
@@ -201,6 +221,8 @@ Outcome PolicyModule::show_policies() {
                         {"ports", port_names_of(policy, parts_.config)},
                         {"capability", capability_of(policy)},
                         {"depth", policy.depth},
+                        {"message_depth", policy.message_depth},
+                        {"enforce", policy.enforce},
                         {"target", target_of(policy, parts_.config)},
                         {"rules", policy.rules.size()},
                         {"matched", sums[rank].matched},
@@ -223,6 +245,8 @@ Outcome PolicyModule::show_policies() {
                 {"databases", any ? set->databases() : 0},
                 {"database_bytes", any ? set->database_bytes() : 0},
                 {"database_max_bytes", parts_.config.policies.database_mb * kMegabyte},
+                {"stream_database_bytes", any ? set->stream_database_bytes() : 0},
+                {"long_messages", long_messages()},
                 {"scratch_bytes", any ? set->scratch_bytes() : 0},
                 {"compile_ms", any ? Json(policies.took_ms()) : Json(nullptr)},
                 {"scanned_bytes", work.bytes},

@@ -53,11 +53,12 @@ class PolicyModule final : public Module {
     [[nodiscard]] const Policies& policies() const noexcept { return policies_; }
 
     // {policies: [{policy, action: "count"|"drop"|"mirror"|"redirect", direction: "in"|"out",
-    // priority, ports: ["..."], capability: name|null, depth: bytes, target: mirror port or
-    // capability|null, rules: count, matched: frames, acted: matched frames for which this
-    // policy decided, lost: copies}], state: "none"|"ready"|"compiling" (the listed ones run
-    // meanwhile)|"failed" (the listed ones stay), failure: ["..."]: lines, rules, rules_max,
-    // databases, database_bytes, database_max_bytes, scratch_bytes: of each worker, compile_ms:
+    // priority, ports: ["..."], capability: name|null, depth, message_depth: bytes, enforce: bool,
+    // target: mirror port or capability|null, rules: count, matched: messages, acted: those for
+    // which this policy decided, lost: copies of frames}], state: "none"|"ready"|"compiling" (the
+    // listed ones run meanwhile)|"failed" (the listed ones stay), failure: ["..."]: lines, rules,
+    // rules_max, databases, database_bytes, database_max_bytes, stream_database_bytes,
+    // long_messages: as routing::LongMessageSums, scratch_bytes: of each worker, compile_ms:
     // number|null, scanned_bytes: payload bytes searched, rules_reported: matches that Hyperscan
     // reported, relevant or not, mirrored: copies made by all policies, scans_failed: frames
     // dropped because Hyperscan failed}
@@ -78,6 +79,7 @@ class PolicyModule final : public Module {
     [[nodiscard]] Outcome test_policies(const PolicyTrial& trial);
 
   private:
+    [[nodiscard]] Json long_messages() const;
     [[nodiscard]] std::string_view policies_state() const;
 
     Parts parts_;

@@ -87,6 +87,8 @@ class PolicyReader {
         policy.name = config.name;
         policy.direction = config.direction;
         policy.depth = config.depth;
+        policy.message_depth = config.message_depth;
+        policy.enforce = config.enforce;
         policy.action = config.action;
         policy.priority = config.priority;
         policy.ports = ports_of(config);
@@ -253,6 +255,7 @@ PolicySource policy_source(const Config& config) {
     source.path = config.path;
     source.policies = config.content_policies;
     source.database_mb = config.policies.database_mb;
+    source.messages_mb = config.policies.messages_mb;
     source.workers = config.dataplane.workers;
     for (const PortConfig& port : config.ports) {
         source.ports.push_back(port.name);
@@ -276,7 +279,9 @@ tl::expected<BuiltPolicies, ConfigError> build_policies(const PolicySource& sour
         return tl::unexpected(std::move(list.error()));
     }
     const std::size_t bytes_max = source.database_mb * kMegabyte;
+    const std::size_t message_bytes = source.messages_mb * kMegabyte;
     if (running.set != nullptr && *running.policies == *list &&
+        running.set->message_bytes() == message_bytes &&
         running.set->database_bytes() <= bytes_max) {
         return running;
     }
@@ -286,8 +291,8 @@ tl::expected<BuiltPolicies, ConfigError> build_policies(const PolicySource& sour
         return built;
     }
     const auto start = std::chrono::steady_clock::now();
-    auto set = routing::PolicySet::compile(*built.policies,
-                                           {source.workers, source.ports.size(), bytes_max});
+    auto set = routing::PolicySet::compile(
+        *built.policies, {source.workers, source.ports.size(), bytes_max, message_bytes});
     if (!set.has_value()) {
         PolicyErrors errors;
         set.error().where = set.error().where.empty() ? source.path : set.error().where;

@@ -52,6 +52,7 @@ struct PolicySource {
     std::string path;
     std::vector<PolicyConfig> policies;
     std::uint32_t database_mb = 0;
+    std::uint32_t messages_mb = 1;
     std::vector<std::string> ports;  // names by index
     unsigned workers = 1;
 };

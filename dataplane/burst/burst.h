@@ -39,8 +39,16 @@ inline constexpr unsigned kPuntClassCount = static_cast<unsigned>(PuntClass::cou
 // Where the frames of a burst come from.
 enum class Origin : std::uint8_t {
     received,
-    resubmitted,  // returned by the control thread
+    resubmitted,  // returned by the control thread, or by a policy
     copied,       // copies of multicast frames
+};
+
+// Why a policy has resubmitted the frames of a burst.
+enum class Revisit : std::uint8_t {
+    none,
+    ingress,   // ingress policies have not judged them: from another worker, or out of a pack
+    released,  // an ingress policy has kept them
+    egress,    // an egress policy has kept them, or another worker has handed them over
 };
 
 // The sets of lanes. begin() empties all of them.
@@ -54,22 +62,23 @@ struct BurstLanes {
     LaneMask sent;
     LaneMask punted;
     LaneMask dropped;
-    LaneMask answered;        // subset of dropped
-    LaneMask messages;        // rewritten frames of type message
-    LaneMask answer_refused;  // subset of dropped: no error sent, rate limit or full backlog
-    LaneMask unchecked;       // subset of dropped: a scan failed, or no router could be asked
-    LaneMask to_capability;   // messages addressed to a capability; set by prefetch_lookups
-    LaneMask anycast;         // subset: to one provider; set by prefetch_lookups
-    LaneMask followed;        // subset of anycast: next hop taken from the flow cache
-    LaneMask routed;          // not live, continues at `resolve`; set by the fast path
-    LaneMask multicast;       // subset of to_capability: to all providers; set by capability
-    LaneMask misrouted;       // another router sent it here, but the destination is not here
-    LaneMask unrouted;        // no usable route here: other routers are asked
-    LaneMask traced;          // the fast path leaves them to the stages
-    LaneMask fast;            // the fast path has handled them; the others have a `slow_reason`
-    LaneMask judged;          // check_access has set `access`
-    LaneMask awaits_sender;   // subset: other routers must tell the sender's tenant
-    LaneMask surplus_of;      // lanes that have an entry in `surplus`
+    LaneMask answered;         // subset of dropped
+    LaneMask messages;         // rewritten frames of type message
+    LaneMask answer_refused;   // subset of dropped: no error sent, rate limit or full backlog
+    LaneMask unchecked;        // subset of dropped: a scan failed, or no router could be asked
+    LaneMask to_capability;    // messages addressed to a capability; set by prefetch_lookups
+    LaneMask anycast;          // subset: to one provider; set by prefetch_lookups
+    LaneMask followed;         // subset of anycast: next hop taken from the flow cache
+    LaneMask routed;           // not live, continues at `resolve`; set by the fast path
+    LaneMask multicast;        // subset of to_capability: to all providers; set by capability
+    LaneMask misrouted;        // another router sent it here, but the destination is not here
+    LaneMask unrouted;         // no usable route here: other routers are asked
+    LaneMask traced;           // the fast path leaves them to the stages
+    LaneMask fast;             // the fast path has handled them; the others have a `slow_reason`
+    LaneMask judged;           // check_access has set `access`
+    LaneMask awaits_sender;    // subset: other routers must tell the sender's tenant
+    LaneMask surplus_of;       // lanes that have an entry in `surplus`
+    LaneMask with_error_tlvs;  // subset of dropped: these follow the fixed header
 };
 
 struct Burst : BurstLanes {
@@ -86,7 +95,8 @@ struct Burst : BurstLanes {
     std::array<std::uint16_t, kBurstMax> flags;        // message flags to set on rewrite
     std::array<std::uint8_t, kBurstMax> performative;  // of lanes in `messages`
     std::array<routing::Drop, kBurstMax> reason;       // of dropped lanes
-    std::array<std::uint16_t, kBurstMax> bytes_max;    // if too_large: the UDP payload that fits
+    std::array<std::uint16_t, kBurstMax>
+        bytes_max;  // if too_large: the UDP payload that fits; or the length of the error's TLVs
     std::array<PuntClass, kBurstMax> punt_class;
     std::array<SlowReason, kBurstMax> slow_reason;
     std::array<AccessNote, kBurstMax> access;
@@ -96,8 +106,16 @@ struct Burst : BurstLanes {
 
     std::uint16_t ingress = 0;  // port index
     Origin origin = Origin::received;
+    Revisit revisit = Revisit::none;
     std::uint32_t now_ms = 0;          // coarse monotonic milliseconds, modulo 2^32
     std::uint32_t received_bytes = 0;  // sum over received lanes
+
+    // Whether the frames have not yet passed the ingress policies, nor waited at the control
+    // thread.
+    [[nodiscard]] bool is_first_pass() const noexcept {
+        return origin == Origin::received || revisit == Revisit::ingress ||
+               revisit == Revisit::released;
+    }
 
     void aim(unsigned lane, const routing::FibEntry* at) noexcept {
         dst_route[lane] = at;

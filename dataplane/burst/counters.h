@@ -25,7 +25,7 @@ struct alignas(64) PortCounters {
     Counter received;
     Counter received_bytes;
     Counter resubmitted;
-    Counter copied;  // copies of multicast frames, also those that got no mbuf
+    Counter copied;  // by policies, and of multicast frames, also those that got no mbuf
     Counter sent;    // frames forwarded to any egress port
     Counter punted;
     Counter dropped;             // sum of `drops`

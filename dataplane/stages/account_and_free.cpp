@@ -54,7 +54,9 @@ void count(const Burst& burst, WorkerCounters& worker) noexcept {
             count_fast_path(burst, worker.fast_path[burst.ingress]);
             break;
         case Origin::resubmitted:
-            counters.resubmitted.add(burst.received.count());
+            // A policy resubmits copies of frames that were counted as dropped or sent.
+            (burst.revisit == Revisit::none ? counters.resubmitted : counters.copied)
+                .add(burst.received.count());
             break;
         case Origin::copied:
             counters.copied.add(burst.received.count());

@@ -72,7 +72,7 @@ void unknown(Burst& burst, unsigned lane, const ForwardingState& forwarding) noe
     if (is_id) {
         burst.unrouted.set(lane);
     }
-    if (is_id && forwarding.patterns && burst.origin == Origin::received) {
+    if (is_id && forwarding.patterns && burst.is_first_pass()) {
         burst.punt(lane, PuntClass::capability);
     } else {
         drop_unserved(burst, lane, Drop::unknown_capability, forwarding);

@@ -52,6 +52,11 @@ ErrorText::ErrorText(const Burst& burst, unsigned lane) noexcept {
     const std::size_t room = std::min<std::size_t>(
         view.header_bytes + std::size_t{view.payload_bytes} - routing::kHeaderBytesMin,
         bytes_.size());
+    if (burst.with_error_tlvs.has(lane)) {
+        size_ = std::min<std::size_t>(burst.bytes_max[lane], room);
+        std::memcpy(bytes_.data(), &header_in(burst, lane) + 1, size_);
+        return;
+    }
     const Drop why = burst.reason[lane];
     std::array<char, kLimitTextMax> buffer;
     std::string_view text;

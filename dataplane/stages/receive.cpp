@@ -35,6 +35,7 @@ void all_live(Burst& burst, unsigned count) noexcept {
 void begin(Burst& burst, std::uint16_t ingress, std::uint32_t now_ms) noexcept {
     static_cast<BurstLanes&>(burst) = BurstLanes();
     burst.origin = Origin::received;
+    burst.revisit = Revisit::none;
     burst.ingress = ingress;
     burst.now_ms = now_ms;
     burst.received_bytes = 0;

@@ -115,7 +115,7 @@ bool awaits_route(Burst& burst, unsigned lane, const Tables& tables) noexcept {
     }
     const routing::AgentId& agent = header_in(burst, lane).destination;
     const Known known = tables.negatives.find(agent, burst.now_ms);
-    if (burst.origin != Origin::received) {
+    if (!burst.is_first_pass()) {
         if (known == Known::asked) {  // the frame has waited, and no router has the agent
             tables.negatives.insert(agent, Known::nowhere, burst.now_ms);
         }

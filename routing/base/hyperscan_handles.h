@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Owning pointers for Hyperscan's databases, scratch spaces and compile errors.
+// Owning pointers for Hyperscan's databases, scratch spaces, streams and compile errors.
 #pragma once
 
 #include <hs/hs.h>
@@ -13,11 +13,17 @@ struct HyperscanFree {
 
     void operator()(hs_scratch_t* scratch) const noexcept { hs_free_scratch(scratch); }
 
+    // Without a callback it needs no scratch space, and cannot fail.
+    void operator()(hs_stream_t* stream) const noexcept {
+        static_cast<void>(hs_close_stream(stream, nullptr, nullptr, nullptr));
+    }
+
     void operator()(hs_compile_error_t* error) const noexcept { hs_free_compile_error(error); }
 };
 
 using HyperscanDatabase = std::unique_ptr<hs_database_t, HyperscanFree>;
 using HyperscanScratch = std::unique_ptr<hs_scratch_t, HyperscanFree>;
+using HyperscanStream = std::unique_ptr<hs_stream_t, HyperscanFree>;
 using HyperscanCompileError = std::unique_ptr<hs_compile_error_t, HyperscanFree>;
 
 }  // namespace posthaste::routing

@@ -48,12 +48,15 @@ enum class Drop : std::uint8_t {
     bad_tag,         // edge: the tag is missing, wrong, or of an earlier session
     unknown_agent,
     unknown_capability,
-    bad_name,     // no valid name, or not the name that belongs to the id
-    no_provider,  // no provider of the capability is available
-    fan_out,      // more copies than one frame may have
-    policy,       // dropped by a content policy
-    access,       // the receiver's tenant does not accept the sender
-    no_way_back,  // the same, for an answer to an agent that has not asked
+    bad_name,           // no valid name, or not the name that belongs to the id
+    no_provider,        // no provider of the capability is available
+    fan_out,            // more copies than one frame may have
+    policy,             // dropped by a content policy
+    policy_wait,        // a policy has put the fragment aside; a copy may go on later
+    policy_unexamined,  // a policy that could stop the message cannot search it now
+    policy_redirect,    // the sender is told to send the message again, for a redirect
+    access,             // the receiver's tenant does not accept the sender
+    no_way_back,        // the same, for an answer to an agent that has not asked
     agent_stopped,
     not_here,           // relayed and redirected before, and the agent is not attached here either
     too_large,          // does not fit the egress port's MTU
@@ -119,6 +122,9 @@ inline constexpr DropReason kDropReasons[] = {
     {Drop::no_provider, "no_provider", ErrorCode::no_available_provider},
     {Drop::fan_out, "fan_out", ErrorCode::too_large},
     {Drop::policy, "policy", ErrorCode::unauthorised},
+    {Drop::policy_wait, "policy_wait", ErrorCode::none},
+    {Drop::policy_unexamined, "policy_unexamined", ErrorCode::overloaded},
+    {Drop::policy_redirect, "policy_redirect", ErrorCode::redirected},
     {Drop::access, "access", ErrorCode::forbidden},
     {Drop::no_way_back, "no_way_back", ErrorCode::unauthorised},
     {Drop::agent_stopped, "agent_stopped", ErrorCode::no_available_provider},

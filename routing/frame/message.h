@@ -111,7 +111,7 @@ enum class ErrorCode : std::uint8_t {
     bad_version = 12,
     superseded = 13,  // by a later request of the agent, or by its session at another router
     conflict = 14,    // another agent wants this id; no request has failed
-    redirected = 15,  // by a policy
+    redirected = 15,  // by a policy: the sender must send the message again
     forbidden = 16,   // by an access rule
 };
 
@@ -148,6 +148,9 @@ enum class Tlv : std::uint8_t {
     datagram_limit = 9,   // u16, in the error too-large: the longest UDP payload that fits
     router_address = 10,  // in a question for a detour: 4 or 16 bytes
     detour_offer = 11,    // in its answer: see path_test.h
+    struck = 12,          // in an error: u16 for each record of a pack that a policy stops
+    begin_again = 13,     // in an error, empty: the long message must be divided anew
+    policy_age = 14,      // u32, in an error: ms since the policies were replaced
     about_agent = 15,     // in a query: the id whose tenant is wanted
     tenant_name = 16,     // in its reply; empty: the agent has none
     agent_name = 32,

@@ -9,86 +9,30 @@
 
 #include "routing/base/check.h"
 #include "routing/base/hyperscan_handles.h"
-#include "routing/base/text.h"
 #include "routing/frame/message.h"
+#include "routing/policy/examiner.h"
+#include "routing/policy/sender_workers.h"
 
 namespace posthaste::routing {
 
 namespace {
 
-// Context of Hyperscan's callback during one scan.
-struct Scan {
-    const std::uint8_t* policy_of_rule;
-    Counter* hits;
-    PolicyMask among;
-    PolicyMask matched;
-    std::uint64_t reports;
-};
-
-int count_match(unsigned rule,
-                unsigned long long /*from*/,
-                unsigned long long /*to*/,
-                unsigned /*flags*/,
-                void* context) noexcept {
-    Scan& scan = *static_cast<Scan*>(context);
-    ++scan.reports;
-    const PolicyMask policy = PolicyMask{1} << scan.policy_of_rule[rule];
-    if ((scan.among & policy) != 0) {
-        scan.hits[rule].add(1);
-        scan.matched |= policy;
-    }
-    return 0;
+// The group of a policy that has rules, without databases.
+RuleGroup group_of(const Policy& policy) {
+    RuleGroup group;
+    group.direction = policy.direction;
+    group.depth = policy.depth < kPolicyDepthMax ? policy.depth : RuleGroup::kNoLimit;
+    group.message_depth =
+        policy.message_depth < kPolicyMessageDepthMax ? policy.message_depth : RuleGroup::kNoLimit;
+    group.utf8 = policy.rules.front().expression.flags.utf8;
+    return group;
 }
 
-int list_match(unsigned rule,
-               unsigned long long /*from*/,
-               unsigned long long /*to*/,
-               unsigned /*flags*/,
-               void* context) {
-    static_cast<std::vector<std::uint32_t>*>(context)->push_back(rule);
-    return 0;
+PolicyFault fault_of_all(std::string why) {
+    return {std::move(why), {}, {}, {}};
 }
 
 }  // namespace
-
-struct PolicySet::Group {
-    PolicyDirection direction = PolicyDirection::in;
-    std::uint32_t depth = 0;
-    bool utf8 = false;
-    PolicyMask policies = 0;
-    HyperscanDatabase database;
-
-    // The scanned part of a payload. In UTF-8 mode it ends before the first invalid byte, because
-    // Hyperscan's behaviour is undefined for invalid UTF-8.
-    [[nodiscard]] std::span<const std::uint8_t> part_of(
-        std::span<const std::uint8_t> payload) const noexcept {
-        const auto part = payload.first(std::min<std::size_t>(payload.size(), depth));
-        return utf8 ? part.first(utf8_prefix(part)) : part;
-    }
-
-    // `part`: the result of part_of().
-    [[nodiscard]] bool scan(std::span<const std::uint8_t> part,
-                            hs_scratch_t* scratch,
-                            match_event_handler handler,
-                            void* context) const noexcept {
-        return part.empty() || hs_scan(database.get(),
-                                       reinterpret_cast<const char*>(part.data()),
-                                       static_cast<unsigned>(part.size()),
-                                       0,
-                                       scratch,
-                                       handler,
-                                       context) == HS_SUCCESS;
-    }
-};
-
-struct alignas(64) PolicySet::Scanner {
-    HyperscanScratch scratch;
-    std::unique_ptr<Counter[]> hits;  // by rule
-    std::unique_ptr<std::uint8_t[]> gather;
-    Counter bytes;  // as in PolicyWork
-    Counter reports;
-    std::array<PolicyCounters, kPoliciesMax> policies;
-};
 
 PolicySet::PolicySet() = default;
 PolicySet::~PolicySet() = default;
@@ -97,7 +41,7 @@ tl::expected<std::unique_ptr<const PolicySet>, PolicyFault> PolicySet::compile(
     std::vector<Policy> policies, const PolicySetOptions& options) {
     CHECK(policies.size() <= kPoliciesMax);
     if (hs_valid_platform() != HS_SUCCESS) {
-        return tl::unexpected(PolicyFault{"Hyperscan needs a CPU with SSSE3", {}, {}, {}});
+        return tl::unexpected(fault_of_all("Hyperscan needs a CPU with SSSE3"));
     }
     std::ranges::stable_sort(policies, std::greater{}, &Policy::priority);
     std::unique_ptr<PolicySet> set(new PolicySet);
@@ -114,13 +58,15 @@ tl::expected<std::unique_ptr<const PolicySet>, PolicyFault> PolicySet::compile(
             set->ports_[port][static_cast<std::size_t>(policy.direction)] |= bit;
         }
         set->any_destination_ |= policy.capability.has_value() ? 0 : bit;
-        set->counting_ |= policy.action == PolicyAction::count ? bit : 0;
-        set->depth_ = std::max(set->depth_, policy.depth);
+        const PolicyMask acting = policy.enforce ? bit : 0;
+        set->actions_.drop |= policy.action == PolicyAction::drop ? acting : 0;
+        set->actions_.mirror |= policy.action == PolicyAction::mirror ? acting : 0;
+        set->actions_.redirect |= policy.action == PolicyAction::redirect ? acting : 0;
     }
     CHECK(set->policy_of_rule_.size() <= kPolicyRulesMax);
     auto done = set->compile_groups(options.database_bytes_max);
     if (done.has_value()) {
-        done = set->make_scanners(options.workers);
+        done = set->make_scanners(options);
     }
     if (!done.has_value()) {
         return tl::unexpected(std::move(done.error()));
@@ -134,34 +80,40 @@ tl::expected<void, PolicyFault> PolicySet::compile_groups(std::size_t bytes_max)
         if (policy.rules.empty()) {
             continue;
         }
-        const bool utf8 = policy.rules.front().expression.flags.utf8;
-        auto group = std::ranges::find_if(groups_, [&](const Group& each) {
-            return each.direction == policy.direction && each.depth == policy.depth &&
-                   each.utf8 == utf8;
+        RuleGroup own = group_of(policy);
+        auto group = std::ranges::find_if(groups_, [&own](const RuleGroup& each) {
+            return each.direction == own.direction && each.depth == own.depth &&
+                   each.message_depth == own.message_depth && each.utf8 == own.utf8;
         });
         if (group == groups_.end()) {
-            groups_.push_back({policy.direction, policy.depth, utf8, 0, nullptr});
+            groups_.push_back(std::move(own));
             group = groups_.end() - 1;
         }
         group->policies |= PolicyMask{1} << rank;
     }
-    for (Group& group : groups_) {
-        if (auto done = compile_group(group); !done.has_value()) {
-            return done;
-        }
-        if (database_bytes_ > bytes_max) {
+    for (RuleGroup& group : groups_) {
+        auto database = compile_group(group, HS_MODE_BLOCK, database_bytes_);
+        if (database.has_value() && database_bytes_ > bytes_max) {
             return tl::unexpected(
-                PolicyFault{"the databases take " + std::to_string(database_bytes_) +
-                                " bytes or more; allowed: " + std::to_string(bytes_max),
-                            {},
-                            {},
-                            {}});
+                fault_of_all("the databases take " + std::to_string(database_bytes_) +
+                             " bytes or more; allowed: " + std::to_string(bytes_max)));
         }
+        if (database.has_value()) {
+            group.block = std::move(*database);
+            database = compile_group(group, HS_MODE_STREAM, stream_bytes_);
+        }
+        if (!database.has_value()) {
+            return tl::unexpected(std::move(database.error()));
+        }
+        group.stream = std::move(*database);
     }
     return {};
 }
 
-tl::expected<void, PolicyFault> PolicySet::compile_group(Group& group) {
+// Adds the size of the database to `bytes`.
+tl::expected<HyperscanDatabase, PolicyFault> PolicySet::compile_group(const RuleGroup& group,
+                                                                      unsigned mode,
+                                                                      std::size_t& bytes) const {
     std::vector<const char*> texts;
     std::vector<unsigned> flags;
     std::vector<unsigned> rules;
@@ -182,25 +134,25 @@ tl::expected<void, PolicyFault> PolicySet::compile_group(Group& group) {
                                                flags.data(),
                                                rules.data(),
                                                static_cast<unsigned>(texts.size()),
-                                               HS_MODE_BLOCK,
+                                               mode,
                                                nullptr,
                                                &database,
                                                &raw_error);
-    group.database.reset(database);
+    HyperscanDatabase owned(database);
     const HyperscanCompileError error(raw_error);
     if (result != HS_SUCCESS) {
         const std::string why = error == nullptr ? "Hyperscan has no memory" : error->message;
         const bool about_one = error != nullptr && error->expression >= 0;
         return tl::unexpected(
             about_one ? fault_of(rules[static_cast<std::size_t>(error->expression)], why)
-                      : PolicyFault{why, {}, {}, {}});
+                      : fault_of_all(why));
     }
-    std::size_t bytes = 0;
-    if (hs_database_size(database, &bytes) != HS_SUCCESS) {
-        return tl::unexpected(PolicyFault{"Hyperscan does not know its own database", {}, {}, {}});
+    std::size_t size = 0;
+    if (hs_database_size(database, &size) != HS_SUCCESS) {
+        return tl::unexpected(fault_of_all("Hyperscan does not know its own database"));
     }
-    database_bytes_ += bytes;
-    return {};
+    bytes += size;
+    return owned;
 }
 
 PolicyFault PolicySet::fault_of(std::size_t rule, std::string why) const {
@@ -209,11 +161,12 @@ PolicyFault PolicySet::fault_of(std::size_t rule, std::string why) const {
     return {std::move(why), policies_[rank].name, at.where, at.expression.text};
 }
 
-tl::expected<void, PolicyFault> PolicySet::make_scanners(unsigned workers) {
-    const tl::unexpected<PolicyFault> no_memory(PolicyFault{"no memory to scan with", {}, {}, {}});
+tl::expected<void, PolicyFault> PolicySet::make_scanners(const PolicySetOptions& options) {
+    const tl::unexpected<PolicyFault> no_memory(fault_of_all("no memory to scan with"));
     hs_scratch_t* raw = nullptr;
-    for (const Group& group : groups_) {
-        if (hs_alloc_scratch(group.database.get(), &raw) != HS_SUCCESS) {
+    for (const RuleGroup& group : groups_) {
+        if (hs_alloc_scratch(group.block.get(), &raw) != HS_SUCCESS ||
+            hs_alloc_scratch(group.stream.get(), &raw) != HS_SUCCESS) {
             hs_free_scratch(raw);
             return no_memory;
         }
@@ -222,17 +175,24 @@ tl::expected<void, PolicyFault> PolicySet::make_scanners(unsigned workers) {
     if (raw != nullptr && hs_scratch_size(raw, &scratch_bytes_) != HS_SUCCESS) {
         return no_memory;
     }
-    for (unsigned i = 0; i < workers + 1; ++i) {
-        auto scanner = std::make_unique<Scanner>();
+    for (unsigned i = 0; i < options.workers + 1; ++i) {
         hs_scratch_t* clone = nullptr;
         if (raw != nullptr && hs_clone_scratch(raw, &clone) != HS_SUCCESS) {
             return no_memory;
         }
-        scanner->scratch.reset(clone);
-        scanner->hits = std::make_unique<Counter[]>(rule_count());
-        scanner->gather = std::make_unique<std::uint8_t[]>(depth_);
-        scanners_.push_back(std::move(scanner));
+        scanners_.push_back(
+            std::make_unique<RuleScanner>(groups_, policy_of_rule_, HyperscanScratch(clone)));
     }
+    message_bytes_ = options.message_bytes;
+    const auto ports = static_cast<unsigned>(std::max<std::size_t>(options.ports, 1));
+    for (unsigned i = 0; i < options.workers; ++i) {
+        examiners_.push_back(
+            std::make_unique<Examiner>(*scanners_[i], actions_, message_bytes_, ports));
+        if (!examiners_.back()->messages().streams().is_open()) {
+            return no_memory;
+        }
+    }
+    sender_workers_ = std::make_unique<SenderWorkers>(options.workers);
     return {};
 }
 
@@ -274,30 +234,19 @@ bool PolicySet::scan(unsigned worker,
                      PolicyMask among,
                      std::span<const std::uint8_t> payload,
                      PolicyMask& matched) const noexcept {
-    Scanner& scanner = *scanners_[worker];
-    Scan scan{policy_of_rule_.data(), scanner.hits.get(), among, 0, 0};
-    std::size_t bytes = 0;
-    for (const Group& group : groups_) {
-        if ((group.policies & among) == 0) {
-            continue;
-        }
-        const auto part = group.part_of(payload);
-        bytes += part.size();
-        if (!group.scan(part, scanner.scratch.get(), count_match, &scan)) [[unlikely]] {
-            return false;
-        }
+    RuleScanner& own = scanner(worker);
+    own.begin();
+    own.search(among, payload);
+    if (own.failed()) [[unlikely]] {
+        return false;
     }
-    scanner.bytes.add(bytes);
-    scanner.reports.add(scan.reports);
-    for (PolicyMask left = scan.matched; left != 0; left &= left - 1) {
-        scanner.policies[static_cast<std::size_t>(std::countr_zero(left))].matched.add(1);
-    }
-    matched = scan.matched;
+    own.count(among);
+    matched = own.matched() & among;
     return true;
 }
 
 const Policy* PolicySet::decisive(PolicyMask matched, unsigned& rank) const noexcept {
-    const PolicyMask acting = matched & ~counting_;
+    const PolicyMask acting = matched & actions_.acting();
     if (acting == 0) {
         return nullptr;
     }
@@ -305,12 +254,8 @@ const Policy* PolicySet::decisive(PolicyMask matched, unsigned& rank) const noex
     return &policies_[rank];
 }
 
-std::uint8_t* PolicySet::gather_buffer(unsigned worker) const noexcept {
-    return scanners_[worker]->gather.get();
-}
-
 PolicyCounters& PolicySet::counters(unsigned worker, unsigned rank) const noexcept {
-    return scanners_[worker]->policies[rank];
+    return scanners_[worker]->counters(rank);
 }
 
 std::size_t PolicySet::databases() const noexcept {
@@ -319,16 +264,16 @@ std::size_t PolicySet::databases() const noexcept {
 
 std::uint64_t PolicySet::hits(std::size_t rule) const noexcept {
     std::uint64_t sum = 0;
-    for (const auto& scanner : scanners_) {
-        sum += scanner->hits[rule].read();
+    for (const auto& each : scanners_) {
+        sum += each->hits(rule);
     }
     return sum;
 }
 
 PolicySums PolicySet::sums(std::size_t rank) const noexcept {
     PolicySums sums;
-    for (const auto& scanner : scanners_) {
-        const PolicyCounters& counters = scanner->policies[rank];
+    for (const auto& each : scanners_) {
+        const PolicyCounters& counters = each->counters(rank);
         sums.matched += counters.matched.read();
         sums.acted += counters.acted.read();
         sums.lost += counters.lost.read();
@@ -338,27 +283,34 @@ PolicySums PolicySet::sums(std::size_t rank) const noexcept {
 
 PolicyWork PolicySet::work() const noexcept {
     PolicyWork sum;
-    for (const auto& scanner : scanners_) {
-        sum.bytes += scanner->bytes.read();
-        sum.reports += scanner->reports.read();
+    for (std::size_t worker = 0; worker < examiners_.size(); ++worker) {
+        sum += scanners_[worker]->work();
     }
     return sum;
+}
+
+LongMessageSums PolicySet::long_messages() const noexcept {
+    LongMessageSums sums;
+    for (const auto& each : examiners_) {
+        each->messages().add_to(sums);
+        sums.unexamined += each->unexamined();
+    }
+    return sums;
 }
 
 bool PolicySet::matching_rules(PolicyDirection direction,
                                std::span<const std::uint8_t> payload,
                                std::vector<std::uint32_t>& rules) const {
-    rules.clear();
-    rules.reserve(rule_count());  // Reserves memory in advance, because the callback must not throw
-    for (const Group& group : groups_) {
-        if (group.direction == direction &&
-            !group.scan(
-                group.part_of(payload), scanners_.back()->scratch.get(), list_match, &rules)) {
-            return false;
-        }
+    PolicyMask among = 0;
+    for (const RuleGroup& group : groups_) {
+        among |= group.direction == direction ? group.policies : 0;
     }
+    RuleScanner& own = *scanners_.back();
+    own.begin();
+    own.search(among, payload);
+    rules.assign(own.rules().begin(), own.rules().end());
     std::ranges::sort(rules);
-    return true;
+    return !own.failed();
 }
 
 }  // namespace posthaste::routing

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // PolicySet: all policies of a router, compiled, with their counters.
 //
-// Immutable, except for counters and scratch memory. Each scanner (one per worker, and one for
-// operators' tests) has its own, so that scanners never write to the same cache line. The builder
+// Immutable, except for what belongs to one worker: its RuleScanner and its Examiner. Operators'
+// tests have a scanner, too. The builder
 // thread makes the set; it is published with the ForwardingState. The control thread frees it when
 // no ForwardingState refers to it any more.
 //
-// All policies of the same direction, depth and mode (bytes or UTF-8) form one Hyperscan database
-// in block mode. So one scan serves them all. The matching rules tell which policies matched; ports
-// and capabilities are checked outside the scan. Each rule is reported at most once per scan.
+// One scan serves all policies of a RuleGroup. The matching rules tell which policies matched;
+// ports and capabilities are checked outside the scan. Each rule is reported at most once per scan.
 #pragma once
 
 #include <array>
@@ -20,18 +19,19 @@
 #include <tl/expected.hpp>
 #include <vector>
 
-#include "routing/base/counter.h"
 #include "routing/policy/policy.h"
+#include "routing/policy/rule_scanner.h"
 
 namespace posthaste::routing {
 
-// A bit per policy, by rank. The policy with the highest priority has the lowest bit.
-using PolicyMask = std::uint64_t;
+class Examiner;
+class SenderWorkers;
 
 struct PolicySetOptions {
     unsigned workers = 1;
     std::size_t ports = 0;
-    std::size_t database_bytes_max = 0;  // limit for all databases together
+    std::size_t database_bytes_max = 0;   // limit for all databases in block mode together
+    std::size_t message_bytes = 1 << 20;  // of each worker, for messages in fragments
 };
 
 // Error of compile(). The last three members are empty if no single rule is the cause.
@@ -42,31 +42,20 @@ struct PolicyFault {
     std::string expression;
 };
 
-// Frames counted for one policy.
-struct PolicyCounters {
-    Counter matched;
-    Counter acted;  // frames on which its action was taken
-    Counter lost;   // copies that could not be made or queued
+// Of the messages in fragments, over all workers.
+struct LongMessageSums {
+    std::uint64_t open = 0;  // that are being searched
+    std::uint64_t open_max = 0;
+    std::uint64_t bytes = 0;
+    std::uint64_t bytes_max = 0;
+    std::uint64_t evicted = 0;
+    std::uint64_t unexamined = 0;  // fragments
 };
 
 struct PolicySums {
     std::uint64_t matched = 0;
     std::uint64_t acted = 0;
     std::uint64_t lost = 0;
-};
-
-// Work done by scans. A rule is reported at most once per scan, so `reports` is at most scans times
-// rules, for any payloads.
-struct PolicyWork {
-    std::uint64_t bytes = 0;  // scanned payload
-    // matches that Hyperscan reported, including those of policies that do not apply
-    std::uint64_t reports = 0;
-
-    PolicyWork& operator+=(const PolicyWork& other) noexcept {
-        bytes += other.bytes;
-        reports += other.reports;
-        return *this;
-    }
 };
 
 class PolicySet {
@@ -93,19 +82,25 @@ class PolicySet {
     [[nodiscard]] PolicyMask about_named(PolicyMask among,
                                          std::span<const std::uint8_t> tlvs) const noexcept;
 
-    // The highest `depth` of all policies.
-    [[nodiscard]] std::uint32_t depth() const noexcept { return depth_; }
-
-    // Finds the policies of `among` that match, and counts them. All must be of one direction.
-    // `payload` may be cut to depth() bytes. False: Hyperscan failed, and `matched` is not valid.
+    // Finds the policies of `among` that match a message in one piece, and counts them. All must be
+    // of one direction. False: Hyperscan failed, and `matched` is not valid.
     [[nodiscard]] bool scan(unsigned worker,
                             PolicyMask among,
                             std::span<const std::uint8_t> payload,
                             PolicyMask& matched) const noexcept;
     // The matching policy with the highest priority that does more than count, or null.
     [[nodiscard]] const Policy* decisive(PolicyMask matched, unsigned& rank) const noexcept;
-    // Buffer of depth() bytes that belongs to this worker.
-    [[nodiscard]] std::uint8_t* gather_buffer(unsigned worker) const noexcept;
+
+    [[nodiscard]] const PolicyActions& actions() const noexcept { return actions_; }
+
+    [[nodiscard]] RuleScanner& scanner(unsigned worker) const noexcept {
+        return *scanners_[worker];
+    }
+
+    [[nodiscard]] Examiner& examiner(unsigned worker) const noexcept { return *examiners_[worker]; }
+
+    [[nodiscard]] SenderWorkers& sender_workers() const noexcept { return *sender_workers_; }
+
     [[nodiscard]] PolicyCounters& counters(unsigned worker, unsigned rank) const noexcept;
 
     // --- control thread ---
@@ -120,12 +115,13 @@ class PolicySet {
 
     [[nodiscard]] std::size_t first_rule(std::size_t rank) const noexcept { return first_[rank]; }
 
-    // Frames that the rule matched, over all workers.
+    // Messages that the rule matched, over all workers.
     [[nodiscard]] std::uint64_t hits(std::size_t rule) const noexcept;
     // Sums of counters() over all workers.
     [[nodiscard]] PolicySums sums(std::size_t rank) const noexcept;
     // Work of all workers' scans. Excludes matching_rules().
     [[nodiscard]] PolicyWork work() const noexcept;
+    [[nodiscard]] LongMessageSums long_messages() const noexcept;
     // The rules that a payload matches in one direction, ascending. Counts nothing. False:
     // Hyperscan failed.
     [[nodiscard]] bool matching_rules(PolicyDirection direction,
@@ -134,19 +130,23 @@ class PolicySet {
 
     [[nodiscard]] std::size_t database_bytes() const noexcept { return database_bytes_; }
 
+    // The same rules in streaming mode.
+    [[nodiscard]] std::size_t stream_database_bytes() const noexcept { return stream_bytes_; }
+
+    // Of each worker.
+    [[nodiscard]] std::size_t message_bytes() const noexcept { return message_bytes_; }
+
     [[nodiscard]] std::size_t databases() const noexcept;
 
     // Scratch memory per scanner.
     [[nodiscard]] std::size_t scratch_bytes() const noexcept { return scratch_bytes_; }
 
   private:
-    struct Group;
-    struct Scanner;
-
     PolicySet();
     [[nodiscard]] tl::expected<void, PolicyFault> compile_groups(std::size_t bytes_max);
-    [[nodiscard]] tl::expected<void, PolicyFault> compile_group(Group& group);
-    [[nodiscard]] tl::expected<void, PolicyFault> make_scanners(unsigned workers);
+    [[nodiscard]] tl::expected<HyperscanDatabase, PolicyFault> compile_group(
+        const RuleGroup& group, unsigned mode, std::size_t& bytes) const;
+    [[nodiscard]] tl::expected<void, PolicyFault> make_scanners(const PolicySetOptions& options);
     [[nodiscard]] PolicyFault fault_of(std::size_t rule, std::string why) const;
 
     std::vector<Policy> policies_;  // by rank
@@ -154,10 +154,13 @@ class PolicySet {
     std::vector<std::uint8_t> policy_of_rule_;
     std::vector<std::array<PolicyMask, kPolicyDirections>> ports_;
     PolicyMask any_destination_ = 0;
-    PolicyMask counting_ = 0;  // policies whose action is `count`
-    std::uint32_t depth_ = 0;
-    std::vector<Group> groups_;
-    std::vector<std::unique_ptr<Scanner>> scanners_;  // one per worker, and one for operators
+    PolicyActions actions_;
+    std::vector<RuleGroup> groups_;
+    std::vector<std::unique_ptr<RuleScanner>> scanners_;  // one per worker, and one for operators
+    std::vector<std::unique_ptr<Examiner>> examiners_;    // one per worker
+    std::unique_ptr<SenderWorkers> sender_workers_;
+    std::size_t stream_bytes_ = 0;
+    std::size_t message_bytes_ = 0;
     std::size_t database_bytes_ = 0;
     std::size_t scratch_bytes_ = 0;
 };

@@ -2,12 +2,15 @@
 #include "tools/benchmark/policy_bench.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <bit>
 #include <chrono>
 #include <random>
 #include <span>
 
+#include "controlplane/config/config.h"
 #include "routing/base/hyperscan_handles.h"
+#include "routing/policy/examiner.h"
 #include "routing/policy/policy_set.h"
 #include "tools/benchmark/report.h"
 
@@ -74,7 +77,7 @@ std::vector<std::string> payloads_for(const Sample& sample, unsigned bytes, std:
 // The same rules in a database of their own, with a callback that only counts.
 class Hyperscan {
   public:
-    explicit Hyperscan(const std::vector<std::string>& expressions) {
+    Hyperscan(const std::vector<std::string>& expressions, unsigned mode) {
         std::vector<const char*> texts;
         for (const std::string& expression : expressions) {
             texts.push_back(expression.c_str());
@@ -87,7 +90,7 @@ class Hyperscan {
                                   flags.data(),
                                   nullptr,
                                   static_cast<unsigned>(texts.size()),
-                                  HS_MODE_BLOCK,
+                                  mode,
                                   nullptr,
                                   &database,
                                   &error) == HS_SUCCESS &&
@@ -101,10 +104,6 @@ class Hyperscan {
 
     [[nodiscard]] std::size_t matches(const std::string& text) const noexcept {
         std::size_t count = 0;
-        const auto add = [](unsigned, unsigned long long, unsigned long long, unsigned, void* sum) {
-            ++*static_cast<std::size_t*>(sum);
-            return 0;
-        };
         hs_scan(database_.get(),
                 text.data(),
                 static_cast<unsigned>(text.size()),
@@ -115,7 +114,35 @@ class Hyperscan {
         return count;
     }
 
+    [[nodiscard]] routing::HyperscanStream open() const noexcept {
+        hs_stream_t* stream = nullptr;
+        hs_open_stream(database_.get(), 0, &stream);
+        return routing::HyperscanStream(stream);
+    }
+
+    // The last piece ends the stream, which can then be used again.
+    [[nodiscard]] std::size_t matches(hs_stream_t* stream,
+                                      const std::string& piece,
+                                      bool is_last) const noexcept {
+        std::size_t count = 0;
+        const auto bytes = static_cast<unsigned>(piece.size());
+        hs_scan_stream(stream, piece.data(), bytes, 0, scratch_.get(), add, &count);
+        if (is_last) {
+            hs_reset_stream(stream, 0, scratch_.get(), add, &count);
+        }
+        return count;
+    }
+
   private:
+    static int add(unsigned /*rule*/,
+                   unsigned long long /*from*/,
+                   unsigned long long /*to*/,
+                   unsigned /*flags*/,
+                   void* count) {
+        ++*static_cast<std::size_t*>(count);
+        return 0;
+    }
+
     routing::HyperscanDatabase database_;
     routing::HyperscanScratch scratch_;
     bool sound_ = false;
@@ -137,25 +164,110 @@ double time_scans(double seconds, const std::vector<std::string>& payloads, cons
     return past.count() * 1e9 / static_cast<double>(scans);
 }
 
+// A drop policy with the default settings.
+auto compile_policy(const Sample& sample) {
+    routing::Policy policy;
+    policy.name = "bench";
+    policy.ports = {0};
+    policy.action = routing::PolicyAction::drop;
+    for (const std::string& expression : sample.expressions) {
+        policy.rules.push_back({{expression, {}}, {}});
+    }
+    return PolicySet::compile(
+        {policy},
+        {.workers = 1,
+         .ports = 1,
+         .database_bytes_max = kDatabaseMax,
+         .message_bytes = std::size_t{controlplane::PoliciesConfig().messages_mb} << 20});
+}
+
+// The fragments of kSenders long messages take turns.
+class FragmentTurns {
+  public:
+    static constexpr unsigned kSenders = 16;
+    static constexpr unsigned kBytes = 1'376;
+    static constexpr std::uint16_t kCount = 48;
+
+    void advance() noexcept { ++number_; }
+
+    [[nodiscard]] std::size_t sender() const noexcept { return number_ % kSenders; }
+
+    [[nodiscard]] std::uint16_t index() const noexcept {
+        return static_cast<std::uint16_t>(number_ / kSenders % kCount);
+    }
+
+    [[nodiscard]] std::uint64_t message() const noexcept { return number_ / kSenders / kCount; }
+
+  private:
+    std::uint64_t number_ = 0;
+};
+
+// No message matches, since a policy would not search the rest of it.
+tl::expected<void, std::string> measure_long(const PolicyBenchOptions& options,
+                                             const Sample& sample,
+                                             const PolicySet& set,
+                                             Report& report) {
+    std::mt19937 random(1);
+    const auto pieces = payloads_for({{}, {""}}, FragmentTurns::kBytes, random);
+    const Hyperscan alone(sample.expressions, HS_MODE_STREAM);
+    std::vector<routing::HyperscanStream> streams;
+    while (alone.sound() && streams.size() < FragmentTurns::kSenders) {
+        streams.push_back(alone.open());
+    }
+    if (!alone.sound() || std::ranges::count(streams, nullptr) > 0) {
+        return tl::unexpected(std::string("Hyperscan cannot open streams for the rules"));
+    }
+    FragmentTurns ours;
+    FragmentTurns theirs;
+    std::size_t stopped = 0;
+    const auto start = std::chrono::steady_clock::now();
+    std::uint32_t now_ms = 0;
+    const auto examine = [&](const std::string& piece) {
+        routing::Fragment fragment;
+        fragment.key = {.source = {}, .conversation = ours.sender(), .message = ours.message()};
+        fragment.index = ours.index();
+        fragment.count = FragmentTurns::kCount;
+        fragment.among = 1;
+        fragment.frame = {{.payload_bytes = FragmentTurns::kBytes},
+                          reinterpret_cast<const std::uint8_t*>(piece.data())};
+        if (&piece == pieces.data()) {
+            now_ms = static_cast<std::uint32_t>((std::chrono::steady_clock::now() - start) /
+                                                std::chrono::milliseconds(1));
+        }
+        stopped += set.examiner(0).examine(fragment, now_ms).fate == routing::Fate::pass ? 0 : 1;
+        ours.advance();
+    };
+    const auto search = [&](const std::string& piece) {
+        const bool is_last = theirs.index() + 1 == FragmentTurns::kCount;
+        stopped += alone.matches(streams[theirs.sender()].get(), piece, is_last);
+        theirs.advance();
+    };
+    const std::string count = std::to_string(sample.expressions.size());
+    Row whole{"long_policy_" + count, count + " rules, a fragment of a long message", {}};
+    Row bare{"long_hyperscan_" + count, count + " rules, Hyperscan's streams alone", {}};
+    for (unsigned i = 0; i < options.repeat; ++i) {
+        whole.ns.push_back(time_scans(options.seconds, pieces, examine));
+        bare.ns.push_back(time_scans(options.seconds, pieces, search));
+    }
+    if (stopped > 0) {
+        return tl::unexpected(std::string("a harmless fragment did not pass"));
+    }
+    report.rows.push_back(std::move(whole));
+    report.rows.push_back(std::move(bare));
+    return {};
+}
+
 tl::expected<void, std::string> measure(const PolicyBenchOptions& options,
                                         unsigned rules,
                                         Report& report) {
     std::mt19937 random(rules);
     const Sample sample = sample_of(rules, random);
     const std::vector<std::string> payloads = payloads_for(sample, options.payload, random);
-    routing::Policy policy;
-    policy.name = "bench";
-    policy.ports = {0};
-    policy.depth = options.payload;
-    for (const std::string& expression : sample.expressions) {
-        policy.rules.push_back({{expression, {}}, {}});
-    }
-    const auto ours = PolicySet::compile(
-        {policy}, {.workers = 1, .ports = 1, .database_bytes_max = kDatabaseMax});
+    const auto ours = compile_policy(sample);
     if (!ours.has_value()) {
         return tl::unexpected(ours.error().why);
     }
-    const Hyperscan alone(sample.expressions);
+    const Hyperscan alone(sample.expressions, HS_MODE_BLOCK);
     if (!alone.sound()) {
         return tl::unexpected(std::string("Hyperscan cannot compile the rules"));
     }
@@ -180,7 +292,7 @@ tl::expected<void, std::string> measure(const PolicyBenchOptions& options,
     }
     report.rows.push_back(std::move(whole));
     report.rows.push_back(std::move(bare));
-    return {};
+    return measure_long(options, sample, **ours, report);
 }
 
 }  // namespace

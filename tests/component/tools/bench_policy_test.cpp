@@ -24,7 +24,7 @@ TEST(bench_policy, prints_json_with_rows_for_each_number_of_rules) {
     ASSERT_EQ(run.status, 0) << run.err;
     const Json report = Json::parse(run.out);
     for (const std::string count : {"3", "70"}) {
-        for (const std::string row : {"policy_", "hyperscan_"}) {
+        for (const std::string row : {"policy_", "hyperscan_", "long_policy_", "long_hyperscan_"}) {
             ASSERT_TRUE(report["rows"].contains(row + count)) << row << count;
             EXPECT_GT(report["rows"][row + count]["ns_per_payload"].get<double>(), 0) << row;
         }

@@ -120,7 +120,6 @@ TEST(policy_set, a_policy_looks_no_deeper_than_it_says) {
     deep.depth = 20;
     const auto set = compile({shallow, deep});
     ASSERT_NE(set, nullptr);
-    EXPECT_EQ(set->depth(), 20U);
     EXPECT_EQ(set->databases(), 2U);
     EXPECT_EQ(matched(*set, "....needle"), 0b11U);
     EXPECT_EQ(matched(*set, ".....needle"), 0b10U);

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// PolicyInbox: frames that policies give to a worker's pipeline. Any worker adds to it, and its own
+// worker takes from it. It holds bytes, not mbufs, so nothing is owed to a pool when a worker
+// stops.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+
+#include "dataplane/burst/burst.h"
+#include "routing/policy/kept_frames.h"
+
+struct rte_mempool;
+struct rte_ring;
+
+namespace posthaste::dataplane {
+
+class PolicyInbox {
+  public:
+    // wake(worker) wakes its worker, which may sleep.
+    PolicyInbox(void (*wake)(void*), void* worker);
+    ~PolicyInbox();
+    PolicyInbox(const PolicyInbox&) = delete;
+    PolicyInbox& operator=(const PolicyInbox&) = delete;
+
+    // --- its own worker ---
+    // Adds a frame to `to`, which may be this inbox, and wakes its worker. False: it is full.
+    [[nodiscard]] bool send(PolicyInbox& to,
+                            const routing::WholeFrame& frame,
+                            Revisit revisit) noexcept;
+
+    // Whether so many frames with so many bytes in all would fit now.
+    [[nodiscard]] bool has_room(std::size_t frames, std::size_t bytes) const noexcept;
+
+    [[nodiscard]] bool empty() const noexcept;
+
+    // Makes a burst of the next frames that have the same port and Revisit. False: there are none,
+    // or the pool has no mbuf.
+    [[nodiscard]] bool fill(Burst& burst, rte_mempool* pool, std::uint32_t now_ms) noexcept;
+
+    // Memory for the stages: two frames of routing::WholeFrame::kMax bytes, and places of records.
+    [[nodiscard]] std::uint8_t* frame_buffer(unsigned which) noexcept;
+    [[nodiscard]] std::span<std::uint16_t> places() noexcept;
+
+  private:
+    struct Head;
+    struct Memory;
+
+    [[nodiscard]] bool read_next() noexcept;
+
+    void (*wake_)(void*);
+    void* worker_;
+    rte_ring* ring_;
+    std::unique_ptr<Memory> memory_;
+    bool has_next_ = false;  // a frame was taken from the ring, and is in no burst yet
+};
+
+// Copies a frame into an mbuf, whose checksum counts as verified. Null: there is no mbuf.
+[[nodiscard]] rte_mbuf* mbuf_of(const routing::WholeFrame& frame, rte_mempool* pool) noexcept;
+
+}  // namespace posthaste::dataplane

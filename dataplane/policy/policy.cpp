@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/stages/policy.h"
+
+#include <rte_prefetch.h>
+
+#include "dataplane/policy/lane_actions.h"
+#include "dataplane/policy/packs.h"
+#include "routing/capability/capability_name.h"
+#include "routing/frame/outer_layout.h"
+#include "routing/frame/pack.h"
+#include "routing/policy/examiner.h"
+#include "routing/policy/sender_workers.h"
+
+namespace posthaste::dataplane {
+
+using routing::Drop;
+using routing::Fate;
+using routing::PolicyAction;
+using routing::PolicyDirection;
+using routing::PolicyMask;
+using routing::PolicySet;
+
+namespace {
+
+std::span<const std::uint8_t> header_tlvs(const LaneActions& lane) noexcept {
+    return lane.frame()
+        .all()
+        .subspan(lane.view().message, lane.view().header_bytes)
+        .subspan(routing::kHeaderBytesMin);
+}
+
+bool is_for_agent(const routing::WireHeader& header) noexcept {
+    return header.addressing() == static_cast<std::uint8_t>(routing::Addressing::agent);
+}
+
+bool follows_redirect(const routing::WireHeader& header) noexcept {
+    return (header.priority & routing::kFollowsRedirect) != 0;
+}
+
+// What TLV 2 says of a frame.
+struct FragmentTlv {
+    const std::uint8_t* value = nullptr;  // null: the frame is a whole message
+    bool is_ambiguous = false;            // receivers may read it in different ways
+
+    explicit FragmentTlv(const LaneActions& lane) noexcept {
+        constexpr std::size_t kValueBytes = 4;
+        if ((lane.header().flags & routing::flag::fragment) == 0) {
+            return;
+        }
+        for (routing::TlvReader tlvs(header_tlvs(lane)); tlvs.next();) {
+            if (tlvs.type() == static_cast<std::uint8_t>(routing::Tlv::fragment)) {
+                is_ambiguous |= value != nullptr || tlvs.value().size() != kValueBytes;
+                value = tlvs.value().data();
+            }
+        }
+        if (is_ambiguous || (value != nullptr && (count() < 2 || index() >= count()))) {
+            value = nullptr;
+        }
+    }
+
+    [[nodiscard]] std::uint16_t index() const noexcept { return routing::outer::load_be16(value); }
+
+    [[nodiscard]] std::uint16_t count() const noexcept {
+        return routing::outer::load_be16(value + 2);
+    }
+};
+
+// A message in one frame, or a frame that is no well-formed pack.
+void police_whole(LaneActions& lane, PolicyMask among) noexcept {
+    routing::RuleScanner& scanner = lane.set().scanner(lane.tables().worker);
+    scanner.begin();
+    routing::search_payload(scanner, among, lane.header().flags, lane.frame().payload());
+    if (scanner.failed()) [[unlikely]] {
+        return lane.refuse_after_failed_scan();
+    }
+    unsigned rank = 0;
+    const routing::Policy* const policy = lane.set().decisive(scanner.matched() & among, rank);
+    const PolicyAction action = policy == nullptr ? PolicyAction::count : policy->action;
+    if (action == PolicyAction::redirect && routing::sender_can_resend(lane.header().flags) &&
+        !follows_redirect(lane.header())) {
+        return lane.refuse(Drop::policy_redirect);  // it is counted when it comes again
+    }
+    scanner.count(among);
+    if (action == PolicyAction::count ||
+        (action == PolicyAction::mirror && !lane.mirror(lane.frame(), rank))) {
+        return;
+    }
+    scanner.counters(rank).acted.add(1);
+    if (action == PolicyAction::drop) {
+        lane.refuse(Drop::policy);
+    } else if (action == PolicyAction::redirect) {
+        lane.redirect(rank);
+    }
+}
+
+void act_on_fragment(LaneActions& lane,
+                     const routing::FragmentDecision& decision,
+                     const FragmentTlv& tlv) noexcept {
+    switch (decision.fate) {
+        case Fate::pass:
+            return;
+        case Fate::wait:
+            return lane.drop(Drop::policy_wait);
+        case Fate::redirect:
+            return lane.redirect(decision.rank);
+        case Fate::stand_in:
+            return lane.replace_by_stand_in(
+                static_cast<std::size_t>(tlv.value + 2 - lane.frame().data));
+        case Fate::no_room:
+            return lane.drop(Drop::policy_unexamined);
+        case Fate::begin_again:
+            return lane.tell_to_begin_again();
+        case Fate::drop:
+        case Fate::tell_redirect:
+            break;
+    }
+    lane.refuse(decision.fate == Fate::drop ? Drop::policy : Drop::policy_redirect);
+    if (decision.is_news) {
+        lane.demand_error();
+    }
+}
+
+// `egress`: as in MessageKey.
+void police_fragment(LaneActions& lane,
+                     const Burst& burst,
+                     PolicyMask among,
+                     const FragmentTlv& tlv,
+                     std::uint16_t egress) noexcept {
+    const routing::WireHeader& header = lane.header();
+    const unsigned own = lane.tables().worker;
+    const unsigned worker =
+        lane.set().sender_workers().worker_of(header.source, own, among != 0, burst.now_ms);
+    if (worker != own) [[unlikely]] {
+        return lane.hand_over(worker);
+    }
+    const routing::Fragment fragment{
+        .key = {header.source, header.conversation, header.message, egress},
+        .index = tlv.index(),
+        .count = tlv.count(),
+        .flags = header.flags,
+        .among = among,
+        .frame = lane.frame(),
+        .is_for_agent = is_for_agent(header),
+        .follows_redirect = egress == 0 && follows_redirect(header) && burst.is_first_pass(),
+        .is_released = burst.revisit == Revisit::released};
+    act_on_fragment(lane, lane.set().examiner(own).examine(fragment, burst.now_ms), tlv);
+}
+
+// Applies those policies of `at` that concern the frame. A fragment also falls under the policies
+// of the other fragments of its message. Returns the capability that the frame is redirected to.
+const routing::AgentId* police_lane(Burst& burst,
+                                    unsigned number,
+                                    PolicyMask at,
+                                    const PolicyTables& tables,
+                                    PolicyDirection direction) noexcept {
+    if (burst.view[number].kind != routing::FrameKind::message ||
+        header_in(burst, number).type != static_cast<std::uint8_t>(routing::Type::message)) {
+        return nullptr;
+    }
+    LaneActions lane(burst, number, tables, direction);
+    const routing::WireHeader& header = lane.header();
+    const PolicySet& set = lane.set();
+    const PolicyMask among = is_for_agent(header) ? set.about_named(at, header_tlvs(lane))
+                                                  : set.about(at, &header.destination);
+    const FragmentTlv tlv(lane);
+    const bool is_fragment = (header.flags & routing::flag::fragment) != 0;
+    const bool is_provider_pack = routing::is_provider_pack(header);
+    if ((among != 0 && is_provider_pack && is_fragment) ||
+        (tlv.is_ambiguous && (at & set.actions().stopping()) != 0)) [[unlikely]] {
+        lane.refuse(Drop::policy);
+    } else if (tlv.value != nullptr) {
+        const unsigned egress = direction == PolicyDirection::in ? 0 : burst.egress[number] + 1U;
+        police_fragment(lane, burst, among, tlv, static_cast<std::uint16_t>(egress));
+    } else if (among != 0 && lane.view().payload_bytes != 0) {
+        const bool has_records =
+            (header.flags & (routing::flag::packed | routing::flag::headers)) ==
+            routing::flag::packed;
+        if (has_records && police_pack(lane, among)) {
+            return nullptr;
+        }
+        is_provider_pack ? lane.refuse(Drop::policy) : police_whole(lane, among);
+    }
+    return lane.new_destination();
+}
+
+class KeptFrameSender final : public routing::FragmentSink {
+  public:
+    explicit KeptFrameSender(const PolicyTables& tables) noexcept : tables_(tables) {}
+
+    bool resubmit(const routing::WholeFrame& frame, PolicyDirection direction) noexcept override {
+        const Revisit revisit =
+            direction == PolicyDirection::in ? Revisit::released : Revisit::egress;
+        return counted(tables_.inbox.send(tables_.inbox, frame, revisit));
+    }
+
+    bool mirror(const routing::WholeFrame& frame, unsigned rank) noexcept override {
+        const std::uint16_t port = tables_.forwarding.policies->policies()[rank].mirror_port;
+        if (tables_.forwarding.ports[port].up && !tables_.tx[port].has_room()) {
+            return false;
+        }
+        send_to_mirror(tables_, frame, rank, tables_.pool);
+        return counted(true);
+    }
+
+    [[nodiscard]] unsigned count() const noexcept { return count_; }
+
+  private:
+    bool counted(bool is_taken) noexcept {
+        count_ += is_taken ? 1 : 0;
+        return is_taken;
+    }
+
+    const PolicyTables& tables_;
+    unsigned count_ = 0;
+};
+
+}  // namespace
+
+void policy_in(Burst& burst, const PolicyTables& tables, routing::Resolver& resolver) noexcept {
+    if (tables.forwarding.policies == nullptr) [[likely]] {
+        return;
+    }
+    const PolicyMask at = tables.forwarding.policies->at(PolicyDirection::in, burst.ingress);
+    if (at == 0) {
+        return;
+    }
+    for (const unsigned lane : burst.live) {
+        rte_prefetch0(&header_in(burst, lane) + 1);
+    }
+    for (const unsigned lane : burst.live) {
+        const routing::AgentId* const capability =
+            police_lane(burst, lane, at, tables, PolicyDirection::in);
+        if (capability != nullptr) [[unlikely]] {
+            const routing::AgentId key = routing::capability_key(*capability);
+            const routing::AgentId* keys[] = {&key};
+            const routing::FibEntry* found = nullptr;
+            resolver.resolve(keys, &found, burst.now_ms);
+            burst.aim(lane, found);
+        }
+    }
+}
+
+void policy_out(Burst& burst, const PolicyTables& tables) noexcept {
+    if (tables.forwarding.policies == nullptr) [[likely]] {
+        return;
+    }
+    // Egress policies cannot redirect: the next hop is chosen already.
+    for (const unsigned lane : burst.live) {
+        const PolicyMask at =
+            tables.forwarding.policies->at(PolicyDirection::out, burst.egress[lane]);
+        if (at != 0) {
+            police_lane(burst, lane, at, tables, PolicyDirection::out);
+        }
+    }
+}
+
+unsigned send_kept_frames(const PolicyTables& tables, std::uint32_t now_ms) noexcept {
+    KeptFrameSender sender(tables);
+    if (tables.forwarding.policies != nullptr) {
+        tables.forwarding.policies->examiner(tables.worker).work(sender, now_ms);
+    }
+    return sender.count();
+}
+
+bool has_policy_work(const PolicyTables& tables) noexcept {
+    return tables.forwarding.policies != nullptr &&
+           tables.forwarding.policies->examiner(tables.worker).has_work();
+}
+
+}  // namespace posthaste::dataplane

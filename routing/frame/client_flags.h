@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The fields of messages that clients set for each other, and that a router's rules must read
+// (routing/agent-protocol.md).
+#pragma once
+
+#include <cstdint>
+
+#include "routing/frame/answer_flags.h"
+
+namespace posthaste::routing {
+
+namespace flag {
+inline constexpr std::uint16_t packed = 32;
+inline constexpr std::uint16_t acknowledge = 64;
+inline constexpr std::uint16_t headers = 2'048;
+inline constexpr std::uint16_t part = 32'768;
+}  // namespace flag
+
+// Performatives of requests and their answers.
+inline constexpr std::uint8_t kFailure = 0x07;
+inline constexpr std::uint8_t kInform = 0x08;
+inline constexpr std::uint8_t kRequest = 0x13;
+
+// In the byte of the priority: the sender knows that a policy redirects the message.
+inline constexpr std::uint8_t kFollowsRedirect = 1;
+
+// Whether the sender keeps the message, and sends it again as an error of a policy asks.
+[[nodiscard]] constexpr bool sender_can_resend(std::uint16_t flags) noexcept {
+    return (flags & flag::extended) != 0 && (flags & flag::acknowledge) != 0;
+}
+
+}  // namespace posthaste::routing

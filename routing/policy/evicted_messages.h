@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// EvictedMessages: the hashes of long messages whose state was evicted while a receiver may still
+// have some of their fragments. Such a message must not be searched anew: its sender could show the
+// router other bytes than the receiver has. 8 bytes for each. One thread uses it.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "routing/base/mix.h"
+
+namespace posthaste::routing {
+
+class EvictedMessages {
+  public:
+    explicit EvictedMessages(std::size_t bytes)
+        : buckets_(std::max<std::size_t>(bytes / sizeof(Bucket), 1)) {}
+
+    // Remembers the hash until that time, or up to a second longer. False: there is no room.
+    [[nodiscard]] bool add(std::uint64_t hash,
+                           std::uint32_t until_ms,
+                           std::uint32_t now_ms) noexcept {
+        for (std::uint64_t& entry : buckets_[place_of(hash)].entries) {
+            if (!is_live(entry, now_ms)) {
+                entry = hash << kTimeBits | tick_of(until_ms);
+                is_used_ = true;
+                return true;
+            }
+        }
+        return false;
+    }
+
+    [[nodiscard]] bool has(std::uint64_t hash, std::uint32_t now_ms) const noexcept {
+        return is_used_ &&
+               std::ranges::any_of(buckets_[place_of(hash)].entries, [&](std::uint64_t entry) {
+                   return (entry ^ hash << kTimeBits) >> kTimeBits == 0 && is_live(entry, now_ms);
+               });
+    }
+
+  private:
+    static constexpr unsigned kTimeBits = 16;
+    static constexpr std::uint16_t kTicksMax = 64;  // that an entry lies ahead
+
+    struct alignas(128) Bucket {
+        std::array<std::uint64_t, 16> entries{};
+    };
+
+    [[nodiscard]] static std::uint16_t tick_of(std::uint32_t ms) noexcept {
+        return static_cast<std::uint16_t>(ms >> 10);
+    }
+
+    [[nodiscard]] static bool is_live(std::uint64_t entry, std::uint32_t now_ms) noexcept {
+        return entry != 0 && static_cast<std::uint16_t>(entry - tick_of(now_ms)) < kTicksMax;
+    }
+
+    [[nodiscard]] std::size_t place_of(std::uint64_t hash) const noexcept {
+        return scaled(static_cast<std::uint32_t>(mix(hash)),
+                      static_cast<std::uint32_t>(buckets_.size()));
+    }
+
+    std::vector<Bucket> buckets_;
+    bool is_used_ = false;
+};
+
+}  // namespace posthaste::routing

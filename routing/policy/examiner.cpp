@@ -1,0 +1,405 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "routing/policy/examiner.h"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+#include "routing/frame/client_flags.h"
+
+namespace posthaste::routing {
+
+namespace {
+
+constexpr std::uint16_t kFirstFragments = 32;  // that a basic sender sends without a grant
+constexpr std::uint8_t kChangesMax = 64;       // then no digest can be guessed by trying
+constexpr std::uint8_t kReplaysMax = 3;
+constexpr unsigned kFramesPerTurn = 64;
+constexpr unsigned kMessagesPerTurn = 16;
+// A replay to an agent has no flow control. This pace is 22 MB a second.
+constexpr unsigned kReplayFrames = 32;
+constexpr std::uint32_t kReplayPauseMs = 2;
+
+std::uint16_t form_of(const Fragment& fragment) noexcept {
+    return fragment.flags & (flag::packed | flag::headers);
+}
+
+bool is_last(const Fragment& fragment) noexcept {
+    return fragment.index + 1 == fragment.count;
+}
+
+// Whether the sender waits for reports before it has sent all fragments.
+bool is_paced(const Fragment& fragment) noexcept {
+    return (fragment.flags & flag::extended) != 0 ||
+           ((fragment.flags & flag::acknowledge) != 0 && fragment.count > kFirstFragments);
+}
+
+// For a last fragment that came again while others are missing. After every second one, the
+// receiver is taken not to ask for them: it has none of the fragments, or only the router lacks
+// them.
+Fate after_stall(LongMessage& message, const Fragment& fragment, Fate or_else) noexcept {
+    if (message.ready == message.count || ++message.stalls % 2 != 0) {
+        return or_else;
+    }
+    if ((fragment.flags & flag::extended) != 0) {
+        return Fate::begin_again;
+    }
+    return (fragment.flags & flag::acknowledge) != 0 ? Fate::stand_in : or_else;
+}
+
+}  // namespace
+
+Examiner::Examiner(RuleScanner& scanner,
+                   const PolicyActions& actions,
+                   std::size_t bytes,
+                   unsigned ports)
+    : scanner_(scanner),
+      actions_(actions),
+      messages_(scanner, bytes, ports),
+      search_(scanner, messages_),
+      frame_(WholeFrame::kMax) {}
+
+bool Examiner::acts(const LongMessage& message, PolicyMask action) const noexcept {
+    return message.verdict != LongMessage::kNoVerdict && (action >> message.verdict & 1) != 0;
+}
+
+// Whether the fragments may be needed after their search.
+bool Examiner::wants_frames(const LongMessage& message) const noexcept {
+    const PolicyMask copying =
+        actions_.mirror | (message.follows_redirects ? 0 : actions_.redirect);
+    if (message.verdict != LongMessage::kNoVerdict) {
+        return acts(message, copying);
+    }
+    return message.is_searching && (message.among & copying) != 0;
+}
+
+// Whether the policy that would decide now drops or redirects.
+bool Examiner::may_be_stopped(const LongMessage& message) const noexcept {
+    const PolicyMask acting = message.matched & message.among & actions_.acting();
+    return (acting & -acting & actions_.stopping()) != 0;
+}
+
+FragmentDecision Examiner::examine(const Fragment& fragment, std::uint32_t now_ms) noexcept {
+    messages_.set_time(now_ms);
+    const LongMessages::Found found = messages_.find(fragment.key, fragment.count);
+    return found.message != nullptr ? examine_with(*found.message, fragment)
+                                    : examine_first(fragment, found);
+}
+
+FragmentDecision Examiner::examine_first(const Fragment& fragment,
+                                         const LongMessages::Found& found) noexcept {
+    const PolicyMask lasting =
+        actions_.drop | (sender_can_resend(fragment.flags) ? actions_.redirect : 0);
+    if (found.stopped != nullptr && acts(*found.stopped, lasting)) {
+        messages_.touch(*found.stopped, found.stopped->is_finished);
+        return stop(*found.stopped, fragment);  // the sender has only divided it anew
+    }
+    if (messages_.was_evicted(found, fragment.count)) {
+        return {Fate::begin_again};
+    }
+    if (fragment.among == 0) {
+        return {Fate::pass};
+    }
+    const bool may_pass = (fragment.among & actions_.stopping()) == 0;
+    LongMessage* const message =
+        found.divisions < LongMessages::kDivisionsMax
+            ? messages_.add(fragment.key, fragment.count, found, fragment.frame.facts.ingress)
+            : nullptr;
+    if (message == nullptr) {
+        return not_examined(fragment, may_pass, Fate::no_room);
+    }
+    message->form = form_of(fragment);
+    message->is_for_agent = fragment.is_for_agent;
+    message->follows_redirects = sender_can_resend(fragment.flags);
+    return examine_with(*message, fragment);
+}
+
+// A fragment that passes is at least counted by itself.
+FragmentDecision Examiner::not_examined(const Fragment& fragment,
+                                        bool may_pass,
+                                        Fate or_else) noexcept {
+    if (!may_pass) {
+        return {or_else};
+    }
+    unexamined_.add(1);
+    scanner_.begin();
+    scanner_.search(fragment.among, fragment.frame.payload());
+    scanner_.count(fragment.among);
+    return {Fate::pass};
+}
+
+FragmentDecision Examiner::examine_with(LongMessage& message, const Fragment& fragment) noexcept {
+    message.among |= fragment.among;
+    message.is_enforced = (message.among & actions_.stopping()) != 0;
+    const std::uint32_t digest = digest_.of(fragment.frame.payload());
+    const std::uint32_t known = message.digests.get(messages_.pool(), fragment.index);
+    const bool has_changed = form_of(fragment) != message.form || (known != 0 && known != digest);
+    if (has_changed && message.changes < kChangesMax) {
+        ++message.changes;
+    }
+    const bool is_refused = has_changed || message.changes == kChangesMax;
+    const bool is_recorded = !is_refused && (known != 0 || record(message, fragment, digest));
+    if (is_recorded) {
+        judge(message);
+    }
+    FragmentDecision decision;
+    if (acts(message, actions_.drop | (message.follows_redirects ? actions_.redirect : 0))) {
+        decision = stop(message, fragment);
+    } else if (!is_recorded || message.is_unreadable) {
+        const Fate refusal = is_refused ? Fate::begin_again : Fate::no_room;
+        return not_examined(fragment, !message.is_enforced, refusal);
+    } else if (acts(message, actions_.redirect)) {
+        decision = {redirect_for_sender(message, fragment, known == 0), message.verdict};
+    } else if (fragment.follows_redirect && sender_can_resend(fragment.flags)) {
+        decision = {Fate::begin_again};
+    } else if (message.is_enforced && must_wait(message, fragment)) {
+        decision = {put_aside(message, fragment)};
+    } else {
+        message.has_passed = true;
+    }
+    settle(message);
+    return decision;
+}
+
+// Takes a new fragment into the search. False: there is no room.
+bool Examiner::record(LongMessage& message,
+                      const Fragment& fragment,
+                      std::uint32_t digest) noexcept {
+    ChunkPool& pool = messages_.pool();
+    const bool is_wanted = wants_frames(message);
+    if (message.is_unreadable || !(message.is_searching || is_wanted)) {
+        return true;
+    }
+    const bool is_early =
+        message.is_searching && !FragmentSearch::is_in_turn(message, fragment.index);
+    const bool is_needed = is_early || (is_wanted && !message.follows_redirects &&
+                                        (message.among & actions_.redirect) != 0);
+    std::size_t chunks = message.digests.chunks_for(pool, fragment.index);
+    bool keeps = false;
+    if (is_needed || is_wanted) {
+        // Copies for a mirror port leave room for the messages that need it.
+        const std::size_t spare = is_needed ? 0 : pool.shares().places() / 8;
+        const std::size_t more = message.kept.chunks_for(pool, fragment.index, fragment.frame);
+        keeps = messages_.make_room(message, chunks + more + spare);
+    }
+    if (!keeps && (is_needed || !messages_.make_room(message, chunks))) {
+        return false;
+    }
+    if (keeps) {
+        message.kept.add(pool, message.port, fragment.index, fragment.frame);
+    }
+    message.digests.set(pool, message.port, fragment.index, digest);
+    message.stalls = 0;
+    search_.add(message, fragment.index, fragment.frame.payload());
+    return true;
+}
+
+// Searches what can be searched, and gives a verdict once no later match could change it.
+void Examiner::judge(LongMessage& message) noexcept {
+    search_.catch_up(message, wants_frames(message));
+    const PolicyMask matched = message.matched & message.among;
+    scanner_.count_policies(matched & ~std::exchange(message.counted, matched));
+    const PolicyMask acting = matched & actions_.acting();
+    if (acting != 0 && !acts(message, actions_.stopping())) {
+        const PolicyMask best = acting & -acting;
+        const PolicyMask alike = (best & actions_.drop) != 0 ? actions_.drop : 0;
+        const PolicyMask rivals = message.among & actions_.acting() & (best - 1) & ~alike;
+        if (rivals == 0 || message.is_searched()) {
+            give_verdict(message, static_cast<unsigned>(std::countr_zero(best)));
+        }
+    }
+    if (!message.is_searching) {
+        return;
+    }
+    // The rest of a stopped message is searched for other policies' counters, while room is ample.
+    const Streams& streams = messages_.streams();
+    const bool is_worth_it =
+        (message.among & ~matched) != 0 && streams.used() < streams.shares().places() / 4;
+    if (message.is_searched() || message.is_unreadable ||
+        (acts(message, actions_.stopping()) && !is_worth_it)) {
+        messages_.end_search(message);
+    }
+}
+
+void Examiner::give_verdict(LongMessage& message, unsigned rank) noexcept {
+    if (std::exchange(message.verdict, static_cast<std::uint8_t>(rank)) == rank) {
+        return;
+    }
+    scanner_.counters(rank).acted.add(1);
+    message.replayed = 0;
+    if (acts(message, actions_.stopping())) {
+        message.waiting.clear(messages_.pool(), message.port);
+    }
+}
+
+// Frees what is no longer needed, and notes what remains to be done.
+void Examiner::settle(LongMessage& message) noexcept {
+    const bool is_mirrored = acts(message, actions_.mirror) && message.replayed == message.count;
+    if (!message.is_searching && (is_mirrored || !wants_frames(message))) {
+        message.kept.clear(messages_.pool(), message.port);
+    }
+    const bool has_work = search_.is_behind(message) || message.replayed < replay_end(message) ||
+                          (!message.waiting.empty() && message.released < release_end(message));
+    if (has_work) {
+        messages_.enqueue(message);
+    }
+    const bool is_decided = !message.is_searching || acts(message, actions_.stopping());
+    const bool is_complete = message.ready == message.count || !wants_frames(message);
+    messages_.touch(message, !has_work && is_decided && is_complete);
+}
+
+// For a message that is dropped, or redirected with its sender's help.
+FragmentDecision Examiner::stop(LongMessage& message, const Fragment& fragment) noexcept {
+    // A pack is not redirected whole: the error makes its sender send each message alone.
+    Fate fate = Fate::drop;
+    if (acts(message, actions_.redirect) && (message.form & flag::packed) == 0) {
+        fate = fragment.follows_redirect ? Fate::redirect : Fate::tell_redirect;
+    }
+    const bool is_extended = (fragment.flags & flag::extended) != 0;
+    return {fate, message.verdict, is_extended && !std::exchange(message.is_told, true)};
+}
+
+// For a sender that knows no redirects. The router repeats the earlier fragments in its place.
+Fate Examiner::redirect_for_sender(LongMessage& message,
+                                   const Fragment& fragment,
+                                   bool is_new) noexcept {
+    if (fragment.is_released) {
+        return Fate::redirect;
+    }
+    if (!std::exchange(message.is_told, true)) {
+        const bool is_basic = (fragment.flags & flag::extended) == 0;
+        message.needs_grants =
+            is_basic && is_paced(fragment) && (message.has_passed || message.is_for_agent);
+    }
+    const Fate fate = message.needs_grants ? Fate::stand_in : Fate::redirect;
+    if (is_new) {
+        FrameFacts* const kept = message.kept.facts(messages_.pool(), fragment.index);
+        if (kept != nullptr) {
+            kept->was_redirected = fate == Fate::redirect;
+        }
+        return fate;
+    }
+    if (!is_last(fragment) || (fragment.flags & flag::acknowledge) == 0) {
+        return fate;
+    }
+    if (message.replayed == message.count && message.replays < kReplaysMax) {
+        ++message.replays;  // the new receiver may lack some, and the sender does not hear it
+        message.replayed = 0;
+    }
+    return after_stall(message, fragment, fate);
+}
+
+bool Examiner::must_wait(const LongMessage& message, const Fragment& fragment) noexcept {
+    if (message.is_searched()) {
+        return false;
+    }
+    if (fragment.index < message.searched) {
+        return may_be_stopped(message) && !is_paced(fragment);
+    }
+    if (is_last(fragment)) {
+        return true;
+    }
+    // Readers of single frames see a fragment that comes before its turn.
+    const PolicyMask stopping = message.among & actions_.stopping();
+    scanner_.begin();
+    scanner_.search(stopping, fragment.frame.payload());
+    return (scanner_.matched() & stopping) != 0 || scanner_.failed();
+}
+
+Fate Examiner::put_aside(LongMessage& message, const Fragment& fragment) noexcept {
+    ChunkPool& pool = messages_.pool();
+    if (message.waiting.facts(pool, fragment.index) != nullptr && !fragment.frame.facts.is_copy()) {
+        return is_last(fragment) ? after_stall(message, fragment, Fate::wait) : Fate::wait;
+    }
+    if (!messages_.make_room(message,
+                             message.waiting.chunks_for(pool, fragment.index, fragment.frame))) {
+        return Fate::no_room;
+    }
+    message.waiting.add(pool, message.port, fragment.index, fragment.frame);
+    message.released = std::min(message.released, fragment.index);
+    return Fate::wait;
+}
+
+// The waiting fragments below this index may go on.
+std::uint16_t Examiner::release_end(const LongMessage& message) const noexcept {
+    return may_be_stopped(message) || message.is_unreadable ? 0 : message.searched;
+}
+
+// The kept fragments below this index go to the mirror port or to the redirect's capability.
+std::uint16_t Examiner::replay_end(const LongMessage& message) const noexcept {
+    if (acts(message, actions_.mirror)) {
+        return message.searched;
+    }
+    // A sender takes grants from the first agent that reports. So no other one may report early.
+    const bool is_due = !message.needs_grants || message.ready == message.count;
+    return acts(message, actions_.redirect) && !message.follows_redirects && is_due ? message.ready
+                                                                                    : 0;
+}
+
+void Examiner::work(FragmentSink& sink, std::uint32_t now_ms) noexcept {
+    messages_.set_time(now_ms);
+    since_ms_ = since_ms_.value_or(now_ms);
+    age_ms_ = std::max(age_ms_, now_ms - *since_ms_);
+    unsigned budget = kFramesPerTurn;
+    for (unsigned left = kMessagesPerTurn; left > 0 && budget > 0 && has_work(); --left) {
+        LongMessage& message = *messages_.dequeue();
+        if (search_.is_behind(message)) {
+            judge(message);
+            left = 1;
+        }
+        release(message, sink, budget);
+        replay(message, sink, budget);
+        settle(message);
+    }
+}
+
+void Examiner::release(LongMessage& message, FragmentSink& sink, unsigned& budget) noexcept {
+    ChunkPool& pool = messages_.pool();
+    const auto direction = message.key.egress == 0 ? PolicyDirection::in : PolicyDirection::out;
+    const std::uint16_t end = release_end(message);
+    while (budget > 0 && !message.waiting.empty() && message.released < end) {
+        if (message.waiting.facts(pool, message.released) == nullptr) {
+            ++message.released;
+        } else if (sink.resubmit(message.waiting.read(pool, message.released, frame_.data()),
+                                 direction)) {
+            message.waiting.remove(pool, message.port, message.released);
+            --budget;
+        } else {
+            budget = 0;
+        }
+    }
+}
+
+void Examiner::replay(LongMessage& message, FragmentSink& sink, unsigned& budget) noexcept {
+    ChunkPool& pool = messages_.pool();
+    const bool mirrors = acts(message, actions_.mirror);
+    const std::uint16_t end = replay_end(message);
+    if (static_cast<std::int32_t>(message.pause_until_ms - messages_.now_ms()) > 0) {
+        return;
+    }
+    for (unsigned sent = 0; budget > 0 && message.replayed < end; ++message.replayed) {
+        const FrameFacts* const kept = message.kept.facts(pool, message.replayed);
+        if (kept == nullptr) {
+            scanner_.counters(message.verdict).lost.add(1);
+            continue;
+        }
+        if (kept->was_redirected && message.replays == 0) {
+            continue;
+        }
+        if (!mirrors && sent++ == kReplayFrames) {
+            message.pause_until_ms = messages_.now_ms() + kReplayPauseMs;
+            return;
+        }
+        const WholeFrame frame = message.kept.read(pool, message.replayed, frame_.data());
+        if (!(mirrors ? sink.mirror(frame, message.verdict)
+                      : sink.resubmit(frame, PolicyDirection::in))) {
+            return;
+        }
+        --budget;
+        if (mirrors) {
+            message.kept.remove(pool, message.port, message.replayed);
+        }
+    }
+}
+
+}  // namespace posthaste::routing

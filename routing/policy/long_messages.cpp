@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "routing/policy/long_messages.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "routing/base/mix.h"
+
+namespace posthaste::routing {
+
+namespace {
+
+constexpr unsigned kEvictionsMax = 64;  // for one frame, and of expired messages in a millisecond
+
+}  // namespace
+
+// An eighth of the memory is for streams, a quarter for evicted messages, 1/64 for the buckets.
+LongMessages::LongMessages(RuleScanner& scanner, std::size_t bytes, unsigned ports)
+    : hash_(KeyHash::random_key()),
+      secret_(KeyHash::random_key().words[0]),
+      pool_(bytes / 64 * 39, ports),
+      streams_(scanner, bytes / 8, ports),
+      evicted_(bytes / 4),
+      buckets_(std::bit_floor(bytes / 64 / sizeof(ChunkId))),
+      ports_(ports) {}
+
+ChunkId& LongMessages::bucket_of(std::uint64_t hash) noexcept {
+    return buckets_[hash & (buckets_.size() - 1)];
+}
+
+LongMessages::Found LongMessages::find(const MessageKey& key, std::uint16_t count) noexcept {
+    const std::uint64_t sender = hash_.hash(key.source) + key.egress;
+    const std::uint64_t ids = folded_product(key.conversation ^ secret_, key.message ^ sender);
+    Found found{.hash = mix(folded_product(ids ^ sender, secret_ | 1))};
+    for (ChunkId id = bucket_of(found.hash); id != 0 && found.message == nullptr;) {
+        LongMessage& message = pool_.at<LongMessage>(id);
+        id = message.next_in_bucket;
+        if (message.hash != found.hash || message.key != key) {
+            continue;
+        }
+        if (is_over(message)) {
+            remove(message);
+        } else if (message.count == count) {
+            found.message = &message;
+        } else {
+            ++found.divisions;
+            found.stopped = message.verdict == LongMessage::kNoVerdict ? found.stopped : &message;
+        }
+    }
+    return found;
+}
+
+LongMessage* LongMessages::add(const MessageKey& key,
+                               std::uint16_t count,
+                               const Found& found,
+                               std::uint16_t port) noexcept {
+    constexpr std::size_t kChunks = 4;  // with the digest of a first fragment
+    if (!evict_for_slot(port) || !evict_for(port, kChunks, nullptr)) {
+        return nullptr;
+    }
+    const ChunkId id = pool_.make<LongMessage>(port);
+    LongMessage& message = pool_.at<LongMessage>(id);
+    message.key = key;
+    message.hash = found.hash;
+    message.id = id;
+    message.next_in_bucket = std::exchange(bucket_of(found.hash), id);
+    message.used_ms = message.pause_until_ms = now_ms_;
+    message.slot = streams_.take(port);
+    message.count = count;
+    message.port = port;
+    message.digests = FragmentArray(count);
+    message.kept = message.waiting = KeptFrames(count);
+    list_of(message).push_back(message);
+    return &message;
+}
+
+void LongMessages::touch(LongMessage& message, bool is_finished) noexcept {
+    if (message.used_ms != now_ms_ || message.is_finished != is_finished) {
+        list_of(message).remove(message);
+        message.used_ms = now_ms_;
+        message.is_finished = is_finished;
+        list_of(message).push_back(message);
+    }
+}
+
+void LongMessages::end_search(LongMessage& message) noexcept {
+    message.is_searching = false;
+    if (message.slot != Streams::kNoSlot) {
+        streams_.give_back(message.port, std::exchange(message.slot, Streams::kNoSlot));
+    }
+}
+
+void LongMessages::enqueue(LongMessage& message) noexcept {
+    if (!std::exchange(message.is_queued, true)) {
+        queue_.push_back(message);
+    }
+}
+
+LongMessage* LongMessages::dequeue() noexcept {
+    LongMessage* const message = queue_.first();
+    if (message != nullptr) {
+        queue_.remove(*message);
+        message->is_queued = false;
+    }
+    return message;
+}
+
+void LongMessages::set_time(std::uint32_t now_ms) noexcept {
+    if (now_ms == now_ms_) {
+        return;
+    }
+    now_ms_ = now_ms;
+    unsigned left = kEvictionsMax;
+    for (PortLists& port : ports_) {
+        for (AgeList* const list : {&port.open, &port.finished}) {
+            for (; left > 0 && !list->empty() && is_over(*list->first()); --left) {
+                remove(*list->first());
+            }
+        }
+    }
+    slots_used_.set(streams_.used());
+    chunks_used_.set(pool_.used());
+}
+
+void LongMessages::add_to(LongMessageSums& sums) const noexcept {
+    sums.open += slots_used_.read();
+    sums.open_max += streams_.shares().places();
+    sums.bytes += chunks_used_.read() * ChunkPool::kChunkBytes;
+    sums.bytes_max += pool_.shares().places() * ChunkPool::kChunkBytes;
+    sums.evicted += evictions_.read();
+}
+
+// The message of this kind of list that the port may evict, and that has been silent longest.
+LongMessage* LongMessages::oldest(AgeList PortLists::*list,
+                                  std::uint16_t asking,
+                                  const FairShares& shares,
+                                  const LongMessage* spared) noexcept {
+    LongMessage* found = nullptr;
+    for (std::size_t port = 0; port < ports_.size(); ++port) {
+        LongMessage* first = (ports_[port].*list).first();
+        first = first != nullptr && first == spared ? AgeList::after(*first) : first;
+        if (first != nullptr && (port == asking || shares.taken_by(port) > shares.part()) &&
+            (found == nullptr || now_ms_ - first->used_ms > now_ms_ - found->used_ms)) {
+            found = first;
+        }
+    }
+    return found;
+}
+
+bool LongMessages::stands_still(const LongMessage* message) const noexcept {
+    return message != nullptr && now_ms_ - message->used_ms >= kStandstillMs;
+}
+
+bool LongMessages::evict_for(std::uint16_t port,
+                             std::size_t chunks,
+                             const LongMessage* spared) noexcept {
+    for (unsigned left = kEvictionsMax; left > 0 && pool_.room_for(port) < chunks; --left) {
+        LongMessage* victim = oldest(&PortLists::finished, port, pool_.shares(), spared);
+        if (victim == nullptr) {
+            victim = oldest(&PortLists::open, port, pool_.shares(), spared);
+            if (!stands_still(victim)) {
+                return false;
+            }
+        }
+        evict(*victim);
+    }
+    return pool_.room_for(port) >= chunks;
+}
+
+bool LongMessages::evict_for_slot(std::uint16_t port) noexcept {
+    for (unsigned left = kEvictionsMax; left > 0 && !streams_.has_room(port); --left) {
+        LongMessage* const victim = oldest(&PortLists::open, port, streams_.shares(), nullptr);
+        if (!stands_still(victim)) {
+            return false;
+        }
+        evict(*victim);
+    }
+    return streams_.has_room(port);
+}
+
+// A message that cannot be remembered as evicted stays, and the next one is tried.
+void LongMessages::evict(LongMessage& message) noexcept {
+    const bool is_early = !is_over(message);
+    if (is_early && message.is_enforced &&
+        !evicted_.add(message.hash + message.count, message.used_ms + kLongMessageMs, now_ms_)) {
+        list_of(message).remove(message);
+        list_of(message).push_back(message);
+        return;
+    }
+    evictions_.add(is_early ? 1 : 0);
+    remove(message);
+}
+
+void LongMessages::remove(LongMessage& message) noexcept {
+    ChunkId* link = &bucket_of(message.hash);
+    while (*link != message.id) {
+        link = &pool_.at<LongMessage>(*link).next_in_bucket;
+    }
+    *link = message.next_in_bucket;
+    list_of(message).remove(message);
+    if (message.is_queued) {
+        queue_.remove(message);
+    }
+    end_search(message);
+    message.digests.clear(pool_, message.port, [](std::uint32_t /*digest*/) {});
+    message.kept.clear(pool_, message.port);
+    message.waiting.clear(pool_, message.port);
+    pool_.give_back(message.port, message.id);
+}
+
+}  // namespace posthaste::routing

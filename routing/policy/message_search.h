@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Searches what receivers will take for messages: a payload, its data before the headers, the
+// records of a pack, or fragments in the order of their indices. The formats are in
+// routing/agent-protocol.md.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "routing/policy/long_messages.h"
+#include "routing/policy/rule_scanner.h"
+
+namespace posthaste::routing {
+
+// Searches a whole payload, by the flags of its frame; the caller has called RuleScanner::begin().
+// A pack is searched as if its records were one message that has all their matches.
+void search_payload(RuleScanner& scanner,
+                    PolicyMask among,
+                    std::uint16_t flags,
+                    RuleScanner::Bytes payload) noexcept;
+
+// FragmentSearch: brings the search of a LongMessage forward. One thread uses it.
+class FragmentSearch {
+  public:
+    static constexpr std::size_t kPackBytesMax = 65'536;  // of a pack in fragments
+
+    FragmentSearch(RuleScanner& scanner, LongMessages& messages);
+
+    // Whether the fragment can be searched at once, without a copy.
+    [[nodiscard]] static bool is_in_turn(const LongMessage& message, std::uint16_t index) noexcept {
+        return message.form == 0 && index == message.searched;
+    }
+
+    // Notes a new fragment, which is in turn or kept. Searches it if it is in turn.
+    void add(LongMessage& message, std::uint16_t index, RuleScanner::Bytes payload) noexcept;
+
+    // Searches kept fragments whose turn has come, but not too many for one call. `keeps`: they
+    // are needed afterwards.
+    void catch_up(LongMessage& message, bool keeps) noexcept;
+    [[nodiscard]] bool is_behind(const LongMessage& message) const noexcept;
+
+  private:
+    void search_next(LongMessage& message, RuleScanner::Bytes payload) noexcept;
+    void search_pack(LongMessage& message) noexcept;
+    void find_data_end(LongMessage& message) noexcept;
+    void take_findings(LongMessage& message) noexcept;
+
+    RuleScanner& scanner_;
+    LongMessages& messages_;
+    std::vector<std::uint8_t> frame_;
+    std::vector<std::uint8_t> pack_;
+};
+
+}  // namespace posthaste::routing

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "routing/policy/pack_edit.h"
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+
+#include "routing/frame/outer_layout.h"
+
+namespace posthaste::routing {
+
+namespace {
+
+constexpr std::size_t kFillerBytes = PackReader::kLengthBytes + PackReader::kOwnIdsBytes;
+constexpr std::array<std::uint8_t, kFillerBytes> kFiller{PackReader::kHasOwnIds, 0, kInform};
+
+void set_payload_bytes(std::uint8_t* frame, FrameView view, std::size_t bytes) noexcept {
+    view.payload_bytes = static_cast<std::uint16_t>(bytes);
+    reinterpret_cast<WireHeader*>(frame + view.message)->payload_length = view.payload_bytes;
+    const auto udp_bytes = static_cast<std::uint16_t>(frame_end(view) - view.l4);
+    std::uint8_t* const ip = frame + view.l3;
+    if (view.family == Family::ipv4) {
+        constexpr std::size_t kLength = 2;
+        constexpr std::size_t kChecksum = 10;
+        outer::store_be16(ip + kLength, frame_end(view) - view.l3);
+        outer::store_be16(ip + kChecksum, 0);
+        outer::store_be16(ip + kChecksum, fold_checksum(ones_sum({ip, frame + view.l4})));
+    } else {
+        constexpr std::size_t kLength = 4;
+        outer::store_be16(ip + kLength, udp_bytes);
+    }
+    std::uint8_t* const udp = frame + view.l4;
+    outer::store_be16(udp + outer::kUdpLength, udp_bytes);
+    if (outer::load_be16(udp + outer::kUdpChecksum) != 0) {
+        outer::store_be16(udp + outer::kUdpChecksum, 0);
+        const std::uint16_t checksum =
+            fold_checksum(ones_sum({udp, udp_bytes}, pseudo_sum(frame, view, udp_bytes)));
+        outer::store_be16(udp + outer::kUdpChecksum, checksum == 0 ? 0xffff : checksum);
+    }
+}
+
+// Copies the records that are not struck. `fill_below`: fillers take the places below this one.
+// Returns the length; 0: it would exceed `room`.
+std::size_t copy_records(std::span<const std::uint8_t> payload,
+                         std::span<const std::uint16_t> struck,
+                         unsigned fill_below,
+                         std::span<std::uint8_t> room) noexcept {
+    std::size_t used = 0;
+    for (PackReader pack(payload); pack.next();) {
+        std::span<const std::uint8_t> bytes = pack.bytes();
+        if (!struck.empty() && struck.front() == pack.place()) {
+            struck = struck.subspan(1);
+            bytes = std::span(kFiller).first(pack.place() < fill_below ? kFillerBytes : 0);
+        }
+        if (used + bytes.size() > room.size()) {
+            return 0;
+        }
+        std::ranges::copy(bytes, room.data() + used);
+        used += bytes.size();
+    }
+    return used;
+}
+
+}  // namespace
+
+std::size_t write_record_alone(const std::uint8_t* frame,
+                               const FrameView& view,
+                               const PackReader& record,
+                               std::uint8_t* to) noexcept {
+    const std::size_t payload_at = std::size_t{view.message} + view.header_bytes;
+    std::memcpy(to, frame, payload_at);
+    std::ranges::copy(record.data(), to + payload_at);
+    auto& header = *reinterpret_cast<WireHeader*>(to + view.message);
+    if (is_provider_pack(header)) {
+        header.addressing_strategy = header.addressing();
+    }
+    header.flags = static_cast<std::uint16_t>(header.flags & ~flag::packed);
+    if (const auto ids = record.own_ids(); ids.empty()) {
+        header.message = header.message + record.place();
+    } else {
+        header.performative = ids[0];
+        std::ranges::copy(ids.subspan(1, 8), header.conversation.bytes.begin());
+        std::ranges::copy(ids.subspan(9, 8), header.message.bytes.begin());
+    }
+    set_payload_bytes(to, view, record.data().size());
+    return payload_at + record.data().size();
+}
+
+// A record without ids of its own gets them from its place. So a filler keeps each place before it.
+std::uint16_t write_pack_without(const std::uint8_t* frame,
+                                 const FrameView& view,
+                                 std::span<const std::uint16_t> struck,
+                                 std::uint8_t* to) noexcept {
+    const std::size_t payload_at = std::size_t{view.message} + view.header_bytes;
+    const std::span payload(frame + payload_at, view.payload_bytes);
+    unsigned last_by_place = 0;
+    for (PackReader pack(payload); pack.next();) {
+        if (pack.own_ids().empty() && !std::ranges::binary_search(struck, pack.place())) {
+            last_by_place = pack.place();
+        }
+    }
+    const std::span room(to + payload_at,
+                         std::max(payload.size(), kPackGrowthMax - view.header_bytes));
+    std::size_t bytes = copy_records(payload, struck, last_by_place, room);
+    // Only requests and answers depend on their message ids.
+    const std::uint8_t performative = header_of(frame, view).performative;
+    if (bytes == 0 && performative != kRequest && performative != kInform &&
+        performative != kFailure) {
+        bytes = copy_records(payload, struck, 0, room);
+    }
+    std::memcpy(to, frame, payload_at);
+    set_payload_bytes(to, view, bytes);
+    return static_cast<std::uint16_t>(bytes);
+}
+
+}  // namespace posthaste::routing

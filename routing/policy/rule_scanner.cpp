@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "routing/policy/rule_scanner.h"
+
+#include <hs/hs.h>
+
+#include <bit>
+#include <utility>
+
+namespace posthaste::routing {
+
+RuleScanner::RuleScanner(std::span<const RuleGroup> groups,
+                         std::span<const std::uint8_t> policy_of_rule,
+                         HyperscanScratch scratch)
+    : groups_(groups),
+      policy_of_rule_(policy_of_rule),
+      scratch_(std::move(scratch)),
+      found_(policy_of_rule.size()),
+      is_found_(policy_of_rule.size()),
+      hits_(std::make_unique<Counter[]>(policy_of_rule.size())) {}
+
+int RuleScanner::note_match(unsigned rule,
+                            unsigned long long /*from*/,
+                            unsigned long long /*to*/,
+                            unsigned /*flags*/,
+                            void* scanner) noexcept {
+    RuleScanner& self = *static_cast<RuleScanner*>(scanner);
+    self.reports_.add(1);
+    if (self.is_found_[rule] == 0) {
+        self.is_found_[rule] = 1;
+        self.found_[self.found_count_++] = rule;
+        self.matched_ |= PolicyMask{1} << self.policy_of_rule_[rule];
+    }
+    return 0;
+}
+
+void RuleScanner::begin() noexcept {
+    for (const std::uint32_t rule : rules()) {
+        is_found_[rule] = 0;
+    }
+    found_count_ = 0;
+    matched_ = 0;
+    failed_ = false;
+}
+
+void RuleScanner::search(PolicyMask among, Bytes message) noexcept {
+    for (const RuleGroup& group : groups_) {
+        const Bytes part = (group.policies & among) == 0 ? Bytes() : group.part_of(message);
+        if (part.empty()) {
+            continue;
+        }
+        bytes_.add(part.size());
+        failed_ |= hs_scan(group.block.get(),
+                           reinterpret_cast<const char*>(part.data()),
+                           static_cast<unsigned>(part.size()),
+                           0,
+                           scratch_.get(),
+                           note_match,
+                           this) != HS_SUCCESS;
+    }
+}
+
+void RuleScanner::search(hs_stream_t* stream, Bytes bytes) noexcept {
+    if (bytes.empty()) {
+        return;
+    }
+    bytes_.add(bytes.size());
+    failed_ |= hs_scan_stream(stream,
+                              reinterpret_cast<const char*>(bytes.data()),
+                              static_cast<unsigned>(bytes.size()),
+                              0,
+                              scratch_.get(),
+                              note_match,
+                              this) != HS_SUCCESS;
+}
+
+void RuleScanner::end(hs_stream_t* stream) noexcept {
+    failed_ |= hs_reset_stream(stream, 0, scratch_.get(), note_match, this) != HS_SUCCESS;
+}
+
+void RuleScanner::count_rules(PolicyMask among) noexcept {
+    for (const std::uint32_t rule : rules()) {
+        hits_[rule].add(among >> policy_of_rule_[rule] & 1);
+    }
+}
+
+void RuleScanner::count_policies(PolicyMask matched) noexcept {
+    for (; matched != 0; matched &= matched - 1) {
+        policies_[static_cast<std::size_t>(std::countr_zero(matched))].matched.add(1);
+    }
+}
+
+}  // namespace posthaste::routing

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// RuleScanner: searches messages for the rules of a PolicySet, and counts the matches. One thread
+// uses it; any thread may read its counters.
+//
+// Searching and counting are two steps, because a frame is not counted if its sender must send it
+// again in another form.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "routing/base/counter.h"
+#include "routing/policy/rule_group.h"
+
+namespace posthaste::routing {
+
+// Messages counted for one policy.
+struct PolicyCounters {
+    Counter matched;
+    Counter acted;  // messages on which its action was taken
+    Counter lost;   // copies of frames that could not be made or queued
+};
+
+// Work done by scans. A rule is reported at most once per scan, so `reports` is at most scans times
+// rules, for any payloads.
+struct PolicyWork {
+    std::uint64_t bytes = 0;  // scanned payload
+    // matches that Hyperscan reported, including those of policies that do not apply
+    std::uint64_t reports = 0;
+
+    PolicyWork& operator+=(const PolicyWork& other) noexcept {
+        bytes += other.bytes;
+        reports += other.reports;
+        return *this;
+    }
+};
+
+class alignas(64) RuleScanner {
+  public:
+    using Bytes = std::span<const std::uint8_t>;
+
+    // The spans must outlive it. `policy_of_rule` has the rank of each rule's policy.
+    RuleScanner(std::span<const RuleGroup> groups,
+                std::span<const std::uint8_t> policy_of_rule,
+                HyperscanScratch scratch);
+
+    // Forgets what was found.
+    void begin() noexcept;
+
+    // Searches a message in one piece with the groups that have a policy of `among`.
+    void search(PolicyMask among, Bytes message) noexcept;
+
+    // Searches the next bytes of a stream. end() also finds what matches at its end, and resets it.
+    void search(hs_stream_t* stream, Bytes bytes) noexcept;
+    void end(hs_stream_t* stream) noexcept;
+
+    // --- what was found since begin() ---
+    // Hyperscan failed, so matched() may be incomplete.
+    [[nodiscard]] bool failed() const noexcept { return failed_; }
+
+    // May have further policies of the searched groups.
+    [[nodiscard]] PolicyMask matched() const noexcept { return matched_; }
+
+    [[nodiscard]] std::span<const std::uint32_t> rules() const noexcept {
+        return std::span(found_).first(found_count_);
+    }
+
+    // Counts a hit for each found rule of these policies.
+    void count_rules(PolicyMask among) noexcept;
+    // Counts a message for each of these policies.
+    void count_policies(PolicyMask matched) noexcept;
+
+    // Both, for a message in one piece.
+    void count(PolicyMask among) noexcept {
+        if ((matched_ & among) != 0) {
+            count_rules(among);
+            count_policies(matched_ & among);
+        }
+    }
+
+    [[nodiscard]] std::span<const RuleGroup> groups() const noexcept { return groups_; }
+
+    [[nodiscard]] PolicyCounters& counters(std::size_t rank) noexcept { return policies_[rank]; }
+
+    [[nodiscard]] std::uint64_t hits(std::size_t rule) const noexcept { return hits_[rule].read(); }
+
+    [[nodiscard]] PolicyWork work() const noexcept { return {bytes_.read(), reports_.read()}; }
+
+  private:
+    static int note_match(unsigned rule,
+                          unsigned long long from,
+                          unsigned long long to,
+                          unsigned flags,
+                          void* scanner) noexcept;
+
+    std::span<const RuleGroup> groups_;
+    std::span<const std::uint8_t> policy_of_rule_;
+    HyperscanScratch scratch_;
+    PolicyMask matched_ = 0;
+    bool failed_ = false;
+    std::vector<std::uint32_t> found_;  // room for all rules
+    std::size_t found_count_ = 0;
+    std::vector<std::uint8_t> is_found_;  // by rule
+    std::unique_ptr<Counter[]> hits_;     // by rule
+    Counter bytes_;                       // as in PolicyWork
+    Counter reports_;
+    std::array<PolicyCounters, kPoliciesMax> policies_;
+};
+
+}  // namespace posthaste::routing

@@ -1,0 +1,339 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Goal: no sender gets a forbidden message past a policy by dividing or packing it, the others pay
+// nothing for it, and the state has its limits. Method: one worker, turned by hand.
+#include <gtest/gtest.h>
+
+#include "routing/policy/long_messages.h"
+#include "tests/support/policy_router.h"
+
+using namespace posthaste;
+using namespace posthaste::test;
+
+namespace {
+
+class policy_messages : public ::testing::Test {
+  protected:
+    using Action = routing::PolicyAction;
+    using Messages = std::map<std::uint64_t, std::string>;
+
+    static constexpr int kBasic = routing::flag::acknowledge | routing::flag::want_error;
+    static constexpr int kNew = kBasic | routing::flag::extended;
+
+    void use(std::string expression, Action action = Action::drop) {
+        ASSERT_TRUE(router.use({policy_for(std::move(expression), action)}));
+    }
+
+    void TearDown() override {
+        EXPECT_EQ(router.broken_law(), "");
+        EXPECT_EQ(router.in_use(), 0U);
+    }
+
+    void send(std::uint64_t id, const std::vector<std::string>& parts, int flags = 0) {
+        for (std::size_t index = 0; index < parts.size(); ++index) {
+            router.send(fragment_spec(id, index, parts.size(), parts[index], flags));
+        }
+    }
+
+    void send_pack(const std::vector<std::string>& texts,
+                   int flags,
+                   std::uint8_t performative = 0) {
+        FrameSpec spec = message_spec(0, packed(texts));
+        spec.flags = static_cast<std::uint16_t>(routing::flag::packed | flags);
+        spec.performative = performative;
+        router.send(spec);
+    }
+
+    // On another port, which checks no sources.
+    void send_elsewhere(FrameSpec spec) {
+        spec.destination_mac = mac(4);
+        spec.destination_ip = ip("10.3.0.1");
+        router.send(spec, kIpv4Only);
+    }
+
+    [[nodiscard]] routing::ErrorCode last_error() const {
+        return router.errors.empty()
+                   ? routing::ErrorCode::none
+                   : static_cast<routing::ErrorCode>(router.errors.back().header.performative);
+    }
+
+    [[nodiscard]] bool is_told_to_begin_again() const {
+        return last_error() == routing::ErrorCode::overloaded &&
+               router.errors.back().payload == std::string("\x0d\0", 2);
+    }
+
+    [[nodiscard]] std::uint64_t unexamined() const {
+        return router.drops(kEdge, routing::Drop::policy_unexamined);
+    }
+
+    PolicyRouter router;
+};
+
+}  // namespace
+
+TEST_F(policy_messages, anchors_refer_to_the_message) {
+    use("^DELETE|END$");
+    send(1, {"DEL", "ETE all"});
+    send(2, {"do not ", "DELETE", " the END", "!"});
+    send(3, {"the E", "ND"});
+    EXPECT_EQ(router.receiver.messages, (Messages{{2, "do not DELETE the END!"}}));
+    EXPECT_EQ(router.set->sums(0).acted, 2U);
+}
+
+TEST_F(policy_messages, the_data_ends_where_long_headers_begin) {
+    use("END$");
+    for (const std::string end : {"END", "NED"}) {
+        const std::string whole =
+            std::string(40'000, '.') + end + std::string(16'384, 'h') + std::string("\x40\0", 2);
+        std::vector<std::string> parts;
+        for (std::size_t at = 0; at < whole.size() - 1; at += parts.back().size()) {
+            parts.push_back(whole.substr(at, std::min<std::size_t>(1'000, whole.size() - 1 - at)));
+        }
+        parts.push_back(whole.substr(whole.size() - 1));
+        send(end == "END" ? 1 : 2, parts, routing::flag::headers);
+    }
+    EXPECT_EQ(router.receiver.messages.size(), 1U);
+    EXPECT_TRUE(router.receiver.messages.contains(2));
+}
+
+TEST_F(policy_messages, depth_covers_each_fragment_and_message_depth_does_not) {
+    routing::Policy policy = policy_for("^bad|evil", Action::drop);
+    policy.depth = 5;
+    ASSERT_TRUE(router.use({policy}));
+    send(1, {"........", ".evil..."});
+    send(2, {"....evil", "bad.evil"});
+    send(3, {"..ev", "il......"});
+    EXPECT_EQ(router.receiver.messages, (Messages{{2, "....evilbad.evil"}}));
+    policy.depth = routing::kPolicyDepthMax;
+    policy.message_depth = 10;
+    ASSERT_TRUE(router.use({policy}));
+    send(1, {"......ev", "il......"});
+    send(2, {".......e", "vil.evil"});
+    EXPECT_EQ(router.receiver.messages, (Messages{{2, ".......evil.evil"}}));
+}
+
+TEST_F(policy_messages, a_reader_of_single_frames_sees_no_fragment_with_a_match) {
+    use("password");
+    for (const std::size_t index : {2U, 1U, 0U}) {
+        router.send(fragment_spec(1, index, 4, index == 1 ? "a password" : "fine"));
+    }
+    for (const SeenFrame& frame : router.receiver.frames) {
+        EXPECT_EQ(frame.payload, "fine");
+    }
+    EXPECT_EQ(router.set->sums(0).acted, 1U);
+}
+
+TEST_F(policy_messages, all_fragments_fall_under_the_policies_of_any_of_them) {
+    routing::Policy policy = policy_for("password", Action::drop);
+    policy.capability_name = "ocr";
+    policy.capability = routing::capability_id("ocr");
+    ASSERT_TRUE(router.use({policy}));
+    router.send(named(fragment_spec(1, 1, 3, "wo"), "ocr"));
+    send(1, {"pass", "wo", "rd"});
+    send(2, {"pass", "wo", "rd"});
+    EXPECT_EQ(router.receiver.messages, (Messages{{2, "password"}}));
+}
+
+TEST_F(policy_messages, a_repetition_with_other_contents_does_not_pass) {
+    use("password");
+    FrameSpec astray = fragment_spec(1, 1, 2, "port");
+    astray.destination = agent(kReceiverTagged);
+    router.send(fragment_spec(1, 0, 2, "pass"));
+    router.send(astray);
+    send(1, {"key ", "word"}, kNew);
+    EXPECT_TRUE(is_told_to_begin_again());
+    router.send(fragment_spec(1, 1, 2, "port", routing::flag::packed));
+    EXPECT_EQ(unexamined(), 3U);
+    EXPECT_TRUE(router.receiver.messages.empty());
+    router.send(fragment_spec(1, 1, 2, "port"));
+    EXPECT_EQ(router.receiver.messages, (Messages{{1, "passport"}}));
+}
+
+TEST_F(policy_messages, an_evicted_message_is_not_searched_anew) {
+    use("password");
+    FrameSpec astray = fragment_spec(1, 1, 2, "port");
+    astray.destination = agent(kReceiverTagged);
+    router.send(fragment_spec(1, 0, 2, "pass"));
+    router.send(astray);
+    std::uint64_t id = 2;
+    for (; router.set->long_messages().evicted == 0; ++id) {
+        send(id, {"no ", "harm"});
+    }
+    EXPECT_EQ(router.receiver.messages.size(), id - 2);
+    send(1, {"key ", "word"}, kNew);
+    EXPECT_TRUE(is_told_to_begin_again());
+    EXPECT_FALSE(router.receiver.messages.contains(1));
+    send(1, {"k", "ey ", "word"}, kNew);
+    EXPECT_EQ(router.receiver.messages[1], "key word");
+}
+
+TEST_F(policy_messages, a_fragment_with_two_indices_does_not_pass) {
+    use("password");
+    FrameSpec spec = fragment_spec(1, 0, 1, "word");
+    spec.tlvs.insert(spec.tlvs.end(), {2, 4, 0, 1, 0, 2});
+    router.send(spec);
+    EXPECT_TRUE(router.receiver.frames.empty());
+}
+
+TEST_F(policy_messages, a_port_that_fills_the_state_leaves_room_for_the_others) {
+    use("password");
+    const std::string filling(1'000, '.');
+    std::uint64_t id = 0;
+    while (unexamined() == 0) {
+        router.send(fragment_spec(++id, 1, 3, filling, kBasic));
+    }
+    EXPECT_EQ(last_error(), routing::ErrorCode::overloaded);
+    EXPECT_EQ(router.receiver.frames.size(), id - 1);
+    send_elsewhere(fragment_spec(0, 1, 2, "harm"));
+    send_elsewhere(fragment_spec(0, 0, 2, "no "));
+    EXPECT_EQ(router.receiver.messages, (Messages{{0, "no harm"}}));
+    router.pass(routing::LongMessages::kStandstillMs);
+    for (int more = 0; more < 10; ++more) {
+        router.send(fragment_spec(++id, 1, 2, filling));
+        router.send(fragment_spec(id, 0, 2, filling));
+    }
+    EXPECT_EQ(router.receiver.messages.size(), 11U);
+}
+
+TEST_F(policy_messages, a_policy_that_only_counts_holds_nothing_back) {
+    routing::Policy policy = policy_for("password", Action::drop);
+    policy.enforce = false;
+    ASSERT_TRUE(router.use({policy}));
+    send(0, {"pass", "word"});
+    EXPECT_EQ(router.set->sums(0).matched, 1U);
+    std::uint64_t id = 0;
+    while (router.set->long_messages().unexamined == 0) {
+        router.send(fragment_spec(++id, 1, 2, std::string(1'000, '.')));
+    }
+    EXPECT_EQ(router.receiver.frames.size(), id + 2);
+}
+
+TEST_F(policy_messages, many_forbidden_messages_leave_room_for_harmless_ones) {
+    ASSERT_TRUE(
+        router.use({policy_for("password", Action::drop), policy_for("other", Action::count)}));
+    for (std::uint64_t id = 1; id < 9'000; ++id) {
+        router.send(fragment_spec(id, 0, 100, "password"));
+    }
+    send(0, {"no ", "harm"});
+    EXPECT_EQ(router.receiver.messages, (Messages{{0, "no harm"}}));
+    EXPECT_EQ(unexamined(), 0U);
+}
+
+TEST_F(policy_messages, a_new_sender_is_told_at_once_and_for_good) {
+    use("password");
+    router.pass(7);
+    const int without_asking = kNew & ~routing::flag::want_error;
+    send(1, {"pass", "word", "more", "end"}, without_asking);
+    ASSERT_EQ(router.errors.size(), 1U);
+    EXPECT_EQ(last_error(), routing::ErrorCode::unauthorised);
+    EXPECT_NE(router.errors[0].header.flags & routing::answer_flag::final, 0);
+    EXPECT_EQ(router.errors[0].payload, std::string("\x0e\4\0\0\0\7", 6));
+    router.send(fragment_spec(1, 0, 5, "pa", kNew));
+    EXPECT_EQ(router.errors.size(), 2U);
+    router.send(message_spec(1, "a failure with the same ids"));
+    EXPECT_EQ(router.receiver.messages.size(), 1U);
+}
+
+TEST_F(policy_messages, a_sender_is_made_to_repeat_what_the_router_lacks) {
+    use("password");
+    for (int copy = 0; copy < 3; ++copy) {
+        router.send(fragment_spec(1, 1, 2, "harm", kNew));
+        router.send(fragment_spec(2, 1, 2, "harm", kBasic));
+    }
+    EXPECT_TRUE(is_told_to_begin_again());
+    ASSERT_EQ(router.receiver.frames.size(), 1U);
+    EXPECT_EQ(router.receiver.frames[0].count, 3U);
+    EXPECT_EQ(router.receiver.frames[0].payload, std::string(4, '\0'));
+    router.send(fragment_spec(2, 0, 2, "no ", kBasic));
+    EXPECT_EQ(router.receiver.messages, (Messages{{2, "no harm"}}));
+}
+
+TEST_F(policy_messages, a_new_sender_repeats_a_redirected_message) {
+    use("attachment", Action::redirect);
+    const std::vector<std::string> parts{"an att", "achment", "!"};
+    send(1, parts, kNew);
+    EXPECT_EQ(last_error(), routing::ErrorCode::redirected);
+    EXPECT_TRUE(router.scanner.frames.empty());
+    for (const std::uint64_t id : {1U, 2U}) {
+        for (std::size_t index = 0; index < parts.size(); ++index) {
+            FrameSpec spec = fragment_spec(id, index, parts.size(), parts[index], kNew);
+            spec.priority |= routing::kFollowsRedirect;
+            router.send(spec);
+            // The router has never redirected the second message.
+            EXPECT_EQ(is_told_to_begin_again(), id == 2) << index;
+            if (id == 2) {
+                break;
+            }
+        }
+    }
+    EXPECT_EQ(router.scanner.messages, (Messages{{1, "an attachment!"}}));
+    EXPECT_EQ(router.receiver.frames.size(), 1U);
+    EXPECT_EQ(router.set->sums(0).acted, 1U);
+}
+
+TEST_F(policy_messages, the_router_repeats_a_redirected_message_for_a_basic_sender) {
+    use("attachment", Action::redirect);
+    std::vector<std::string> parts(100, "fine");
+    parts[50] = "attachment";
+    send(1, parts, kBasic);
+    ASSERT_EQ(router.receiver.frames.size(), 100U) << "the receiver goes on granting";
+    EXPECT_EQ(router.receiver.frames[50].payload, std::string(10, '\0'));
+    EXPECT_LT(router.scanner.frames.size(), 100U) << "the replay is paced";
+    for (int pauses = 0; pauses < 3; ++pauses) {
+        router.pass(2);
+    }
+    EXPECT_EQ(router.scanner.messages[1].size(), 406U);
+    EXPECT_TRUE(router.receiver.messages.empty());
+}
+
+TEST_F(policy_messages, a_new_sender_learns_which_records_are_stopped) {
+    ASSERT_TRUE(
+        router.use({policy_for("^bad", Action::drop), policy_for("^odd", Action::redirect)}));
+    send_pack({"not bad", "bad", "fine", "odd one"}, kNew);
+    ASSERT_EQ(router.errors.size(), 1U);
+    EXPECT_EQ(router.errors[0].payload.substr(0, 6), std::string("\x0c\4\0\1\x80\3", 6));
+    EXPECT_TRUE(router.receiver.frames.empty() && router.scanner.frames.empty());
+}
+
+TEST_F(policy_messages, the_other_records_of_a_full_pack_go_on) {
+    use("^bad");
+    std::vector<std::string> texts(232, "fine");
+    texts[5] = texts[9] = "bad";
+    send_pack(texts, kBasic);
+    EXPECT_EQ(router.receiver.messages.size(), 230U);
+    EXPECT_TRUE(router.errors.empty());
+    // Requests must not move to other ids.
+    send_pack(texts, kBasic, routing::kRequest);
+    EXPECT_EQ(router.receiver.frames.size(), 1U);
+}
+
+TEST_F(policy_messages, a_pack_in_fragments_is_searched_record_by_record) {
+    use("^bad$");
+    for (const std::uint64_t id : {10U, 20U}) {
+        const std::string pack = packed({"not bad", id == 10 ? "bad" : "bad?"});
+        send(id, {pack.substr(0, 10), pack.substr(10)}, routing::flag::packed);
+    }
+    EXPECT_EQ(router.receiver.messages, (Messages{{20, "not bad"}, {21, "bad?"}}));
+}
+
+TEST_F(policy_messages, a_pack_that_is_cut_short_is_searched_as_a_whole_too) {
+    use("password");
+    FrameSpec spec = message_spec(1, "password");
+    spec.flags = routing::flag::packed;
+    router.send(spec);
+    EXPECT_TRUE(router.receiver.frames.empty());
+}
+
+TEST_F(policy_messages, each_provider_gets_a_waiting_fragment_of_a_message_to_all) {
+    routing::Policy policy = policy_for("password", Action::drop);
+    policy.direction = routing::PolicyDirection::out;
+    ASSERT_TRUE(router.use({policy}));
+    ASSERT_TRUE(router.fib().set(edge_agent(60), 0));
+    router.provide("news", {kReceiver, 60});
+    for (const std::size_t index : {1U, 0U}) {
+        FrameSpec spec = fragment_spec(1, index, 2, "news");
+        spec.destination = routing::capability_id("news");
+        spec.addressing_strategy = 2;
+        router.send(spec);
+    }
+    EXPECT_EQ(router.receiver.frames.size(), 4U);
+}
