@@ -33,6 +33,7 @@ local tlv_types = {
     [0] = "padding", [1] = "capability-name", [2] = "fragment", [3] = "trace-context",
     [4] = "auth-tag", [5] = "error", [6] = "redirect-endpoint", [7] = "order", [8] = "part",
     [9] = "limit", [10] = "router-address", [11] = "detour-offer",
+    [12] = "struck", [13] = "begin-again", [14] = "policy-age",
     [15] = "about-agent", [16] = "tenant",
     [32] = "agent-name", [35] = "load", [36] = "capability", [37] = "pattern", [38] = "provider",
     [39] = "cursor", [40] = "query-flags",
@@ -61,6 +62,8 @@ local f = {
     addressing = ProtoField.uint8("posthaste.addressing", "Addressing", base.DEC, addressings,
                                   0x0f),
     priority = ProtoField.uint8("posthaste.priority", "Priority", base.DEC, priorities, 0xf0),
+    follows_redirect = ProtoField.bool("posthaste.follows_redirect", "Follows a redirect", 8,
+                                       nil, 1),
     hop_limit = ProtoField.uint8("posthaste.hop_limit", "Hop limit"),
     flags = ProtoField.uint16("posthaste.flags", "Flags", base.HEX),
     want_error = ProtoField.bool("posthaste.flags.want_error", "Want error", 16, nil, 1),
@@ -307,6 +310,9 @@ local function add_fixed(buffer, tree, kind)
     tree:add(f.strategy, buffer(5, 1))
     tree:add(f.addressing, buffer(5, 1))
     tree:add(f.priority, buffer(6, 1))
+    if buffer(6, 1):uint() % 2 == 1 then
+        tree:add(f.follows_redirect, buffer(6, 1))
+    end
     tree:add(f.hop_limit, buffer(7, 1))
     local flags = tree:add(f.flags, buffer(8, 2))
     for _, name in ipairs({ "want_error", "trace", "relayed", "redirected", "fragment",

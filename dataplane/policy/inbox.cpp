@@ -143,7 +143,8 @@ rte_mbuf* mbuf_of(const routing::WholeFrame& frame, rte_mempool* pool) noexcept 
         }
     }
     if (first != nullptr) {
-        first->ol_flags = RTE_MBUF_F_RX_L4_CKSUM_GOOD;
+        first->ol_flags =
+            RTE_MBUF_F_RX_L4_CKSUM_GOOD | (frame.facts.has_new_destination ? kRedirectedMark : 0);
         mark_recipient(*first, frame.facts.recipient);
     }
     return first;

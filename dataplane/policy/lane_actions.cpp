@@ -56,6 +56,7 @@ LaneActions::LaneActions(Burst& burst,
                     .payload_at = static_cast<std::uint16_t>(view().message + view().header_bytes),
                     .payload_bytes = view().payload_bytes};
     rte_mbuf* const first = burst.frame[lane];
+    frame_.facts.has_new_destination = is_routed && (first->ol_flags & kRedirectedMark) != 0;
     frame_.data = bytes_of(first);
     if (frame_.facts.bytes() > first->data_len) [[unlikely]] {
         std::uint8_t* to = inbox().frame_buffer(0);

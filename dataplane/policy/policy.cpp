@@ -22,7 +22,7 @@ using routing::PolicySet;
 
 namespace {
 
-std::span<const std::uint8_t> header_tlvs(const LaneActions& lane) noexcept {
+std::span<const std::uint8_t> tlvs_of_lane(const LaneActions& lane) noexcept {
     return lane.frame()
         .all()
         .subspan(lane.view().message, lane.view().header_bytes)
@@ -47,7 +47,7 @@ struct FragmentTlv {
         if ((lane.header().flags & routing::flag::fragment) == 0) {
             return;
         }
-        for (routing::TlvReader tlvs(header_tlvs(lane)); tlvs.next();) {
+        for (routing::TlvReader tlvs(tlvs_of_lane(lane)); tlvs.next();) {
             if (tlvs.type() == static_cast<std::uint8_t>(routing::Tlv::fragment)) {
                 is_ambiguous |= value != nullptr || tlvs.value().size() != kValueBytes;
                 value = tlvs.value().data();
@@ -139,9 +139,11 @@ void police_fragment(LaneActions& lane,
         .count = tlv.count(),
         .flags = header.flags,
         .among = among,
+        .redirected_as = is_for_agent(header) ? 0 : lane.set().redirecting_to(header.destination),
         .frame = lane.frame(),
         .is_for_agent = is_for_agent(header),
-        .follows_redirect = egress == 0 && follows_redirect(header) && burst.is_first_pass(),
+        .follows_redirect =
+            egress == 0 && follows_redirect(header) && routing::sender_can_resend(header.flags),
         .is_released = burst.revisit == Revisit::released};
     act_on_fragment(lane, lane.set().examiner(own).examine(fragment, burst.now_ms), tlv);
 }
@@ -160,7 +162,7 @@ const routing::AgentId* police_lane(Burst& burst,
     LaneActions lane(burst, number, tables, direction);
     const routing::WireHeader& header = lane.header();
     const PolicySet& set = lane.set();
-    const PolicyMask among = is_for_agent(header) ? set.about_named(at, header_tlvs(lane))
+    const PolicyMask among = is_for_agent(header) ? set.about_named(at, tlvs_of_lane(lane))
                                                   : set.about(at, &header.destination);
     const FragmentTlv tlv(lane);
     const bool is_fragment = (header.flags & routing::flag::fragment) != 0;

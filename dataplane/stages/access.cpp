@@ -5,6 +5,7 @@
 
 #include "dataplane/stages/accepting_providers.h"
 #include "dataplane/stages/capability.h"
+#include "dataplane/stages/recipient_mark.h"
 #include "dataplane/stages/segments.h"
 #include "routing/access/way_back_frames.h"
 #include "routing/capability/capability_name.h"
@@ -20,10 +21,6 @@ using routing::FibEntry;
 using routing::TenantIndex;
 using routing::WaysBack;
 using routing::WireHeader;
-
-// In the mbuf of a frame that a policy has redirected, in case it is resubmitted. No port is set up
-// to report flexible bytes, and allocating an mbuf clears the flag.
-constexpr std::uint64_t kRedirectedMark = RTE_MBUF_F_RX_FDIR_FLX;
 
 bool comes_over_fabric(const Burst& burst, const ForwardingState& forwarding) noexcept {
     return forwarding.ports[burst.ingress].role == Role::fabric;
@@ -63,7 +60,7 @@ bool may_ask_for_sender(const Burst& burst,
     }
     const routing::AgentId& sender = header_in(burst, lane).source;
     const Known known = negatives.find(sender, burst.now_ms);
-    if (burst.origin != Origin::received) {
+    if (!burst.is_first_pass()) {
         if (known == Known::asked) {
             negatives.insert(sender, Known::nowhere, burst.now_ms);
         }

@@ -18,6 +18,10 @@ namespace posthaste::dataplane {
 inline constexpr std::uint32_t kNoRecipient = 0xffffffff;
 inline constexpr std::uint32_t kRouterRecipient = 0x80000000;  // plus its number; else a agent slot
 
+// In the mbuf of a frame that a policy has redirected, in case it is resubmitted. No port is set up
+// to report flexible bytes, and allocating an mbuf clears the flag.
+inline constexpr std::uint64_t kRedirectedMark = RTE_MBUF_F_RX_FDIR_FLX;
+
 // The recipient of a multicast lane, from its dst_route.
 [[nodiscard]] inline std::uint32_t recipient_of(const Burst& burst, unsigned lane) noexcept {
     const routing::FibEntry* const target = burst.dst_route[lane];

@@ -12,6 +12,7 @@ namespace posthaste::routing {
 namespace flag {
 inline constexpr std::uint16_t packed = 32;
 inline constexpr std::uint16_t acknowledge = 64;
+inline constexpr std::uint16_t report = 128;
 inline constexpr std::uint16_t headers = 2'048;
 inline constexpr std::uint16_t part = 32'768;
 }  // namespace flag

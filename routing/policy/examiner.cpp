@@ -34,14 +34,15 @@ bool is_paced(const Fragment& fragment) noexcept {
            ((fragment.flags & flag::acknowledge) != 0 && fragment.count > kFirstFragments);
 }
 
-// For a last fragment that came again while others are missing. After every second one, the
-// receiver is taken not to ask for them: it has none of the fragments, or only the router lacks
-// them.
+// For a fragment that came again, while the message has not moved on. If that keeps happening, the
+// receiver does not ask for the missing ones: it has none of them, or only the router lacks them.
+// An extended sender repeats sooner, so it gets more tries.
 Fate after_stall(LongMessage& message, const Fragment& fragment, Fate or_else) noexcept {
-    if (message.ready == message.count || ++message.stalls % 2 != 0) {
+    const bool is_extended = (fragment.flags & flag::extended) != 0;
+    if (message.ready == message.count || ++message.stalls % (is_extended ? 4 : 2) != 0) {
         return or_else;
     }
-    if ((fragment.flags & flag::extended) != 0) {
+    if (is_extended) {
         return Fate::begin_again;
     }
     return (fragment.flags & flag::acknowledge) != 0 ? Fate::stand_in : or_else;
@@ -150,12 +151,13 @@ FragmentDecision Examiner::examine_with(LongMessage& message, const Fragment& fr
         return not_examined(fragment, !message.is_enforced, refusal);
     } else if (acts(message, actions_.redirect)) {
         decision = {redirect_for_sender(message, fragment, known == 0), message.verdict};
-    } else if (fragment.follows_redirect && sender_can_resend(fragment.flags)) {
-        decision = {Fate::begin_again};
+    } else if (fragment.follows_redirect && fragment.index == 0 && known != 0) {
+        // Its sender hears only the new receiver. Perhaps the verdict was forgotten.
+        decision = {after_stall(message, fragment, Fate::pass)};
     } else if (message.is_enforced && must_wait(message, fragment)) {
         decision = {put_aside(message, fragment)};
     } else {
-        message.has_passed = true;
+        note_passed(message, fragment);
     }
     settle(message);
     return decision;
@@ -248,6 +250,17 @@ void Examiner::settle(LongMessage& message) noexcept {
     messages_.touch(message, !has_work && is_decided && is_complete);
 }
 
+// A router before this one may have redirected the message already.
+void Examiner::note_passed(LongMessage& message, const Fragment& fragment) noexcept {
+    message.has_passed = true;
+    if (fragment.redirected_as != 0 &&
+        (message.among & actions_.redirect & ~fragment.redirected_as) == 0) {
+        if (FrameFacts* const kept = message.kept.facts(messages_.pool(), fragment.index)) {
+            kept->was_redirected = true;
+        }
+    }
+}
+
 // For a message that is dropped, or redirected with its sender's help.
 FragmentDecision Examiner::stop(LongMessage& message, const Fragment& fragment) noexcept {
     // A pack is not redirected whole: the error makes its sender send each message alone.
@@ -268,8 +281,9 @@ Fate Examiner::redirect_for_sender(LongMessage& message,
     }
     if (!std::exchange(message.is_told, true)) {
         const bool is_basic = (fragment.flags & flag::extended) == 0;
-        message.needs_grants =
-            is_basic && is_paced(fragment) && (message.has_passed || message.is_for_agent);
+        const bool is_there = (fragment.redirected_as >> message.verdict & 1) != 0;
+        message.needs_grants = is_basic && is_paced(fragment) && !is_there &&
+                               (message.has_passed || message.is_for_agent);
     }
     const Fate fate = message.needs_grants ? Fate::stand_in : Fate::redirect;
     if (is_new) {

@@ -19,9 +19,10 @@ namespace posthaste::routing {
 struct Fragment {
     MessageKey key;
     std::uint16_t index = 0;
-    std::uint16_t count = 0;  // at least 2, and more than the index
-    std::uint16_t flags = 0;  // of the header
-    PolicyMask among = 0;     // the policies that apply to this frame; may be none
+    std::uint16_t count = 0;       // at least 2, and more than the index
+    std::uint16_t flags = 0;       // of the header
+    PolicyMask among = 0;          // the policies that apply to this frame; may be none
+    PolicyMask redirected_as = 0;  // the policies that redirect to its present destination
     WholeFrame frame;
     bool is_for_agent = false;
     bool follows_redirect = false;  // its sender says so
@@ -90,6 +91,7 @@ class Examiner {
                               std::uint32_t digest) noexcept;
     void judge(LongMessage& message) noexcept;
     void give_verdict(LongMessage& message, unsigned rank) noexcept;
+    void note_passed(LongMessage& message, const Fragment& fragment) noexcept;
     void settle(LongMessage& message) noexcept;
 
     [[nodiscard]] FragmentDecision stop(LongMessage& message, const Fragment& fragment) noexcept;

@@ -18,7 +18,8 @@ struct FrameFacts {
     std::uint16_t l3 = 0;
     std::uint16_t payload_at = 0;
     std::uint16_t payload_bytes = 0;
-    bool was_redirected = false;
+    bool was_redirected = false;       // the original has gone on, so a replay leaves it out
+    bool has_new_destination = false;  // an ingress policy has redirected these bytes
 
     [[nodiscard]] bool is_copy() const noexcept { return recipient != UINT32_MAX; }
 

@@ -230,6 +230,16 @@ PolicyMask PolicySet::about_named(PolicyMask among,
     return result;
 }
 
+PolicyMask PolicySet::redirecting_to(const AgentId& capability) const noexcept {
+    PolicyMask result = 0;
+    for (PolicyMask left = actions_.redirect; left != 0; left &= left - 1) {
+        const bool is_it =
+            policies_[static_cast<std::size_t>(std::countr_zero(left))].redirect == capability;
+        result |= is_it ? left & -left : 0;
+    }
+    return result;
+}
+
 bool PolicySet::scan(unsigned worker,
                      PolicyMask among,
                      std::span<const std::uint8_t> payload,

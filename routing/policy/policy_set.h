@@ -82,6 +82,9 @@ class PolicySet {
     [[nodiscard]] PolicyMask about_named(PolicyMask among,
                                          std::span<const std::uint8_t> tlvs) const noexcept;
 
+    // The policies that redirect to this capability.
+    [[nodiscard]] PolicyMask redirecting_to(const AgentId& capability) const noexcept;
+
     // Finds the policies of `among` that match a message in one piece, and counts them. All must be
     // of one direction. False: Hyperscan failed, and `matched` is not valid.
     [[nodiscard]] bool scan(unsigned worker,

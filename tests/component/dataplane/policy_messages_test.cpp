@@ -43,6 +43,11 @@ class policy_messages : public ::testing::Test {
         router.send(spec);
     }
 
+    [[nodiscard]] static FrameSpec following(FrameSpec spec) {
+        spec.priority |= routing::kFollowsRedirect;
+        return spec;
+    }
+
     // On another port, which checks no sources.
     void send_elsewhere(FrameSpec spec) {
         spec.destination_mac = mac(4);
@@ -235,8 +240,10 @@ TEST_F(policy_messages, a_new_sender_is_told_at_once_and_for_good) {
 
 TEST_F(policy_messages, a_sender_is_made_to_repeat_what_the_router_lacks) {
     use("password");
-    for (int copy = 0; copy < 3; ++copy) {
+    for (int copy = 0; copy < 5; ++copy) {
         router.send(fragment_spec(1, 1, 2, "harm", kNew));
+    }
+    for (int copy = 0; copy < 3; ++copy) {
         router.send(fragment_spec(2, 1, 2, "harm", kBasic));
     }
     EXPECT_TRUE(is_told_to_begin_again());
@@ -253,21 +260,33 @@ TEST_F(policy_messages, a_new_sender_repeats_a_redirected_message) {
     send(1, parts, kNew);
     EXPECT_EQ(last_error(), routing::ErrorCode::redirected);
     EXPECT_TRUE(router.scanner.frames.empty());
-    for (const std::uint64_t id : {1U, 2U}) {
-        for (std::size_t index = 0; index < parts.size(); ++index) {
-            FrameSpec spec = fragment_spec(id, index, parts.size(), parts[index], kNew);
-            spec.priority |= routing::kFollowsRedirect;
-            router.send(spec);
-            // The router has never redirected the second message.
-            EXPECT_EQ(is_told_to_begin_again(), id == 2) << index;
-            if (id == 2) {
-                break;
-            }
-        }
+    for (std::size_t index = 0; index < parts.size(); ++index) {
+        router.send(following(fragment_spec(1, index, parts.size(), parts[index], kNew)));
     }
     EXPECT_EQ(router.scanner.messages, (Messages{{1, "an attachment!"}}));
     EXPECT_EQ(router.receiver.frames.size(), 1U);
     EXPECT_EQ(router.set->sums(0).acted, 1U);
+}
+
+TEST_F(policy_messages, a_redirect_of_another_router_passes_unless_it_stands_still) {
+    use("attachment", Action::redirect);
+    for (int copy = 0; copy < 5; ++copy) {
+        EXPECT_TRUE(router.errors.empty());
+        router.send(following(fragment_spec(1, 0, 40, "fine", kNew)));
+    }
+    EXPECT_TRUE(is_told_to_begin_again());
+}
+
+TEST_F(policy_messages, a_message_that_is_redirected_already_goes_on_once) {
+    use("attachment", Action::redirect);
+    for (std::size_t index = 0; index < 40; ++index) {
+        FrameSpec spec = fragment_spec(1, index, 40, index == 20 ? "attachment" : "fine", kBasic);
+        spec.destination = routing::capability_id("scanner");
+        spec.addressing_strategy = 1;
+        router.send(spec);
+    }
+    EXPECT_EQ(router.scanner.messages[1].size(), 166U);
+    EXPECT_EQ(router.scanner.frames.size(), 40U);
 }
 
 TEST_F(policy_messages, the_router_repeats_a_redirected_message_for_a_basic_sender) {
