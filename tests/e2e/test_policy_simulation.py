@@ -230,6 +230,17 @@ def test_a_feed_loses_only_the_messages_that_match(audience, text, loss):
         assert each.core.missed() == 3
 
 
+@pytest.mark.parametrize("language", LANGUAGES)
+def test_a_redirected_message_to_all_is_taken_once(audience, language):
+    scanner = audience.start(language, [SCAN])
+    frames = frames_to(scanner)
+    audience.clock.run(1)
+    audience.sender.send([100], DIVERTED)
+    audience.sender.send([100])
+    audience.clock.run(2)
+    assert len(frames) > 1 and scanner.got[audience.sender] == [0]
+
+
 @pytest.mark.parametrize("loss", [0, 0.02])
 def test_a_long_message_to_all_begins_again_after_a_reload(audience, loss):
     audience.listeners[0].down.loss = loss

@@ -9,10 +9,10 @@ from .calls import Call
 from .history import JOB, LONG, SECONDS, History
 from .routers import (
     ATTEMPT, ERROR, EXTENDED, FINAL, HEADER, NAMESPACE, OVERLOADED, UNAUTHORISED, WANT_ERROR,
-    read_tlvs)
+    Cluster, read_tlvs)
 
 DROPPED, DIVERTED, SCAN = b"<dropped>", b"<diverted>", "scan"
-FRAGMENT, PACKED, ACKNOWLEDGE, REPORT, PROBE, PART = 16, 32, 64, 128, 1024, 32768
+FRAGMENT, PACKED, ACKNOWLEDGE, REPORT, PROBE = 16, 32, 64, 128, 1024
 REDIRECTED, FOLLOWS = 15, 1
 TLV_NAME, TLV_FRAGMENT, TLV_REMOVED, TLV_STRUCK, TLV_BEGIN_AGAIN, TLV_STANDING = \
     1, 2, 255, 12, 13, 14
@@ -78,12 +78,12 @@ class Policies:
             self._refuse(sender, header, UNAUTHORISED, always=always)
         elif header[7] & ACKNOWLEDGE and not datagram[6] & FOLLOWS:
             self._refuse(sender, header, REDIRECTED, always=always)
-        elif not header[7] & PART or header[7] & ACKNOWLEDGE:  # feeds lose the message
+        else:
             changed = bytearray(datagram)
             changed[5], changed[16:32] = 1, uuid.uuid5(NAMESPACE, SCAN).bytes
-            changed[64:65] = changed[64:65].replace(bytes((TLV_NAME,)), bytes((TLV_REMOVED,))) \
-                if datagram[2] & 15 > 4 else changed[64:65]
-            self._pass(sender, bytes(changed))
+            if datagram[2] & 15 > 4 and datagram[64] == TLV_NAME:
+                changed[64] = TLV_REMOVED
+            Cluster._forward(self.cluster, sender, HEADER.unpack_from(changed), bytes(changed))
 
     def _judge(self, sender, header, datagram):
         flags, size = header[7], (header[1] & 15) * 16

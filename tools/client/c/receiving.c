@@ -207,15 +207,25 @@ static bool find_turn(ph_core* core, struct arrival* arrival, uint64_t now) {
     return true;
 }
 
+/* A feed repeats a message that a policy redirects, since its providers lack it. */
+static void take_unacknowledged(ph_core* core, struct arrival* arrival, uint64_t now) {
+    const struct frame* const frame = &arrival->frame;
+    const bool of_feed = (frame->flags & PART) != 0;
+    const uint64_t hash =
+        of_feed ? hash_key(core, &frame->from, frame->conversation, frame->number) : 0;
+    if (!(of_feed && seen_before(core, hash)) && inbox_refusal(core, arrival) == PH_OK &&
+        inbox_accept(core, arrival, now) && of_feed) {
+        seen_add(core, hash, now);
+    }
+}
+
 void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t came_at, uint64_t now) {
     struct arrival arrival = {.frame = *frame, .came_at = came_at, .name = ""};
     if ((frame->flags & EXTENDED) == 0) {
         arrival.frame.flags %= EXTENDED; /* the higher flags need that one */
     }
     if ((frame->flags & (FRAGMENT | ACKNOWLEDGE)) == 0) {
-        if (inbox_refusal(core, &arrival) == PH_OK) {
-            inbox_accept(core, &arrival, now);
-        }
+        take_unacknowledged(core, &arrival, now);
         return;
     }
     if ((now > came_at + kLate || !same_id(&frame->to, &core->id)) &&

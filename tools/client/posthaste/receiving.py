@@ -104,8 +104,12 @@ class Arrivals:
             frame = frame._replace(flags=(flags := flags % EXTENDED))  # the others need that one
         tlvs = read_tlvs(frame.tlvs) if frame.tlvs else NO_TLVS
         if not flags & (ACKNOWLEDGE | FRAGMENT):
-            if not self.program.refusal(frame, self._name(frame, tlvs)):
+            # A feed repeats a message that a policy redirects, since its providers lack it.
+            if not (flags & PART and key in self.seen) and \
+                    not self.program.refusal(frame, self._name(frame, tlvs)):
                 self._deliver(frame, tlvs, now, came_at)
+                if flags & PART:
+                    self.seen.add(key)
             return
         if flags & PROBE:
             self._probe(frame, tlvs, now)
