@@ -114,6 +114,8 @@ class MessageTrial {
     bool passes_port(routing::PolicyDirection direction, std::uint16_t port) {
         constexpr std::array<std::string_view, 4> kActions = {
             "count", "refuse", "mirror", "redirect"};
+        constexpr std::array<std::string_view, 4> kNotEnforced = {
+            "count", "would refuse", "would mirror", "would redirect"};
         const std::string_view step = direction == routing::PolicyDirection::in ? "in" : "out";
         const routing::PolicyMask matched = matched_at(direction, port);
         if (matched == 0) {
@@ -130,7 +132,10 @@ class MessageTrial {
             const routing::Policy& policy = policies_->policies()[rank];
             const auto action = &policy == decisive ? policy.action : routing::PolicyAction::count;
             const routing::PolicyRule& found = policy.rules[rule - policies_->first_rule(rank)];
-            add_step(step, config_.ports[port].name, kActions[static_cast<std::size_t>(action)]);
+            add_step(step,
+                     config_.ports[port].name,
+                     policy.enforce ? kActions[static_cast<std::size_t>(action)]
+                                    : kNotEnforced[static_cast<std::size_t>(policy.action)]);
             steps_.back().update(Json{
                 {"policy", policy.name}, {"rule", found.expression.text}, {"where", found.where}});
             if (action == routing::PolicyAction::drop ||

@@ -28,8 +28,8 @@ struct MessageWays {
 
 // {result: "allowed"|"refused"|"redirected"|"depends" (on the port or the provider), where: the
 // FILE:LINE that decides|null, steps: [{step: "access"|"in"|"out", at: tenant or port, verdict:
-// "pass"|"refuse"|"would refuse"|"count"|"mirror"|"redirect", policy: name|null, rule: text|null,
-// where: FILE:LINE|null}]}
+// "pass"|"count"|"refuse"|"mirror"|"redirect", or the last three after "would ", policy: name|null,
+// rule: text|null, where: FILE:LINE|null}]}
 //
 // Steps that no message reaches are left out. `policies` may be null.
 [[nodiscard]] Outcome try_message(const MessageWays& ways,

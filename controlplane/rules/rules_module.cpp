@@ -64,11 +64,11 @@ constexpr std::array kRulesCommands{
             })},
 };
 
-constexpr MetricSource kByExclusiveTenant{"/exclusive_tenants", "tenant", "tenant"};
+constexpr MetricSource kByOwningTenant{"/foreign_offers", "tenant", "tenant"};
 
 // clang-format off
 constexpr Metric kRulesMetrics[] = {
-    {"foreign_offers", kGauge, kByExclusiveTenant, "offers",
+    {"foreign_offers", kGauge, kByOwningTenant, "offers",
      "Offers of other agents that fall under a tenant's exclusive capabilities."},
 };
 // clang-format on
@@ -81,13 +81,12 @@ const ModuleInterface RulesModule::kInterface{.commands = kRulesCommands,
                                               .metrics = kRulesMetricGroups};
 
 void RulesModule::report(Json& snapshot) {
-    Json& rows = snapshot["exclusive_tenants"] = Json::array();
+    const ForeignOffers& foreign = parts_.agents.foreign_offers();
+    Json& rows = snapshot["foreign_offers"] = Json::array();
     for (const TenantConfig& tenant : parts_.config.tenants) {
-        if (tenant.exclusive) {
-            const std::uint64_t number = routing::tenant_number(tenant.name);
-            rows.push_back({{"tenant", tenant.name},
-                            {"offers", parts_.agents.foreign_offers().count_of(number)}});
-        }
+        const std::size_t offers =
+            tenant.exclusive ? foreign.count_of(routing::tenant_number(tenant.name)) : 0;
+        rows.push_back({{"tenant", tenant.name}, {"offers", offers}});
     }
 }
 

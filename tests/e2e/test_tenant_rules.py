@@ -199,11 +199,11 @@ def test_explain_names_the_line_that_decides(teams_of, tmp_path):
     provider, shop = teams.agent("billing", "billing/pay", "mail/send"), teams.agent("shop")
     teams.await_providers(shop, "mail/send", teams.agent(None, "mail/send"), provider)
     change(router, accept_from="shop")
-    change(router, "policy words", expression="^DELETE", action="drop", ports="edge1",
+    change(router, "policy words", expression="DELETE$", action="drop", ports="edge1",
            capability="billing/pay")
-    access, policy = line_of(router, "accept_from = shop"), line_of(router, "expression = ^DELETE")
+    access, policy = line_of(router, "accept_from = shop"), line_of(router, "expression = DELETE$")
     payload = tmp_path / "payload"
-    payload.write_bytes(b"DELETE" + bytes(20_000))
+    payload.write_bytes(bytes(31_000) + b"DELETE")
 
     def explain(*words):
         done = ctl(teams, "--json", "policy", "explain", *words)
@@ -211,22 +211,46 @@ def test_explain_names_the_line_that_decides(teams_of, tmp_path):
         return done.returncode, answer.get("result") or answer["error"]["code"], answer.get("where")
 
     for sender, receiver in ((shop.id, provider.id), ("shop", "billing"), ("@shop", "billing/pay")):
-        assert explain(sender, receiver, b"a DELETE".hex()) == (0, "allowed", access)
+        assert explain(sender, receiver, b"DELETE a".hex()) == (0, "allowed", access)
     assert explain("@anonymous", "billing/pay") == (1, "refused", access)
     assert explain("@anonymous", "mail/send") == (0, "allowed", None), "one provider accepts it"
     assert explain("shop", "billing/pay", payload) == (1, "refused", policy)
     assert explain("shop", provider.id, payload) == (0, "allowed", access)
     assert explain("--capability", "billing/pay", "shop", provider.id, payload)[2] == policy
     text = ctl(teams, "policy", "explain", "shop", "billing/pay", payload).stdout
-    assert "refused" in text and "^DELETE" in text
+    assert "refused" in text and "DELETE$" in text
     for words in (("shap", "billing"), ("shop", "no/such"), (uuid.uuid4(), "billing"),
                   ("shop", "billing", "--from-port", "fabric")):
         assert explain(*words) == (1, "not_found", None)
     payload.write_bytes(bytes(32_001))
     assert explain("shop", "billing", payload) == (2, "usage", None)
     change(router, enforce=False)
-    answer = router.command("policy", "explain", "@anonymous", "billing")
-    assert (answer["result"], answer["steps"][0]["verdict"]) == ("allowed", "would refuse")
+    change(router, "policy words", enforce=False)
+    answer = router.command("policy", "explain", "@anonymous", "billing/pay", b"DELETE".hex())
+    assert [answer["result"], *(step["verdict"] for step in answer["steps"])] == [
+        "allowed", "would refuse", "would refuse", "pass"]
+
+
+def test_explain_agrees_with_what_becomes_of_a_request(teams_of):
+    teams = teams_of(1)
+    router = teams.router.start()
+    agents = {"shop": teams.agent("shop", "shop/cart"), None: teams.agent(None, "free"),
+              "billing": teams.agent("billing", "billing/pay")}
+    teams.await_providers(agents["shop"], "billing/pay", agents["billing"])
+    change(router, accept_from="shop")
+    change(router, "policy words", expression="DELETE$", action="drop", direction="out")
+    results = set()
+    for tenant, capability in (("shop", "billing/pay"), (None, "billing/pay"), ("billing", "free")):
+        for data in (b"DELETE", b"DELETE a", bytes(5_000) + b"DELETE"):
+            try:
+                teams.call(agents[tenant].request(capability, data, timeout=PATIENCE))
+                result = "allowed"
+            except posthaste.Refused:
+                result = "refused"
+            assert router.command("policy", "explain", agents[tenant].id, capability,
+                                  data.hex())["result"] == result, (tenant, capability, data[-8:])
+            results.add(result)
+    assert results == {"allowed", "refused"}
 
 
 def test_check_warns_of_an_old_router_and_of_rules_that_differ(teams_of, earlier_build):
@@ -250,6 +274,8 @@ def test_check_warns_of_an_old_router_and_of_rules_that_differ(teams_of, earlier
     await_findings("router_too_old")
     assert first.findings()["router_too_old"] == (
         "router r3 is too old to enforce accept_from, exclusive; upgrade it")
+    change(first, "policy words", expression="secret", action="drop")
+    assert "exclusive, policies on whole" in first.findings()["router_too_old"]
     assert ctl(teams, "check").returncode == 1
     done = ctl(teams, "cluster", "check", "--expect", 3, "--wait", 20)
     assert done.returncode == 0 and "too old" in done.stdout, "an upgrade may go on"
