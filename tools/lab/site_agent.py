@@ -24,6 +24,11 @@ class SiteAgent(posthaste.blocking.Agent):
     def _note_state(self, state: str, error: posthaste.PosthasteError | None) -> None:
         self.states.append((state, str(error or "")))
 
+    def registered_at(self) -> float:
+        """When a router last acknowledged a register. `states` does not show each of these."""
+        with self.line as (core, _):
+            return core.registration.registered_at
+
     def echo(self) -> SiteAgent:
         """Starts a thread that adds the data of each message to `received`, and returns it to the
         sender of a request. For a capability, call serve(NAME, agent.take) as well."""

@@ -189,7 +189,7 @@ void ph_core_end(ph_core* core, uint64_t now) {
 static void ask_next(ph_core* core, uint64_t pause, uint64_t now) {
     struct registration* const r = &core->registration;
     if (r->state == PH_REGISTERED || r->state == PH_LOST) {
-        ++r->epoch; /* a session at another router outranks the one that may be left */
+        r->epoch += r->routers > 1; /* a session at another router outranks the one left behind */
         r->moving = r->returning = true;
     }
     r->delays = r->booking.times = 0;

@@ -100,3 +100,17 @@ def full_router_is_asked_again_at_its_time(stage: Stage) -> None:
         if waits[-1] >= 1.5 and len(epochs) == 1:
             return
     raise AssertionError(f"it comes before its time, or with another epoch: {waits}")
+
+
+@extended
+@with_one_router
+def only_router_that_was_silent_gets_the_same_epoch(stage: Stage) -> None:
+    """A higher one would outrank a successor that this router has not heard of yet."""
+    unanswered_heartbeat(stage)
+    asked: set[tuple[int, int]] = set()
+    for _ in range(2):
+        register = stage.expect("a new register", lambda frame: (
+            frame.type == REGISTER and frame.ids not in asked))
+        asked.add(register.ids)
+        session = dict(read_tlvs(register.data)).get(TLV_SESSION, bytes(5))
+        assert session[:4] == bytes(4), f"its epoch has risen: {session[:4].hex()}"

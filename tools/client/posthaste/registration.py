@@ -231,20 +231,17 @@ class Registration:
         known = self.refusal
         if isinstance(error, Refused):
             self.refusal = error
-        if self.state == "registered":
-            self.epoch += 1  # a session at another router outranks the one that may be left
-        elif self.state != "lost" or not isinstance(error, Refused) or \
-                known is not None and known.code == error.code:
-            return
-        self.state = "lost"
-        self.changed("lost", error)
+        is_news = isinstance(error, Refused) and (known is None or known.code != error.code)
+        if self.state == "registered" or self.state == "lost" and is_news:
+            self.state = "lost"
+            self.changed("lost", error)
 
     def _ask_next(self, now: float, pause: float = 0.0) -> None:
-        if self.state == "registered":
-            self.epoch += 1  # a session at another router outranks the one here
         self.returning |= self.state != "new"
         self.delays = self.booking.times = 0
         self.searching()
+        if self.state != "new" and self.routers > 1:
+            self.epoch += 1  # a session at another router outranks the one that may be left
         self.router = (self.router + 1) % self.routers
         if pause:
             self.next_at = now + jitter(pause, self.random)
@@ -417,12 +414,11 @@ class Registration:
     def _booked(self, frame: Frame, request: bytes, at: float, now: float) -> None:
         """The router is full, and has named a time for the register. That is no failure, unless
         it stays full and does not have the agent."""
-        self.refusals, epoch = 0, self.epoch
+        self.refusals = 0
         stays = self.booking.take(self.router, at, error_in(frame), now)
         if self.booking.times >= DELAYS_MAX and not self._may_beat():
             self._lose(error_in(frame))
-            if stays := self.routers == 1:
-                self.epoch = epoch
+            stays = self.routers == 1
         if not stays:
             self._ask_next(now)
         elif self._may_beat() and is_long_wait(at, now) and not self.tlvs.startswith(ADDS):
