@@ -208,6 +208,16 @@ def test_a_long_message_begins_again_after_each_reload(scene, text):
     assert [taker for _, taker in call.begun] == [scene.scanner if text else scene.provider]
 
 
+def test_a_message_that_is_dropped_after_it_has_begun_again_is_not_delivered(scene):
+    scene.seconds(scene.provider.id)
+    scene.caller.up.bits_per_second = 1e7
+    call = scene.ask(scene.provider.id, 20_000, text=DROPPED, text_at=20_000)
+    scene.clock.after(0.01, scene.policies.reload)
+    scene.settle()
+    assert scene.policies.errors[OVERLOADED]
+    assert (call.outcome, call.delivered) == ("Refused", False)
+
+
 @pytest.fixture(name="audience", params=LANGUAGES)
 def audience_with_policies(cores, request):
     world = Audience(1, cores, request.param, LANGUAGES).begin(2)

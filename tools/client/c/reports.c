@@ -300,6 +300,11 @@ static void other(ph_core* core, struct delivery* delivery, const struct report*
         /* Without a provider, only the fate of the first frame tells where the rest may go. */
         if (read16(r->details) == delivery->count && is_taker(delivery, r->peer, r->attempt) &&
             (delivery->held || is_received(&has, 0) || !delivery->grounded)) {
+            if (delivery->whole && delivery->sent < delivery->count && delivery->path == r->peer) {
+                /* It has begun the new division, so it has not completed the one before. */
+                delivery->whole = delivery->resent = false;
+                delivery->first_at = now;
+            }
             partial(core, delivery, r, &has, now);
             go_on(core, delivery, has.received + fragments_ahead(delivery), &has);
         }

@@ -148,6 +148,10 @@ class Reports:
             # Without a provider, only the fate of the first frame tells where the rest may go.
             if count == delivery.count and self._is_taker(delivery, peer, attempt) and \
                     (delivery.holder or bits & 1 or not delivery.grounded):
+                if delivery.whole and delivery.sent < count and delivery.path is peer:
+                    # It has begun the new division, so it has not completed the one before.
+                    delivery.whole = delivery.resent = False
+                    delivery.first_at = now
                 self._partial(delivery, peer, bits, attempt, delay, now)
                 self._go_on(delivery, received + delivery.fragments_ahead(), bits)
         elif state == READY:
