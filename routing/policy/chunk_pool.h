@@ -74,12 +74,18 @@ class FragmentArray {
     explicit FragmentArray(std::uint16_t count) noexcept
         : levels_(count <= kWidth ? 1 : (count <= kWidth * kWidth ? 2 : 3)) {}
 
-    [[nodiscard]] std::uint32_t get(const ChunkPool& pool, std::uint32_t index) const noexcept {
-        std::uint32_t found = root_;
-        for (unsigned level = levels_; level > 0 && found != 0; --level) {
-            found = pool.at<Node>(found).numbers[digit(index, level)];
+    // Null: no chunk has the index yet.
+    [[nodiscard]] std::uint32_t* find(const ChunkPool& pool, std::uint32_t index) const noexcept {
+        ChunkId id = root_;
+        for (unsigned level = levels_; level > 1 && id != 0; --level) {
+            id = pool.at<Node>(id).numbers[digit(index, level)];
         }
-        return found;
+        return id == 0 ? nullptr : &pool.at<Node>(id).numbers[digit(index, 1)];
+    }
+
+    [[nodiscard]] std::uint32_t get(const ChunkPool& pool, std::uint32_t index) const noexcept {
+        const std::uint32_t* const number = find(pool, index);
+        return number == nullptr ? 0 : *number;
     }
 
     // The chunks that set() would take.

@@ -133,6 +133,15 @@ FragmentDecision Examiner::examine_with(LongMessage& message, const Fragment& fr
     message.among |= fragment.among;
     message.is_enforced = (message.among & actions_.stopping()) != 0;
     const std::uint32_t digest = digest_.of(fragment.frame.payload());
+    if (search_if_usual(message, fragment, digest)) [[likely]] {
+        if ((message.matched & message.among) != message.counted || message.is_unreadable)
+            [[unlikely]] {
+            return decide(message, fragment, {.is_new = true, .is_recorded = true});
+        }
+        message.has_passed = true;
+        messages_.touch(message, false);
+        return {};
+    }
     const std::uint32_t known = message.digests.get(messages_.pool(), fragment.index);
     const bool has_changed = form_of(fragment) != message.form || (known != 0 && known != digest);
     if (has_changed && message.changes < kChangesMax) {
@@ -140,18 +149,47 @@ FragmentDecision Examiner::examine_with(LongMessage& message, const Fragment& fr
     }
     const bool is_refused = has_changed || message.changes == kChangesMax;
     const bool is_recorded = !is_refused && (known != 0 || record(message, fragment, digest));
-    if (is_recorded) {
+    return decide(message, fragment, {known == 0, is_refused, is_recorded});
+}
+
+// Most fragments are new and in turn, and nothing is kept of their message. False: it is another.
+inline bool Examiner::search_if_usual(LongMessage& message,
+                                      const Fragment& fragment,
+                                      std::uint32_t digest) noexcept {
+    const PolicyMask copying =
+        actions_.mirror | (message.follows_redirects ? 0 : actions_.redirect);
+    if (fragment.index != message.searched || is_last(fragment) || !message.is_searching ||
+        (message.form | form_of(fragment)) != 0 || message.changes != 0 || !message.kept.empty() ||
+        !message.waiting.empty() ||
+        (message.among & (copying | (message.matched & actions_.acting()))) != 0) {
+        return false;
+    }
+    std::uint32_t* const place = message.digests.find(messages_.pool(), fragment.index);
+    if (place == nullptr) {
+        return false;
+    }
+    *place = digest;
+    ++message.ready;
+    message.stalls = 0;
+    search_.search_next(message, fragment.frame.payload());
+    return true;
+}
+
+FragmentDecision Examiner::decide(LongMessage& message,
+                                  const Fragment& fragment,
+                                  Arrival arrival) noexcept {
+    if (arrival.is_recorded) {
         judge(message);
     }
     FragmentDecision decision;
     if (acts(message, actions_.drop | (message.follows_redirects ? actions_.redirect : 0))) {
         decision = stop(message, fragment);
-    } else if (!is_recorded || message.is_unreadable) {
-        const Fate refusal = is_refused ? Fate::begin_again : Fate::no_room;
+    } else if (!arrival.is_recorded || message.is_unreadable) {
+        const Fate refusal = arrival.is_refused ? Fate::begin_again : Fate::no_room;
         return not_examined(fragment, !message.is_enforced, refusal);
     } else if (acts(message, actions_.redirect)) {
-        decision = {redirect_for_sender(message, fragment, known == 0), message.verdict};
-    } else if (fragment.follows_redirect && fragment.index == 0 && known != 0) {
+        decision = {redirect_for_sender(message, fragment, arrival.is_new), message.verdict};
+    } else if (fragment.follows_redirect && fragment.index == 0 && !arrival.is_new) {
         // Its sender hears only the new receiver. Perhaps the verdict was forgotten.
         decision = {after_stall(message, fragment, Fate::pass)};
     } else if (message.is_enforced && must_wait(message, fragment)) {

@@ -75,6 +75,12 @@ class Examiner {
     [[nodiscard]] std::uint64_t unexamined() const noexcept { return unexamined_.read(); }
 
   private:
+    struct Arrival {
+        bool is_new = false;
+        bool is_refused = false;  // it differs from what was searched
+        bool is_recorded = false;
+    };
+
     [[nodiscard]] bool acts(const LongMessage& message, PolicyMask action) const noexcept;
     [[nodiscard]] bool wants_frames(const LongMessage& message) const noexcept;
     [[nodiscard]] bool may_be_stopped(const LongMessage& message) const noexcept;
@@ -89,6 +95,12 @@ class Examiner {
     [[nodiscard]] bool record(LongMessage& message,
                               const Fragment& fragment,
                               std::uint32_t digest) noexcept;
+    [[nodiscard]] bool search_if_usual(LongMessage& message,
+                                       const Fragment& fragment,
+                                       std::uint32_t digest) noexcept;
+    [[nodiscard]] FragmentDecision decide(LongMessage& message,
+                                          const Fragment& fragment,
+                                          Arrival arrival) noexcept;
     void judge(LongMessage& message) noexcept;
     void give_verdict(LongMessage& message, unsigned rank) noexcept;
     void note_passed(LongMessage& message, const Fragment& fragment) noexcept;

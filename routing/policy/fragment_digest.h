@@ -6,6 +6,7 @@
 // one by a chance of about 2^-30.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <span>
 #include <vector>
@@ -20,6 +21,7 @@ class FragmentDigest {
     [[nodiscard]] std::uint32_t of(std::span<const std::uint8_t> payload) const noexcept;
 
   private:
+    std::uint64_t (*sum_)(const std::uint8_t*, const std::uint64_t*, std::size_t) noexcept;
     std::vector<std::uint64_t> key_;
     std::uint64_t of_length_;
     std::uint64_t factor_;

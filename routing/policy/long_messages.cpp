@@ -16,8 +16,7 @@ constexpr unsigned kEvictionsMax = 64;  // for one frame, and of expired message
 
 // An eighth of the memory is for streams, a quarter for evicted messages, 1/64 for the buckets.
 LongMessages::LongMessages(RuleScanner& scanner, std::size_t bytes, unsigned ports)
-    : hash_(KeyHash::random_key()),
-      secret_(KeyHash::random_key().words[0]),
+    : secret_(KeyHash::random_key()),
       pool_(bytes / 64 * 39, ports),
       streams_(scanner, bytes / 8, ports),
       evicted_(bytes / 4),
@@ -29,9 +28,11 @@ ChunkId& LongMessages::bucket_of(std::uint64_t hash) noexcept {
 }
 
 LongMessages::Found LongMessages::find(const MessageKey& key, std::uint16_t count) noexcept {
-    const std::uint64_t sender = hash_.hash(key.source) + key.egress;
-    const std::uint64_t ids = folded_product(key.conversation ^ secret_, key.message ^ sender);
-    Found found{.hash = mix(folded_product(ids ^ sender, secret_ | 1))};
+    const auto source = std::bit_cast<std::array<std::uint64_t, 2>>(key.source.bytes);
+    const auto& secret = secret_.words;
+    const std::uint64_t sender = folded_product(source[0] ^ secret[0], source[1] ^ secret[1]);
+    const std::uint64_t ids = folded_product(key.conversation ^ secret[2], key.message ^ secret[3]);
+    Found found{.hash = folded_product(sender ^ secret[4], (ids + key.egress) ^ secret[5])};
     for (ChunkId id = bucket_of(found.hash); id != 0 && found.message == nullptr;) {
         LongMessage& message = pool_.at<LongMessage>(id);
         id = message.next_in_bucket;
@@ -74,15 +75,6 @@ LongMessage* LongMessages::add(const MessageKey& key,
     return &message;
 }
 
-void LongMessages::touch(LongMessage& message, bool is_finished) noexcept {
-    if (message.used_ms != now_ms_ || message.is_finished != is_finished) {
-        list_of(message).remove(message);
-        message.used_ms = now_ms_;
-        message.is_finished = is_finished;
-        list_of(message).push_back(message);
-    }
-}
-
 void LongMessages::end_search(LongMessage& message) noexcept {
     message.is_searching = false;
     if (message.slot != Streams::kNoSlot) {
@@ -105,11 +97,7 @@ LongMessage* LongMessages::dequeue() noexcept {
     return message;
 }
 
-void LongMessages::set_time(std::uint32_t now_ms) noexcept {
-    if (now_ms == now_ms_) {
-        return;
-    }
-    now_ms_ = now_ms;
+void LongMessages::expire() noexcept {
     unsigned left = kEvictionsMax;
     for (PortLists& port : ports_) {
         for (AgeList* const list : {&port.open, &port.finished}) {

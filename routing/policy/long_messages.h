@@ -114,7 +114,15 @@ class LongMessages {
     }
 
     // The message is not evicted for a while, unless it is finished.
-    void touch(LongMessage& message, bool is_finished) noexcept;
+    void touch(LongMessage& message, bool is_finished) noexcept {
+        if (message.used_ms != now_ms_ || message.is_finished != is_finished) {
+            list_of(message).remove(message);
+            message.used_ms = now_ms_;
+            message.is_finished = is_finished;
+            list_of(message).push_back(message);
+        }
+    }
+
     void end_search(LongMessage& message) noexcept;
 
     // The queue has the messages with work that no frame will bring about.
@@ -124,7 +132,12 @@ class LongMessages {
     [[nodiscard]] bool has_queue() const noexcept { return !queue_.empty(); }
 
     // Call it before the other functions. Now and then it removes messages whose time is over.
-    void set_time(std::uint32_t now_ms) noexcept;
+    void set_time(std::uint32_t now_ms) noexcept {
+        if (now_ms != now_ms_) {
+            now_ms_ = now_ms;
+            expire();
+        }
+    }
 
     [[nodiscard]] std::uint32_t now_ms() const noexcept { return now_ms_; }
 
@@ -161,11 +174,11 @@ class LongMessages {
                                  const LongMessage* spared) noexcept;
     [[nodiscard]] bool evict_for_slot(std::uint16_t port) noexcept;
     [[nodiscard]] bool stands_still(const LongMessage* message) const noexcept;
+    void expire() noexcept;
     void evict(LongMessage& message) noexcept;
     void remove(LongMessage& message) noexcept;
 
-    KeyHash hash_;
-    std::uint64_t secret_;
+    KeyHash::Key secret_;
     ChunkPool pool_;
     Streams streams_;
     EvictedMessages evicted_;

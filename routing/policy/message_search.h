@@ -34,13 +34,15 @@ class FragmentSearch {
     // Notes a new fragment, which is in turn or kept. Searches it if it is in turn.
     void add(LongMessage& message, std::uint16_t index, RuleScanner::Bytes payload) noexcept;
 
+    // Searches the fragment whose turn it is, and does nothing else.
+    void search_next(LongMessage& message, RuleScanner::Bytes payload) noexcept;
+
     // Searches kept fragments whose turn has come, but not too many for one call. `keeps`: they
     // are needed afterwards.
     void catch_up(LongMessage& message, bool keeps) noexcept;
     [[nodiscard]] bool is_behind(const LongMessage& message) const noexcept;
 
   private:
-    void search_next(LongMessage& message, RuleScanner::Bytes payload) noexcept;
     void search_pack(LongMessage& message) noexcept;
     void find_data_end(LongMessage& message) noexcept;
     void take_findings(LongMessage& message) noexcept;

@@ -25,6 +25,11 @@ struct RuleGroup {
     HyperscanDatabase block;   // for a message in one piece
     HyperscanDatabase stream;  // for a message in fragments
 
+    // Whether it searches all bytes as they are.
+    [[nodiscard]] bool is_plain() const noexcept {
+        return depth == kNoLimit && message_depth == kNoLimit && !utf8;
+    }
+
     // The searched part of a message in one piece. In UTF-8 mode it ends before the first invalid
     // byte, because Hyperscan's behaviour is undefined for invalid UTF-8.
     [[nodiscard]] std::span<const std::uint8_t> part_of(

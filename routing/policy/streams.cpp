@@ -80,6 +80,10 @@ void Streams::search(Slot slot, PolicyDirection direction, const Piece& piece) n
 
 void Streams::search_group(std::size_t number, Stream& stream, const Piece& piece) noexcept {
     const RuleGroup& group = scanner_.groups()[number];
+    if (group.is_plain() && !piece.is_last && piece.data_end == 0) [[likely]] {
+        stream.state = State::open;
+        return scanner_.search(stream.handle.get(), piece.bytes);
+    }
     const std::size_t left = group.message_depth - std::min(group.message_depth, piece.offset);
     RuleScanner::Bytes part = piece.bytes.first(std::min({piece.bytes.size(), group.depth, left}));
     const std::uint64_t part_end = piece.offset + part.size();

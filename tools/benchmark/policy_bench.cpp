@@ -214,7 +214,7 @@ tl::expected<void, std::string> measure_long(const PolicyBenchOptions& options,
     while (alone.sound() && streams.size() < FragmentTurns::kSenders) {
         streams.push_back(alone.open());
     }
-    if (!alone.sound() || std::ranges::count(streams, nullptr) > 0) {
+    if (!alone.sound() || std::count(streams.begin(), streams.end(), nullptr) > 0) {
         return tl::unexpected(std::string("Hyperscan cannot open streams for the rules"));
     }
     FragmentTurns ours;
