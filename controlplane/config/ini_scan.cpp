@@ -42,12 +42,10 @@ class Scanner {
     explicit Scanner(std::string_view text) : text_(text) {}
 
     IniScan run() {
-        for (std::size_t start = 0; start < text_.size();) {
-            const std::size_t end = std::min(text_.find('\n', start), text_.size());
+        for (std::string_view rest = text_; !rest.empty();) {
             ++line_;
-            offset_ = start;
-            scan_line(text_.substr(start, end - start));
-            start = end + 1;
+            offset_ = text_.size() - rest.size();
+            scan_line(take_line(rest));
         }
         return std::move(scan_);
     }
@@ -66,13 +64,6 @@ class Scanner {
     }
 
     void scan_line(std::string_view raw) {
-        if (!raw.empty() && raw.back() == '\r') {
-            raw.remove_suffix(1);
-        }
-        if (raw.find('\r') != std::string_view::npos) {
-            fail("a line ends with CR alone; allowed: LF or CR LF");
-            return;
-        }
         if (raw.size() > kConfigLineBytesMax) {
             fail("line of " + std::to_string(raw.size()) + " bytes; allowed: at most " +
                  std::to_string(kConfigLineBytesMax));

@@ -31,7 +31,9 @@ int keep_quiet(const char* /*format*/, ...) {
     return 0;
 }
 
-Dictionary load(std::string_view text) {
+Dictionary load(std::string_view piece) {
+    std::string text(piece);
+    std::ranges::replace(text, '\r', '\n');  // iniparser ends a line at LF only
     const Descriptor file(memfd_create("posthaste-ini", MFD_CLOEXEC));
     if (!file.is_open() || !write_all(file.get(), text)) {
         return nullptr;

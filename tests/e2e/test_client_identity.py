@@ -228,6 +228,16 @@ def test_processes_that_create_a_key_file_at_once_get_the_same_key(hosts: TwoHos
         f"{posthaste.key_id(tmp_path / 'key')}\n"}
 
 
+def test_a_key_file_gives_the_same_id_with_each_kind_of_line_end(
+        hosts: TwoHosts, tmp_path: pathlib.Path, language: str) -> None:
+    expected = posthaste.key_id(path := tmp_path / "key")
+    text = path.read_bytes()
+    for end in (b"\r", b"\r\n"):
+        agent = Agent(hosts, "a", language, key_file=write(path, text.replace(b"\n", end)))
+        assert str(agent.registered().id) == str(expected)
+        agent.close()
+
+
 def test_an_unusable_file_or_id_is_refused_with_the_cause(
         hosts: TwoHosts, tmp_path: pathlib.Path, language: str) -> None:
     def cause(**options: Any) -> str:

@@ -3,20 +3,58 @@
 
 #include <iostream>
 #include <string>
+#include <utility>
 
 #include "tools/ctl/command.h"
 #include "tools/ctl/words.h"
 
 namespace posthaste::tools {
 
+namespace {
+
+// Reads lines that end with LF, CR LF or CR. It reads nothing behind a line's end, since a program
+// at the other end of a pipe may wait for the answer first.
+class BatchLines {
+  public:
+    explicit BatchLines(std::istream& input) : input_(input) {}
+
+    [[nodiscard]] bool next(std::string& line) {
+        line.clear();
+        for (char c = 0; input_.get(c);) {
+            const bool completes_end = std::exchange(after_cr_, c == '\r') && c == '\n';
+            if (c != '\r' && c != '\n') {
+                line.push_back(c);
+            } else if (!completes_end) {
+                return true;
+            }
+        }
+        return !line.empty();
+    }
+
+  private:
+    std::istream& input_;
+    bool after_cr_ = false;
+};
+
+tl::expected<std::vector<std::string>, std::string> words_of_batch_line(std::string_view line) {
+    constexpr std::string_view kMark = "\xef\xbb\xbf";
+    if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff")) {
+        return tl::unexpected(std::string("the commands are saved as UTF-16; allowed: UTF-8"));
+    }
+    return split_words(line.starts_with(kMark) ? line.substr(kMark.size()) : line);
+}
+
+}  // namespace
+
 int run_batch(RouterClient& router, const Settings& settings, std::istream& lines) {
     Settings one_line = settings;
     one_line.one_line = true;
     int exit_code = kExitOk;
     std::size_t number = 0;
-    for (std::string line; std::getline(lines, line);) {
+    BatchLines input(lines);
+    for (std::string line; input.next(line);) {
         ++number;
-        const auto words = split_words(line);
+        const auto words = words_of_batch_line(line);
         if (words && words->empty()) {
             continue;
         }

@@ -303,6 +303,14 @@ TEST_F(posthastectl, a_batch_stops_at_its_first_error) {
     EXPECT_EQ(run({}, "show 'version\n").status, 2);
 }
 
+TEST_F(posthastectl, a_batch_may_have_a_byte_order_mark_and_any_line_ends) {
+    const Server server(path);
+    const Finished stopped =
+        run({}, "\xef\xbb\xbf# a comment\r\r\nagent drain " + kConfigured + "\ragent remove x\r");
+    EXPECT_EQ(stopped.out, "draining: agent " + kConfigured + "\n");
+    EXPECT_NE(stopped.err.find("stopped at line 4"), std::string::npos) << stopped.err;
+}
+
 TEST_F(posthastectl, help_is_of_the_client_or_of_the_routers_commands) {
     const Server server(path);
     const Finished client = run({"--help"});

@@ -155,6 +155,11 @@ EVP_PKEY* credentials_load_key(const struct identity* identity, const char* path
     if (text == NULL) {
         return NULL;
     }
+    for (char* at = text; at < text + bytes; ++at) { /* libcrypto ends a line at LF only */
+        if (is_line_end(at, text + bytes)) {
+            *at = '\n';
+        }
+    }
     char password[] = ""; /* so that libcrypto asks for none */
     BIO* const source = BIO_new_mem_buf(text, (int)bytes);
     EVP_PKEY* const key =

@@ -63,7 +63,8 @@ def load_key(path: FilePath) -> PrivateKey:
     """The key of a file, which is created if it is missing."""
     if not os.path.lexists(path):
         create_key(path)
-    key = PrivateKey.from_pem(read_private(path))
+    lines = read_private(path).splitlines()  # libcrypto ends a line at LF only
+    key = PrivateKey.from_pem(b"\n".join(lines) + b"\n")
     if key is None:
         raise IdentityError(f"{path}: not an Ed25519 private key in PEM format without a password")
     return key

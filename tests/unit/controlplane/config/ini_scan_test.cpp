@@ -49,6 +49,15 @@ TEST(ini_scan, blanks_around_everything_are_left_out) {
 
 TEST(ini_scan, lines_may_end_with_carriage_returns) {
     EXPECT_EQ(values_of("[a]\r\nkey = value\r\n\r\nnext = 2\r\n"), (Values{"value", "2"}));
+    EXPECT_EQ(values_of("; note\r[a]\rkey = value\r\rnext = 2\r"), (Values{"value", "2"}));
+}
+
+TEST(ini_scan, each_kind_of_line_end_counts_once) {
+    const IniScan scan = scan_ini("[a]\r\none = 1\r\rtwo = 2\nthree\r");
+    ASSERT_EQ(scan.entries.size(), 2U);
+    EXPECT_EQ(scan.entries[1].line, 4);
+    ASSERT_EQ(scan.errors.size(), 1U);
+    EXPECT_EQ(scan.errors[0].line, 5);
 }
 
 TEST(ini_scan, the_last_line_needs_no_newline) {
