@@ -31,6 +31,7 @@
 #include "controlplane/policy/policy_module.h"
 #include "controlplane/ports/port_commands.h"
 #include "controlplane/ports/ports.h"
+#include "controlplane/rate_limits/rate_limit_module.h"
 #include "controlplane/reload/reload_module.h"
 #include "controlplane/router_catalog.h"
 #include "controlplane/routes/host_mtu_module.h"
@@ -73,6 +74,7 @@ using AllModules = ModuleKinds<Tables,
                                NeighboursModule,
                                SharedAddressModule,
                                PolicyModule,
+                               RateLimitModule,
                                LookupModule,
                                AccessModule,
                                RoutesModule,
@@ -208,6 +210,7 @@ void Router::add_network() {
                               ports,
                               get<NeighboursModule>().neighbours()});
     add<PolicyModule>({config_, *publisher_, workers});
+    add<RateLimitModule>({config_, clock_, tables});
 }
 
 void Router::add_routes() {

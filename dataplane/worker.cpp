@@ -19,6 +19,7 @@
 #include "dataplane/stages/parse.h"
 #include "dataplane/stages/path_tests.h"
 #include "dataplane/stages/policy.h"
+#include "dataplane/stages/rate_limit.h"
 #include "dataplane/stages/receive.h"
 #include "dataplane/stages/resolve.h"
 #include "dataplane/stages/rewrite.h"
@@ -349,6 +350,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     timer.lap(Stage::lookup, frames);
     source_check(burst_, forwarding);
     check_tags(burst_, forwarding, fib_.session_keys(), tag_hash_);
+    limit_rates(burst_, forwarding, fib_);
     check_access(burst_, tables, negatives_);
     timer.lap(Stage::source_check, frames);
     heartbeat(burst_, forwarding, fib_, tx_);
@@ -375,6 +377,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     timer.lap(Stage::resolve, frames);
     policy_out(burst_, policies);
     timer.lap(Stage::policy_out, frames);
+    allow_reports(burst_, forwarding);
     rewrite(burst_, forwarding);
     timer.lap(Stage::rewrite, frames);
     turn_away_newcomers(burst_, punts(PuntClass::registration));

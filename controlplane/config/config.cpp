@@ -188,6 +188,15 @@ class ConfigReader {
         port.line.number = section.line;
         check_name(section, name);
         read_keys(section, SectionKind::port, &port);
+        port.rate_lines = rate_lines_of(section);
+    }
+
+    [[nodiscard]] RateLines rate_lines_of(const IniSection& section) const {
+        RateLines lines;
+        std::ranges::transform(kRateKeys, lines.begin(), [&](const char* key) {
+            return FileLine{findings_.line_of(section.line, key)};
+        });
+        return lines;
     }
 
     void read_router(const IniSection& section, std::string_view name) {
@@ -240,6 +249,7 @@ class ConfigReader {
             tenant.name = name;
             tenant.line.number = section.line;
             check_name(section, name);
+            tenant.rate_lines = rate_lines_of(section);
             read_keys(section, SectionKind::tenant, &tenant);
             tenant.accept_from_line.number = findings_.line_of(section.line, "accept_from");
             tenant.exclusive_line.number = findings_.line_of(section.line, "exclusive");

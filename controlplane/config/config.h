@@ -5,6 +5,7 @@
 // the help of every key.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -33,6 +34,13 @@ struct FileLine {
 };
 
 enum class LogLevel : std::uint8_t { error, warning, notice, info, debug };
+
+// The keys of the rate limits, in the order of routing::RateSection. A port has the first two.
+inline constexpr std::array<const char*, 4> kRateKeys = {"agent_messages_per_second",
+                                                         "agent_bytes_per_second",
+                                                         "messages_per_second",
+                                                         "bytes_per_second"};
+using RateLines = std::array<FileLine, kRateKeys.size()>;
 
 struct SystemConfig {                        // [system]
     std::string name = "posthaste";          // of this router; also the EAL file prefix
@@ -216,7 +224,11 @@ struct PortConfig {  // [port NAME]
     bool require_cookie = false;
     bool keyless_moves = false;        // its agents without a key yield to any register of their id
     std::uint32_t error_rate = 1'000;  // error frames per second
-    bool regex_patterns = false;       // agents may register regular expressions
+    std::uint64_t agent_messages_per_second = 0;  // 0: no limit
+    std::uint64_t agent_bytes_per_second = 0;
+    bool enforce = true;  // these two
+    RateLines rate_lines{};
+    bool regex_patterns = false;         // agents may register regular expressions
     std::uint32_t link_wait_ms = 2'000;  // longest wait for a link at start
     bool reconnect = true;  // memif, virtio_user: restart the port when the peer returns
     std::uint32_t path_timeout_ms = 700;  // a silent router is out after this time; 0: no tests
@@ -302,11 +314,16 @@ struct PolicyConfig {  // [policy NAME]
 struct TenantConfig {  // [tenant NAME]
     std::string name;
     std::string secret_file;
-    std::vector<std::string> ids;           // empty: all that no tenant lists
-    std::vector<std::string> capabilities;  // empty: all
-    std::vector<std::string> ports;         // empty: all
-    std::uint32_t agents_max = 0;           // 0: no limit
-    std::vector<std::string> accept_from;   // empty: everyone
+    std::vector<std::string> ids;                 // empty: all that no tenant lists
+    std::vector<std::string> capabilities;        // empty: all
+    std::vector<std::string> ports;               // empty: all
+    std::uint64_t agent_messages_per_second = 0;  // 0: no limit
+    std::uint64_t agent_bytes_per_second = 0;
+    std::uint64_t messages_per_second = 0;
+    std::uint64_t bytes_per_second = 0;
+    RateLines rate_lines{};
+    std::uint32_t agents_max = 0;          // 0: no limit
+    std::vector<std::string> accept_from;  // empty: everyone
     bool exclusive = false;
     bool enforce = true;
     std::vector<std::string> secrets;  // of the file, by with_secrets(); never printed

@@ -154,5 +154,7 @@ inline constexpr std::int64_t kDayMs = 86'400'000;
 // The rows of [port NAME] and the later sections in enum SectionKind. config_keys() has all
 // rows.
 [[nodiscard]] std::span<const KeyRow> config_keys_of_named_sections();
+// Further rows of [port NAME] and [tenant NAME].
+[[nodiscard]] std::span<const KeyRow> config_keys_of_rate_limits();
 
 }  // namespace posthaste::controlplane

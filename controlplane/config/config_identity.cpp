@@ -164,6 +164,12 @@ void check_port_demands(const Config& config, const PortConfig& port, Findings& 
              "identity, require_cookie and source_check = tag are for agents",
              "edge, or none of these keys");
     }
+    if (port.role == dataplane::Role::fabric &&
+        (port.agent_messages_per_second | port.agent_bytes_per_second) != 0) {
+        fail(kRateKeys[port.agent_messages_per_second != 0 ? 0 : 1],
+             "an agent is limited at its own router, not on a fabric port",
+             "0, or role = edge");
+    }
     if (port.identity == IdentityMode::token && config.tenants.empty()) {
         fail("identity",
              "there is no [tenant NAME], so no agent could register",

@@ -412,6 +412,9 @@ std::vector<KeyRow> all_keys() {
     all.insert(all.end(), cluster.begin(), cluster.end());
     const std::span<const KeyRow> named = config_keys_of_named_sections();
     all.insert(all.end(), named.begin(), named.end());
+    const std::span<const KeyRow> limits = config_keys_of_rate_limits();
+    all.insert(all.end(), limits.begin(), limits.end());
+    std::ranges::stable_sort(all, std::less{}, &KeyRow::section);
     return all;
 }
 

@@ -5,6 +5,7 @@
 #include <array>
 
 #include "controlplane/config/endpoint_text.h"
+#include "routing/limits/rate_limits.h"
 
 namespace posthaste::controlplane {
 
@@ -152,6 +153,24 @@ std::string passed_text(dataplane::Stage stage, const FrameRecord& record, const
     return "passed";
 }
 
+// The rate limits are timed with the source check, and follow it.
+void describe_rate_limit(const FrameRecord& record, const TraceHost& host, Json& stages) {
+    if (!record.rate.has_value() || host.rate_limits() == nullptr) {
+        return;
+    }
+    const std::string limit = host.rate_limits()->text_of(record.rate->limit, record.port);
+    if (record.reason == routing::Drop::rate_limited) {
+        if (record.last_stage == dataplane::Stage::source_check) {
+            stages["source_check"] = "passed";
+        }
+        stages["rate_limit"] = "dropped: rate_limited by " + limit;
+    } else if (record.rate->outcome == routing::RateOutcome::counted) {
+        stages["rate_limit"] = "passed, with enforce = no: over " + limit;
+    } else {
+        stages["rate_limit"] = "passed";
+    }
+}
+
 Json describe_stages(const FrameRecord& record, const TraceHost& host) {
     Json stages = Json::object();
     for (unsigned i = 0; i < dataplane::kStageCount; ++i) {
@@ -161,6 +180,9 @@ Json describe_stages(const FrameRecord& record, const TraceHost& host) {
             stages[name] = frame_verdict_text(record, host);
         } else if (record.has_entered(stage) && stage != dataplane::Stage::fast_path) {
             stages[name] = passed_text(stage, record, host);
+        }
+        if (stage == dataplane::Stage::source_check) {
+            describe_rate_limit(record, host, stages);
         }
         if (stage == dataplane::Stage::source_check &&
             record.access.outcome != dataplane::AccessOutcome::none) {

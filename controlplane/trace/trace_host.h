@@ -15,6 +15,10 @@ namespace posthaste::dataplane {
 struct FrameRecord;
 }
 
+namespace posthaste::routing {
+struct RateLimits;
+}
+
 namespace posthaste::controlplane {
 
 class TraceHost {
@@ -40,6 +44,9 @@ class TraceHost {
     [[nodiscard]] virtual std::string access_text(const dataplane::AccessNote& /*note*/) const {
         return {};
     }
+
+    // Null: there are none.
+    [[nodiscard]] virtual const routing::RateLimits* rate_limits() const { return nullptr; }
 
     [[nodiscard]] virtual std::uint64_t now_ms() const = 0;
     [[nodiscard]] virtual std::uint64_t nanoseconds(std::uint64_t cycles) const = 0;

@@ -52,6 +52,10 @@ class LiveTraceHost final : public TraceHost {
         return access == nullptr ? "the rules were removed since" : text_of(note, access->rules());
     }
 
+    const routing::RateLimits* rate_limits() const override {
+        return parts_.publisher.state().rate_limits.get();
+    }
+
     std::uint64_t now_ms() const override { return parts_.clock.now_ms(); }
 
     std::uint64_t nanoseconds(std::uint64_t cycles) const override {

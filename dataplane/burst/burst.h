@@ -16,6 +16,7 @@
 #include "dataplane/burst/slow_reason.h"
 #include "routing/frame/drop.h"
 #include "routing/frame/frame.h"
+#include "routing/limits/rate_verdict.h"
 #include "routing/lookup/fib.h"
 
 struct rte_mbuf;
@@ -75,6 +76,7 @@ struct BurstLanes {
     LaneMask unrouted;         // no usable route here: other routers are asked
     LaneMask traced;           // the fast path leaves them to the stages
     LaneMask fast;             // the fast path has handled them; the others have a `slow_reason`
+    LaneMask metered;          // the rate limits have decided: see `rate`
     LaneMask judged;           // check_access has set `access`
     LaneMask awaits_sender;    // subset: other routers must tell the sender's tenant
     LaneMask surplus_of;       // lanes that have an entry in `surplus`
@@ -99,6 +101,7 @@ struct Burst : BurstLanes {
         bytes_max;  // if too_large: the UDP payload that fits; or the length of the error's TLVs
     std::array<PuntClass, kBurstMax> punt_class;
     std::array<SlowReason, kBurstMax> slow_reason;
+    std::array<routing::RateVerdict, kBurstMax> rate;
     std::array<AccessNote, kBurstMax> access;
     std::array<std::uint8_t*, kBurstMax> message;  // set by the fast path: the message header
 

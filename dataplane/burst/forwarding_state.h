@@ -22,6 +22,7 @@
 namespace posthaste::routing {
 class AccessTable;
 class PolicySet;
+struct RateLimits;
 }  // namespace posthaste::routing
 
 namespace posthaste::dataplane {
@@ -110,6 +111,7 @@ struct ForwardingState {
     // Null: no policies. Several ForwardingStates may share one set. Only the control thread makes
     // and frees ForwardingStates, so workers never change the reference count.
     std::shared_ptr<const routing::PolicySet> policies;
+    std::shared_ptr<const routing::RateLimits> rate_limits;  // null: none; shared like `policies`
     // Null: everyone may send to everyone. Shared like `policies`.
     std::shared_ptr<const routing::AccessTable> access;
     // Traces and captures that run, at most kRecordingsMax. Shared like `policies`.

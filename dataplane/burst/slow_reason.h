@@ -21,6 +21,7 @@ enum class SlowReason : std::uint8_t {
     traced,       // a trace follows it through the stages
     unavailable,  // no route table; a CPU without AVX2 and AES; heartbeats whose acks have TLVs
     access,       // an access rule does not allow it, or the sender's tenant is not known
+    over_limit,   // refused by a rate limit
     count
 };
 
@@ -39,6 +40,7 @@ inline constexpr std::array<std::string_view, kSlowReasonCount> kSlowReasonNames
     "traced",
     "unavailable",
     "access",
+    "over_limit",
 };
 
 static_assert(!kSlowReasonNames.back().empty(), "every SlowReason has a name");
@@ -46,7 +48,8 @@ static_assert(!kSlowReasonNames.back().empty(), "every SlowReason has a name");
 // Whether frames with this reason count for the fast path's share, which is that of the messages
 // and heartbeats.
 [[nodiscard]] constexpr bool counts_for_share(SlowReason reason) noexcept {
-    return reason != SlowReason::control && reason != SlowReason::invalid;
+    return reason != SlowReason::control && reason != SlowReason::invalid &&
+           reason != SlowReason::over_limit;
 }
 
 }  // namespace posthaste::dataplane

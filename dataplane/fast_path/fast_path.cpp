@@ -7,6 +7,7 @@
 #include "dataplane/fast_path/headers.h"
 #include "dataplane/fast_path/heartbeats.h"
 #include "dataplane/fast_path/providers.h"
+#include "dataplane/fast_path/rates.h"
 #include "dataplane/fast_path/rights.h"
 #include "dataplane/fast_path/senders.h"
 
@@ -44,6 +45,10 @@ void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
     if (const LaneMask tagged = fast.with_tags(); tagged.any()) {
         verify_tags(fast, tagged, tags_);
     }
+    const routing::RateLimits* const limits = tables.forwarding.rate_limits.get();
+    if (limits != nullptr && limits->is_limited(burst.ingress)) [[unlikely]] {
+        charge_senders(fast, *limits);
+    }
 
     if (tables.forwarding.access != nullptr) {
         find_sender_entries(fast);
@@ -63,6 +68,9 @@ void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
     }
     if (const LaneMask anycast = fast.anycast & fast.open; anycast.any()) {
         messages |= providers.forward(anycast, egress);
+    }
+    if (limits != nullptr) [[unlikely]] {
+        credit_receivers(fast, messages, *limits);
     }
 
     burst.messages = messages;

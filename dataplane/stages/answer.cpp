@@ -4,6 +4,7 @@
 #include "dataplane/stages/detours.h"
 #include "dataplane/stages/error_flags.h"
 #include "dataplane/stages/error_text.h"
+#include "dataplane/stages/rate_limit.h"
 #include "dataplane/stages/segments.h"
 #include "routing/frame/answer_flags.h"
 #include "routing/frame/outer_layout.h"
@@ -75,6 +76,10 @@ void answer(Burst& burst,
             routing::TokenBucket& rate,
             TxBacklog& tx) noexcept {
     for (const unsigned lane : burst.dropped - burst.answered) {
+        if (burst.reason[lane] == routing::Drop::rate_limited) {
+            answer_over_limit(burst, lane, forwarding, tx);
+            continue;
+        }
         if (!wants_answer(burst, lane)) {
             continue;
         }

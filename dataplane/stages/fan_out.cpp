@@ -9,6 +9,7 @@
 
 #include "dataplane/stages/access.h"
 #include "dataplane/stages/account_and_free.h"
+#include "dataplane/stages/rate_limit.h"
 #include "dataplane/stages/receive.h"
 #include "dataplane/stages/recipient_mark.h"
 #include "dataplane/stages/resolve.h"
@@ -231,6 +232,7 @@ void FanOut::copy(const Burst& burst,
                   const OnwardTables& onward) noexcept {
     std::span<const FibEntry* const> to(recipients_.data(), count_ - 1);
     onward.counters.capability.copies.add(to.size());
+    allow_reports(burst, lane, to, tables.forwarding);
     while (!to.empty()) {
         const std::size_t part =
             std::min<std::size_t>(to.size(), kBurstMax - copies_->received.count());

@@ -107,6 +107,9 @@ void BurstTracer::complete(FrameRecord& record, unsigned lane) const noexcept {
     record.multicast = burst_.multicast.has(lane);
     record.access = burst_.judged.has(lane) ? burst_.access[lane] : AccessNote{};
     record.from_flow_cache = burst_.followed.has(lane);
+    if (burst_.metered.has(lane)) {
+        record.rate = burst_.rate[lane];
+    }
     if (record.has_entered(Stage::lookup)) {
         record.looked_up = recorded_route(looked_up_[lane]);
         record.route = recorded_route(burst_.dst_route[lane]);

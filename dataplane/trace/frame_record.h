@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "dataplane/burst/counters.h"
 
@@ -42,8 +43,9 @@ struct FrameRecord {
     bool multicast = false;
     bool from_flow_cache = false;
     AccessNote access{};
-    RecordedRoute looked_up{};  // after `lookup`
-    RecordedRoute route{};      // at the end
+    std::optional<routing::RateVerdict> rate{};  // on a port with rate limits
+    RecordedRoute looked_up{};                   // after `lookup`
+    RecordedRoute route{};                       // at the end
 
     [[nodiscard]] bool has_entered(Stage stage) const noexcept {
         return (stages >> static_cast<unsigned>(stage) & 1) != 0;

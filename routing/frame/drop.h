@@ -46,6 +46,7 @@ enum class Drop : std::uint8_t {
     source_spoofed,  // edge: registered, but at another endpoint
     source_moved,    // edge: a heartbeat of an agent whose session is at another router now
     bad_tag,         // edge: the tag is missing, wrong, or of an earlier session
+    rate_limited,    // edge: the sender or its tenant is over a rate limit
     unknown_agent,
     unknown_capability,
     bad_name,           // no valid name, or not the name that belongs to the id
@@ -116,6 +117,7 @@ inline constexpr DropReason kDropReasons[] = {
     {Drop::source_spoofed, "source_spoofed", ErrorCode::unauthorised},
     {Drop::source_moved, "source_moved", ErrorCode::superseded},
     {Drop::bad_tag, "bad_tag", ErrorCode::unauthorised},
+    {Drop::rate_limited, "rate_limited", ErrorCode::rate_limited},
     {Drop::unknown_agent, "unknown_agent", ErrorCode::unknown_agent},
     {Drop::unknown_capability, "unknown_capability", ErrorCode::unknown_capability},
     {Drop::bad_name, "bad_name", ErrorCode::malformed},

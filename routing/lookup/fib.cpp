@@ -206,6 +206,9 @@ const FibEntry* Fib::put(const FibEntry& entry, std::uint32_t last_heard_ms) {
     seed_slot(agent_slot, last_heard_ms, stays);
     if (old == nullptr) {
         session_keys_.set(agent_slot, {});
+        if (watcher_ != nullptr) {
+            watcher_->slot_given(slot);
+        }
     }
     if (!owned_index_->put(slot, hash, old != nullptr)) {
         hosts_.release(slot.endpoint, slot.host_place);
@@ -249,6 +252,9 @@ bool Fib::remove(const AgentId& agent) {
     }
     std::atomic_ref<std::uint32_t>(slot_entry_[old->agent_slot])
         .store(0, std::memory_order_release);
+    if (watcher_ != nullptr) {
+        watcher_->slot_freed(*old);
+    }
     retire(*old, old->agent_slot);
     --count_;
     return true;

@@ -142,6 +142,19 @@ inline NextHop NextHop::of(const FibEntry& entry) noexcept {
     return at;
 }
 
+// Learns when an id gets or loses its agent slot. Control thread only.
+class SlotWatcher {
+  public:
+    SlotWatcher() = default;
+    SlotWatcher(const SlotWatcher&) = delete;
+    SlotWatcher& operator=(const SlotWatcher&) = delete;
+    virtual ~SlotWatcher() = default;
+
+    // Before readers can find the entry.
+    virtual void slot_given(const FibEntry& entry) = 0;
+    virtual void slot_freed(const FibEntry& entry) = 0;
+};
+
 struct FibOptions {
     std::string name = "fib";    // for logs; need not be unique
     std::uint32_t capacity = 0;  // routes, 1 .. Fib::kCapacityMax
@@ -184,6 +197,10 @@ class Fib {
 
     // False if the agent was not there.
     bool remove(const AgentId& agent);
+
+    // Null: nobody.
+    void watch_slots(SlotWatcher* watcher) noexcept { watcher_ = watcher; }
+
     // Frees entries whose grace period is over. Call once per control cycle; set() also does so on
     // need.
     void reclaim();
@@ -441,6 +458,7 @@ class Fib {
     std::uint64_t rekeyed_ = 0;
     std::uint64_t indexes_made_ = 0;  // source of the indexes' version numbers
     IndexDisposal dispose_;
+    SlotWatcher* watcher_ = nullptr;
 };
 
 }  // namespace posthaste::routing

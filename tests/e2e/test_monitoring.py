@@ -51,10 +51,12 @@ def test_promtool_accepts_the_text_format_of_prometheus(lab):
 def test_a_router_with_everything_has_every_metric_and_agents_add_none(lab, table):
     secrets = write_secrets(lab.folder / "secrets", "s" * 32)
     cluster = Cluster(lab, 2, extra=[("policy words", {"expression": "secret"}),
-                                     ("tenant billing", {"secret_file": secrets})])
+                                     ("tenant billing", {"secret_file": secrets,
+                                                         "bytes_per_second": 1})])
     router = cluster.routers[1]
     site = ("port site", {"device": "net_null0,no-rx=1", "addresses": "10.77.0.2/24",
-                          "shared_address": "10.77.0.1", "kernel_interface": "bgp0"})
+                          "shared_address": "10.77.0.1", "kernel_interface": "bgp0",
+                          "agent_bytes_per_second": 1})
     router.configure([*router.sections, site, ("store", {"path": router.folder / "store.db"})])
     cluster.start()
     wait_until(lambda: router.command("show", "routers"))

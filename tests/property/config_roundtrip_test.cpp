@@ -170,6 +170,7 @@ void draw_ports(Draw& draw, Config& config) {
         if (port.role == dataplane::Role::fabric) {
             port.identity = IdentityMode::open;
             port.require_cookie = false;
+            port.agent_messages_per_second = port.agent_bytes_per_second = 0;
             port.source_check = PortConfig{}.source_check;
         }
         const std::string net = "10." + std::to_string(i) + ".0.";

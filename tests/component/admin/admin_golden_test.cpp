@@ -83,6 +83,7 @@ constexpr const char* kInCluster[] = {
     "show policy secrets",
     "show policy copies --limit 1",
     "show ports",
+    "show rate-limits",
     "show bonds",
     "show refusals",
     "show routers",

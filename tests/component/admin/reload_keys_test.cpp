@@ -117,6 +117,9 @@ const std::map<std::string, Change> kChanges = {
     {"port require_cookie", {"yes"}},
     {"port keyless_moves", {"yes"}},
     {"port error_rate", {"777"}},
+    {"port agent_messages_per_second", {"777"}},
+    {"port agent_bytes_per_second", {"777"}},
+    {"port enforce", {"no", {{"agent_bytes_per_second", "777"}}}},
     {"port regex_patterns", {"yes"}},
     {"port shared_address_priority", {"77"}},
     {"port shared_address_interval_ms", {"30000"}},
@@ -154,6 +157,10 @@ const std::map<std::string, Change> kChanges = {
     {"tenant capabilities", {"billing/*"}},
     {"tenant ports", {"edge1"}},
     {"tenant agents_max", {"77"}},
+    {"tenant agent_messages_per_second", {"777"}},
+    {"tenant agent_bytes_per_second", {"777"}},
+    {"tenant messages_per_second", {"777"}},
+    {"tenant bytes_per_second", {"777"}},
     {"tenant accept_from", {"billing"}},
     {"tenant exclusive", {"yes", {{"capabilities", "billing/*"}}}},
     {"tenant enforce", {"no"}},
@@ -311,6 +318,7 @@ Json settings_of(LiveRouter& router) {
                                       "show agent " AGENT_ID,
                                       "show policies",
                                       "show policy words",
+                                      "show rate-limits",
                                       "tenant"}) {
         all[command] = lasting(router.answer(command).value());
     }

@@ -30,6 +30,7 @@ test(
       'frame/path_test_test.cpp',
       'frame/rewrite_test.cpp',
       'identity/tag_batch_test.cpp',
+      'limits/rate_limits_test.cpp',
       'lookup/cache_switch_test.cpp',
       'lookup/host_table_test.cpp',
       'lookup/key_hash_test.cpp',

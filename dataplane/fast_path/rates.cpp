@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "dataplane/fast_path/rates.h"
+
+#include <array>
+#include <bit>
+
+namespace posthaste::dataplane {
+
+// The first loop prefetches the meters.
+void charge_senders(FastBurst& fast, const routing::RateLimits& limits) noexcept {
+    Burst& burst = fast.burst;
+    const LaneMask lanes = fast.open - fast.heartbeats;
+    if (fast.port.source_check == SourceCheck::off) {  // the senders were not looked up
+        return fast.leave(lanes, SlowReason::sender);
+    }
+    const routing::Fib& fib = fast.tables.fib;
+    std::array<routing::RateSender, kBurstMax> senders;
+    for (const unsigned lane : lanes) {
+        const LaneMask runs = fast.ipv6.has(lane) ? fast.runs & fast.ipv6 : fast.runs - fast.ipv6;
+        const auto run = std::bit_width((runs & LaneMask::first(lane + 1)).bits()) - 1;
+        const std::uint32_t entry = fast.sender_entry[static_cast<unsigned>(run)];
+        senders[lane] = {fib.slot_of_entry(entry), fib.tenants()[entry]};
+        routing::prefetch_line(&limits.ledger->meters->at(senders[lane].agent_slot));
+    }
+    const routing::RateTicks now = limits.ticks_at(burst.now_ms);
+    LaneMask refused;
+    for (const unsigned lane : lanes) {
+        const routing::WireHeader& header = fast.header(lane);
+        const routing::MeteredFrame frame{
+            header, {burst.message[lane] + header.header_bytes(), header.payload_length}};
+        burst.rate[lane] = limits.judge(frame, burst.ingress, senders[lane], now);
+        if (burst.rate[lane].is_refusal()) {
+            refused.set(lane);
+        }
+        if (burst.rate[lane].outcome == routing::RateOutcome::dropped) {
+            burst.view[lane] = {};
+            burst.drop(lane, routing::Drop::rate_limited);
+        }
+    }
+    burst.metered = lanes;
+    fast.leave(refused, SlowReason::over_limit);
+}
+
+// Messages to an agent's id have not kept their entry, so it is found again in its cached line.
+POSTHASTE_AVX2_AES void credit_receivers(FastBurst& fast,
+                                         LaneMask messages,
+                                         const routing::RateLimits& limits) noexcept {
+    LaneMask lanes;
+    for (const unsigned lane : messages) {
+        if (limits.is_limited(fast.burst.egress[lane]) &&
+            routing::MeteredFrame{fast.header(lane), {}}.asks_for_report()) {
+            lanes.set(lane);
+        }
+    }
+    const auto destination = [&fast](unsigned lane) -> const routing::AgentId& {
+        return fast.header(lane).destination;
+    };
+    const auto keep = [&fast](unsigned lane, const routing::RouteLine::Copy& route)
+                          POSTHASTE_LAMBDA { fast.entry[lane] = route.number(); };
+    const LaneMask gone =
+        for_each_route(lanes & fast.to_agents, fast.destination_line, destination, keep);
+    for (const unsigned lane : lanes - gone) {
+        limits.allow_report(fast.header(lane), fast.tables.fib.slot_of_entry(fast.entry[lane]));
+    }
+}
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The steps of the fast path for ports with rate limits. Their reference is stages/rate_limit.h.
+#pragma once
+
+#include "dataplane/fast_path/fast_burst.h"
+#include "routing/limits/rate_limits.h"
+
+namespace posthaste::dataplane {
+
+// Charges the open messages, whose senders are checked. It drops those that are over a limit, or
+// leaves them to the stages if their senders get an error.
+void charge_senders(FastBurst& fast, const routing::RateLimits& limits) noexcept;
+
+// Lets the receivers of these forwarded messages report them.
+POSTHASTE_AVX2_AES void credit_receivers(FastBurst& fast,
+                                         LaneMask messages,
+                                         const routing::RateLimits& limits) noexcept;
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "routing/limits/rate_limits.h"
+
+#include <algorithm>
+#include <bit>
+
+namespace posthaste::routing {
+
+namespace {
+
+// A short frame earns two short reports, and a long one a report of its own length.
+constexpr std::uint32_t kReportCostMin = 128;
+constexpr std::uint32_t kReportEarnedMin = 2 * kReportCostMin;
+constexpr std::uint32_t kReportSavedMax = 1U << 20;
+
+bool is_free_report(const MeteredFrame& frame, AgentMeter& meter) noexcept {
+    const std::uint32_t cost = std::max(frame.bytes(), kReportCostMin);
+    std::uint32_t saved = meter.report_bytes.load(std::memory_order_relaxed);
+    while (saved >= cost && !meter.report_bytes.compare_exchange_weak(
+                                saved, saved - cost, std::memory_order_relaxed)) {
+    }
+    return saved >= cost;
+}
+
+// The buckets that one frame draws on.
+class RateBill {
+  public:
+    struct Item {
+        const RateSection* section;
+        RateBucket* bucket;
+        RateScope scope;
+        RateMeasure measure;
+        RateTicks wait;
+
+        [[nodiscard]] std::size_t index() const noexcept {
+            return RateSection::index_of(scope, measure);
+        }
+    };
+
+    RateBill(std::uint32_t messages, std::uint32_t bytes, RateTicks now) noexcept
+        : amounts_{messages, bytes}, now_(now) {}
+
+    void add(const RateSection& section, RateScope scope, RateBuckets& buckets) noexcept {
+        for (const RateMeasure measure : {RateMeasure::messages, RateMeasure::bytes}) {
+            const auto at = static_cast<std::size_t>(measure);
+            if (section.limits[RateSection::index_of(scope, measure)].per_second == 0 ||
+                amounts_[at] == 0) {
+                continue;
+            }
+            Item& item = items_[count_++];
+            item = {&section, &buckets[at], scope, measure, buckets[at].wait(now_)};
+            const Item*& worst = section.enforce ? refusing_ : counting_;
+            if (item.wait > (worst == nullptr ? 0 : worst->wait)) {
+                worst = &item;
+            }
+        }
+    }
+
+    // The enforced limit that makes the frame wait longest. Null: none does.
+    [[nodiscard]] const Item* refusing() const noexcept { return refusing_; }
+
+    // The same for limits that are not enforced.
+    [[nodiscard]] const Item* counting() const noexcept { return counting_; }
+
+    // Limits that only count are charged as if they were enforced: not for what they would refuse.
+    void pay() noexcept {
+        for (const Item& item : std::span(items_).first(count_)) {
+            if (item.section->enforce || counting_ == nullptr) {
+                item.bucket->take(amounts_[static_cast<std::size_t>(item.measure)],
+                                  item.section->limits[item.index()].ticks_each,
+                                  now_);
+            }
+        }
+    }
+
+  private:
+    std::array<std::uint32_t, 2> amounts_;
+    RateTicks now_;
+    std::array<Item, 6> items_;
+    std::size_t count_ = 0;
+    const Item* refusing_ = nullptr;
+    const Item* counting_ = nullptr;
+};
+
+// A sender is told to wait beyond the end of its debt. It then sends in batches, and a probe does
+// not use up the room of the frame behind it.
+std::uint32_t told_wait_ms(const RateBill::Item& item) noexcept {
+    const double two_frames = item.section->limits[item.index()].ticks_each *
+                              (item.measure == RateMeasure::messages ? 2 : 2 * kReportCostMin);
+    const RateTicks refill =
+        std::clamp(static_cast<RateTicks>(two_frames), 50 * kRateTicksPerMs, 900 * kRateTicksPerMs);
+    return static_cast<std::uint32_t>((item.wait + refill) / kRateTicksPerMs);
+}
+
+RateVerdict note_excess(const RateBill::Item& item,
+                        RateSender sender,
+                        AgentMeters& meters) noexcept {
+    const RateLimitName limit{item.scope, item.measure, sender.tenant};
+    const bool refuses = item.section->enforce;
+    RateSection::State& state = *item.section->state;
+    (refuses ? state.refused : state.counted)[item.index()].fetch_add(1, std::memory_order_relaxed);
+    if (sender.agent_slot != RateSender::kStranger) {
+        AgentMeter& meter = meters.at(sender.agent_slot);
+        meter.last_limit.store(std::bit_cast<std::uint32_t>(limit), std::memory_order_relaxed);
+        (refuses ? meter.refused : meter.counted).fetch_add(1);
+        meters.mark(sender.agent_slot);
+    }
+    return {refuses ? RateOutcome::dropped : RateOutcome::counted, limit, 0};
+}
+
+}  // namespace
+
+RateTicks RateLimits::ticks_at(std::uint32_t now_ms) const noexcept {
+    const std::uint64_t recent = ledger->recent_ms.load(std::memory_order_relaxed);
+    const auto since = static_cast<std::int32_t>(now_ms - static_cast<std::uint32_t>(recent));
+    return static_cast<RateTicks>(
+               std::max<std::int64_t>(0, static_cast<std::int64_t>(recent) + since)) *
+           kRateTicksPerMs;
+}
+
+RateVerdict RateLimits::judge(const MeteredFrame& frame,
+                              std::uint16_t port,
+                              RateSender sender,
+                              RateTicks now) const noexcept {
+    const RateSection* const of_port = ports[port].section;
+    const RateSection* const of_tenant =
+        sender.tenant < tenants.size() ? tenants[sender.tenant] : nullptr;
+    const bool is_stranger = sender.agent_slot == RateSender::kStranger;
+    if (of_port == nullptr && (of_tenant == nullptr || is_stranger)) {
+        return {};
+    }
+    AgentMeter& meter =
+        is_stranger ? of_port->state->common : ledger->meters->at(sender.agent_slot);
+    if (frame.is_report() && is_free_report(frame, meter)) {
+        return {};
+    }
+    FrameCost cost(frame, ledger->fragments);
+    RateBill bill(cost.messages(), frame.bytes(), now);
+    if (of_port != nullptr) {
+        bill.add(*of_port, RateScope::agent_of_port, meter.of_port);
+    }
+    if (of_tenant != nullptr) {
+        bill.add(*of_tenant, RateScope::agent_of_tenant, meter.of_tenant);
+        bill.add(*of_tenant, RateScope::tenant, of_tenant->state->common.of_tenant);
+    }
+    if (bill.refusing() == nullptr) [[likely]] {
+        bill.pay();
+        cost.settle();
+        return bill.counting() == nullptr ? RateVerdict{}
+                                          : note_excess(*bill.counting(), sender, *ledger->meters);
+    }
+    RateVerdict verdict = note_excess(*bill.refusing(), sender, *ledger->meters);
+    const std::uint32_t error_rate = ports[port].error_rate;
+    if ((frame.header.flags & flag::want_error) != 0 && error_rate != 0 &&
+        meter.errors.wait(now) == 0) {
+        meter.errors.take(1, rate_ticks_each(error_rate), now);
+        verdict.outcome = RateOutcome::answered;
+        verdict.wait_ms = told_wait_ms(*bill.refusing());
+    }
+    return verdict;
+}
+
+void RateLimits::allow_report(const WireHeader& header, std::uint32_t agent_slot) const noexcept {
+    const MeteredFrame frame{header, {}};
+    if (!frame.asks_for_report() || header.type != static_cast<std::uint8_t>(Type::message)) {
+        return;
+    }
+    std::atomic<std::uint32_t>& saved = ledger->meters->at(agent_slot).report_bytes;
+    if (saved.load(std::memory_order_relaxed) < kReportSavedMax) {
+        saved.fetch_add(std::max(frame.bytes(), kReportEarnedMin), std::memory_order_relaxed);
+    }
+}
+
+const RateSection* RateLimits::section_of(RateLimitName limit, std::uint16_t port) const noexcept {
+    if (limit.scope == RateScope::agent_of_port) {
+        return port < ports.size() ? ports[port].section : nullptr;
+    }
+    return limit.tenant < tenants.size() ? tenants[limit.tenant] : nullptr;
+}
+
+std::string RateLimits::text_of(RateLimitName limit, std::uint16_t port) const {
+    const RateSection* const section = section_of(limit, port);
+    const std::size_t index = RateSection::index_of(limit.scope, limit.measure);
+    if (section == nullptr || section->limits[index].per_second == 0) {
+        return "a limit that a reload has removed";
+    }
+    const RateLimit& rate = section->limits[index];
+    return (section->is_tenant ? "[tenant " : "[port ") + section->name + "] " + rate.key + " = " +
+           std::to_string(rate.per_second) + " (" + rate.place + ")";
+}
+
+}  // namespace posthaste::routing

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// RateLimits: the limits of all ports and tenants, as workers apply them. Immutable once published;
+// the buckets and counters that it refers to are atomic, and outlast a reload.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "routing/limits/agent_meters.h"
+#include "routing/limits/frame_cost.h"
+#include "routing/limits/rate_verdict.h"
+
+namespace posthaste::routing {
+
+struct RateLimit {
+    std::uint64_t per_second = 0;  // 0: there is none
+    double ticks_each = 0;
+    std::string key{};
+    std::string place{};  // FILE:LINE
+};
+
+// A [port] or a [tenant] that has limits. Of its four, a port has only the first two.
+struct RateSection {
+    static constexpr std::size_t kLimits = 4;
+
+    struct State {
+        // Of a port: shared by senders that are not registered here. Of a tenant: `of_tenant` has
+        // its limits as a whole.
+        AgentMeter common;
+        std::array<std::atomic<std::uint64_t>, kLimits> refused{};  // frames
+        std::array<std::atomic<std::uint64_t>, kLimits> counted{};
+    };
+
+    [[nodiscard]] static std::size_t index_of(RateScope scope, RateMeasure measure) noexcept {
+        return (scope == RateScope::tenant ? 2U : 0U) + static_cast<std::size_t>(measure);
+    }
+
+    bool enforce = true;
+    std::shared_ptr<State> state{};
+    std::array<RateLimit, kLimits> limits{};
+    bool is_tenant = false;
+    std::string name{};
+};
+
+// What all versions of the limits share.
+struct RateLedger {
+    explicit RateLedger(const std::array<std::uint64_t, 2>& secret) noexcept : fragments(secret) {}
+
+    FragmentAccounts fragments;
+    std::unique_ptr<AgentMeters> meters;
+    // A recent time. It tells how often the milliseconds of workers have wrapped.
+    std::atomic<std::uint64_t> recent_ms{0};
+};
+
+struct RateSender {
+    static constexpr std::uint32_t kStranger = ~0U;
+
+    std::uint32_t agent_slot = kStranger;
+    std::uint16_t tenant = 0;
+};
+
+struct RateLimits {
+    struct OfPort {
+        const RateSection* section = nullptr;
+        std::uint32_t error_rate = 0;  // errors a second, for each agent
+    };
+
+    [[nodiscard]] bool is_limited(std::uint16_t port) const noexcept {
+        return (limited_ports >> port & 1) != 0;
+    }
+
+    [[nodiscard]] RateTicks ticks_at(std::uint32_t now_ms) const noexcept;
+
+    // Decides about a frame that came in on the port, and charges it if it passes.
+    [[nodiscard]] RateVerdict judge(const MeteredFrame& frame,
+                                    std::uint16_t port,
+                                    RateSender sender,
+                                    RateTicks now) const noexcept;
+
+    // A frame goes to this agent. If it asks for a report, the agent may send that for free.
+    void allow_report(const WireHeader& header, std::uint32_t agent_slot) const noexcept;
+
+    // Null: a reload has removed it.
+    [[nodiscard]] const RateSection* section_of(RateLimitName limit,
+                                                std::uint16_t port) const noexcept;
+    // As in "[port edge0] agent_bytes_per_second = 1000 (posthaste.ini:12)".
+    [[nodiscard]] std::string text_of(RateLimitName limit, std::uint16_t port) const;
+
+    // A bit for each port that has limits, or on which a tenant with limits may register.
+    std::uint64_t limited_ports = 0;
+    std::shared_ptr<RateLedger> ledger;
+    std::vector<OfPort> ports;
+    std::vector<const RateSection*> tenants;  // by FibEntry::tenant; may be shorter
+    std::vector<std::unique_ptr<const RateSection>> sections;
+};
+
+}  // namespace posthaste::routing
