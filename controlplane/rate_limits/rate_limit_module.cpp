@@ -38,11 +38,16 @@ constexpr MetricSource kOfLimitedTenants{"/limited_tenants", "tenant", "name"};
 
 // clang-format off
 constexpr Metric kRateLimitMetrics[] = {
-    {"port_rate_refused", kCounter, kOfLimitedPorts, "refused", "Frames that a rate limit of the port has refused.", "key"},
-    {"port_rate_counted", kCounter, kOfLimitedPorts, "counted", "Frames over a rate limit of the port that is not enforced.", "key"},
-    {"tenant_rate_refused", kCounter, kOfLimitedTenants, "refused", "Frames that a rate limit of the tenant has refused.", "key"},
-    {"tenant_rate_counted", kCounter, kOfLimitedTenants, "counted", "Frames over a rate limit of the tenant that is not enforced.", "key"},
-    {"rate_limited_agents", kGauge, kOfRouter, "rate_limited_agents", "Agents over a rate limit within the last 10 s, at most 1000."},
+    {"port_rate_refused", kCounter, kOfLimitedPorts, "refused",
+     "Frames that a rate limit of the port has refused.", "key"},
+    {"port_rate_counted", kCounter, kOfLimitedPorts, "counted",
+     "Frames over a rate limit of the port that is not enforced.", "key"},
+    {"tenant_rate_refused", kCounter, kOfLimitedTenants, "refused",
+     "Frames that a rate limit of the tenant has refused.", "key"},
+    {"tenant_rate_counted", kCounter, kOfLimitedTenants, "counted",
+     "Frames over a rate limit of the tenant that is not enforced.", "key"},
+    {"rate_limited_agents", kGauge, kOfRouter, "rate_limited_agents",
+     "Agents over a rate limit within the last 10 s, at most 1000."},
 };
 // clang-format on
 

@@ -2,7 +2,6 @@
 #include "dataplane/fast_path/rates.h"
 
 #include <array>
-#include <bit>
 
 namespace posthaste::dataplane {
 
@@ -16,9 +15,8 @@ void charge_senders(FastBurst& fast, const routing::RateLimits& limits) noexcept
     const routing::Fib& fib = fast.tables.fib;
     std::array<routing::RateSender, kBurstMax> senders;
     for (const unsigned lane : lanes) {
-        const LaneMask runs = fast.ipv6.has(lane) ? fast.runs & fast.ipv6 : fast.runs - fast.ipv6;
-        const auto run = std::bit_width((runs & LaneMask::first(lane + 1)).bits()) - 1;
-        const std::uint32_t entry = fast.sender_entry[static_cast<unsigned>(run)];
+        const std::uint32_t entry =
+            fast.runs.has(lane) ? fast.sender_entry[lane] : fast.sender_entry[fast.run_before(lane)];
         senders[lane] = {fib.slot_of_entry(entry), fib.tenants()[entry]};
         routing::prefetch_line(&limits.ledger->meters->at(senders[lane].agent_slot));
     }

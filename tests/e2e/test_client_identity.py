@@ -35,11 +35,13 @@ PATIENCE = 40.0
 class Agent:
     """A running echo_agent.py. `checkout`: with the clients of earlier_release.clients_of()."""
 
+    PROGRAM = ECHO_AGENT
+
     def __init__(self, hosts: TwoHosts, host: str, language: str,
                  checkout: pathlib.Path | None = None, **options: Any) -> None:
         env = ["env", f"PYTHONPATH={checkout}/tools/client",
                f"LD_LIBRARY_PATH={checkout}/build-release/tools/client/c"] if checkout else []
-        self.process = hosts.start(host, *env, sys.executable, ECHO_AGENT, language, "ROUTER",
+        self.process = hosts.start(host, *env, sys.executable, self.PROGRAM, language, "ROUTER",
                                    json.dumps(options, default=str), stdin=subprocess.PIPE)
         self.lines: queue.Queue[str] = queue.Queue()
         threading.Thread(target=self.read, daemon=True).start()

@@ -231,6 +231,9 @@ ph_error ph_flush(ph_agent* agent, int timeout_ms) {
     while (waited == PH_OK && !all_sent(agent)) {
         waited = await(agent, FOR_CHANGE, deadline);
     }
+    if (waited == PH_NO_ANSWER && throttle_is_recent(agent->core, now_us())) {
+        waited = PH_LIMITED_NO_ANSWER;
+    }
     const ph_error error = waited == PH_INTERRUPTED ? waited : ph_core_failure(agent->core);
     pthread_mutex_unlock(&agent->lock);
     return error != PH_OK ? error : waited;

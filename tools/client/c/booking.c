@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "internal.h"
 
-enum { TLV_RETRY = 51 };
-
 static const uint64_t kRetryMin = 20 * MS, kRetryMax = 30000 * MS;
 static const uint64_t kRetryJitterMax = 250 * MS; /* is added to a wait, and at most an eighth */
 

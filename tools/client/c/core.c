@@ -317,7 +317,8 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
 
 bool ph_may_have_arrived(ph_error error) {
     return error == PH_OK || error == PH_NO_ANSWER || error == PH_FAILED || error == PH_CLOSED ||
-           error == PH_INTERRUPTED || error == PH_GONE || error == PH_PENDING;
+           error == PH_INTERRUPTED || error == PH_GONE || error == PH_PENDING ||
+           error == PH_LIMITED_NO_ANSWER;
 }
 
 const char* ph_error_text(ph_error error) {
@@ -353,7 +354,8 @@ const char* ph_error_text(ph_error error) {
         "not delivered before the timeout",
         "the provider's client is too old for this",
         "the caller waits no longer",
-        "nothing has come yet"};
+        "nothing has come yet",
+        "rate limited; the message may have arrived"};
     if ((unsigned)error < sizeof kCodes / sizeof *kCodes) {
         return kCodes[error];
     }

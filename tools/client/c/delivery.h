@@ -102,6 +102,7 @@ struct delivery {
     bool named;       /* the last one had the capability's name */
     bool whole;       /* all fragments were sent */
     bool doubt;       /* an agent that is gone may have got it */
+    bool limited;     /* a rate limit has refused a frame of it */
     uint64_t first_at, first_number; /* of the first copy */
     uint64_t wait, again_at;
     ph_error code;  /* of the router, with which it has failed */
@@ -274,6 +275,7 @@ struct deliveries {
     struct timers timers;
     uint64_t due_at;         /* the first of them, after the last deliveries_due() */
     uint64_t stalled_until;  /* see has_stalled() */
+    uint64_t paused_until;   /* see throttle.h; 0: it has never paused */
     unsigned datagram_bytes; /* that the agent's own network takes */
     uint64_t busy_timeout;   /* the least for a few frames, while the host is busy; else 0 */
     unsigned burst_frames;   /* long ones that a socket's buffer holds; 0: not known */

@@ -266,6 +266,9 @@ uint64_t feeds_due(ph_core* core, uint64_t now) {
         all->closing = true;
         feeds_hurry(core, now);
     }
+    if (now < core->deliveries.paused_until) {
+        return core->deliveries.paused_until;
+    }
     for (struct timer* timer; (timer = timers_take(&all->timers, now)) != NULL;) {
         serve_feed(core, OWNER(timer, struct feed, timer), now);
     }

@@ -185,7 +185,7 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64
     }
     const size_t size = header_bytes(core, tlv_bytes) + frame.bytes;
     if (repeated && size > DATAGRAM_MIN && delivery->path->code == PH_OK &&
-        delivery->state != EARLY) {
+        delivery->state != EARLY && !throttle_is_recent(core, now)) {
         size_repeated(core, delivery, size, now);
     }
 }

@@ -9,6 +9,7 @@
 #include "feed.h"
 #include "identity.h"
 #include "pace.h"
+#include "throttle.h"
 #include "trials.h"
 
 /* --- address.c --- */

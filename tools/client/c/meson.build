@@ -61,6 +61,7 @@ client_sources = files(
   'subscription_order.c',
   'subscriptions.c',
   'table.c',
+  'throttle.c',
   'timers.c',
   'trace.c',
   'trains.c',

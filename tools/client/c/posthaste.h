@@ -37,6 +37,7 @@ typedef enum ph_error {
     PH_UNKNOWN_CAPABILITY = 2,
     PH_NO_PROVIDER = 3,
     PH_UNAUTHORISED = 7, /* of a message: a content policy drops it, and no other message */
+    PH_RATE_LIMITED = 8, /* until the timeout; no program has got the message */
     PH_TOO_LARGE = 11,
     PH_CONFLICT = 14,   /* another process claims this id; the agent stays registered */
     PH_FORBIDDEN = 16,  /* the receiver's tenant does not accept this agent's tenant */
@@ -51,17 +52,16 @@ typedef enum ph_error {
     PH_INTERRUPTED = 108, /* by a signal; a request may have arrived */
     PH_FORKED = 109,      /* the agent was opened before fork(), by the parent */
     PH_GONE = 110,        /* the destination has ended or restarted; the message may have arrived */
-    PH_NOT_DELIVERED = 111, /* the timeout has passed, and no program has got the message */
-    PH_UNSUPPORTED = 112,   /* the provider's client is too old for ph_to_provider() */
-    PH_CANCELLED = 113,     /* the caller waits no longer for the answer */
-    PH_PENDING = 114        /* the next part of an answer has not come yet */
+    PH_NOT_DELIVERED = 111,    /* the timeout has passed, and no program has got the message */
+    PH_UNSUPPORTED = 112,      /* the provider's client is too old for ph_to_provider() */
+    PH_CANCELLED = 113,        /* the caller waits no longer for the answer */
+    PH_PENDING = 114,          /* the next part of an answer has not come yet */
+    PH_LIMITED_NO_ANSWER = 115 /* rate-limited until the timeout; it may have arrived */
 } ph_error;
 
 /* False: no program has got the message, so it can be sent again without harm. */
 bool ph_may_have_arrived(ph_error error);
-
-/* The name of an error, in English. */
-const char* ph_error_text(ph_error error);
+const char* ph_error_text(ph_error error); /* its name, in English */
 
 typedef struct ph_id {
     uint8_t bytes[16];

@@ -295,6 +295,10 @@
 #define take_in_hand ph_private_take_in_hand
 #define tally_release ph_private_tally_release
 #define tell_reason ph_private_tell_reason
+#define throttle_explains ph_private_throttle_explains
+#define throttle_is_recent ph_private_throttle_is_recent
+#define throttle_pause ph_private_throttle_pause
+#define throttle_retry ph_private_throttle_retry
 #define time_in ph_private_time_in
 #define timer_close ph_private_timer_close
 #define timer_open ph_private_timer_open

@@ -162,6 +162,9 @@ static void too_large(ph_core* core, struct delivery* delivery, unsigned limit, 
 }
 
 void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
+    if (frame->performative == RATE_LIMITED) {
+        throttle_pause(core, frame, now);
+    }
     struct delivery* const delivery = delivery_find(core, frame->conversation, frame->number, NULL);
     if (delivery == NULL && frame->performative == PH_TOO_LARGE) {
         size_refused(core, frame, limit_of(frame), now);
@@ -201,6 +204,10 @@ void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
         if (code == OVERLOADED || code == RATE_LIMITED) {
             count_loss(delivery);
         }
-        rest(core, delivery, RESTING, now);
+        if (code == RATE_LIMITED) {
+            throttle_retry(core, delivery, now);
+        } else {
+            rest(core, delivery, RESTING, now);
+        }
     }
 }

@@ -393,6 +393,8 @@ static void expire(ph_core* core, struct delivery* delivery, uint64_t now) {
     ph_error error = PH_NO_ANSWER;
     if (is_undelivered(delivery) && path->code != PH_OK) {
         error = path->unreachable ? PH_NOT_DELIVERED : path->code;
+    } else if (throttle_explains(core, delivery, path, now)) {
+        error = is_undelivered(delivery) ? PH_RATE_LIMITED : PH_LIMITED_NO_ANSWER;
     } else if (is_undelivered(delivery) && delivery->has_context) {
         error = PH_NOT_DELIVERED;
     }

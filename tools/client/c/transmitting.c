@@ -112,7 +112,8 @@ void enqueue(ph_core* core, struct delivery* delivery, bool first) {
 void transmit_first(ph_core* core, struct delivery* delivery, uint64_t now) {
     struct path* const path = delivery->path;
     if (!list_is_empty(&path->ready) || path->scout != NULL || path->flying >= path->window.size ||
-        path->trip.smoothed > kBurst || fills_buffers(core, delivery, now)) {
+        path->trip.smoothed > kBurst || now < core->deliveries.paused_until ||
+        fills_buffers(core, delivery, now)) {
         enqueue(core, delivery, false);
         return;
     }
@@ -393,6 +394,10 @@ static void divide_misfits(ph_core* core, struct path* path, uint64_t now) {
 }
 
 void transmit(ph_core* core, struct path* path, uint64_t now) {
+    if (now < core->deliveries.paused_until) {
+        timer_set(&core->deliveries.timers, &path->timer, core->deliveries.paused_until);
+        return;
+    }
     if (path->scout != NULL && path->scout->state == SENDING) { /* it would wait for itself */
         rest(core, path->scout, CALLING, now);
     }

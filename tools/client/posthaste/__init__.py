@@ -9,7 +9,7 @@ from . import blocking
 from .agent import Agent
 from .errors import (
     Closed, Failed, Forbidden, Gone, IdentityError, IdInUse, NoAnswer, NoProvider, PosthasteError,
-    Refused, TooLarge, Undelivered, UnknownAgent, Unsupported)
+    RateLimited, Refused, TooLarge, Undelivered, UnknownAgent, Unsupported)
 from .identity import key_id
 from .message import Message
 from .queries import Provider
@@ -17,6 +17,7 @@ from .to_all import Missed
 from .tracing import new_traceparent
 
 __all__ = ["Agent", "Closed", "Failed", "Forbidden", "Gone", "IdInUse", "IdentityError", "Message",
-           "Missed", "NoAnswer", "NoProvider", "PosthasteError", "Provider", "Refused", "TooLarge",
-           "Undelivered", "UnknownAgent", "Unsupported", "blocking", "key_id", "new_traceparent"]
+           "Missed", "NoAnswer", "NoProvider", "PosthasteError", "Provider", "RateLimited",
+           "Refused", "TooLarge", "Undelivered", "UnknownAgent", "Unsupported", "blocking",
+           "key_id", "new_traceparent"]
 __version__ = "1.0.0"

@@ -371,7 +371,7 @@ class Agent(Base):
                     lambda done: self._when_feed_room(to, done) if full else self._when_room(done),
                     until - time.monotonic())
             except asyncio.TimeoutError:
-                raise with_delivery(NoAnswer(f"not sent: no room for {timeout} s"), False) from None
+                raise self._no_room(timeout) from None
         start(None)
 
     async def receive(self, timeout: float | None = None) -> Message | None:

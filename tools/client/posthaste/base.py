@@ -18,7 +18,7 @@ from .closing import CLOSE_SECONDS, Owed, Start, when_room, when_sent
 from .core import Answered, Destination
 from .credentials import FilePath
 from .delivery import REPEATS, Delivery, Done
-from .errors import Closed, Failed, NoAnswer, PosthasteError, Refused, with_delivery
+from .errors import Closed, Failed, NoAnswer, PosthasteError, RateLimited, Refused, with_delivery
 from .frame import DRAINING, FAILURE, OVERLOADED, UNKNOWN_CAPABILITY
 from .headers import Headers, encode_headers
 from .identity import identify
@@ -356,11 +356,16 @@ class Base(ToAll):
                                 traceparent=traceparent, headers=block, repeat=REPEATS[repeat],
                                 parts=parts)
 
+    def _no_room(self, timeout: float) -> NoAnswer:
+        throttle = self.line.core.deliveries.transmitter.throttle
+        text = f"not sent: no room for {timeout} s"
+        return with_delivery(throttle.timeout(text, time.monotonic()), False)
+
     def _result(self, answer: Arrival | PosthasteError, to: uuid.UUID | str,
                 timeout: float) -> Message:
         """The answer to a request; raises what went wrong."""
         if isinstance(answer, PosthasteError):
-            if type(answer) is NoAnswer:
+            if type(answer) in (NoAnswer, RateLimited):
                 answer.args = (f"no answer from {to} in {timeout} s: {answer}",)
             raise answer
         if answer.frame.performative == FAILURE:

@@ -343,7 +343,7 @@ class Agent(Base):
         if self.line.is_neglected() and not self._calling:
             self.wait(lambda: False, 0)
         if must_wait() and not self.wait(lambda: self._line is None or not must_wait(), timeout):
-            raise with_delivery(NoAnswer(f"not sent: no room for {timeout} s"), False)
+            raise self._no_room(timeout)
 
     def send(self, to: uuid.UUID | str, data: bytes, *, acknowledge: bool = False,
              timeout: float = 30.0, conversation: int | None = None, strategy: str = "sticky",

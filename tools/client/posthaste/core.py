@@ -356,7 +356,8 @@ class Core:
             self.queries.due(now)
         first = min(first, self.arrivals.due(now), self.deliveries.due(now), cutter.look_at)
         if self.feeds.is_active():
-            first = min(first, self.feeds.due(now))
+            paused_until = self.deliveries.transmitter.throttle.until
+            first = min(first, paused_until if now < paused_until else self.feeds.due(now))
         if self.subscriptions.table:
             first = min(first, self.subscriptions.due(now))
         if self.queries.open:

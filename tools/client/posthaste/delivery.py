@@ -93,6 +93,7 @@ class Delivery:
     first_at = 0.0  # of the first copy
     first_number = 0  # of that frame on its path
     code = 0  # of the last refusal
+    limited = False  # a rate limit has refused a frame of it
     wait = 0.0
     again_at = wake_at = NEVER
 

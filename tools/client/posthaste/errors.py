@@ -37,6 +37,15 @@ class Gone(NoAnswer):
     code = 0
 
 
+class RateLimited(NoAnswer):
+    """The timeout has passed while a rate limit of the router held this agent back. A message may
+    have arrived all the same: see `delivered`."""
+
+    REASON = "rate-limited by the router"
+    name = "rate-limited"
+    code = ERROR_NAMES.index(name)
+
+
 class Failed(PosthasteError):
     """The other agent received the request, and its handler failed. The text is its reason."""
 

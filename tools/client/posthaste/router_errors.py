@@ -38,6 +38,8 @@ class RouterErrors:
         self.verdicts = Verdicts(deliveries, cutter)
 
     def frame(self, frame: Frame, now: float) -> None:
+        if frame.performative == RATE_LIMITED:
+            self.transmitter.throttle.pause(frame, now)
         delivery = self.deliveries.open.get((frame.conversation, frame.message))
         if delivery is None and frame.performative == TOO_LARGE:
             self.transmitter.sizes.refused(frame, limit_of(frame), now)
@@ -70,7 +72,10 @@ class RouterErrors:
             if code in (OVERLOADED, RATE_LIMITED):
                 path.window.lost(delivery.first_number, path.next_number, path.trip)
             delivery.code = code
-            self.transmitter.rest(delivery, now)
+            if code == RATE_LIMITED:
+                self.transmitter.throttle.retry(self.transmitter, delivery, path, now)
+            else:
+                self.transmitter.rest(delivery, now)
 
     def _too_large(self, delivery: Delivery, path: Path, frame: Frame, now: float) -> None:
         transmitter, sizes = self.transmitter, self.transmitter.sizes

@@ -11,7 +11,8 @@ from posthaste_client import AGENT, error_name
 from .delivery import (
     CALLING, EARLY, ENDED, IN_HAND, REPEAT_IF_SILENT, RESTING, WAITING, Delivery, Done, Sequence,
     ignore)
-from .errors import Gone, NoAnswer, PosthasteError, Refused, Unsupported, refusal, with_delivery
+from .errors import (
+    Gone, NoAnswer, PosthasteError, RateLimited, Refused, Unsupported, refusal, with_delivery)
 from .frame import (
     ACKNOWLEDGE, ANSWERS, CANCEL, EXTENDED, HEADERS, INFORM, NO_PROVIDER, NUMBERS, PACKED, PART,
     PROBE, PROBE_PAYLOAD, UNKNOWN_AGENT, UNKNOWN_CAPABILITY)
@@ -401,6 +402,8 @@ class Deliveries:
         error: PosthasteError
         if delivered is False and path.code in ABSENT and not path.unreachable:
             error = refusal(path.code)
+        elif self.transmitter.throttle.explains(delivery, path, now):
+            error = with_delivery(RateLimited(RateLimited.REASON), delivered)
         else:
             why = "nobody has reported the message"
             if delivery.state == IN_HAND:

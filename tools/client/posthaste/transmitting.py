@@ -20,6 +20,7 @@ from .frame import (
 from .path import Path, Sent
 from .registration import Registration
 from .sizing import Sizes
+from .throttle import Throttle
 from .timers import NEVER, Random, Timers, jitter
 
 ALL = -1  # the bits of all fragments
@@ -67,6 +68,7 @@ class Transmitter:
         self._around_index = b"", b""  # the header of the last fragment that has left
         self.timeouts = 0  # of all paths
         self.bursts = Bursts()
+        self.throttle = Throttle()
 
     # Frames.
 
@@ -161,7 +163,7 @@ class Transmitter:
             self._around_index = header[:index_at], header[index_at + 2:]
         if repeated and not path.code and delivery.state != EARLY:
             size = HEADER_BYTES + self.registration.tag_room() + len(tlvs) + len(data)
-            if size > DATAGRAM_MIN:
+            if size > DATAGRAM_MIN and not self.throttle.is_recent(now):
                 self.sizes.repeated(delivery, path, size, now)
 
     @staticmethod
@@ -235,6 +237,7 @@ class Transmitter:
     def start(self, delivery: Delivery, path: Path, now: float) -> None:
         """Sends a new message at once if nothing else waits."""
         if path.ready or path.scout or path.flying >= path.window.size or \
+                now < self.throttle.until or \
                 path.trip.smoothed > BURST_SECONDS or now - path.sent_at > IDLE_SECONDS or \
                 path.flying and path.flying >= self.bursts.most(delivery, path, now):
             self.enqueue(delivery)
@@ -433,6 +436,9 @@ class Transmitter:
 
     def serve(self, path: Path, now: float) -> None:
         """Finds losses, and sends what may be sent."""
+        if now < self.throttle.until:
+            self.timers.set(path, self.throttle.until)
+            return
         if path.scout is not None and path.scout.state == SENDING:  # it would wait for itself
             self.rest(path.scout, now, CALLING)
         if path.has_misfits:
