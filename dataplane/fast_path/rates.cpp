@@ -15,8 +15,8 @@ void charge_senders(FastBurst& fast, const routing::RateLimits& limits) noexcept
     const routing::Fib& fib = fast.tables.fib;
     std::array<routing::RateSender, kBurstMax> senders;
     for (const unsigned lane : lanes) {
-        const std::uint32_t entry =
-            fast.runs.has(lane) ? fast.sender_entry[lane] : fast.sender_entry[fast.run_before(lane)];
+        const std::uint32_t entry = fast.runs.has(lane) ? fast.sender_entry[lane]
+                                                        : fast.sender_entry[fast.run_before(lane)];
         senders[lane] = {fib.slot_of_entry(entry), fib.tenants()[entry]};
         routing::prefetch_line(&limits.ledger->meters->at(senders[lane].agent_slot));
     }

@@ -63,6 +63,7 @@ enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_TRACE = 3, TLV_TAG = 4, TLV_ERROR = 5
 enum { TLV_LIMIT = 9 }; /* in the error too-large */
 
 enum { TLV_STRUCK = 12, TLV_BEGIN_AGAIN, TLV_STANDING }; /* in the errors of policies */
+
 enum { TLV_RETRY = 51 }; /* in the errors rate-limited and overloaded */
 
 enum { TLV_ORDER = 7, TLV_PART = 8, ORDER_BYTES = 12, PART_BYTES = 12, FRAGMENT_BYTES = 4 };
