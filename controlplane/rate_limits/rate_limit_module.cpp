@@ -230,7 +230,7 @@ Outcome RateLimitModule::show_rate_limits(std::size_t rows) {
     for (auto at = limited_.begin(); at != limited_.end() && agents.size() < rows; ++at) {
         agents.push_back(row_of(*at));
     }
-    return Json{{"limits", limits}, {"agents", agents}, {"total", limited_.size()}};
+    return Json{{"limits", limits}, {"agents", agents}, {"agents_kept", limited_.size()}};
 }
 
 }  // namespace posthaste::controlplane

@@ -42,7 +42,7 @@ class RateLimitModule final : public Module {
     // {limits: [{section: "port NAME"|"tenant NAME", key, value, enforced, refused: frames,
     // counted: frames that enforce = no has let pass, where: FILE:LINE}], agents: [{agent, port,
     // tenant: name|null, limit: section and key of the last one that it exceeded, refused, counted,
-    // last_ago_ms}], total: agents that are kept}
+    // last_ago_ms}], agents_kept: count}
     //
     // The latest agents first, at most `rows`. They are kept for ten minutes.
     [[nodiscard]] Outcome show_rate_limits(std::size_t rows);

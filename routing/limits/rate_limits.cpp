@@ -82,13 +82,14 @@ class RateBill {
     const Item* counting_ = nullptr;
 };
 
-// A sender is told to wait beyond the end of its debt. It then sends in batches, and a probe does
-// not use up the room of the frame behind it.
+// A sender is told to wait beyond the end of its debt, for the room of several short frames. It
+// then sends in batches, and its probes do not use up the room of the frames behind them.
 std::uint32_t told_wait_ms(const RateBill::Item& item) noexcept {
-    const double two_frames = item.section->limits[item.index()].ticks_each *
-                              (item.measure == RateMeasure::messages ? 2 : 2 * kReportCostMin);
+    constexpr double kFrames = 16;
+    const double ticks = kFrames * item.section->limits[item.index()].ticks_each *
+                         (item.measure == RateMeasure::messages ? 1 : kReportCostMin);
     const RateTicks refill =
-        std::clamp(static_cast<RateTicks>(two_frames), 50 * kRateTicksPerMs, 900 * kRateTicksPerMs);
+        std::clamp(static_cast<RateTicks>(ticks), 50 * kRateTicksPerMs, 800 * kRateTicksPerMs);
     return static_cast<std::uint32_t>((item.wait + refill) / kRateTicksPerMs);
 }
 

@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from lab.namespaces import wait_until
 from test_rate_limits import BYTES, MESSAGES, LimitedAgent, hosts_of_a_router, shown  # noqa: F401
 from test_secrets import both_clients_of_both_releases, change  # noqa: F401
 
@@ -41,3 +42,37 @@ def test_share_of_the_limit(hosts, clients, key, limit, command, by_name, size):
           ", ".join(f"{'released ' * bool(old)}{language} {each:.2f}"
                     for (language, old), each in zip(clients, shares)) +
           f"; {shown(hosts.router)['limits'][0]['refused']} frames refused")
+
+
+@pytest.mark.parametrize("count, size", [(1_600, 100), (160, 5_000)])
+def test_messages_to_all(hosts, count, size):
+    change(hosts.router, ("port edge0", {MESSAGES: count // SECONDS}))
+    sender = LimitedAgent(hosts, "a", "python").registered()
+    receivers = [LimitedAgent(hosts, "a", language, capabilities=["news"]).registered()
+                 for language in ("python", "c")]
+    hosts.await_capability("news")
+    began = time.monotonic()
+    sender.order("all", "news", count, size)
+    assert all(receiver.has_got(count) for receiver in receivers)
+    print(f"\n{count} of {size} bytes to all: {(SECONDS - 1) / (time.monotonic() - began):.2f}")
+
+
+def test_neighbour_of_limited_senders(hosts, clients):
+    change(hosts.router, ("port edge0", {MESSAGES: 1_000}))
+    neighbour, echo = (LimitedAgent(hosts, host, "c").registered() for host in "ab")
+    pairs = [[LimitedAgent(hosts, host, *kind).registered() for host in "ab"] for kind in clients]
+
+    def round_trip():
+        began = time.monotonic()
+        neighbour.order("ask", echo.id, 400, 100)
+        neighbour.expect("sent")
+        return (time.monotonic() - began) / 400 * 1e6
+
+    alone = round_trip()
+    for sender, receiver in pairs:
+        sender.order("send", receiver.id, 5_000, 1_000)
+    wait_until(lambda: shown(hosts.router)["agents_kept"] == len(pairs), 30)
+    beside = round_trip()
+    assert all(receiver.has_got(5_000) for _, receiver in pairs)
+    assert neighbour.id not in {row["agent"] for row in shown(hosts.router)["agents"]}
+    print(f"\nround trip of a neighbour: {alone:.0f} us alone, {beside:.0f} us beside them")

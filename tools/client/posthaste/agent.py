@@ -14,7 +14,7 @@ from typing import Any
 from .base import NO_HANDLER, Base, destination
 from .closing import CLOSE_SECONDS, DELIVER_SECONDS, interrupts
 from .delivery import Done
-from .errors import Closed, NoAnswer, PosthasteError, with_delivery
+from .errors import Closed, NoAnswer, PosthasteError
 from .handlers import Handlers, next_turn
 from .headers import Headers
 from .message import Message

@@ -17,7 +17,7 @@ from .agent import OPEN_SECONDS
 from .base import NO_HANDLER, Base, destination
 from .closing import CLOSE_SECONDS, DELIVER_SECONDS, interrupts
 from .delivery import Done
-from .errors import Closed, NoAnswer, PosthasteError, with_delivery
+from .errors import Closed, NoAnswer, PosthasteError
 from .headers import Headers
 from .message import Message
 from .queries import Provider, Query
