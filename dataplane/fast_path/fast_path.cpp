@@ -50,8 +50,9 @@ void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
         charge_senders(fast, *limits);
     }
 
-    if (tables.forwarding.access != nullptr) {
-        find_sender_entries(fast);
+    const bool has_rules = tables.forwarding.access != nullptr;
+    if (has_rules) {
+        find_entries(fast);
     }
     const std::uint64_t with_room = ports_with_room(burst.received.count());
     LaneMask heartbeats = fast.heartbeats & fast.open;
@@ -62,12 +63,14 @@ void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
     }
     Egress egress(fast, with_room);
     LaneMask messages;
-    if (const LaneMask to_agents = fast.to_agents & fast.open; to_agents.any()) {
-        messages = tables.forwarding.access == nullptr ? egress.to_agents(to_agents)
-                                                       : forward_by_rights(fast, to_agents, egress);
+    if (const LaneMask to_agents = fast.to_agents & fast.open; to_agents.any() && !has_rules) {
+        messages = egress.to_agents(to_agents);
     }
     if (const LaneMask anycast = fast.anycast & fast.open; anycast.any()) {
         messages |= providers.forward(anycast, egress);
+    }
+    if (has_rules) {  // last, so that the tenants have come from memory
+        messages |= forward_by_rights(fast, fast.to_agents & fast.open, egress);
     }
     if (limits != nullptr) [[unlikely]] {
         credit_receivers(fast, messages, *limits);

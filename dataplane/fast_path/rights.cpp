@@ -26,12 +26,27 @@ POSTHASTE_IN_LOOP void look_up_senders(FastBurst& fast, LaneMask lanes) noexcept
         const routing::NextHop hop = route.hop();
         fast.sender_entry[lane] = route.number();
         fast.sender_router[lane] = hop.router();
+        routing::prefetch_line(fast.tables.fib.tenants() + route.number());
         if (relayed ? !hop.is_remote() : hop.where() > routing::NextHop::kHost) [[unlikely]] {
             odd.set(lane);
         }
     };
     const LaneMask unknown = for_each_route(lanes, fast.sender_line, source, take);
     fast.leave(unknown | odd, SlowReason::access);
+}
+
+POSTHASTE_IN_LOOP void find_agent_routes(FastBurst& fast, LaneMask lanes) noexcept {
+    const std::uint16_t* const tenants = fast.tables.fib.tenants();
+    const auto destination = [&fast](unsigned lane) -> const routing::AgentId& {
+        return fast.header(lane).destination;
+    };
+    const auto take = [&](unsigned lane, const routing::RouteLine::Copy& route) POSTHASTE_LAMBDA {
+        fast.burst.dst_nexthop[lane] = route.hop();
+        fast.entry[lane] = route.number();
+        routing::prefetch_line(tenants + route.number());
+    };
+    const LaneMask unknown = for_each_route(lanes, fast.destination_line, destination, take);
+    fast.leave(unknown, SlowReason::destination);
 }
 
 // Returns the lanes that may not take the way back.
@@ -115,7 +130,7 @@ POSTHASTE_IN_LOOP LaneMask guarded_for_far_providers(const FastBurst& fast,
 
 }  // namespace
 
-POSTHASTE_AVX2_AES void find_sender_entries(FastBurst& fast) noexcept {
+POSTHASTE_AVX2_AES void find_entries(FastBurst& fast) noexcept {
     if (fast.port.role == Role::fabric || fast.port.source_check == SourceCheck::off) {
         look_up_senders(fast, fast.open - fast.heartbeats);
     } else {
@@ -123,27 +138,13 @@ POSTHASTE_AVX2_AES void find_sender_entries(FastBurst& fast) noexcept {
             fast.sender_entry[lane] = fast.sender_entry[fast.run_before(lane)];
         }
     }
-    const std::uint16_t* const tenants = fast.tables.fib.tenants();
-    for (const unsigned lane : fast.open - fast.heartbeats) {
-        routing::prefetch_line(tenants + fast.sender_entry[lane]);
-    }
+    find_agent_routes(fast, fast.to_agents & fast.open);
 }
 
 POSTHASTE_AVX2_AES LaneMask forward_by_rights(FastBurst& fast,
                                               LaneMask lanes,
                                               Egress& egress) noexcept {
-    const std::uint16_t* const tenants = fast.tables.fib.tenants();
-    const auto destination = [&fast](unsigned lane) -> const routing::AgentId& {
-        return fast.header(lane).destination;
-    };
-    const auto take = [&](unsigned lane, const routing::RouteLine::Copy& route) POSTHASTE_LAMBDA {
-        fast.burst.dst_nexthop[lane] = route.hop();
-        fast.entry[lane] = route.number();
-        routing::prefetch_line(tenants + route.number());
-    };
-    const LaneMask unknown = for_each_route(lanes, fast.destination_line, destination, take);
-    fast.leave(unknown, SlowReason::destination);
-    const LaneMask done = egress.to_next_hops(check_rights(fast, lanes - unknown));
+    const LaneMask done = egress.to_next_hops(check_rights(fast, lanes));
     fast.ids_found += done.count();
     return done;
 }

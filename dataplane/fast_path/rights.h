@@ -10,11 +10,11 @@
 
 namespace posthaste::dataplane {
 
-// Finds the entries of all senders of open messages, and prefetches their tenants. After
-// check_senders().
-POSTHASTE_AVX2_AES void find_sender_entries(FastBurst& fast) noexcept;
+// Finds the entries of all senders, and the routes of messages to agents. It prefetches their
+// tenants. After check_senders().
+POSTHASTE_AVX2_AES void find_entries(FastBurst& fast) noexcept;
 
-// In place of Egress::to_agents().
+// In place of Egress::to_agents(), after find_entries().
 [[nodiscard]] POSTHASTE_AVX2_AES LaneMask forward_by_rights(FastBurst& fast,
                                                             LaneMask lanes,
                                                             Egress& egress) noexcept;

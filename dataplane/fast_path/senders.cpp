@@ -86,6 +86,9 @@ class SenderCheck {
     not_registered(LaneMask lanes, bool strict) const noexcept {
         const SenderCheck self = *this;  // in registers
         const LaneMask with_tags = fast_.with_tags();
+        const bool has_rules = fast_.forwarding.access != nullptr;
+        const LaneMask with_more = has_rules ? lanes : with_tags;
+        const std::uint16_t* const tenants = fast_.tables.fib.tenants();
         LaneMask elsewhere;
         const auto source = [&self](unsigned lane) -> const routing::AgentId& {
             return reinterpret_cast<const routing::WireHeader*>(self.messages_[lane])->source;
@@ -93,8 +96,13 @@ class SenderCheck {
         const auto check = [&](unsigned lane,
                                const routing::RouteLine::Copy& route) POSTHASTE_LAMBDA {
             self.fast_.sender_entry[lane] = route.number();
-            if (with_tags.has(lane)) {
-                routing::prefetch_line(&self.fast_.tables.fib.slot_of_entry(route.number()));
+            if (with_more.has(lane)) {
+                if (with_tags.has(lane)) {
+                    routing::prefetch_line(&self.fast_.tables.fib.slot_of_entry(route.number()));
+                }
+                if (has_rules) {
+                    routing::prefetch_line(tenants + route.number());
+                }
             }
             if (!self.is_from_host(lane) || !self.comes_by(lane, route, strict)) [[unlikely]] {
                 elsewhere.set(lane);

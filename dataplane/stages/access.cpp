@@ -26,6 +26,11 @@ bool comes_over_fabric(const Burst& burst, const ForwardingState& forwarding) no
     return forwarding.ports[burst.ingress].role == Role::fabric;
 }
 
+// Also true of a local agent that runs at another router while it drains here.
+bool is_at_router(const FibEntry& agent) noexcept {
+    return agent.kind == routing::RouteKind::remote || agent.router != routing::kNoRouter;
+}
+
 const FibEntry* agent_or_null(const FibEntry* entry) noexcept {
     return entry != nullptr && entry->kind != routing::RouteKind::capability ? entry : nullptr;
 }
@@ -81,8 +86,7 @@ bool is_on_way_back(const Burst& burst, unsigned lane, const ForwardingState& fo
                 ways.is_open(ways.namer().within(way, header.conversation), burst.now_ms));
     };
     const FibEntry* const sender = burst.src_route[lane];
-    if (sender != nullptr && sender->router != routing::kNoRouter &&
-        comes_over_fabric(burst, forwarding) &&
+    if (sender != nullptr && is_at_router(*sender) && comes_over_fabric(burst, forwarding) &&
         takes(ways.namer().from_router(sender->router, header.destination))) {
         return true;
     }
@@ -241,7 +245,7 @@ void check_access(Burst& burst,
         } else if (burst.to_capability.has(lane)) {
             if (may_ask_for_sender(burst, lane, forwarding, negatives)) {
                 burst.awaits_sender.set(lane);
-            } else if (forwarding.policies != nullptr && burst.live.has(lane)) {
+            } else if (forwarding.prepared[burst.ingress].has_ingress_policy) {
                 static_cast<void>(refuse_if_unwanted(burst, lane, tables));
             }
         } else if (const FibEntry* const target = agent_or_null(burst.dst_route[lane])) {
@@ -306,7 +310,7 @@ void open_way_back(const Burst& burst,
     const TenantIndex from = burst.access[lane].from;
     const bool is_far = comes_over_fabric(burst, forwarding);
     // The next router chooses among its providers, whose tenants may be any.
-    const bool may_be_any = burst.to_capability.has(lane) && recipient.router != routing::kNoRouter;
+    const bool may_be_any = burst.to_capability.has(lane) && is_at_router(recipient);
     const bool is_needed = may_be_any
                                ? access.rules().is_guarded(from)
                                : !access.rules().accepts(access.index_of(recipient.tenant), from);
@@ -329,7 +333,7 @@ void open_way_back(const Burst& burst,
     if (recipient.kind == routing::RouteKind::local) {
         open(ways.namer().from_agent(recipient.agent, header.source));
     }
-    if (recipient.router != routing::kNoRouter) {
+    if (is_at_router(recipient)) {
         open(ways.namer().from_router(recipient.router, header.source));
     }
 }

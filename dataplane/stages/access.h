@@ -11,8 +11,8 @@
 
 namespace posthaste::dataplane {
 
-// Judges messages to agents. If there are policies, it also refuses messages that no provider
-// accepts, so that no policy sees them. Runs before policy_in().
+// Judges messages to agents. If the port has ingress policies, it also refuses messages that no
+// provider accepts, so that no policy sees them. Runs before policy_in().
 void check_access(Burst& burst,
                   const CapabilityTables& tables,
                   routing::NegativeCache& negatives) noexcept;

@@ -47,6 +47,20 @@ constexpr std::size_t kSlotArrays = 3;
 // Overhead of DPDK's heap per allocation.
 constexpr std::size_t kPieceBytes = 128;
 
+// Only the first is initialised. A large array lies in whole hugepages: with access rules, each
+// frame reads two random places of it.
+std::uint16_t* allocate_tenants(std::size_t count) {
+    constexpr std::size_t kHugepage = std::size_t{2} << 20;
+    const std::size_t unit = count * sizeof(std::uint16_t) >= kHugepage / 4 ? kHugepage : 64;
+    const std::size_t bytes = (count * sizeof(std::uint16_t) + unit - 1) / unit * unit;
+    auto* const tenants = static_cast<std::uint16_t*>(std::aligned_alloc(unit, bytes));
+    if (tenants != nullptr) {
+        advise_hugepages(tenants, bytes);
+        tenants[0] = 0;
+    }
+    return tenants;
+}
+
 // For ThreadSanitizer: the entry is written before the index publishes it, but part of that
 // synchronisation is inside librte_hash, where the sanitizer does not see it. Fib::entry() acquires
 // this store.
@@ -113,11 +127,7 @@ bool Fib::allocate() {
     if (entry_slot_ != nullptr) {
         advise_hugepages(entry_slot_, entry_count_ * sizeof *entry_slot_);
     }
-    const std::size_t numbers = entry_count_ + std::size_t{1};
-    entry_tenant_ = static_cast<std::uint16_t*>(std::calloc(numbers, sizeof *entry_tenant_));
-    if (entry_tenant_ != nullptr) {
-        advise_hugepages(entry_tenant_, numbers * sizeof *entry_tenant_);
-    }
+    entry_tenant_ = allocate_tenants(entry_count_ + std::size_t{1});
     load_slots_ = allocate_slots();
     const std::uint32_t stripes = change_stripes_for(entry_count_);
     change_counts_ = static_cast<std::atomic<std::uint32_t>*>(
@@ -194,9 +204,7 @@ const FibEntry* Fib::put(const FibEntry& entry, std::uint32_t last_heard_ms) {
     FibEntry& slot = entries_[index];
     slot = entry;
     slot.agent_slot = entry_slot_[index] = agent_slot;
-    if (entry_tenant_[index + 1] != entry.tenant) {  // without tenants its pages stay unused
-        entry_tenant_[index + 1] = entry.tenant;
-    }
+    entry_tenant_[index + 1] = entry.tenant;
     slot.host_place = slot.is_attached() && !fits_next_hop(slot.endpoint)
                           ? hosts_.acquire(slot.endpoint)
                           : HostTable::kNoPlace;

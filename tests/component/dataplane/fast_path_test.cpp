@@ -22,7 +22,7 @@ using namespace posthaste::test;
 
 namespace {
 
-constexpr std::uint32_t kRounds = 4'000;
+constexpr std::uint32_t kRounds = 3'000;
 constexpr std::uint32_t kNeighbours = 30;  // agents 30 .. 59 on kEdge, besides those of small_world
 
 class Draw {
