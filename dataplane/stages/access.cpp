@@ -97,7 +97,12 @@ bool is_on_way_back(const Burst& burst, unsigned lane, const ForwardingState& fo
 void disallow(Burst& burst, unsigned lane, Drop why, const AccessTable& access) noexcept {
     AccessNote& note = burst.access[lane];
     const AccessVerdict verdict = access.rules().judge(note.from, note.to);
-    access.counts().add(note.from, note.to, verdict);
+    // A policy runs some frames through the stages again. Those to agents were counted before it.
+    const bool is_again = burst.to_capability.has(lane) ? burst.revisit == Revisit::egress
+                                                        : burst.revisit != Revisit::none;
+    if (verdict == AccessVerdict::refused || !is_again) {
+        access.counts().add(note.from, note.to, verdict);
+    }
     if (verdict == AccessVerdict::refused) {
         note.outcome = AccessOutcome::refused;
         burst.drop(lane, why);
@@ -174,6 +179,13 @@ void judge_for_provider(Burst& burst, unsigned lane, const CapabilityTables& tab
                 ? nullptr
                 : choose_accepting(
                       accepting_ask(burst, lane, *set, tables.forwarding), tables, burst.now_ms);
+        if (other == nullptr && burst.revisit == Revisit::egress && set != nullptr &&
+            refusing_provider(accepting_ask(burst, lane, *set, tables.forwarding), access) !=
+                nullptr) {
+            // It has passed here before, so it was redirected. A policy's copy has no mark.
+            note.outcome = AccessOutcome::redirected;
+            return;
+        }
         if (other == nullptr) {
             if (!refuse_if_unwanted(burst, lane, tables)) {
                 tables.counters.no_provider.add(1);
@@ -245,7 +257,8 @@ void check_access(Burst& burst,
         } else if (burst.to_capability.has(lane)) {
             if (may_ask_for_sender(burst, lane, forwarding, negatives)) {
                 burst.awaits_sender.set(lane);
-            } else if (forwarding.prepared[burst.ingress].has_ingress_policy) {
+            } else if (forwarding.prepared[burst.ingress].has_ingress_policy &&
+                       burst.is_first_pass()) {
                 static_cast<void>(refuse_if_unwanted(burst, lane, tables));
             }
         } else if (const FibEntry* const target = agent_or_null(burst.dst_route[lane])) {

@@ -47,9 +47,9 @@ class WaysBack {
             return folded_product(of_id(beginner, keys_[0], keys_[1]), keys_[4] ^ router);
         }
 
-        // The same within one conversation.
+        // The same within one conversation. Without mix(), numbers in a row would share lines.
         [[nodiscard]] Way within(Way way, std::uint64_t conversation) const noexcept {
-            return folded_product(way ^ keys_[4], conversation ^ keys_[5]);
+            return folded_product(way ^ keys_[4], mix(conversation ^ keys_[5]));
         }
 
       private:

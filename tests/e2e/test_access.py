@@ -31,12 +31,12 @@ def secret_of(tenant):
 
 
 class Teams:
-    """Two routers, and agents of the tenants on their hosts."""
+    """Two routers with two workers each, and agents of the tenants on their hosts."""
 
-    def __init__(self, lab, build, programs, extra=()):
+    def __init__(self, lab, build, programs):
         self.lab, self.build, self.programs, self.started = lab, build, programs, []
         self.files = {name: write_secrets(lab.folder / name, secret_of(name)) for name in RULES}
-        self.cluster = Cluster(lab, 2, extra=[*extra, *(
+        self.cluster = Cluster(lab, 2, extra=[("dataplane", {"workers": 2}), *(
             (f"tenant {name}", {"secret_file": self.files[name], **keys})
             for name, keys in RULES.items())]).start()
         self.routers = self.cluster.routers
@@ -283,6 +283,29 @@ def test_a_rule_is_tried_and_changed_by_reloads(teams):
     assert 'posthaste_access_would_refuse_to_frames_total{tenant="billing"} 1' in \
         subprocess.run([program(teams.build, "posthastectl"), "--socket", teams.routers[1].socket,
                         "show", "metrics"], capture_output=True, text=True, check=True).stdout
+
+
+def test_the_target_of_a_redirect_answers_whatever_the_rules_say(teams):
+    """The policy for frames that leave keeps some fragments, and runs them again."""
+    router, first, scan = teams.routers[1], next(NAMES), next(NAMES)
+    teams.provider("c", "billing", 1, scan)
+    teams.provider("c", "shop", 1, first)
+    closed, caller, before = teams.raw("vault", 1), teams.caller("c", "shop", 1), router.sections
+    router.configure([
+        *before, ("policy scan", {"expression": "^count", "action": "redirect",
+                                  "redirect": scan}),
+        ("policy leaving", {"expression": "never", "action": "drop", "direction": "out"})])
+    try:
+        router.command("reload")
+        assert caller.request(scan, "hello").name == "Forbidden"
+        receiver = caller.request(first, "hello").source
+        wait_until(lambda: caller.request(first, "count 1 5").source != receiver, PATIENCE)
+        answer = caller.request(first, "count 1 5", 60_000)
+        assert (answer.name, answer.data) == ("ok", b"0....") and answer.source != receiver
+        assert caller.request(str(closed.id), "count 1 5").name == "Forbidden"
+    finally:
+        router.configure(before)
+        router.command("reload")
 
 
 def test_a_trace_names_the_rule(teams):
