@@ -12,6 +12,7 @@
 #include "routing/frame/client_flags.h"
 #include "routing/frame/outer_layout.h"
 #include "routing/policy/examiner.h"
+#include "routing/policy/pack_edit.h"
 #include "routing/policy/redirect.h"
 
 namespace posthaste::dataplane {
@@ -137,16 +138,14 @@ void LaneActions::redirect(unsigned rank) noexcept {
 }
 
 void LaneActions::replace_by_stand_in(std::size_t count_at) noexcept {
-    rte_mbuf* const first = burst_.frame[lane_];
-    std::uint8_t* const bytes = bytes_of(first);
+    std::uint8_t* const bytes = inbox().frame_buffer(1);
+    std::memcpy(bytes, frame_.data, frame_.facts.payload_at);
     const std::uint16_t count = routing::outer::load_be16(bytes + count_at);
-    if (count == UINT16_MAX || frame_.data != bytes) {
-        return drop(routing::Drop::policy_wait);
-    }
     routing::outer::store_be16(bytes + count_at, count + 1U);
-    std::memset(bytes + frame_.facts.payload_at, 0, frame_.facts.payload_bytes);
-    if (routing::outer::load_be16(bytes + view().l4 + routing::outer::kUdpChecksum) != 0) {
-        write_udp_checksum(first, view());
+    bytes[frame_.facts.payload_at] = 0;
+    routing::set_payload_bytes(bytes, view(), 1);
+    if (count == UINT16_MAX || !replace(bytes, 1)) {
+        drop(routing::Drop::policy_wait);
     }
 }
 

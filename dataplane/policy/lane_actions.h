@@ -63,7 +63,7 @@ class LaneActions {
 
     void redirect(unsigned rank) noexcept;
 
-    // Makes the frame a fragment of zeros, of a message with one more fragment. `count_at`: the
+    // Makes the frame a fragment of one zero, of a message with one more fragment. `count_at`: the
     // offset of the count in the frame.
     void replace_by_stand_in(std::size_t count_at) noexcept;
 

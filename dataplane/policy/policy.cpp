@@ -69,12 +69,14 @@ struct FragmentTlv {
 void police_whole(LaneActions& lane, PolicyMask among) noexcept {
     routing::RuleScanner& scanner = lane.set().scanner(lane.tables().worker);
     scanner.begin();
-    routing::search_payload(scanner, among, lane.header().flags, lane.frame().payload());
+    const PolicyMask overruled = routing::search_payload(
+        scanner, lane.set().actions(), among, lane.header().flags, lane.frame().payload());
     if (scanner.failed()) [[unlikely]] {
         return lane.refuse_after_failed_scan();
     }
     unsigned rank = 0;
-    const routing::Policy* const policy = lane.set().decisive(scanner.matched() & among, rank);
+    const routing::Policy* const policy =
+        lane.set().decisive(scanner.matched() & among & ~overruled, rank);
     const PolicyAction action = policy == nullptr ? PolicyAction::count : policy->action;
     if (action == PolicyAction::redirect && routing::sender_can_resend(lane.header().flags) &&
         !follows_redirect(lane.header())) {

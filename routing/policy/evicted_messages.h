@@ -16,36 +16,50 @@ namespace posthaste::routing {
 
 class EvictedMessages {
   public:
-    explicit EvictedMessages(std::size_t bytes)
-        : buckets_(std::max<std::size_t>(bytes / sizeof(Bucket), 1)) {}
+    EvictedMessages(std::size_t bytes, unsigned ports)
+        : buckets_(std::max<std::size_t>(bytes / sizeof(Bucket), 1)),
+          of_one_port_(ports > 1 ? kEntries * 3 / 4 : kEntries) {}
 
-    // Remembers the hash until that time, or up to a second longer. False: there is no room.
+    // Remembers the hash until that time, or up to a second longer. False: there is no room, or
+    // the rest is for other ports.
     [[nodiscard]] bool add(std::uint64_t hash,
+                           std::uint16_t port,
                            std::uint32_t until_ms,
                            std::uint32_t now_ms) noexcept {
+        std::uint64_t* unused = nullptr;
+        unsigned own = 0;
         for (std::uint64_t& entry : buckets_[place_of(hash)].entries) {
             if (!is_live(entry, now_ms)) {
-                entry = hash << kTimeBits | tick_of(until_ms);
-                is_used_ = true;
-                return true;
+                unused = &entry;
+            } else if ((entry >> kTimeBits & kPortMask) == port) {
+                ++own;
             }
         }
-        return false;
+        if (unused == nullptr || own >= of_one_port_) {
+            return false;
+        }
+        *unused = hash << kHashShift | (port & kPortMask) << kTimeBits | tick_of(until_ms);
+        is_used_ = true;
+        return true;
     }
 
     [[nodiscard]] bool has(std::uint64_t hash, std::uint32_t now_ms) const noexcept {
         return is_used_ &&
                std::ranges::any_of(buckets_[place_of(hash)].entries, [&](std::uint64_t entry) {
-                   return (entry ^ hash << kTimeBits) >> kTimeBits == 0 && is_live(entry, now_ms);
+                   return (entry ^ hash << kHashShift) >> kHashShift == 0 && is_live(entry, now_ms);
                });
     }
 
   private:
+    static constexpr unsigned kEntries = 16;  // of a bucket
+    // An entry has a part of the hash, the port and the time.
+    static constexpr unsigned kHashShift = 22;
+    static constexpr std::uint64_t kPortMask = 63;
     static constexpr unsigned kTimeBits = 16;
     static constexpr std::uint16_t kTicksMax = 64;  // that an entry lies ahead
 
     struct alignas(128) Bucket {
-        std::array<std::uint64_t, 16> entries{};
+        std::array<std::uint64_t, kEntries> entries{};
     };
 
     [[nodiscard]] static std::uint16_t tick_of(std::uint32_t ms) noexcept {
@@ -62,6 +76,7 @@ class EvictedMessages {
     }
 
     std::vector<Bucket> buckets_;
+    unsigned of_one_port_;  // entries in a bucket
     bool is_used_ = false;
 };
 

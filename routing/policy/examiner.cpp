@@ -57,7 +57,7 @@ Examiner::Examiner(RuleScanner& scanner,
     : scanner_(scanner),
       actions_(actions),
       messages_(scanner, bytes, ports),
-      search_(scanner, messages_),
+      search_(scanner, actions, messages_),
       frame_(WholeFrame::kMax) {}
 
 bool Examiner::acts(const LongMessage& message, PolicyMask action) const noexcept {
@@ -76,7 +76,8 @@ bool Examiner::wants_frames(const LongMessage& message) const noexcept {
 
 // Whether the policy that would decide now drops or redirects.
 bool Examiner::may_be_stopped(const LongMessage& message) const noexcept {
-    const PolicyMask acting = message.matched & message.among & actions_.acting();
+    const PolicyMask acting =
+        message.matched & message.among & actions_.acting() & ~message.overruled;
     return (acting & -acting & actions_.stopping()) != 0;
 }
 
@@ -179,6 +180,9 @@ FragmentDecision Examiner::decide(LongMessage& message,
                                   const Fragment& fragment,
                                   Arrival arrival) noexcept {
     if (arrival.is_recorded) {
+        const bool is_unsearched = message.is_searching && fragment.index >= message.searched;
+        arrival.is_suspect = is_unsearched && (arrival.is_new || message.is_enforced) &&
+                             search_.search_early(message, fragment.frame.payload());
         judge(message);
     }
     FragmentDecision decision;
@@ -192,7 +196,7 @@ FragmentDecision Examiner::decide(LongMessage& message,
     } else if (fragment.follows_redirect && fragment.index == 0 && !arrival.is_new) {
         // Its sender hears only the new receiver. Perhaps the verdict was forgotten.
         decision = {after_stall(message, fragment, Fate::pass)};
-    } else if (message.is_enforced && must_wait(message, fragment)) {
+    } else if (message.is_enforced && must_wait(message, fragment, arrival.is_suspect)) {
         decision = {put_aside(message, fragment)};
     } else {
         note_passed(message, fragment);
@@ -239,7 +243,7 @@ void Examiner::judge(LongMessage& message) noexcept {
     search_.catch_up(message, wants_frames(message));
     const PolicyMask matched = message.matched & message.among;
     scanner_.count_policies(matched & ~std::exchange(message.counted, matched));
-    const PolicyMask acting = matched & actions_.acting();
+    const PolicyMask acting = matched & actions_.acting() & ~message.overruled;
     if (acting != 0 && !acts(message, actions_.stopping())) {
         const PolicyMask best = acting & -acting;
         const PolicyMask alike = (best & actions_.drop) != 0 ? actions_.drop : 0;
@@ -323,7 +327,10 @@ Fate Examiner::redirect_for_sender(LongMessage& message,
         message.needs_grants = is_basic && is_paced(fragment) && !is_there &&
                                (message.has_passed || message.is_for_agent);
     }
-    const Fate fate = message.needs_grants ? Fate::stand_in : Fate::redirect;
+    // The sender stops when its last fragment is reported. Until then it asks for more replays.
+    const bool is_replaying = message.replays < kReplaysMax || message.replayed < message.count;
+    const Fate granted = is_last(fragment) && is_replaying ? Fate::wait : Fate::stand_in;
+    const Fate fate = message.needs_grants ? granted : Fate::redirect;
     if (is_new) {
         FrameFacts* const kept = message.kept.facts(messages_.pool(), fragment.index);
         if (kept != nullptr) {
@@ -341,21 +348,17 @@ Fate Examiner::redirect_for_sender(LongMessage& message,
     return after_stall(message, fragment, fate);
 }
 
-bool Examiner::must_wait(const LongMessage& message, const Fragment& fragment) noexcept {
+// Readers of single frames see each fragment that goes on. So one with a match waits, if it can.
+bool Examiner::must_wait(const LongMessage& message,
+                         const Fragment& fragment,
+                         bool is_suspect) const noexcept {
     if (message.is_searched()) {
         return false;
     }
     if (fragment.index < message.searched) {
         return may_be_stopped(message) && !is_paced(fragment);
     }
-    if (is_last(fragment)) {
-        return true;
-    }
-    // Readers of single frames see a fragment that comes before its turn.
-    const PolicyMask stopping = message.among & actions_.stopping();
-    scanner_.begin();
-    scanner_.search(stopping, fragment.frame.payload());
-    return (scanner_.matched() & stopping) != 0 || scanner_.failed();
+    return is_last(fragment) || is_suspect;
 }
 
 Fate Examiner::put_aside(LongMessage& message, const Fragment& fragment) noexcept {

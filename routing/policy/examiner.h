@@ -35,7 +35,7 @@ enum class Fate : std::uint8_t {
     drop,
     redirect,
     tell_redirect,  // the sender must send the message again, and follow the redirect
-    stand_in,       // zeros go on in its place, as a fragment of a message with one more
+    stand_in,       // a zero goes on in its place, as a fragment of a message with one more
     no_room,
     begin_again,  // the sender must divide the message anew
 };
@@ -79,6 +79,7 @@ class Examiner {
         bool is_new = false;
         bool is_refused = false;  // it differs from what was searched
         bool is_recorded = false;
+        bool is_suspect = false;  // by itself, before its turn
     };
 
     [[nodiscard]] bool acts(const LongMessage& message, PolicyMask action) const noexcept;
@@ -110,7 +111,9 @@ class Examiner {
     [[nodiscard]] Fate redirect_for_sender(LongMessage& message,
                                            const Fragment& fragment,
                                            bool is_new) noexcept;
-    [[nodiscard]] bool must_wait(const LongMessage& message, const Fragment& fragment) noexcept;
+    [[nodiscard]] bool must_wait(const LongMessage& message,
+                                 const Fragment& fragment,
+                                 bool is_suspect) const noexcept;
     [[nodiscard]] Fate put_aside(LongMessage& message, const Fragment& fragment) noexcept;
 
     [[nodiscard]] std::uint16_t release_end(const LongMessage& message) const noexcept;

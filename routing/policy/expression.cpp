@@ -324,6 +324,19 @@ std::size_t expression_positions(std::string_view text, bool utf8) noexcept {
     return PositionCounter(text, utf8).run();
 }
 
+bool may_have_assertion(std::string_view text) noexcept {
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        const char before = at == 0 ? ' ' : text[at - 1];
+        const bool negates_class = before == '[' && (at < 2 || text[at - 2] != '\\');
+        if (text[at] == '$' || (text[at] == '^' && !negates_class) ||
+            (before == '\\' &&
+             std::string_view("AbBzZQ").find(text[at]) != std::string_view::npos)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 unsigned hyperscan_flags(const ExpressionFlags& flags) noexcept {
     return HS_FLAG_SINGLEMATCH | (flags.caseless ? unsigned{HS_FLAG_CASELESS} : 0U) |
            (flags.multiline ? unsigned{HS_FLAG_MULTILINE} : 0U) |

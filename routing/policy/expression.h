@@ -53,6 +53,10 @@ inline constexpr std::size_t kPropertyPositions = 64;
 // - more than kExpressionPositionsMax positions, or a match that may be at least so long
 [[nodiscard]] std::optional<std::string> refuse_expression(const Expression& expression);
 
+// False: the expression has no anchor and no word boundary, so its matches depend on no byte
+// outside them. True may be wrong, as for a `$` in a class.
+[[nodiscard]] bool may_have_assertion(std::string_view text) noexcept;
+
 // Flags for Hyperscan. Each expression is reported once per scan.
 [[nodiscard]] unsigned hyperscan_flags(const ExpressionFlags& flags) noexcept;
 

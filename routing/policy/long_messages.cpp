@@ -19,7 +19,7 @@ LongMessages::LongMessages(RuleScanner& scanner, std::size_t bytes, unsigned por
     : secret_(KeyHash::random_key()),
       pool_(bytes / 64 * 39, ports),
       streams_(scanner, bytes / 8, ports),
-      evicted_(bytes / 4),
+      evicted_(bytes / 4, ports),
       buckets_(std::bit_floor(bytes / 64 / sizeof(ChunkId))),
       ports_(ports) {}
 
@@ -119,15 +119,17 @@ void LongMessages::add_to(LongMessageSums& sums) const noexcept {
 }
 
 // The message of this kind of list that the port may evict, and that has been silent longest.
+// `others`: the shares of the other ports; null: only its own messages.
 LongMessage* LongMessages::oldest(AgeList PortLists::*list,
                                   std::uint16_t asking,
-                                  const FairShares& shares,
+                                  const FairShares* others,
                                   const LongMessage* spared) noexcept {
     LongMessage* found = nullptr;
     for (std::size_t port = 0; port < ports_.size(); ++port) {
         LongMessage* first = (ports_[port].*list).first();
         first = first != nullptr && first == spared ? AgeList::after(*first) : first;
-        if (first != nullptr && (port == asking || shares.taken_by(port) > shares.part()) &&
+        const bool is_over_share = others != nullptr && others->taken_by(port) > others->part();
+        if (first != nullptr && (port == asking || is_over_share) &&
             (found == nullptr || now_ms_ - first->used_ms > now_ms_ - found->used_ms)) {
             found = first;
         }
@@ -142,41 +144,47 @@ bool LongMessages::stands_still(const LongMessage* message) const noexcept {
 bool LongMessages::evict_for(std::uint16_t port,
                              std::size_t chunks,
                              const LongMessage* spared) noexcept {
+    const FairShares* others = &pool_.shares();
     for (unsigned left = kEvictionsMax; left > 0 && pool_.room_for(port) < chunks; --left) {
-        LongMessage* victim = oldest(&PortLists::finished, port, pool_.shares(), spared);
+        LongMessage* victim = oldest(&PortLists::finished, port, others, spared);
         if (victim == nullptr) {
-            victim = oldest(&PortLists::open, port, pool_.shares(), spared);
+            victim = oldest(&PortLists::open, port, others, spared);
             if (!stands_still(victim)) {
                 return false;
             }
         }
-        evict(*victim);
+        others = evict(*victim) ? others : nullptr;
     }
     return pool_.room_for(port) >= chunks;
 }
 
 bool LongMessages::evict_for_slot(std::uint16_t port) noexcept {
+    const FairShares* others = &streams_.shares();
     for (unsigned left = kEvictionsMax; left > 0 && !streams_.has_room(port); --left) {
-        LongMessage* const victim = oldest(&PortLists::open, port, streams_.shares(), nullptr);
+        LongMessage* const victim = oldest(&PortLists::open, port, others, nullptr);
         if (!stands_still(victim)) {
             return false;
         }
-        evict(*victim);
+        others = evict(*victim) ? others : nullptr;
     }
     return streams_.has_room(port);
 }
 
-// A message that cannot be remembered as evicted stays, and the next one is tried.
-void LongMessages::evict(LongMessage& message) noexcept {
+// False: it stays, at the end of its list, since there is no room to remember it as evicted.
+bool LongMessages::evict(LongMessage& message) noexcept {
     const bool is_early = !is_over(message);
     if (is_early && message.is_enforced &&
-        !evicted_.add(message.hash + message.count, message.used_ms + kLongMessageMs, now_ms_)) {
+        !evicted_.add(message.hash + message.count,
+                      message.port,
+                      message.used_ms + kLongMessageMs,
+                      now_ms_)) {
         list_of(message).remove(message);
         list_of(message).push_back(message);
-        return;
+        return false;
     }
     evictions_.add(is_early ? 1 : 0);
     remove(message);
+    return true;
 }
 
 void LongMessages::remove(LongMessage& message) noexcept {

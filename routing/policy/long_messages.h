@@ -54,6 +54,8 @@ struct LongMessage {
     KeptFrames waiting;     // they go on when they are searched
     PolicyMask among = 0;   // the policies of all its frames
     PolicyMask matched = 0;
+    PolicyMask matched_early = 0;  // by a fragment before its turn
+    PolicyMask overruled = 0;      // in a pack, by the verdict on another record
     PolicyMask counted = 0;
     std::uint64_t searched_bytes = 0;
     std::uint64_t ready_bytes = 0;
@@ -167,7 +169,7 @@ class LongMessages {
     [[nodiscard]] ChunkId& bucket_of(std::uint64_t hash) noexcept;
     [[nodiscard]] LongMessage* oldest(AgeList PortLists::*list,
                                       std::uint16_t asking,
-                                      const FairShares& shares,
+                                      const FairShares* others,
                                       const LongMessage* spared) noexcept;
     [[nodiscard]] bool evict_for(std::uint16_t port,
                                  std::size_t chunks,
@@ -175,7 +177,7 @@ class LongMessages {
     [[nodiscard]] bool evict_for_slot(std::uint16_t port) noexcept;
     [[nodiscard]] bool stands_still(const LongMessage* message) const noexcept;
     void expire() noexcept;
-    void evict(LongMessage& message) noexcept;
+    [[nodiscard]] bool evict(LongMessage& message) noexcept;
     void remove(LongMessage& message) noexcept;
 
     KeyHash::Key secret_;

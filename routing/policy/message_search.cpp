@@ -21,30 +21,46 @@ std::uint64_t data_end_of(std::uint64_t message_bytes, std::size_t length) noexc
 
 }  // namespace
 
-void search_payload(RuleScanner& scanner,
-                    PolicyMask among,
-                    std::uint16_t flags,
-                    RuleScanner::Bytes payload) noexcept {
-    if ((flags & flag::packed) != 0) {
-        PackReader pack(payload);
-        while (pack.next()) {
-            scanner.search(among, pack.is_filler() ? RuleScanner::Bytes() : pack.data());
-        }
-        if (pack.ok() && (flags & flag::headers) == 0) {
-            return;
-        }
+PolicyMask search_payload(RuleScanner& scanner,
+                          const PolicyActions& actions,
+                          PolicyMask among,
+                          std::uint16_t flags,
+                          RuleScanner::Bytes payload) noexcept {
+    PolicyMask deciding = 0;  // for one of the messages
+    const auto note = [&](PolicyMask matched) {
+        const PolicyMask acting = matched & actions.acting();
+        deciding |= acting & -acting;
+    };
+    PackReader pack(payload);
+    while ((flags & flag::packed) != 0 && pack.next()) {
+        note(scanner.search(among, pack.is_filler() ? RuleScanner::Bytes() : pack.data()));
     }
     // A receiver that knows no headers takes them for data.
-    scanner.search(among, payload);
-    if ((flags & flag::headers) != 0 && payload.size() >= kHeadersLengthBytes) {
-        const auto length = payload.last(kHeadersLengthBytes);
-        const std::size_t headers = std::size_t{length[0]} << 8 | length[1];
-        scanner.search(among, payload.first(data_end_of(payload.size(), headers)));
+    if ((flags & (flag::packed | flag::headers)) != flag::packed || !pack.ok()) {
+        PolicyMask matched = scanner.search(among, payload);
+        if ((flags & flag::headers) != 0 && payload.size() >= kHeadersLengthBytes) {
+            const auto length = payload.last(kHeadersLengthBytes);
+            const std::size_t headers = std::size_t{length[0]} << 8 | length[1];
+            matched |= scanner.search(among, payload.first(data_end_of(payload.size(), headers)));
+        }
+        note(matched);
     }
+    for (const PolicyMask action : {actions.drop, actions.redirect}) {
+        if ((deciding & action) != 0) {
+            return ~(deciding & action);
+        }
+    }
+    return 0;
 }
 
-FragmentSearch::FragmentSearch(RuleScanner& scanner, LongMessages& messages)
-    : scanner_(scanner), messages_(messages), frame_(WholeFrame::kMax), pack_(kPackBytesMax) {}
+FragmentSearch::FragmentSearch(RuleScanner& scanner,
+                               const PolicyActions& actions,
+                               LongMessages& messages)
+    : scanner_(scanner),
+      actions_(actions),
+      messages_(messages),
+      frame_(WholeFrame::kMax),
+      pack_(kPackBytesMax) {}
 
 void FragmentSearch::add(LongMessage& message,
                          std::uint16_t index,
@@ -96,6 +112,18 @@ void FragmentSearch::catch_up(LongMessage& message, bool keeps) noexcept {
     }
 }
 
+bool FragmentSearch::search_early(LongMessage& message, RuleScanner::Bytes payload) noexcept {
+    scanner_.begin();
+    const PolicyMask matched = scanner_.search(message.among, payload);
+    if (matched != 0 && (message.form & flag::packed) == 0) {
+        const PolicyMask news = scanner_.matched_anywhere() & matched & ~message.matched;
+        scanner_.count_rules(news);
+        message.matched |= news;
+        message.matched_early |= news;
+    }
+    return (matched & actions_.stopping()) != 0 || scanner_.failed();
+}
+
 void FragmentSearch::search_next(LongMessage& message, RuleScanner::Bytes payload) noexcept {
     const auto direction = message.key.egress == 0 ? PolicyDirection::in : PolicyDirection::out;
     ++message.searched;
@@ -116,7 +144,8 @@ void FragmentSearch::search_pack(LongMessage& message) noexcept {
         end = std::ranges::copy(frame.payload(), end).out;
     }
     scanner_.begin();
-    search_payload(scanner_, message.among, message.form, {pack_.begin(), end});
+    message.overruled =
+        search_payload(scanner_, actions_, message.among, message.form, {pack_.begin(), end});
     take_findings(message);
 }
 
@@ -138,7 +167,7 @@ void FragmentSearch::find_data_end(LongMessage& message) noexcept {
 void FragmentSearch::take_findings(LongMessage& message) noexcept {
     message.matched |= scanner_.matched();
     message.is_unreadable |= scanner_.failed();
-    scanner_.count_rules(message.among);
+    scanner_.count_rules(message.among & ~message.matched_early);
 }
 
 }  // namespace posthaste::routing

@@ -13,18 +13,20 @@
 namespace posthaste::routing {
 
 // Searches a whole payload, by the flags of its frame; the caller has called RuleScanner::begin().
-// A pack is searched as if its records were one message that has all their matches.
-void search_payload(RuleScanner& scanner,
-                    PolicyMask among,
-                    std::uint16_t flags,
-                    RuleScanner::Bytes payload) noexcept;
+// All records of a pack get the strictest of their verdicts: drop, then redirect, then mirror.
+// Returns the policies that must not decide because of that.
+[[nodiscard]] PolicyMask search_payload(RuleScanner& scanner,
+                                        const PolicyActions& actions,
+                                        PolicyMask among,
+                                        std::uint16_t flags,
+                                        RuleScanner::Bytes payload) noexcept;
 
 // FragmentSearch: brings the search of a LongMessage forward. One thread uses it.
 class FragmentSearch {
   public:
     static constexpr std::size_t kPackBytesMax = 65'536;  // of a pack in fragments
 
-    FragmentSearch(RuleScanner& scanner, LongMessages& messages);
+    FragmentSearch(RuleScanner& scanner, const PolicyActions& actions, LongMessages& messages);
 
     // Whether the fragment can be searched at once, without a copy.
     [[nodiscard]] static bool is_in_turn(const LongMessage& message, std::uint16_t index) noexcept {
@@ -33,6 +35,10 @@ class FragmentSearch {
 
     // Notes a new fragment, which is in turn or kept. Searches it if it is in turn.
     void add(LongMessage& message, std::uint16_t index, RuleScanner::Bytes payload) noexcept;
+
+    // Searches a fragment by itself, before its turn. Notes the matches that the whole message is
+    // sure to have. True: a policy that drops or redirects may match it.
+    [[nodiscard]] bool search_early(LongMessage& message, RuleScanner::Bytes payload) noexcept;
 
     // Searches the fragment whose turn it is, and does nothing else.
     void search_next(LongMessage& message, RuleScanner::Bytes payload) noexcept;
@@ -48,6 +54,7 @@ class FragmentSearch {
     void take_findings(LongMessage& message) noexcept;
 
     RuleScanner& scanner_;
+    PolicyActions actions_;
     LongMessages& messages_;
     std::vector<std::uint8_t> frame_;
     std::vector<std::uint8_t> pack_;

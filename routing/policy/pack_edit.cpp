@@ -11,8 +11,33 @@ namespace posthaste::routing {
 
 namespace {
 
+constexpr std::size_t kDatagramOfAnyPath = 1'232;
 constexpr std::size_t kFillerBytes = PackReader::kLengthBytes + PackReader::kOwnIdsBytes;
 constexpr std::array<std::uint8_t, kFillerBytes> kFiller{PackReader::kHasOwnIds, 0, kInform};
+
+// Copies the records that are not struck. `fill_below`: fillers take the places below this one.
+// Returns the length; 0: it would exceed `room`.
+std::size_t copy_records(std::span<const std::uint8_t> payload,
+                         std::span<const std::uint16_t> struck,
+                         unsigned fill_below,
+                         std::span<std::uint8_t> room) noexcept {
+    std::size_t used = 0;
+    for (PackReader pack(payload); pack.next();) {
+        std::span<const std::uint8_t> bytes = pack.bytes();
+        if (!struck.empty() && struck.front() == pack.place()) {
+            struck = struck.subspan(1);
+            bytes = std::span(kFiller).first(pack.place() < fill_below ? kFillerBytes : 0);
+        }
+        if (used + bytes.size() > room.size()) {
+            return 0;
+        }
+        std::ranges::copy(bytes, room.data() + used);
+        used += bytes.size();
+    }
+    return used;
+}
+
+}  // namespace
 
 void set_payload_bytes(std::uint8_t* frame, FrameView view, std::size_t bytes) noexcept {
     view.payload_bytes = static_cast<std::uint16_t>(bytes);
@@ -38,30 +63,6 @@ void set_payload_bytes(std::uint8_t* frame, FrameView view, std::size_t bytes) n
         outer::store_be16(udp + outer::kUdpChecksum, checksum == 0 ? 0xffff : checksum);
     }
 }
-
-// Copies the records that are not struck. `fill_below`: fillers take the places below this one.
-// Returns the length; 0: it would exceed `room`.
-std::size_t copy_records(std::span<const std::uint8_t> payload,
-                         std::span<const std::uint16_t> struck,
-                         unsigned fill_below,
-                         std::span<std::uint8_t> room) noexcept {
-    std::size_t used = 0;
-    for (PackReader pack(payload); pack.next();) {
-        std::span<const std::uint8_t> bytes = pack.bytes();
-        if (!struck.empty() && struck.front() == pack.place()) {
-            struck = struck.subspan(1);
-            bytes = std::span(kFiller).first(pack.place() < fill_below ? kFillerBytes : 0);
-        }
-        if (used + bytes.size() > room.size()) {
-            return 0;
-        }
-        std::ranges::copy(bytes, room.data() + used);
-        used += bytes.size();
-    }
-    return used;
-}
-
-}  // namespace
 
 std::size_t write_record_alone(const std::uint8_t* frame,
                                const FrameView& view,
@@ -100,13 +101,16 @@ std::uint16_t write_pack_without(const std::uint8_t* frame,
         }
     }
     const std::span room(to + payload_at,
-                         std::max(payload.size(), kPackGrowthMax - view.header_bytes));
+                         std::max(payload.size(), kDatagramOfAnyPath - view.header_bytes));
     std::size_t bytes = copy_records(payload, struck, last_by_place, room);
-    // Only requests and answers depend on their message ids.
-    const std::uint8_t performative = header_of(frame, view).performative;
-    if (bytes == 0 && performative != kRequest && performative != kInform &&
-        performative != kFailure) {
-        bytes = copy_records(payload, struck, 0, room);
+    if (bytes == 0) {
+        // Only requests and answers depend on their message ids. Their frame grows, if it can.
+        const std::uint8_t performative = header_of(frame, view).performative;
+        const bool needs_ids =
+            performative == kRequest || performative == kInform || performative == kFailure;
+        const std::size_t longest = std::min<std::size_t>(payload.size() + kPackGrowthMax, 65'000);
+        bytes =
+            copy_records(payload, struck, needs_ids ? last_by_place : 0, {room.data(), longest});
     }
     std::memcpy(to, frame, payload_at);
     set_payload_bytes(to, view, bytes);

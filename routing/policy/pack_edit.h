@@ -12,6 +12,9 @@
 
 namespace posthaste::routing {
 
+// Sets all lengths and checksums of a frame whose payload has changed.
+void set_payload_bytes(std::uint8_t* frame, FrameView view, std::size_t bytes) noexcept;
+
 // Writes the frame in which the record at `record` would have come alone, and returns its length.
 // `frame` is the whole pack; `to` has room for it.
 [[nodiscard]] std::size_t write_record_alone(const std::uint8_t* frame,
@@ -19,10 +22,10 @@ namespace posthaste::routing {
                                              const PackReader& record,
                                              std::uint8_t* to) noexcept;
 
-// Writes the pack without the records at the places `struck`, which ascend. Returns the new view's
-// payload length; 0: the other records cannot keep their ids within a frame that every path takes.
-// `to` has room for the pack and kPackGrowthMax more.
-inline constexpr std::size_t kPackGrowthMax = 1'232;
+// Writes the pack without the records at the places `struck`, which ascend. Returns the length of
+// its payload; 0: the other records cannot keep their ids. `to` has room for the pack and
+// kPackGrowthMax more.
+inline constexpr std::size_t kPackGrowthMax = 1'024;
 [[nodiscard]] std::uint16_t write_pack_without(const std::uint8_t* frame,
                                                const FrameView& view,
                                                std::span<const std::uint16_t> struck,

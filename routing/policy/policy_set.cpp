@@ -50,9 +50,13 @@ tl::expected<std::unique_ptr<const PolicySet>, PolicyFault> PolicySet::compile(
     for (std::size_t rank = 0; rank < set->policies_.size(); ++rank) {
         const Policy& policy = set->policies_[rank];
         const PolicyMask bit = PolicyMask{1} << rank;
-        set->first_.push_back(set->policy_of_rule_.size());
-        set->policy_of_rule_.resize(set->policy_of_rule_.size() + policy.rules.size(),
-                                    static_cast<std::uint8_t>(rank));
+        set->first_.push_back(set->rules_.size());
+        for (const PolicyRule& rule : policy.rules) {
+            const bool is_unlimited =
+                policy.message_depth == kPolicyMessageDepthMax && !rule.expression.flags.utf8;
+            set->rules_.push_back({static_cast<std::uint8_t>(rank),
+                                   is_unlimited && !may_have_assertion(rule.expression.text)});
+        }
         for (const std::uint16_t port : policy.ports) {
             CHECK(port < options.ports);
             set->ports_[port][static_cast<std::size_t>(policy.direction)] |= bit;
@@ -63,7 +67,7 @@ tl::expected<std::unique_ptr<const PolicySet>, PolicyFault> PolicySet::compile(
         set->actions_.mirror |= policy.action == PolicyAction::mirror ? acting : 0;
         set->actions_.redirect |= policy.action == PolicyAction::redirect ? acting : 0;
     }
-    CHECK(set->policy_of_rule_.size() <= kPolicyRulesMax);
+    CHECK(set->rules_.size() <= kPolicyRulesMax);
     auto done = set->compile_groups(options.database_bytes_max);
     if (done.has_value()) {
         done = set->make_scanners(options);
@@ -156,7 +160,7 @@ tl::expected<HyperscanDatabase, PolicyFault> PolicySet::compile_group(const Rule
 }
 
 PolicyFault PolicySet::fault_of(std::size_t rule, std::string why) const {
-    const std::size_t rank = policy_of_rule_[rule];
+    const std::size_t rank = rules_[rule].rank;
     const PolicyRule& at = policies_[rank].rules[rule - first_[rank]];
     return {std::move(why), policies_[rank].name, at.where, at.expression.text};
 }
@@ -181,7 +185,7 @@ tl::expected<void, PolicyFault> PolicySet::make_scanners(const PolicySetOptions&
             return no_memory;
         }
         scanners_.push_back(
-            std::make_unique<RuleScanner>(groups_, policy_of_rule_, HyperscanScratch(clone)));
+            std::make_unique<RuleScanner>(groups_, rules_, HyperscanScratch(clone)));
     }
     message_bytes_ = options.message_bytes;
     const auto ports = static_cast<unsigned>(std::max<std::size_t>(options.ports, 1));

@@ -110,10 +110,10 @@ class PolicySet {
     [[nodiscard]] const std::vector<Policy>& policies() const noexcept { return policies_; }
 
     // Rules are numbered over all policies, in the order of policies().
-    [[nodiscard]] std::size_t rule_count() const noexcept { return policy_of_rule_.size(); }
+    [[nodiscard]] std::size_t rule_count() const noexcept { return rules_.size(); }
 
     [[nodiscard]] std::size_t policy_of(std::size_t rule) const noexcept {
-        return policy_of_rule_[rule];
+        return rules_[rule].rank;
     }
 
     [[nodiscard]] std::size_t first_rule(std::size_t rank) const noexcept { return first_[rank]; }
@@ -154,7 +154,7 @@ class PolicySet {
 
     std::vector<Policy> policies_;  // by rank
     std::vector<std::size_t> first_;
-    std::vector<std::uint8_t> policy_of_rule_;
+    std::vector<RuleFacts> rules_;
     std::vector<std::array<PolicyMask, kPolicyDirections>> ports_;
     PolicyMask any_destination_ = 0;
     PolicyActions actions_;

@@ -9,14 +9,14 @@
 namespace posthaste::routing {
 
 RuleScanner::RuleScanner(std::span<const RuleGroup> groups,
-                         std::span<const std::uint8_t> policy_of_rule,
+                         std::span<const RuleFacts> facts,
                          HyperscanScratch scratch)
     : groups_(groups),
-      policy_of_rule_(policy_of_rule),
+      rules_(facts),
       scratch_(std::move(scratch)),
-      found_(policy_of_rule.size()),
-      is_found_(policy_of_rule.size()),
-      hits_(std::make_unique<Counter[]>(policy_of_rule.size())) {}
+      found_(facts.size()),
+      is_found_(facts.size()),
+      hits_(std::make_unique<Counter[]>(facts.size())) {}
 
 int RuleScanner::note_match(unsigned rule,
                             unsigned long long /*from*/,
@@ -28,8 +28,9 @@ int RuleScanner::note_match(unsigned rule,
     if (self.is_found_[rule] == 0) {
         self.is_found_[rule] = 1;
         self.found_[self.found_count_++] = rule;
-        self.matched_ |= PolicyMask{1} << self.policy_of_rule_[rule];
     }
+    self.matched_now_ |= PolicyMask{1} << self.rules_[rule].rank;
+    self.matched_ |= self.matched_now_;
     return 0;
 }
 
@@ -38,11 +39,12 @@ void RuleScanner::begin() noexcept {
         is_found_[rule] = 0;
     }
     found_count_ = 0;
-    matched_ = 0;
+    matched_ = matched_now_ = 0;
     failed_ = false;
 }
 
-void RuleScanner::search(PolicyMask among, Bytes message) noexcept {
+PolicyMask RuleScanner::search(PolicyMask among, Bytes message) noexcept {
+    matched_now_ = 0;
     for (const RuleGroup& group : groups_) {
         const Bytes part = (group.policies & among) == 0 ? Bytes() : group.part_of(message);
         if (part.empty()) {
@@ -57,6 +59,7 @@ void RuleScanner::search(PolicyMask among, Bytes message) noexcept {
                            note_match,
                            this) != HS_SUCCESS;
     }
+    return matched_now_ & among;
 }
 
 void RuleScanner::search(hs_stream_t* stream, Bytes bytes) noexcept {
@@ -77,9 +80,17 @@ void RuleScanner::end(hs_stream_t* stream) noexcept {
     failed_ |= hs_reset_stream(stream, 0, scratch_.get(), note_match, this) != HS_SUCCESS;
 }
 
+PolicyMask RuleScanner::matched_anywhere() const noexcept {
+    PolicyMask matched = 0;
+    for (const std::uint32_t rule : rules()) {
+        matched |= rules_[rule].matches_anywhere ? PolicyMask{1} << rules_[rule].rank : 0;
+    }
+    return matched;
+}
+
 void RuleScanner::count_rules(PolicyMask among) noexcept {
     for (const std::uint32_t rule : rules()) {
-        hits_[rule].add(among >> policy_of_rule_[rule] & 1);
+        hits_[rule].add(among >> rules_[rule].rank & 1);
     }
 }
 

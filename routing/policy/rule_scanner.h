@@ -39,20 +39,26 @@ struct PolicyWork {
     }
 };
 
+struct RuleFacts {
+    std::uint8_t rank = 0;          // of its policy
+    bool matches_anywhere = false;  // a match holds whatever comes before and after it
+};
+
 class alignas(64) RuleScanner {
   public:
     using Bytes = std::span<const std::uint8_t>;
 
-    // The spans must outlive it. `policy_of_rule` has the rank of each rule's policy.
+    // The spans must outlive it.
     RuleScanner(std::span<const RuleGroup> groups,
-                std::span<const std::uint8_t> policy_of_rule,
+                std::span<const RuleFacts> facts,
                 HyperscanScratch scratch);
 
     // Forgets what was found.
     void begin() noexcept;
 
-    // Searches a message in one piece with the groups that have a policy of `among`.
-    void search(PolicyMask among, Bytes message) noexcept;
+    // Searches a message in one piece with the groups that have a policy of `among`. Returns the
+    // policies of `among` that match it.
+    PolicyMask search(PolicyMask among, Bytes message) noexcept;
 
     // Searches the next bytes of a stream. end() also finds what matches at its end, and resets it.
     void search(hs_stream_t* stream, Bytes bytes) noexcept;
@@ -68,6 +74,9 @@ class alignas(64) RuleScanner {
     [[nodiscard]] std::span<const std::uint32_t> rules() const noexcept {
         return std::span(found_).first(found_count_);
     }
+
+    // The matching policies that match any message of which the searched bytes are a fragment.
+    [[nodiscard]] PolicyMask matched_anywhere() const noexcept;
 
     // Counts a hit for each found rule of these policies.
     void count_rules(PolicyMask among) noexcept;
@@ -98,9 +107,10 @@ class alignas(64) RuleScanner {
                           void* scanner) noexcept;
 
     std::span<const RuleGroup> groups_;
-    std::span<const std::uint8_t> policy_of_rule_;
+    std::span<const RuleFacts> rules_;
     HyperscanScratch scratch_;
     PolicyMask matched_ = 0;
+    PolicyMask matched_now_ = 0;  // by the last search of a message in one piece
     bool failed_ = false;
     std::vector<std::uint32_t> found_;  // room for all rules
     std::size_t found_count_ = 0;

@@ -124,8 +124,8 @@ void Streams::search_group(std::size_t number, Stream& stream, const Piece& piec
     stream.carried = 0;
 }
 
-// Begins a stream in the middle of a message. The byte before keeps `^` from matching at the piece,
-// and `\b` true.
+// Begins a stream in the middle of a message. The byte before the piece keeps `\b` true. It comes
+// twice, so that `^` matches at no byte that follows from the message.
 void Streams::resume(const RuleGroup& group, Stream& stream, RuleScanner::Bytes& part) noexcept {
     if (group.utf8 && stream.byte_before >= 0x80) {
         stream.byte_before = '?';
@@ -133,7 +133,7 @@ void Streams::resume(const RuleGroup& group, Stream& stream, RuleScanner::Bytes&
             part = part.subspan(1);
         }
     }
-    scanner_.search(stream.handle.get(), {&stream.byte_before, 1});
+    scanner_.search(stream.handle.get(), std::array{stream.byte_before, stream.byte_before});
 }
 
 void Streams::write(const RuleGroup& group, Stream& stream, RuleScanner::Bytes bytes) noexcept {

@@ -107,7 +107,8 @@ TEST_F(policy_messages, depth_covers_each_fragment_and_message_depth_does_not) {
     send(1, {"........", ".evil..."});
     send(2, {"....evil", "bad.evil"});
     send(3, {"..ev", "il......"});
-    EXPECT_EQ(router.receiver.messages, (Messages{{2, "....evilbad.evil"}}));
+    send(4, {".......b", "ad"});
+    EXPECT_EQ(router.receiver.messages, (Messages{{2, "....evilbad.evil"}, {4, ".......bad"}}));
     policy.depth = routing::kPolicyDepthMax;
     policy.message_depth = 10;
     ASSERT_TRUE(router.use({policy}));
@@ -117,7 +118,7 @@ TEST_F(policy_messages, depth_covers_each_fragment_and_message_depth_does_not) {
 }
 
 TEST_F(policy_messages, a_reader_of_single_frames_sees_no_fragment_with_a_match) {
-    use("password");
+    use("\\bpassword");
     for (const std::size_t index : {2U, 1U, 0U}) {
         router.send(fragment_spec(1, index, 4, index == 1 ? "a password" : "fine"));
     }
@@ -125,6 +126,37 @@ TEST_F(policy_messages, a_reader_of_single_frames_sees_no_fragment_with_a_match)
         EXPECT_EQ(frame.payload, "fine");
     }
     EXPECT_EQ(router.set->sums(0).acted, 1U);
+}
+
+TEST_F(policy_messages, a_fragment_without_the_others_is_judged_if_its_match_is_sure) {
+    ASSERT_TRUE(router.use({policy_for("pass[^ ]ord", Action::drop),
+                            policy_for("^password|password$|\\bpassword", Action::count)}));
+    router.send(fragment_spec(1, 2, 4, "password", kBasic));
+    EXPECT_EQ(last_error(), routing::ErrorCode::unauthorised);
+    EXPECT_EQ(router.set->hits(0), 1U);
+    EXPECT_EQ(router.set->sums(1).matched, 0U);
+}
+
+TEST_F(policy_messages, a_flood_of_messages_leaves_other_ports_room_for_evicted_ones) {
+    use("password");
+    for (std::uint64_t id = 10'000; unexamined() < 2'000; ++id) {
+        send(id, {"no ", "harm"});
+    }
+    router.receiver = {};
+    for (std::uint64_t id = 0; id < 2'000; ++id) {
+        send_elsewhere(fragment_spec(id, 0, 2, "no "));
+        send_elsewhere(fragment_spec(id, 1, 2, "harm"));
+    }
+    EXPECT_EQ(router.receiver.messages.size(), 2'000U);
+}
+
+TEST_F(policy_messages, a_pack_in_fragments_gets_the_strictest_verdict_of_its_records) {
+    ASSERT_TRUE(router.use({policy_for("audit", Action::mirror), policy_for("bad", Action::drop)}));
+    for (const std::uint64_t id : {10U, 20U}) {
+        const std::string pack = packed({"audit", id == 10 ? "bad" : "bad audit"});
+        send(id, {pack.substr(0, 6), pack.substr(6)}, routing::flag::packed);
+    }
+    EXPECT_EQ(router.receiver.messages, (Messages{{20, "audit"}, {21, "bad audit"}}));
 }
 
 TEST_F(policy_messages, all_fragments_fall_under_the_policies_of_any_of_them) {
@@ -249,7 +281,7 @@ TEST_F(policy_messages, a_sender_is_made_to_repeat_what_the_router_lacks) {
     EXPECT_TRUE(is_told_to_begin_again());
     ASSERT_EQ(router.receiver.frames.size(), 1U);
     EXPECT_EQ(router.receiver.frames[0].count, 3U);
-    EXPECT_EQ(router.receiver.frames[0].payload, std::string(4, '\0'));
+    EXPECT_EQ(router.receiver.frames[0].payload, std::string(1, '\0'));
     router.send(fragment_spec(2, 0, 2, "no ", kBasic));
     EXPECT_EQ(router.receiver.messages, (Messages{{2, "no harm"}}));
 }
@@ -294,13 +326,19 @@ TEST_F(policy_messages, the_router_repeats_a_redirected_message_for_a_basic_send
     std::vector<std::string> parts(100, "fine");
     parts[50] = "attachment";
     send(1, parts, kBasic);
-    ASSERT_EQ(router.receiver.frames.size(), 100U) << "the receiver goes on granting";
-    EXPECT_EQ(router.receiver.frames[50].payload, std::string(10, '\0'));
+    ASSERT_EQ(router.receiver.frames.size(), 99U) << "the receiver goes on granting";
+    EXPECT_EQ(router.receiver.frames[50].payload, std::string(1, '\0'));
     EXPECT_LT(router.scanner.frames.size(), 100U) << "the replay is paced";
     for (int pauses = 0; pauses < 3; ++pauses) {
         router.pass(2);
     }
     EXPECT_EQ(router.scanner.messages[1].size(), 406U);
+    // The sender repeats its last fragment until the first receiver has reported it.
+    while (router.receiver.frames.size() == 99) {
+        router.send(fragment_spec(1, 99, 100, "fine", kBasic));
+        router.pass(2);
+    }
+    EXPECT_EQ(router.scanner.frames.size(), 400U);
     EXPECT_TRUE(router.receiver.messages.empty());
 }
 
@@ -321,8 +359,11 @@ TEST_F(policy_messages, the_other_records_of_a_full_pack_go_on) {
     EXPECT_EQ(router.receiver.messages.size(), 230U);
     EXPECT_TRUE(router.errors.empty());
     // Requests must not move to other ids.
+    texts.resize(220);
+    router.receiver = {};
     send_pack(texts, kBasic, routing::kRequest);
-    EXPECT_EQ(router.receiver.frames.size(), 1U);
+    EXPECT_EQ(router.receiver.messages.size(), 218U);
+    EXPECT_TRUE(router.receiver.messages.contains(219) && !router.receiver.messages.contains(9));
 }
 
 TEST_F(policy_messages, a_pack_in_fragments_is_searched_record_by_record) {
