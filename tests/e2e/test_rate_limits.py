@@ -192,6 +192,22 @@ def test_clients_slow_down_and_lose_nothing(hosts, clients, key, limit, count, s
         sender.id for sender, _ in pairs}
 
 
+def test_a_limit_holds_beside_tags_access_rules_and_policies(hosts, tmp_path):
+    secret = write_secrets(tmp_path / "shop", SECRET)
+    change(hosts.router, ("port edge0", {"source_check": "tag"}),
+           ("tenant shop", {"secret_file": secret, "accept_from": "shop", MESSAGES: 20}),
+           ("policy words", {"expression": "forbidden", "action": "drop", "ports": "edge1",
+                             "direction": "out"}))
+    sender = LimitedAgent(hosts, "a", "c", secret_file=secret).registered()
+    receiver = LimitedAgent(hosts, "b", "python", secret_file=secret, capabilities=["sink"])
+    receiver.registered()
+    hosts.await_capability("sink")
+    began = time.monotonic()
+    sender.order("send", "sink", 40, 5_000)
+    sender.expect("sent")
+    assert time.monotonic() - began > 0.9 and receiver.has_got(40)
+
+
 @pytest.mark.parametrize("language", ["python", "c"])
 def test_a_call_that_times_out_says_that_it_was_limited(hosts, language):
     change(hosts.router, ("port edge0", {BYTES: 1}))
@@ -204,3 +220,29 @@ def test_a_call_that_times_out_says_that_it_was_limited(hosts, language):
         return sender.expect("")
     # A process that stands still may reach its timeout before it reads the error.
     wait_until(lambda: outcome() == "RateLimited", PATIENCE)
+
+
+WITHOUT_ROOM = """
+import os, posthaste, sys
+agent = posthaste.blocking.Agent(sys.argv[1])
+agent.open()
+print("ready", flush=True)
+agent.request(sys.argv[2], b"?" * 500)
+while True:
+    try:
+        agent.send(sys.argv[2], bytes(10_000_000), timeout=0)
+    except posthaste.NoAnswer as error:
+        if isinstance(error, posthaste.RateLimited):
+            print(error, error.delivered, flush=True)
+            os._exit(0)
+    else:
+        agent.post(sys.argv[2], bytes(10_000_000))
+    agent.wait(lambda: False, 0.05)
+"""
+
+
+def test_a_wait_for_room_says_that_it_was_limited(hosts):
+    change(hosts.router, ("port edge0", {BYTES: 1}))
+    sender = hosts.script("a", WITHOUT_ROOM, LimitedAgent(hosts, "b", "c").registered().id)
+    assert sender.communicate(timeout=PATIENCE)[0] == \
+        "not sent: no room for 0 s: rate-limited by the router False\n"

@@ -357,9 +357,8 @@ class Base(ToAll):
                                 parts=parts)
 
     def _no_room(self, timeout: float) -> NoAnswer:
-        throttle = self.line.core.deliveries.transmitter.throttle
         text = f"not sent: no room for {timeout} s"
-        return with_delivery(throttle.timeout(text, time.monotonic()), False)
+        return with_delivery(self.line.throttle.timeout(text, time.monotonic()), False)
 
     def _result(self, answer: Arrival | PosthasteError, to: uuid.UUID | str,
                 timeout: float) -> Message:

@@ -113,6 +113,7 @@ class Line:
         self._core = Core(agent, mtu - ip_udp_bytes(self.router), len(self.addresses), changed,
                           self._move, accept, refusal)
         self.feeds = self._core.feeds
+        self.throttle = self._core.deliveries.transmitter.throttle
         self._core.registration.pace.phase = PHASE + os.getpid() * 0.618
         self._transmitter = self._core.deliveries.transmitter
         self.trains = Trains(self.socket, self._core.registration)
