@@ -30,6 +30,16 @@ std::string rules_of_new_routers(const Config& config) {
     const auto is_guarded = [](const TenantConfig& tenant) { return !tenant.accept_from.empty(); };
     add_if(std::ranges::any_of(config.tenants, is_guarded), "accept_from");
     add_if(std::ranges::any_of(config.tenants, &TenantConfig::exclusive), "exclusive");
+    const auto limits_agents = [](const auto& section) {
+        return section.agent_messages_per_second != 0 || section.agent_bytes_per_second != 0;
+    };
+    const auto is_limited = [&limits_agents](const TenantConfig& tenant) {
+        return limits_agents(tenant) || tenant.messages_per_second != 0 ||
+               tenant.bytes_per_second != 0;
+    };
+    add_if(std::ranges::any_of(config.ports, limits_agents) ||
+               std::ranges::any_of(config.tenants, is_limited),
+           "rate limits");
     add_if(!config.content_policies.empty(), "policies on whole messages");
     return kinds;
 }

@@ -245,7 +245,7 @@ def test_explain_agrees_with_what_becomes_of_a_request(teams_of):
             try:
                 teams.call(agents[tenant].request(capability, data, timeout=PATIENCE))
                 result = "allowed"
-            except posthaste.Refused:
+            except (posthaste.Refused, posthaste.Gone):  # Gone: a repetition was refused
                 result = "refused"
             assert router.command("policy", "explain", agents[tenant].id, capability,
                                   data.hex())["result"] == result, (tenant, capability, data[-8:])
@@ -274,8 +274,9 @@ def test_check_warns_of_an_old_router_and_of_rules_that_differ(teams_of, earlier
     await_findings("router_too_old")
     assert first.findings()["router_too_old"] == (
         "router r3 is too old to enforce accept_from, exclusive; upgrade it")
+    change(first, "port edge1", agent_bytes_per_second=1_000_000)
     change(first, "policy words", expression="secret", action="drop")
-    assert "exclusive, policies on whole" in first.findings()["router_too_old"]
+    assert "exclusive, rate limits, policies on whole" in first.findings()["router_too_old"]
     assert ctl(teams, "check").returncode == 1
     done = ctl(teams, "cluster", "check", "--expect", 3, "--wait", 20)
     assert done.returncode == 0 and "too old" in done.stdout, "an upgrade may go on"
