@@ -24,6 +24,7 @@
 #include "dataplane/idle_wait.h"
 #include "dataplane/overload/rx_backlog.h"
 #include "dataplane/overload/shed_budget.h"
+#include "dataplane/policy/basic_messages.h"
 #include "dataplane/policy/inbox.h"
 #include "dataplane/poll_time.h"
 #include "dataplane/stages/fan_out.h"
@@ -174,6 +175,7 @@ class alignas(64) Worker {
                 counters_,
                 tx_,
                 options_.pool,
+                basic_messages_,
                 policy_inbox_,
                 options_.policy_inboxes.get()};
     }
@@ -255,6 +257,7 @@ class alignas(64) Worker {
     std::uint32_t lookup_timed_ms_ = 0;
     std::uint32_t bursts_ = 0;  // for sampling
     bool busy_ = false;         // the last turn moved frames
+    BasicMessages basic_messages_;
 };
 
 }  // namespace posthaste::dataplane

@@ -14,6 +14,7 @@
 #include "dataplane/burst/access_note.h"
 #include "dataplane/burst/lane_mask.h"
 #include "dataplane/burst/slow_reason.h"
+#include "routing/frame/basic_report.h"
 #include "routing/frame/drop.h"
 #include "routing/frame/frame.h"
 #include "routing/limits/rate_verdict.h"
@@ -80,6 +81,7 @@ struct BurstLanes {
     LaneMask judged;           // check_access has set `access`
     LaneMask awaits_sender;    // subset: other routers must tell the sender's tenant
     LaneMask surplus_of;       // lanes that have an entry in `surplus`
+    LaneMask with_report;      // subset of dropped: the answer is `report`, not an error
     LaneMask with_error_tlvs;  // subset of dropped: these follow the fixed header
 };
 
@@ -99,6 +101,7 @@ struct Burst : BurstLanes {
     std::array<routing::Drop, kBurstMax> reason;       // of dropped lanes
     std::array<std::uint16_t, kBurstMax>
         bytes_max;  // if too_large: the UDP payload that fits; or the length of the error's TLVs
+    std::array<routing::BasicReport, kBurstMax> report;
     std::array<PuntClass, kBurstMax> punt_class;
     std::array<SlowReason, kBurstMax> slow_reason;
     std::array<routing::RateVerdict, kBurstMax> rate;

@@ -12,7 +12,6 @@
 #include "routing/frame/client_flags.h"
 #include "routing/frame/outer_layout.h"
 #include "routing/policy/examiner.h"
-#include "routing/policy/pack_edit.h"
 #include "routing/policy/redirect.h"
 
 namespace posthaste::dataplane {
@@ -122,6 +121,13 @@ void LaneActions::tell_to_begin_again() noexcept {
     routing::TlvWriter tlvs(room_for_error_tlvs());
     tlvs.put(routing::Tlv::begin_again, std::span<const std::uint8_t>(frame_.data, 0));
     set_error_tlvs(tlvs.size());
+}
+
+void LaneActions::report(routing::Drop why, const routing::BasicReport& report) noexcept {
+    drop(why);
+    demand_error();
+    burst_.with_report.set(lane_);
+    burst_.report[lane_] = report;
 }
 
 void LaneActions::demand_error() noexcept {

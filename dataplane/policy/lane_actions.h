@@ -53,6 +53,8 @@ class LaneActions {
     void refuse(routing::Drop why, std::span<const std::uint16_t> struck = {}) noexcept;
     void refuse_after_failed_scan() noexcept;
     void tell_to_begin_again() noexcept;
+    // Drops the frame, which goes to an id, and answers its basic sender in that agent's name.
+    void report(routing::Drop why, const routing::BasicReport& report) noexcept;
     // The sender gets an error for the dropped frame, though it has not asked for one.
     void demand_error() noexcept;
 

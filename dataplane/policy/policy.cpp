@@ -3,6 +3,7 @@
 
 #include <rte_prefetch.h>
 
+#include "dataplane/policy/basic_messages.h"
 #include "dataplane/policy/lane_actions.h"
 #include "dataplane/policy/packs.h"
 #include "routing/capability/capability_name.h"
@@ -65,6 +66,26 @@ struct FragmentTlv {
     }
 };
 
+// A basic sender ignores the report of another agent than the one that it has addressed. So the
+// router reports the message, after some copies have gone to the new receiver. False: it is the
+// first copy, or of another sender.
+bool redirects_again(LaneActions& lane, unsigned rank) noexcept {
+    constexpr std::uint8_t kCopies = 3;
+    const routing::WireHeader& header = lane.header();
+    if (!is_for_agent(header) || !routing::is_basic_and_acknowledged(header.flags)) {
+        return false;
+    }
+    std::uint8_t& copies = lane.tables().basic_messages.of(header).copies;
+    if (copies == kCopies) {
+        lane.report(Drop::policy_redirect, {});
+        return true;
+    }
+    if (copies++ > 0) {
+        lane.redirect(rank);
+    }
+    return copies > 1;
+}
+
 // A message in one frame, or a frame that is no well-formed pack.
 void police_whole(LaneActions& lane, PolicyMask among) noexcept {
     routing::RuleScanner& scanner = lane.set().scanner(lane.tables().worker);
@@ -82,6 +103,9 @@ void police_whole(LaneActions& lane, PolicyMask among) noexcept {
         !follows_redirect(lane.header())) {
         return lane.refuse(Drop::policy_redirect);  // it is counted when it comes again
     }
+    if (action == PolicyAction::redirect && redirects_again(lane, rank)) {
+        return;
+    }
     scanner.count(among);
     if (action == PolicyAction::count ||
         (action == PolicyAction::mirror && !lane.mirror(lane.frame(), rank))) {
@@ -97,8 +121,20 @@ void police_whole(LaneActions& lane, PolicyMask among) noexcept {
 
 void act_on_fragment(LaneActions& lane,
                      const routing::FragmentDecision& decision,
-                     const FragmentTlv& tlv) noexcept {
+                     const FragmentTlv& tlv,
+                     PolicyMask among) noexcept {
+    constexpr int kAskedMax = 1'024;  // fragments that the sender repeats at once
     switch (decision.fate) {
+        case Fate::search_alone:
+            return police_whole(lane, among);
+        case Fate::ask_sender: {
+            const int missing = std::min(tlv.count() - 1 - decision.arrived, kAskedMax);
+            return lane.report(
+                Drop::policy_unexamined,
+                {tlv.count(), decision.arrived, static_cast<std::uint16_t>(missing)});
+        }
+        case Fate::confirm:
+            return lane.report(Drop::policy_redirect, {tlv.count(), tlv.count(), 0});
         case Fate::pass:
             return;
         case Fate::wait:
@@ -147,7 +183,25 @@ void police_fragment(LaneActions& lane,
         .follows_redirect =
             egress == 0 && follows_redirect(header) && routing::sender_can_resend(header.flags),
         .is_released = burst.revisit == Revisit::released};
-    act_on_fragment(lane, lane.set().examiner(own).examine(fragment, burst.now_ms), tlv);
+    act_on_fragment(lane, lane.set().examiner(own).examine(fragment, burst.now_ms), tlv, among);
+}
+
+// A basic sender names the capability only until a receiver has reported. The Examiner knows the
+// policies of the earlier fragments, unless a reload has replaced it since.
+PolicyMask of_earlier_fragments(const LaneActions& lane, PolicyMask at) noexcept {
+    const routing::WireHeader& header = lane.header();
+    BasicMessages& known = lane.tables().basic_messages;
+    if (!routing::is_basic_and_acknowledged(header.flags)) {
+        return 0;
+    }
+    if (!is_for_agent(header)) {
+        BasicMessages::Note& note = known.of(header);
+        note.capability = header.destination;
+        note.has_capability = true;
+        return 0;
+    }
+    const BasicMessages::Note* const note = known.find(header);
+    return note != nullptr && note->has_capability ? lane.set().about(at, &note->capability) : 0;
 }
 
 // Applies those policies of `at` that concern the frame. A fragment also falls under the policies
@@ -174,7 +228,11 @@ const routing::AgentId* police_lane(Burst& burst,
         lane.refuse(Drop::policy);
     } else if (tlv.value != nullptr) {
         const unsigned egress = direction == PolicyDirection::in ? 0 : burst.egress[number] + 1U;
-        police_fragment(lane, burst, among, tlv, static_cast<std::uint16_t>(egress));
+        police_fragment(lane,
+                        burst,
+                        among | of_earlier_fragments(lane, at),
+                        tlv,
+                        static_cast<std::uint16_t>(egress));
     } else if (among != 0 && lane.view().payload_bytes != 0) {
         const bool has_records =
             (header.flags & (routing::flag::packed | routing::flag::headers)) ==

@@ -25,6 +25,11 @@ inline constexpr std::uint8_t kRequest = 0x13;
 // In the byte of the priority: the sender knows that a policy redirects the message.
 inline constexpr std::uint8_t kFollowsRedirect = 1;
 
+// Whether the sender repeats the message until it is reported, and knows no errors of policies.
+[[nodiscard]] constexpr bool is_basic_and_acknowledged(std::uint16_t flags) noexcept {
+    return (flags & (flag::extended | flag::acknowledge)) == flag::acknowledge;
+}
+
 // Whether the sender keeps the message, and sends it again as an error of a policy asks.
 [[nodiscard]] constexpr bool sender_can_resend(std::uint16_t flags) noexcept {
     return (flags & flag::extended) != 0 && (flags & flag::acknowledge) != 0;

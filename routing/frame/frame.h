@@ -265,6 +265,10 @@ struct OldOuter {
                                           std::span<const std::uint8_t> tlvs,
                                           std::uint16_t reasons = 0) noexcept;
 
+// Sets all lengths and checksums of a frame in one piece whose payload has changed. An absent UDP
+// checksum stays absent.
+void set_payload_bytes(std::uint8_t* frame, FrameView view, std::size_t bytes) noexcept;
+
 // RFC 1071 sum of big-endian 16-bit words, added to `sum`. An odd last byte is padded. For a
 // datagram in pieces, `odd_offset` says that this piece begins at an odd offset.
 [[nodiscard]] std::uint64_t ones_sum(std::span<const std::uint8_t> bytes,

@@ -242,4 +242,29 @@ std::size_t answer_in_place(std::span<std::uint8_t> frame,
     return bare + tlvs.size();
 }
 
+void set_payload_bytes(std::uint8_t* frame, FrameView view, std::size_t bytes) noexcept {
+    view.payload_bytes = static_cast<std::uint16_t>(bytes);
+    reinterpret_cast<WireHeader*>(frame + view.message)->payload_length = view.payload_bytes;
+    const auto udp_bytes = static_cast<std::uint16_t>(frame_end(view) - view.l4);
+    std::uint8_t* const ip = frame + view.l3;
+    if (view.family == Family::ipv4) {
+        constexpr std::size_t kLength = 2;
+        constexpr std::size_t kChecksum = 10;
+        outer::store_be16(ip + kLength, frame_end(view) - view.l3);
+        outer::store_be16(ip + kChecksum, 0);
+        outer::store_be16(ip + kChecksum, fold_checksum(ones_sum({ip, frame + view.l4})));
+    } else {
+        constexpr std::size_t kLength = 4;
+        outer::store_be16(ip + kLength, udp_bytes);
+    }
+    std::uint8_t* const udp = frame + view.l4;
+    outer::store_be16(udp + outer::kUdpLength, udp_bytes);
+    if (outer::load_be16(udp + outer::kUdpChecksum) != 0) {
+        outer::store_be16(udp + outer::kUdpChecksum, 0);
+        const std::uint16_t checksum =
+            fold_checksum(ones_sum({udp, udp_bytes}, pseudo_sum(frame, view, udp_bytes)));
+        outer::store_be16(udp + outer::kUdpChecksum, checksum == 0 ? 0xffff : checksum);
+    }
+}
+
 }  // namespace posthaste::routing

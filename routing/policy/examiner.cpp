@@ -45,7 +45,8 @@ Fate after_stall(LongMessage& message, const Fragment& fragment, Fate or_else) n
     if (is_extended) {
         return Fate::begin_again;
     }
-    return (fragment.flags & flag::acknowledge) != 0 ? Fate::stand_in : or_else;
+    return (fragment.flags & flag::acknowledge) != 0 && fragment.is_for_agent ? Fate::ask_sender
+                                                                              : or_else;
 }
 
 }  // namespace
@@ -108,7 +109,7 @@ FragmentDecision Examiner::examine_first(const Fragment& fragment,
             ? messages_.add(fragment.key, fragment.count, found, fragment.frame.facts.ingress)
             : nullptr;
     if (message == nullptr) {
-        return not_examined(fragment, may_pass, Fate::no_room);
+        return not_examined(may_pass, Fate::no_room);
     }
     message->form = form_of(fragment);
     message->is_for_agent = fragment.is_for_agent;
@@ -116,18 +117,9 @@ FragmentDecision Examiner::examine_first(const Fragment& fragment,
     return examine_with(*message, fragment);
 }
 
-// A fragment that passes is at least counted by itself.
-FragmentDecision Examiner::not_examined(const Fragment& fragment,
-                                        bool may_pass,
-                                        Fate or_else) noexcept {
-    if (!may_pass) {
-        return {or_else};
-    }
-    unexamined_.add(1);
-    scanner_.begin();
-    scanner_.search(fragment.among, fragment.frame.payload());
-    scanner_.count(fragment.among);
-    return {Fate::pass};
+FragmentDecision Examiner::not_examined(bool may_pass, Fate or_else) noexcept {
+    unexamined_.add(may_pass ? 1 : 0);
+    return {may_pass ? Fate::search_alone : or_else};
 }
 
 FragmentDecision Examiner::examine_with(LongMessage& message, const Fragment& fragment) noexcept {
@@ -190,17 +182,18 @@ FragmentDecision Examiner::decide(LongMessage& message,
         decision = stop(message, fragment);
     } else if (!arrival.is_recorded || message.is_unreadable) {
         const Fate refusal = arrival.is_refused ? Fate::begin_again : Fate::no_room;
-        return not_examined(fragment, !message.is_enforced, refusal);
+        return not_examined(!message.is_enforced, refusal);
     } else if (acts(message, actions_.redirect)) {
         decision = {redirect_for_sender(message, fragment, arrival.is_new), message.verdict};
     } else if (fragment.follows_redirect && fragment.index == 0 && !arrival.is_new) {
         // Its sender hears only the new receiver. Perhaps the verdict was forgotten.
         decision = {after_stall(message, fragment, Fate::pass)};
     } else if (message.is_enforced && must_wait(message, fragment, arrival.is_suspect)) {
-        decision = {put_aside(message, fragment)};
+        decision = {put_aside(message, fragment, arrival.is_suspect)};
     } else {
         note_passed(message, fragment);
     }
+    decision.arrived = message.ready;
     settle(message);
     return decision;
 }
@@ -328,8 +321,7 @@ Fate Examiner::redirect_for_sender(LongMessage& message,
                                (message.has_passed || message.is_for_agent);
     }
     // The sender stops when its last fragment is reported. Until then it asks for more replays.
-    const bool is_replaying = message.replays < kReplaysMax || message.replayed < message.count;
-    const Fate granted = is_last(fragment) && is_replaying ? Fate::wait : Fate::stand_in;
+    const Fate granted = is_last(fragment) ? Fate::wait : Fate::stand_in;
     const Fate fate = message.needs_grants ? granted : Fate::redirect;
     if (is_new) {
         FrameFacts* const kept = message.kept.facts(messages_.pool(), fragment.index);
@@ -341,7 +333,10 @@ Fate Examiner::redirect_for_sender(LongMessage& message,
     if (!is_last(fragment) || (fragment.flags & flag::acknowledge) == 0) {
         return fate;
     }
-    if (message.replayed == message.count && message.replays < kReplaysMax) {
+    if (message.replayed == message.count && message.replays == kReplaysMax) {
+        return fragment.is_for_agent ? Fate::confirm : fate;
+    }
+    if (message.replayed == message.count) {
         ++message.replays;  // the new receiver may lack some, and the sender does not hear it
         message.replayed = 0;
     }
@@ -361,10 +356,16 @@ bool Examiner::must_wait(const LongMessage& message,
     return is_last(fragment) || is_suspect;
 }
 
-Fate Examiner::put_aside(LongMessage& message, const Fragment& fragment) noexcept {
+Fate Examiner::put_aside(LongMessage& message, const Fragment& fragment, bool is_suspect) noexcept {
     ChunkPool& pool = messages_.pool();
     if (message.waiting.facts(pool, fragment.index) != nullptr && !fragment.frame.facts.is_copy()) {
-        return is_last(fragment) ? after_stall(message, fragment, Fate::wait) : Fate::wait;
+        // A basic sender that has heard no provider repeats nothing else. So this one must make a
+        // provider ask. The fragment that completes so short a message brings its verdict.
+        const bool is_unheard = is_basic_and_acknowledged(fragment.flags) &&
+                                !fragment.is_for_agent && !is_paced(fragment) && !is_suspect &&
+                                message.stalls > 0 && !may_be_stopped(message);
+        const Fate fate = is_unheard ? Fate::pass : Fate::wait;
+        return is_last(fragment) ? after_stall(message, fragment, fate) : Fate::wait;
     }
     if (!messages_.make_room(message,
                              message.waiting.chunks_for(pool, fragment.index, fragment.frame))) {

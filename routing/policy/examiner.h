@@ -36,14 +36,18 @@ enum class Fate : std::uint8_t {
     redirect,
     tell_redirect,  // the sender must send the message again, and follow the redirect
     stand_in,       // a zero goes on in its place, as a fragment of a message with one more
+    ask_sender,     // a report makes the basic sender repeat what the router lacks
+    confirm,        // a report tells the basic sender that the redirected message has arrived
+    search_alone,   // there is no room for its message, and no policy can stop that
     no_room,
     begin_again,  // the sender must divide the message anew
 };
 
 struct FragmentDecision {
     Fate fate = Fate::pass;
-    std::uint8_t rank = 0;  // of the policy that drops or redirects
-    bool is_news = false;   // the sender gets an error, also if it has not asked for one
+    std::uint8_t rank = 0;      // of the policy that drops or redirects
+    bool is_news = false;       // the sender gets an error, also if it has not asked for one
+    std::uint16_t arrived = 0;  // fragments that the router has without a gap
 };
 
 // Takes the frames that an Examiner has kept. False: there is no room now.
@@ -90,9 +94,7 @@ class Examiner {
                                                  const LongMessages::Found& found) noexcept;
     [[nodiscard]] FragmentDecision examine_with(LongMessage& message,
                                                 const Fragment& fragment) noexcept;
-    [[nodiscard]] FragmentDecision not_examined(const Fragment& fragment,
-                                                bool may_pass,
-                                                Fate or_else) noexcept;
+    [[nodiscard]] FragmentDecision not_examined(bool may_pass, Fate or_else) noexcept;
     [[nodiscard]] bool record(LongMessage& message,
                               const Fragment& fragment,
                               std::uint32_t digest) noexcept;
@@ -114,7 +116,9 @@ class Examiner {
     [[nodiscard]] bool must_wait(const LongMessage& message,
                                  const Fragment& fragment,
                                  bool is_suspect) const noexcept;
-    [[nodiscard]] Fate put_aside(LongMessage& message, const Fragment& fragment) noexcept;
+    [[nodiscard]] Fate put_aside(LongMessage& message,
+                                 const Fragment& fragment,
+                                 bool is_suspect) noexcept;
 
     [[nodiscard]] std::uint16_t release_end(const LongMessage& message) const noexcept;
     [[nodiscard]] std::uint16_t replay_end(const LongMessage& message) const noexcept;

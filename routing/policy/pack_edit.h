@@ -12,9 +12,6 @@
 
 namespace posthaste::routing {
 
-// Sets all lengths and checksums of a frame whose payload has changed.
-void set_payload_bytes(std::uint8_t* frame, FrameView view, std::size_t bytes) noexcept;
-
 // Writes the frame in which the record at `record` would have come alone, and returns its length.
 // `frame` is the whole pack; `to` has room for it.
 [[nodiscard]] std::size_t write_record_alone(const std::uint8_t* frame,

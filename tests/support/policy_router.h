@@ -158,6 +158,8 @@ class PolicyRouter : public CapabilityRouter {
                 const SeenFrame frame(bytes);
                 if (frame.header.type == static_cast<std::uint8_t>(routing::Type::error)) {
                     errors.push_back(frame);
+                } else if ((frame.header.flags & routing::flag::report) != 0) {
+                    reports.push_back(frame);
                 } else {
                     to->take(frame);
                 }
@@ -170,6 +172,7 @@ class PolicyRouter : public CapabilityRouter {
     JoiningReceiver scanner;
     JoiningReceiver mirror;
     std::vector<SeenFrame> errors;
+    std::vector<SeenFrame> reports;  // for the sender
 
   private:
     std::uint32_t now_ms_ = 1;

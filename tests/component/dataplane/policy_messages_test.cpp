@@ -132,7 +132,7 @@ TEST_F(policy_messages, a_fragment_without_the_others_is_judged_if_its_match_is_
     ASSERT_TRUE(router.use({policy_for("pass[^ ]ord", Action::drop),
                             policy_for("^password|password$|\\bpassword", Action::count)}));
     router.send(fragment_spec(1, 2, 4, "password", kBasic));
-    EXPECT_EQ(last_error(), routing::ErrorCode::unauthorised);
+    EXPECT_EQ(last_error(), routing::ErrorCode::forbidden);
     EXPECT_EQ(router.set->hits(0), 1U);
     EXPECT_EQ(router.set->sums(1).matched, 0U);
 }
@@ -279,11 +279,67 @@ TEST_F(policy_messages, a_sender_is_made_to_repeat_what_the_router_lacks) {
         router.send(fragment_spec(2, 1, 2, "harm", kBasic));
     }
     EXPECT_TRUE(is_told_to_begin_again());
-    ASSERT_EQ(router.receiver.frames.size(), 1U);
-    EXPECT_EQ(router.receiver.frames[0].count, 3U);
-    EXPECT_EQ(router.receiver.frames[0].payload, std::string(1, '\0'));
+    ASSERT_EQ(router.reports.size(), 1U);
+    EXPECT_EQ(router.reports[0].header.source, agent(kReceiver));
+    // Message 2: none of two fragments has arrived, and the first is missing.
+    EXPECT_EQ(router.reports[0].payload.substr(15), std::string("\2\0\0\0\2\0\1\0\0\0\1", 11));
+    EXPECT_TRUE(router.receiver.frames.empty());
     router.send(fragment_spec(2, 0, 2, "no ", kBasic));
     EXPECT_EQ(router.receiver.messages, (Messages{{2, "no harm"}}));
+}
+
+TEST_F(policy_messages, a_provider_that_has_got_nothing_is_made_to_ask) {
+    use("password");
+    router.provide("ocr", {kReceiver});
+    for (const std::uint64_t id : {1U, 2U}) {
+        FrameSpec last = fragment_spec(id, 1, 2, id == 1 ? "word" : "port", kBasic);
+        last.destination = routing::capability_id("ocr");
+        last.addressing_strategy = 1;
+        const std::size_t before = router.receiver.frames.size();
+        for (int copy = 0; copy < 3; ++copy) {
+            EXPECT_EQ(router.receiver.frames.size(), before);
+            router.send(last);
+        }
+        EXPECT_EQ(router.receiver.frames.size(), before + 1);
+        router.send(fragment_spec(id, 0, 2, "pass", kBasic));
+    }
+    EXPECT_EQ(router.receiver.messages, (Messages{{2, "passport"}}));
+}
+
+TEST_F(policy_messages, a_basic_message_keeps_its_capability_over_a_reload) {
+    routing::Policy policy = policy_for("password", Action::drop);
+    policy.capability = routing::capability_id("ocr");
+    ASSERT_TRUE(router.use({policy}));
+    router.provide("ocr", {kReceiver});
+    FrameSpec first = fragment_spec(1, 0, 2, "my ", kBasic);
+    first.destination = routing::capability_id("ocr");
+    first.addressing_strategy = 1;
+    router.send(first);
+    ASSERT_TRUE(router.use({policy}));
+    router.send(fragment_spec(1, 1, 2, "password", kBasic));
+    EXPECT_TRUE(router.receiver.frames.empty());
+    EXPECT_EQ(last_error(), routing::ErrorCode::forbidden) << "its sender gives up";
+}
+
+TEST_F(policy_messages, a_basic_sender_is_told_that_a_redirected_message_has_arrived) {
+    use("odd", Action::redirect);
+    FrameSpec spec = message_spec(1, "odd");
+    spec.flags = kBasic;
+    for (int copy = 0; copy < 4; ++copy) {
+        EXPECT_TRUE(router.reports.empty());
+        router.send(spec);
+    }
+    ASSERT_EQ(router.reports.size(), 1U);
+    EXPECT_EQ(router.reports[0].payload.substr(15), std::string("\1\0\1\0\1\0\0", 7));
+    EXPECT_EQ(router.scanner.frames.size(), 3U);
+    EXPECT_EQ(router.set->sums(0).acted, 1U);
+}
+
+TEST_F(policy_messages, a_changed_fragment_is_mirrored_by_itself) {
+    use("audit", Action::mirror);
+    router.send(fragment_spec(1, 0, 2, "other"));
+    router.send(fragment_spec(1, 0, 2, "audit"));
+    EXPECT_EQ(router.mirror.frames.size(), 1U);
 }
 
 TEST_F(policy_messages, a_new_sender_repeats_a_redirected_message) {
@@ -333,12 +389,13 @@ TEST_F(policy_messages, the_router_repeats_a_redirected_message_for_a_basic_send
         router.pass(2);
     }
     EXPECT_EQ(router.scanner.messages[1].size(), 406U);
-    // The sender repeats its last fragment until the first receiver has reported it.
-    while (router.receiver.frames.size() == 99) {
+    // The sender repeats its last fragment until it gets a report.
+    for (int copy = 0; copy < 100 && router.reports.empty(); ++copy) {
         router.send(fragment_spec(1, 99, 100, "fine", kBasic));
         router.pass(2);
     }
     EXPECT_EQ(router.scanner.frames.size(), 400U);
+    EXPECT_EQ(router.reports.size(), 1U);
     EXPECT_TRUE(router.receiver.messages.empty());
 }
 
