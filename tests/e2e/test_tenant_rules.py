@@ -240,15 +240,15 @@ def test_explain_agrees_with_what_becomes_of_a_request(teams_of):
     change(router, accept_from="shop")
     change(router, "policy words", expression="DELETE$", action="drop", direction="out")
     results = set()
-    for tenant, capability in (("shop", "billing/pay"), (None, "billing/pay"), ("billing", "free")):
+    for tenant, to in (("shop", "billing/pay"), (None, agents["billing"].id), ("billing", "free")):
         for data in (b"DELETE", b"DELETE a", bytes(5_000) + b"DELETE"):
             try:
-                teams.call(agents[tenant].request(capability, data, timeout=PATIENCE))
+                teams.call(agents[tenant].request(to, data, timeout=PATIENCE))
                 result = "allowed"
             except (posthaste.Refused, posthaste.Gone):  # Gone: a repetition was refused
                 result = "refused"
-            assert router.command("policy", "explain", agents[tenant].id, capability,
-                                  data.hex())["result"] == result, (tenant, capability, data[-8:])
+            assert router.command("policy", "explain", agents[tenant].id, to,
+                                  data.hex())["result"] == result, (tenant, to, data[-8:])
             results.add(result)
     assert results == {"allowed", "refused"}
 
