@@ -6,8 +6,9 @@ import pytest
 
 import posthaste
 from lab.namespaces import wait_until
-from lab.site import R1, R2, R3, SHARED, new_id
-from site_echoes import ALL, NEW, PATIENCE
+from lab.site import R1, R2, R3, SHARED, Site, new_id
+from lab.stalls import undecided_by_stalls
+from site_echoes import ALL, NEW, PATIENCE, Echoes
 
 
 def test_agents_at_the_shared_address_outlive_a_pause_of_the_master(echoes):
@@ -40,7 +41,10 @@ def test_agents_follow_a_new_address_of_their_host(echoes):
 
 
 @pytest.mark.parametrize("router", [R1, R2], ids=["same router", "other router"])
-def test_a_successor_ends_a_process_only_while_it_lives(echoes, router):
+@undecided_by_stalls
+def test_a_successor_ends_a_process_only_while_it_lives(lab, build, earlier_clients, router):
+    """If a router stalls, the first process registers again, and so takes the id back."""
+    echoes = Echoes(Site(lab).start(), build, earlier_clients)
     keys = [echoes.site.lab.folder / f"{client}.pem" for client in ALL]
     first = [echoes.launch(client, R1, key_file=key) for client, key in zip(ALL, keys)]
 

@@ -17,6 +17,7 @@ import pytest
 from lab.hosts import CLIENT, TwoHosts
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
+from lab.stalls import undecided_by_stalls
 from lab.tshark import DISSECTOR, read_fields
 
 sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance")]
@@ -128,14 +129,19 @@ def test_both_clients_exchange_messages_of_all_sizes_and_deregister(
 
 @pytest.mark.parametrize("host", ["a", "b"], ids=["same host", "other host"])
 @pytest.mark.parametrize("options", [{}, {"id": FIXED_ID}], ids=["key id", "fixed id"])
+@undecided_by_stalls
 def test_the_key_moves_an_id_while_the_old_process_lives(
-        hosts: TwoHosts, tmp_path: pathlib.Path, language: str, host: str,
+        lab: Laboratory, build: pathlib.Path, tmp_path: pathlib.Path, language: str, host: str,
         options: dict[str, str]) -> None:
+    """If the router stalls, the old process registers again, and so takes the id back."""
+    hosts = TwoHosts(lab, build)
     key = tmp_path / "key.pem"
     old = Agent(hosts, "a", language, key_file=key, **options).registered()
     assert [*tmp_path.iterdir()] == [key] and key.stat().st_mode & 0o777 == 0o600
     new = Agent(hosts, host, other(language), key_file=key, **options).registered()
     assert new.id == old.id
+    wait_until(lambda: old.lines.qsize() or new.lines.qsize(), PATIENCE, "the end of either")
+    assert new.lines.empty(), f"the new process says {new.lines.get()}"
     old.expect("taken")
     old.close()
     assert Agent(hosts, "a", language).registered().reaches(new.id)
