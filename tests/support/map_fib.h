@@ -67,7 +67,7 @@ class MapFib : public routing::FibTable {
         free_.push_back(found->second.agent_slot);
         entries.erase(found);
         if (keeps_changes) {
-            changes.push_back({.remove = true, .entry = {}});
+            changes.emplace_back().remove = true;
             changes.back().entry.agent = id;
         }
     }
