@@ -27,6 +27,8 @@ BORDER = 1_290  # the first fragment ends within 120 bytes from here
 SHORT = [(100, 0), (5_000, 0), (5_000, BORDER), (5_000, 5_000)]
 PLACES = [*SHORT, (100_000, BORDER), (100_000, 100_000)]
 LONGEST = [(1_000_000, 0), (1_000_000, 1_000_000)]
+REFUSAL = {"earlier-blocking": "Refused", "earlier-c": "Forbidden"}  # the error 16
+FILLED_WITH_X = f"@th,{700 * 8},32 0x{b'XXXX'.hex()}"  # an nftables match for a fragment's middle
 SO_RCVBUFFORCE, ETH_P_IP, UDP_PAYLOAD_AT = 33, 0x0800, 42
 
 
@@ -44,6 +46,8 @@ class Hosts(TwoHosts):
         self.site = site = Site(lab, {
             "port edge": dict.fromkeys(("identity", "source_check", "shared_address",
                                         "shared_address_priority")),
+            # An earlier client gives up if a stall makes the provider's router look dead.
+            "port fabric": {"path_timeout_ms": 60_000},
             **dict.fromkeys(("tenant a", "tenant b", "policy passwords", "store")),
             **sections_of(AT_BOTH)}, count=2)
         self.watcher = lab.namespace("watcher")
@@ -204,18 +208,78 @@ def test_the_packs_of_an_earlier_client_lose_only_the_messages_that_match(partie
     assert has_nothing_more(parties.caller("c"), provider, provider.id)
 
 
-@pytest.mark.parametrize("calling", ["earlier-c", "earlier-blocking"])
-def test_what_an_earlier_client_repeats_is_dropped_each_time(parties, calling):
-    """Such a client takes no refusal as final, so each message has a caller of its own."""
-    provider, before = parties.provider_at(R2, "c", GUARDED), parties.hosts.matched("dropName")
-    places = SHORT[1:] + PLACES[-1:]
-    for size, at in places:
-        parties.caller(calling).begin("request", GUARDED, message(0, size, "dropName", at))
-        before += 1
-        wait_until(lambda: parties.hosts.matched("dropName") >= before, PATIENCE)
-    drops = parties.hosts.router.drops("policy")
-    wait_until(lambda: parties.hosts.router.drops("policy") >= drops + len(places), PATIENCE)
-    assert has_nothing_more(parties.caller("c"), provider, GUARDED)
+@pytest.mark.parametrize("calling, router", [("earlier-c", R2), ("earlier-blocking", R1)])
+def test_an_earlier_client_gives_a_dropped_request_up(parties, calling, router):
+    provider, caller = parties.provider_at(router, "c", GUARDED), parties.caller(calling)
+    for size, at in PLACES:
+        outcome = caller.request(GUARDED, message(0, size, "dropName", at))
+        assert outcome.name == REFUSAL[calling], (size, at)
+    assert has_nothing_more(caller, provider, GUARDED)
+
+
+@pytest.mark.parametrize("calling, router", [("earlier-blocking", R1), ("earlier-c", R2)])
+def test_a_long_message_of_an_earlier_client_keeps_its_capability(parties, calling, router):
+    """Some fragments are lost until the last one has been repeated often. Repetitions name no
+    capability, so the provider must not be made to begin the message anew."""
+    provider = parties.provider_at(router, "earlier-blocking", GUARDED)
+    caller, hosts = parties.caller(calling), parties.hosts
+
+    def held():
+        return hosts.router.drops("policy_wait") + hosts.router.drops("policy_unexamined")
+    before = held()
+    with hosts.site.faults.drop(f'iifname "h1" {FILLED_WITH_X}'):
+        caller.begin("post", GUARDED, "0".ljust(2_600, ".") + "X" * 2_800, 12_000)
+        caller.begin("flush")
+        wait_until(lambda: held() >= before + 6, PATIENCE, "the last fragment is repeated")
+    assert caller.outcome().name == "ok"
+    got = provider.got()
+    assert (got.size, got.capability) == (12_000, GUARDED)
+
+
+@pytest.mark.parametrize("calling, providing, router", [("earlier-blocking", "earlier-c", R1),
+                                                        ("earlier-c", "earlier-blocking", R2)])
+def test_a_redirected_message_of_an_earlier_client_survives_a_loss(parties, calling, providing,
+                                                                   router):
+    """The router repeats it only a few times. So one chosen fragment is lost, not random ones."""
+    provider, scanner = (parties.provider_at(router, providing, name) for name in (GUARDED, SCAN))
+    caller = parties.caller(calling)
+    for number, size in enumerate((5_000, 40_000, 100_000)):
+        with parties.hosts.site.faults.drop(
+                f'oifname "h2" {FILLED_WITH_X} numgen inc mod 1000 == 0'):
+            data = f"{number} turnName! ".ljust(size - 3_000, ".") + "X" * 1_400
+            caller.write(caller.command("post", GUARDED, data, size) + caller.command("flush"))
+            assert caller.outcome().name == "ok", size
+            assert scanner.got()[:2] == (str(number), size)
+    assert has_nothing_more(caller, provider, GUARDED) and has_nothing_more(caller, scanner, SCAN)
+
+
+def test_an_earlier_client_may_send_the_longest_message_to_be_redirected(parties):
+    """Whether the scanner gets it depends on its socket buffer, since it cannot slow the sender."""
+    provider, _ = (parties.provider_at(R1, "earlier-c", name) for name in (GUARDED, SCAN))
+    caller = parties.caller("earlier-c")
+    caller.write(caller.command("post", GUARDED, message(0, 100_000, "turnName", 100_000), 10 << 20)
+                 + caller.command("flush"))
+    assert caller.outcome().name == "ok"
+    assert has_nothing_more(caller, provider, GUARDED)
+
+
+@pytest.mark.parametrize("calling, by, router", [
+    ("earlier-blocking", "Name", R1), ("earlier-c", "Name", R2), ("earlier-c", "Id", R1)])
+def test_stopped_messages_do_not_fill_the_window_of_an_earlier_client(parties, calling, by, router):
+    provider, scanner = (parties.provider_at(router, "earlier-c", name) for name in (GUARDED, SCAN))
+    caller, to = parties.caller(calling), GUARDED if by == "Name" else provider.id
+    numbers, sizes = range(400), (40, 40, 300, 40, 1_500, 40, 5_000)
+    texts = {number: ("drop" if number % 4 else "turn") + by for number in numbers[::5]}
+    stream = [message(number, sizes[number % len(sizes)] if number % 20 else 40,
+                      texts.get(number, ""), max(sizes)) for number in numbers]
+    with parties.hosts.site.faults.drop('iifname { "h1", "h2" } numgen random mod 100 < 3'):
+        caller.write("".join(caller.command("post", to, data) for data in stream)
+                     + caller.command("flush"))
+        for receiver, text in ((provider, ""), (scanner, "turn" + by)):
+            wanted = [number for number in numbers if texts.get(number, "") == text]
+            assert sorted(int(receiver.got().word) for _ in wanted) == wanted
+        assert caller.outcome().name == REFUSAL[calling]
+    assert has_nothing_more(caller, provider, to) and has_nothing_more(caller, scanner, SCAN)
 
 
 @pytest.mark.parametrize("calling", ["blocking", "earlier-c"])
@@ -266,20 +330,27 @@ def test_a_caller_learns_that_a_policy_takes_its_answer(parties, calling, provid
         assert provider.got().size == size
 
 
-@pytest.mark.parametrize("calling, policy", [("c", ""), ("blocking", "dropName")])
-def test_a_long_message_is_searched_again_after_a_reload(parties, calling, policy):
+@pytest.mark.parametrize("calling, providing, router, policy, ending", [
+    ("c", "c", R1, "", "ok"), ("blocking", "c", R1, "dropName", "Refused"),
+    ("earlier-blocking", "earlier-blocking", R1, "", "ok"),
+    ("earlier-c", "earlier-blocking", R2, "", "ok"),
+    ("earlier-blocking", "earlier-c", R2, "dropName", "Refused"),
+    ("earlier-c", "c", R1, "dropName", "Forbidden")])
+def test_a_long_message_is_searched_again_after_a_reload(parties, calling, providing, router,
+                                                         policy, ending):
     """The caller waits for the first report while the router loses what it has searched."""
-    provider, caller = parties.provider_at(R1, "c", GUARDED), parties.caller(calling)
+    provider, caller = parties.provider_at(router, providing, GUARDED), parties.caller(calling)
     hosts, data = parties.hosts, "countName! " + message(0, 200_000, policy, 200_000)
     before = hosts.matched("countName")
     with provider.stopped():
         caller.begin("request", GUARDED, data)
         wait_until(lambda: hosts.matched("countName") > before, PATIENCE)
-        hosts.site.configure(1, {f"policy for-{calling}": {"expression": "never sent"}})
+        hosts.site.configure(1, {f"policy for-{provider.id[:8]}": {"expression": "never sent"}})
         hosts.router.command("reload")
         wait_until(lambda: hosts.router.command("show", "policies")["state"] != "compiling", 300)
     outcome = caller.outcome()
-    assert (outcome.name, outcome.data == data.encode()) == \
-        (("Refused", False) if policy else ("ok", True))
-    assert policy or provider.got().size == len(data)
+    assert (outcome.name, outcome.data == data.encode()) == (ending, not policy)
+    if not policy:
+        got = provider.got()
+        assert (got.size, got.capability) == (len(data), GUARDED)
     assert has_nothing_more(caller, provider, GUARDED)
