@@ -77,9 +77,13 @@ MemoryEstimate estimate_memory(const MemoryDemand& demand) noexcept {
     // Free lists of entries and agent slots, a bit per entry in use, a byte per line of the table.
     constexpr std::uint64_t kLineBytes = 64;
     constexpr std::uint64_t kObjectBytes = 2'048;  // the objects themselves
-    estimate.lists = kObjectBytes + 3 * malloc_bytes(places * sizeof(std::uint32_t)) +
-                     malloc_bytes(places / 8) + malloc_bytes(estimate.table / kLineBytes) +
-                     HostTable::planned_bytes(capacity);
+    // And the tenant of each entry. A large array of them takes whole hugepages.
+    constexpr std::uint64_t kHugepage = 2 << 20;
+    const std::uint64_t tenants = (places + 1) * sizeof(FibEntry::tenant);
+    const std::uint64_t unit = tenants >= kHugepage / 4 ? kHugepage : kLineBytes;
+    estimate.lists = kObjectBytes + malloc_bytes((tenants + unit - 1) / unit * unit) +
+                     3 * malloc_bytes(places * sizeof(std::uint32_t)) + malloc_bytes(places / 8) +
+                     malloc_bytes(estimate.table / kLineBytes) + HostTable::planned_bytes(capacity);
     estimate.access = malloc_bytes(AccessLog::planned_bytes(static_cast<std::uint32_t>(places)));
     estimate.rib =
         estimate_rib(demand.local, demand.static_routes, demand.shape) +

@@ -105,7 +105,8 @@ void LaneActions::refuse(routing::Drop why, std::span<const std::uint16_t> struc
     const bool is_first_hop = direction_ == routing::PolicyDirection::in &&
                               tables_.forwarding.ports[burst_.ingress].role == Role::edge;
     if (is_first_hop || !burst_.to_capability.has(lane_)) {
-        tlvs.put_u32(routing::Tlv::policy_age, set().examiner(tables_.worker).age_ms());
+        tlvs.put_u32(routing::Tlv::policy_age,
+                     set().examiner(tables_.worker).age_ms(burst_.now_ms));
     }
     set_error_tlvs(tlvs.size());
 }

@@ -117,6 +117,21 @@ class PackVerdicts {
         return frame;
     }
 
+    // The record may have the ids of the pack. If that goes on, no answer about the record must
+    // end it at its sender.
+    [[nodiscard]] routing::WholeFrame alone_for_redirect(
+        const routing::PackReader& record) noexcept {
+        const routing::WholeFrame frame = alone(record);
+        if (passing_ > 0) {
+            auto& header = *reinterpret_cast<routing::WireHeader*>(lane_.inbox().frame_buffer(1) +
+                                                                   lane_.view().message);
+            header.flags = static_cast<std::uint16_t>(header.flags & ~routing::flag::want_error);
+            routing::set_payload_bytes(
+                lane_.inbox().frame_buffer(1), lane_.view(), frame.facts.payload_bytes);
+        }
+        return frame;
+    }
+
     // Returns the place of a record that must leave the pack.
     std::optional<unsigned> act_on(const routing::PackReader& record,
                                    routing::PolicyAction action) noexcept {
@@ -134,7 +149,7 @@ class PackVerdicts {
                 break;
             case routing::PolicyAction::redirect:
                 // It is counted and redirected when it comes through the pipeline alone.
-                if (!inbox.send(inbox, alone(record), Revisit::ingress)) {
+                if (!inbox.send(inbox, alone_for_redirect(record), Revisit::ingress)) {
                     scanner_.counters(rank_).lost.add(1);
                 }
                 break;

@@ -72,7 +72,8 @@ struct FragmentTlv {
 bool redirects_again(LaneActions& lane, unsigned rank) noexcept {
     constexpr std::uint8_t kCopies = 3;
     const routing::WireHeader& header = lane.header();
-    if (!is_for_agent(header) || !routing::is_basic_and_acknowledged(header.flags)) {
+    if (!is_for_agent(header) || !routing::is_basic_and_acknowledged(header.flags) ||
+        !routing::wants_error(header)) {
         return false;
     }
     std::uint8_t& copies = lane.tables().basic_messages.of(header).copies;

@@ -94,7 +94,13 @@ bool is_on_way_back(const Burst& burst, unsigned lane, const ForwardingState& fo
 }
 
 // For a lane whose receiver's rule does not accept the sender.
-void disallow(Burst& burst, unsigned lane, Drop why, const AccessTable& access) noexcept {
+void disallow(Burst& burst, unsigned lane, Drop why, const ForwardingState& forwarding) noexcept {
+    const AccessTable& access = *forwarding.access;
+    // The claim of the sender may still come, and name a tenant that the rule accepts.
+    if (why == Drop::access && burst.src_route[lane] == nullptr && forwarding.asks_routers &&
+        comes_over_fabric(burst, forwarding)) {
+        why = Drop::no_way_back;
+    }
     AccessNote& note = burst.access[lane];
     const AccessVerdict verdict = access.rules().judge(note.from, note.to);
     // A policy runs some frames through the stages again. Those to agents were counted before it.
@@ -121,7 +127,7 @@ void judge_for_agent(Burst& burst, unsigned lane, const ForwardingState& forward
     } else {
         // After a move or a restart, the next frame of the caller opens the way again.
         const bool may_open = routing::way_back::is_answer(header_in(burst, lane));
-        disallow(burst, lane, may_open ? Drop::no_way_back : Drop::access, access);
+        disallow(burst, lane, may_open ? Drop::no_way_back : Drop::access, forwarding);
     }
 }
 
@@ -164,7 +170,7 @@ bool refuse_if_unwanted(Burst& burst, unsigned lane, const CapabilityTables& tab
     const bool is_sure = set->providers().size() <= kAcceptingSearchMax && !is_one_copy &&
                          (!forwarding.unsettled || !forwarding.asks_routers);
     burst.access[lane].to = forwarding.access->index_of(refuses->tenant);
-    disallow(burst, lane, is_sure ? Drop::access : Drop::no_provider, *forwarding.access);
+    disallow(burst, lane, is_sure ? Drop::access : Drop::no_provider, forwarding);
     return true;
 }
 
@@ -199,7 +205,7 @@ void judge_for_provider(Burst& burst, unsigned lane, const CapabilityTables& tab
     if (access.rules().accepts(note.from, note.to)) {
         note.outcome = AccessOutcome::allowed;
     } else {
-        disallow(burst, lane, Drop::access, access);
+        disallow(burst, lane, Drop::access, tables.forwarding);
     }
 }
 

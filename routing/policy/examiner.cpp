@@ -362,9 +362,17 @@ Fate Examiner::put_aside(LongMessage& message, const Fragment& fragment, bool is
         // A basic sender that has heard no provider repeats nothing else. So this one must make a
         // provider ask. The fragment that completes so short a message brings its verdict.
         const bool is_unheard = is_basic_and_acknowledged(fragment.flags) &&
-                                !fragment.is_for_agent && !is_paced(fragment) && !is_suspect &&
-                                message.stalls > 0 && !may_be_stopped(message);
-        const Fate fate = is_unheard ? Fate::pass : Fate::wait;
+                                !fragment.is_for_agent && !is_paced(fragment) && message.stalls > 0;
+        Fate fate = Fate::wait;
+        if (is_unheard && !is_suspect && !may_be_stopped(message)) {
+            fate = Fate::pass;
+        } else if (is_unheard && may_be_stopped(message)) {
+            // After a stand-in, such a provider no longer knows the message's capability. So the
+            // message must be sure not to reach it.
+            const PolicyMask acting = message.matched & message.among & actions_.acting();
+            const PolicyMask rivals = message.among & actions_.mirror & ((acting & -acting) - 1);
+            fate = rivals == 0 ? Fate::stand_in : Fate::wait;
+        }
         return is_last(fragment) ? after_stall(message, fragment, fate) : Fate::wait;
     }
     if (!messages_.make_room(message,
@@ -394,8 +402,7 @@ std::uint16_t Examiner::replay_end(const LongMessage& message) const noexcept {
 
 void Examiner::work(FragmentSink& sink, std::uint32_t now_ms) noexcept {
     messages_.set_time(now_ms);
-    since_ms_ = since_ms_.value_or(now_ms);
-    age_ms_ = std::max(age_ms_, now_ms - *since_ms_);
+    static_cast<void>(age_ms(now_ms));  // begins it, and keeps it from wrapping
     unsigned budget = kFramesPerTurn;
     for (unsigned left = kMessagesPerTurn; left > 0 && budget > 0 && has_work(); --left) {
         LongMessage& message = *messages_.dequeue();

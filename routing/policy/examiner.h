@@ -6,6 +6,7 @@
 // can finish a message without its last fragment, and that one waits for the verdict.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -69,7 +70,10 @@ class Examiner {
     void work(FragmentSink& sink, std::uint32_t now_ms) noexcept;
 
     // For how long the worker has used these policies.
-    [[nodiscard]] std::uint32_t age_ms() const noexcept { return age_ms_; }
+    [[nodiscard]] std::uint32_t age_ms(std::uint32_t now_ms) noexcept {
+        since_ms_ = since_ms_.value_or(now_ms);
+        return age_ms_ = std::max(age_ms_, now_ms - *since_ms_);
+    }
 
     [[nodiscard]] bool has_work() const noexcept { return messages_.has_queue(); }
 

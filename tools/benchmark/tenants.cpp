@@ -30,6 +30,7 @@ void add_tenants(controlplane::Config& config, bool one_way) {
     for (unsigned i = 0; i < kTenants; ++i) {
         controlplane::TenantConfig& tenant = config.tenants.emplace_back();
         tenant.name = "team" + std::to_string(i);
+        tenant.secret_file = "/etc/posthaste/" + tenant.name + ".secret";  // never read
         const bool accepts = !one_way || (i >= kFirstOfProviders && i < kFirstOfOthers);
         tenant.accept_from = {accepts ? std::string(routing::kAllTenantsWord) : tenant.name};
     }

@@ -335,6 +335,15 @@ TEST_F(policy_messages, a_basic_sender_is_told_that_a_redirected_message_has_arr
     EXPECT_EQ(router.set->sums(0).acted, 1U);
 }
 
+TEST_F(policy_messages, no_report_of_a_redirected_record_ends_the_rest_of_its_pack) {
+    use("odd", Action::redirect);
+    for (int copy = 0; copy < 5; ++copy) {
+        send_pack({"odd", "fine"}, kBasic);
+    }
+    EXPECT_TRUE(router.reports.empty());
+    EXPECT_EQ(router.scanner.messages, (Messages{{0, "odd"}}));
+}
+
 TEST_F(policy_messages, a_changed_fragment_is_mirrored_by_itself) {
     use("audit", Action::mirror);
     router.send(fragment_spec(1, 0, 2, "other"));

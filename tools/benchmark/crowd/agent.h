@@ -25,7 +25,6 @@ struct alignas(64) Agent {
     std::uint64_t number = 0;  // message id of the last request
     std::uint64_t next_at = kNever;
     Pace pace{};
-    std::uint32_t epoch = 0;
     std::uint32_t life = 0;
     // The last marks after which it got an ack, and sent a register.
     std::uint16_t served_mark = 0;

@@ -271,7 +271,6 @@ void Agents::start_anew(Turn turn, std::uint64_t pause) {
     Agent& agent = turn.agent;
     if (agent.state != State::starting) {
         agent.state = State::lost;
-        ++agent.epoch;
     }
     agent.delays = 0;
     if (pause != 0) {

@@ -157,10 +157,6 @@ void Datagrams::write_registration(std::uint32_t index,
         tlvs.put(Tlv::key_share, exchange_.public_key());
     }
     tlvs.put(Tlv::agent_name, Roster::name(index));
-    if (agent.epoch != 0) {
-        const std::array<std::uint8_t, 1> flags{};
-        put_joined(tlvs, Tlv::session, routing::Be32(agent.epoch).bytes, flags);
-    }
     for (unsigned place = 0; place < roster_.capabilities(); ++place) {
         const std::string& name = roster_.capability(index, place).name;
         put_joined(tlvs, Tlv::capability, kDefaultOffer, routing::view_of_text(name));
