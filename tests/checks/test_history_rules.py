@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from history.agents import AGENTS, NAMES, PINGED_PAIRS
+from history.agents import AGENTS, NAMES, PINGED_PAIRS, accepts
 from history.faults import KINDS
 from history.record import Record, Span
 from history.report import Report, judge
@@ -139,7 +139,33 @@ def test_data_arrive_unchanged_and_forbidden_ones_never(story):
     story.call(22.0, "damaged", ("c-list.0", 22.1), kind="stream")
     story.call(23.0, "undelivered", kind="forbidden")
     story.call(24.0, "ok", ("c-list.0", 24.1), kind="forbidden")
-    assert story.found() == ["damaged", "damaged", "leaked"]
+    story.call(25.0, "unsure", kind="forbidden-send")
+    story.call(26.0, "unsure", ("c-list.0", 26.1), kind="forbidden-send")
+    assert story.found() == ["damaged", "damaged", "leaked", "leaked"]
+
+
+def test_an_access_rule_refuses_one_direction(story):
+    story.call(21.0, "undelivered", sender="c-nat", to="py-nat")
+    story.call(22.0, "ok", ("c-nat.0", 22.1), sender="py-nat", to="c-nat")
+    assert story.found() == []
+    story.call(23.0, "ok", ("py-nat.0", 23.1), sender="c-nat", to="py-nat")
+    story.call(24.0, "undelivered", sender="py-nat", to="c-nat")
+    assert story.found() == ["gave up", "intruded"]
+
+
+def test_the_access_rules_let_all_pings_and_calls_to_providers_pass():
+    providers = [name for name in NAMES if AGENTS[name].capability]
+    for sender, receiver in (*PINGED_PAIRS, *itertools.product(NAMES, providers)):
+        assert accepts(AGENTS[receiver], AGENTS[sender]), (sender, receiver)
+
+
+@pytest.mark.parametrize("fault, expected", [("none", ["untold"] * 2), ("kill r2", [])])
+def test_a_refusal_comes_before_the_timeout(fault, expected):
+    story = Story(fault)
+    for seconds in (0.5, 8.0):
+        story.call(21.0, "failed", kind="forbidden", seconds=seconds)
+        story.call(22.0, "failed", sender="c-nat", to="py-nat", seconds=seconds)
+    assert story.found() == expected
 
 
 @pytest.mark.parametrize("outcome, expected", [("undelivered", ["untrue"]), ("failed", [])])

@@ -6,6 +6,7 @@ import dataclasses
 import itertools
 import os
 import pathlib
+import secrets
 import shlex
 import subprocess
 import sys
@@ -19,6 +20,11 @@ from testing import earlier_release
 HERE = pathlib.Path(__file__).resolve().parent
 NAT = 0  # instead of the number of a host
 MOVING_HOSTS = (3, 4)  # one agent moves between these, and has them to itself
+# The other tenants that each one accepts. So b reaches c only with answers, on a way back.
+ACCEPTED = {"a": ("b", "c"), "b": ("a", "c"), "c": ("a",)}
+# No agent comes near these.
+RATE_LIMITS = {"agent_messages_per_second": 20_000, "agent_bytes_per_second": 100_000_000,
+               "messages_per_second": 100_000, "bytes_per_second": 500_000_000}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,7 +45,7 @@ class Agent:
 
 
 # An agent pings its two neighbours in this ring, and the agent opposite. The order makes pings pass
-# between each two routers, and between each two kinds of client.
+# between each two routers, and between each two kinds of client. No ping goes from b to c.
 AGENTS = {agent.name: agent for agent in (
     Agent("py-shared", (SHARED,), 1, "a/work"),
     Agent("c-list", (R3, R1, R2), 2, "a/work"),
@@ -49,9 +55,9 @@ AGENTS = {agent.name: agent for agent in (
     Agent("c-nat", (R2, R1, R3), NAT, tenant="b"),
     Agent("py-moving", (R1, R2, R3), MOVING_HOSTS[0]),
     Agent("old-c-list", (R1, R3, R2), 1, "a/earlier"),
-    Agent("old-py-shared", (SHARED,), 1),
+    Agent("old-py-shared", (SHARED,), 1, tenant="b"),
     Agent("old-c-nat", (SHARED,), NAT),
-    Agent("py-nat", (SHARED,), NAT),
+    Agent("py-nat", (SHARED,), NAT, tenant="c"),
     Agent("old-py-nat", (R2, R1, R3), NAT),
 )}
 NAMES = list(AGENTS)
@@ -67,6 +73,21 @@ PINGED_PAIRS = [(sender, receiver) for sender in NAMES for receiver in pinged_by
 
 def id_of(name: str) -> str:
     return f"{AGENTS[name].tenant}1110000-0000-4000-8000-{NAMES.index(name):012}"
+
+
+def accepts(receiver: Agent, sender: Agent) -> bool:
+    return sender.tenant in (receiver.tenant, *ACCEPTED[receiver.tenant])
+
+
+def add_rules(site: Site) -> None:
+    """Gives a site that has not started the tenant c, and rules for all tenants."""
+    site.secret_files["c"] = site.private_file("c.secret", secrets.token_hex(32))
+    for number in site.numbers:
+        site.configure(number, {
+            f"tenant {tenant}": {"secret_file": site.secret_files[tenant], "ids": f"{tenant}111*",
+                                 "capabilities": f"{tenant}/*", "exclusive": True,
+                                 "accept_from": others, **RATE_LIMITS}
+            for tenant, others in ACCEPTED.items()})
 
 
 def compile_agents(build: pathlib.Path, folder: pathlib.Path) -> dict[tuple[str, bool], list[str]]:

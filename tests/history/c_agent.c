@@ -61,9 +61,12 @@ static const char* peer_id(unsigned peer) {
 }
 
 static void write_payload(char data[LONG], const char* label, size_t bytes) {
-    const char* behind = strstr(label, ":forbidden:") ? " password=x " : " ";
-    for (size_t i = (size_t)snprintf(data, LONG, "%s%s", label, behind); i < bytes; i++) {
+    static const char forbidden[] = "password=x";
+    for (size_t i = (size_t)snprintf(data, LONG, "%s ", label); i < bytes; i++) {
         data[i] = (char)('a' + (i + i / 251) % 26);
+    }
+    if (strstr(label, ":forbidden")) {
+        memcpy(data + bytes - (sizeof forbidden - 1), forbidden, sizeof forbidden - 1);
     }
 }
 
@@ -182,8 +185,9 @@ static void* send_in_order(void* unused) {
             usleep(i % 2 ? CALL_US : 0);
         }
         for (call* made = batch + BATCH; made < batch + BATCH + BURST; made++) {
+            const bool forbidden = turn % 5 == 0 && made == batch + BATCH + BURST / 2;
             made->bytes = SHORT;
-            begin_call(made, "send", name, FLUSH_MS + TIMEOUT_MS);
+            begin_call(made, forbidden ? "forbidden-send" : "send", name, FLUSH_MS + TIMEOUT_MS);
         }
         for (call* made = batch + BATCH; made < batch + BATCH + BURST; made++) {
             accepted &= ph_send(agent, ph_to(name), made->data, SHORT, PH_ACKNOWLEDGE) == PH_OK;
@@ -202,10 +206,7 @@ static void* ask_peers(void* unused) {
     for (unsigned turn = 0;; turn++, usleep(CALL_US)) {
         const unsigned peer = turn % peer_count;
         const bool streamed = turn % 4 == 1;
-        const char* kind = streamed ? "stream" : "request";
-#ifndef EARLIER_RELEASE
-        kind = turn % 52 == 51 ? "forbidden" : kind;
-#endif
+        const char* kind = turn % 13 == 12 ? "forbidden" : streamed ? "stream" : "request";
         made.to = ph_to(peer_id(peer));
         made.bytes = streamed ? MEDIUM : turn % 4 ? SHORT : LONG;
         begin_call(&made, kind, peer_name(peer), TIMEOUT_MS);

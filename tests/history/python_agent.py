@@ -29,8 +29,8 @@ def say(*words: object) -> None:
 
 
 def payload_of(label: str) -> bytes:
-    head = label.encode() + (b" password=x " if ":forbidden:" in label else b" ")
-    return head + PADDING[len(head):int(label.rpartition(":")[2])]
+    head, tail = label.encode() + b" ", b"password=x" if ":forbidden" in label else b""
+    return head + PADDING[len(head):int(label.rpartition(":")[2]) - len(tail)] + tail
 
 
 class Program:
@@ -102,15 +102,16 @@ class Program:
     def burst(self, turn: int) -> None:
         """Messages to a capability and to all, without a pause, so that the client packs them."""
         to = "a/earlier" if turn % 3 == 2 else "a/work"
-        for _ in range(BURST):
-            self.call("send", to, 9 * (turn % 2), SHORT)
+        for place in range(BURST):
+            kind = "forbidden-send" if turn % 5 == 0 and place == 3 else "send"
+            self.call(kind, to, 9 * (turn % 2), SHORT)
         for place in range(BURST):
             self.call("all", to, 0, MEDIUM if to == "a/work" and place == 3 else SHORT)
 
     def ask_peer(self, turn: int) -> None:
         peer = self.peers[turn % len(self.peers)]
-        if CURRENT and turn % 50 == 49:
-            self.call("forbidden", peer, 0, SHORT)
+        if turn % 13 == 12:
+            self.call("forbidden", peer, 0, SHORT if turn % 2 else LONG)
         elif turn % 4 == 1:
             self.call("stream", peer, 0, MEDIUM)
         else:
@@ -129,7 +130,7 @@ class Program:
                 await self.agent.send(to, data, to_all=True, **options)
                 say("done", label, "sent")
                 return
-            if kind == "send":
+            if kind.endswith("send"):
                 await self.agent.send(to, data, acknowledge=True, **options)
                 answer = data
             elif kind == "stream" and CURRENT:

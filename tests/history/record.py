@@ -28,7 +28,7 @@ import time
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from .agents import AGENTS, Agent
+from .agents import AGENTS, Agent, accepts
 
 LINE = re.compile(r"^(\d+\.\d+) (\w+) ?(.*)$", re.M)
 # Findings that outlast their cause, and for how many seconds the pages say that they do.
@@ -75,7 +75,7 @@ class Arrival(NamedTuple):
 class Call:
     label: str
     sender: Process
-    kind: str  # send, request, stream, forbidden, or all
+    kind: str  # send, request, stream, all; with a forbidden text: forbidden, forbidden-send
     to: str  # the name of an agent or of a capability
     conversation: int  # 0: one of its own
     number: int  # rises with each call of the process
@@ -89,6 +89,16 @@ class Call:
     @property
     def span(self) -> Span:
         return Span(self.begin, self.end)
+
+    @property
+    def forbidden(self) -> bool:
+        """Whether the policy must drop it."""
+        return self.kind.startswith("forbidden")
+
+    @property
+    def barred(self) -> bool:
+        """Whether an access rule must refuse it. All providers accept everyone."""
+        return self.to in AGENTS and not accepts(AGENTS[self.to], self.sender.agent)
 
 
 @dataclasses.dataclass

@@ -13,7 +13,7 @@ from lab.namespaces import wait_until
 from lab.router import AdminError
 from lab.site import Site
 
-from .agents import AGENTS, NAMES, PINGED_PAIRS, Processes
+from .agents import AGENTS, NAMES, PINGED_PAIRS, Processes, add_rules
 from .record import Record, write_event
 from .rules_health import GREEN_SECONDS
 from .rules_service import DEAF_SECONDS
@@ -126,8 +126,9 @@ def record_run(build: pathlib.Path, folder: pathlib.Path, seed: int, plans: Iter
     """Begins rounds for `seconds`, and leaves the record and the routers' logs in `folder`."""
     with Laboratory(build, idle_sleep_us=IDLE_SLEEP_US) as lab:
         try:
-            site = Site(lab, rack=rack, sockets=SOCKET_ROUTERS if sockets else ()).start()
-            rounds = Rounds(site, folder)
+            site = Site(lab, rack=rack, sockets=SOCKET_ROUTERS if sockets else ())
+            add_rules(site)
+            rounds = Rounds(site.start(), folder)
             with contextlib.closing(Watch(site, folder)) as watch:
                 rounds.begin(seed)
                 try:

@@ -87,8 +87,25 @@ def damaged(record: Record) -> Iterator[Violation]:
 
 def leaked(record: Record) -> Iterator[Violation]:
     for call in record.calls.values():
-        if call.kind == "forbidden" and call.arrivals:
+        if call.forbidden and call.arrivals:
             yield about(call, "leaked", "passed the drop policy")
+
+
+def intruded(record: Record) -> Iterator[Violation]:
+    for call in record.calls.values():
+        if call.barred and call.arrivals:
+            yield about(call, "intruded", "passed the access rule")
+
+
+def untold(record: Record) -> Iterator[Violation]:
+    """Without a fault, a caller learns of a refusal before its timeout."""
+    for call in record.calls.values():
+        played = record.round_at(call.begin)
+        if ((call.forbidden or call.barred) and call.outcome and played is not None
+                and played.name == NO_FAULT and call.begin + UNREAD_SECONDS < played.repaired
+                and call.span.seconds >= call.timeout - 0.1 and steady(record, call.to, call.span)):
+            yield about(call, "untold", f"had to be refused, but timed out: {call.error}",
+                        record.stalled(call.span) > 0)
 
 
 def untrue(record: Record) -> Iterator[Violation]:
@@ -144,8 +161,8 @@ def hung(record: Record) -> Iterator[Violation]:
 
 def has_failed(call: Call) -> bool:
     """A message of an unsure batch has failed only if it has not arrived."""
-    return call.kind != "forbidden" and (call.outcome in ("failed", "undelivered")
-                                         or call.outcome == "unsure" and not call.arrivals)
+    return not (call.forbidden or call.barred) and (
+        call.outcome in ("failed", "undelivered") or call.outcome == "unsure" and not call.arrivals)
 
 
 def failed(record: Record) -> Iterator[Violation]:
@@ -168,4 +185,4 @@ def failed(record: Record) -> Iterator[Violation]:
                         record.stalled(call.span) > call.timeout / 4)
 
 
-RULES = (lost, twice, damaged, leaked, untrue, order, strayed, hung, failed)
+RULES = (lost, twice, damaged, leaked, intruded, untold, untrue, order, strayed, hung, failed)
