@@ -123,3 +123,22 @@ def test_rules_hold_from_the_first_upgraded_router_on(lab, earlier_build):
         router.binary = program(lab.build, "posthaste")
         router.start()
         teams.check_rules(far_colleague)
+
+
+def test_a_sender_whose_tenant_is_not_known_yet_is_not_refused_for_good(lab):
+    """Router 1 starts while it cannot get the claims of router 2, which still relays to it."""
+    teams = Teams(lab, [lab.build, lab.build])
+    teams.add_rules()
+    teams.cluster.await_route(teams.owner.id, 1, timeout=PATIENCE)
+    teams.router.kill()
+    teams.cluster.between.ip("link", "set", "m1", "nomaster")
+    teams.router.start()
+
+    def judged():
+        teams.far_colleague.send(teams.owner.id, b"..", want_error=True)
+        return (any(map(teams.router.drops, ("access", "no_way_back")))
+                or teams.cluster.peers(2).get("r1") not in ("linked", "alive", "suspect"))
+    wait_until(judged, PATIENCE, "router 1 refuses a frame, or gets none any more", 0.05)
+    teams.cluster.heal()
+    await_fate(teams.far_colleague, teams.owner, "arrived")
+    assert teams.router.drops("access") == 0
