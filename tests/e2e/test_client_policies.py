@@ -253,6 +253,18 @@ def test_a_redirected_message_of_an_earlier_client_survives_a_loss(parties, call
     assert has_nothing_more(caller, provider, GUARDED) and has_nothing_more(caller, scanner, SCAN)
 
 
+@pytest.mark.parametrize("calling", ["earlier-blocking", "earlier-c"])
+def test_an_earlier_client_repeats_the_lost_beginning_of_a_redirected_message(parties, calling):
+    """It has heard no provider, and so repeats only the last fragment, which has the text."""
+    provider, scanner = (parties.provider_at(R1, "earlier-c", name) for name in (GUARDED, SCAN))
+    caller, data = parties.caller(calling), "0 ".ljust(1_491, "X") + "turnName!"
+    with parties.hosts.site.faults.drop(f'iifname "h1" {FILLED_WITH_X} numgen inc mod 1000 == 0'):
+        caller.write(caller.command("post", GUARDED, data) + caller.command("flush"))
+        assert caller.outcome().name == "ok"
+    assert scanner.got()[:2] == ("0", len(data))
+    assert has_nothing_more(caller, provider, GUARDED)
+
+
 def test_an_earlier_client_may_send_the_longest_message_to_be_redirected(parties):
     """Whether the scanner gets it depends on its socket buffer, since it cannot slow the sender."""
     provider, _ = (parties.provider_at(R1, "earlier-c", name) for name in (GUARDED, SCAN))
