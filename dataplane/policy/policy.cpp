@@ -246,35 +246,36 @@ const routing::AgentId* police_lane(Burst& burst,
     return lane.new_destination();
 }
 
-class KeptFrameSender final : public routing::FragmentSink {
-  public:
-    explicit KeptFrameSender(const PolicyTables& tables) noexcept : tables_(tables) {}
+struct KeptFrameSender : routing::FragmentSink {
+    explicit KeptFrameSender(const PolicyTables& of) noexcept
+        : FragmentSink{to_inbox, to_mirror_port}, tables(of) {}
 
-    bool resubmit(const routing::WholeFrame& frame, PolicyDirection direction) noexcept override {
+    static bool to_inbox(FragmentSink& sink,
+                         const routing::WholeFrame& frame,
+                         PolicyDirection direction) noexcept {
+        auto& self = static_cast<KeptFrameSender&>(sink);
         const Revisit revisit =
             direction == PolicyDirection::in ? Revisit::released : Revisit::egress;
-        return counted(tables_.inbox.send(tables_.inbox, frame, revisit));
-    }
-
-    bool mirror(const routing::WholeFrame& frame, unsigned rank) noexcept override {
-        const std::uint16_t port = tables_.forwarding.policies->policies()[rank].mirror_port;
-        if (tables_.forwarding.ports[port].up && !tables_.tx[port].has_room()) {
-            return false;
-        }
-        send_to_mirror(tables_, frame, rank, tables_.pool);
-        return counted(true);
-    }
-
-    [[nodiscard]] unsigned count() const noexcept { return count_; }
-
-  private:
-    bool counted(bool is_taken) noexcept {
-        count_ += is_taken ? 1 : 0;
+        const bool is_taken = self.tables.inbox.send(self.tables.inbox, frame, revisit);
+        self.count += is_taken ? 1 : 0;
         return is_taken;
     }
 
-    const PolicyTables& tables_;
-    unsigned count_ = 0;
+    static bool to_mirror_port(FragmentSink& sink,
+                               const routing::WholeFrame& frame,
+                               unsigned rank) noexcept {
+        auto& self = static_cast<KeptFrameSender&>(sink);
+        const std::uint16_t port = self.tables.forwarding.policies->policies()[rank].mirror_port;
+        if (self.tables.forwarding.ports[port].up && !self.tables.tx[port].has_room()) {
+            return false;
+        }
+        send_to_mirror(self.tables, frame, rank, self.tables.pool);
+        ++self.count;
+        return true;
+    }
+
+    const PolicyTables& tables;
+    unsigned count = 0;
 };
 
 }  // namespace
@@ -322,7 +323,7 @@ unsigned send_kept_frames(const PolicyTables& tables, std::uint32_t now_ms) noex
     if (tables.forwarding.policies != nullptr) {
         tables.forwarding.policies->examiner(tables.worker).work(sender, now_ms);
     }
-    return sender.count();
+    return sender.count;
 }
 
 bool has_policy_work(const PolicyTables& tables) noexcept {

@@ -423,7 +423,8 @@ void Examiner::release(LongMessage& message, FragmentSink& sink, unsigned& budge
     while (budget > 0 && !message.waiting.empty() && message.released < end) {
         if (message.waiting.facts(pool, message.released) == nullptr) {
             ++message.released;
-        } else if (sink.resubmit(message.waiting.read(pool, message.released, frame_.data()),
+        } else if (sink.resubmit(sink,
+                                 message.waiting.read(pool, message.released, frame_.data()),
                                  direction)) {
             message.waiting.remove(pool, message.port, message.released);
             --budget;
@@ -454,8 +455,8 @@ void Examiner::replay(LongMessage& message, FragmentSink& sink, unsigned& budget
             return;
         }
         const WholeFrame frame = message.kept.read(pool, message.replayed, frame_.data());
-        if (!(mirrors ? sink.mirror(frame, message.verdict)
-                      : sink.resubmit(frame, PolicyDirection::in))) {
+        if (!(mirrors ? sink.mirror(sink, frame, message.verdict)
+                      : sink.resubmit(sink, frame, PolicyDirection::in))) {
             return;
         }
         --budget;

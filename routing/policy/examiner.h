@@ -51,13 +51,14 @@ struct FragmentDecision {
     std::uint16_t arrived = 0;  // fragments that the router has without a gap
 };
 
-// Takes the frames that an Examiner has kept. False: there is no room now.
-class FragmentSink {
-  public:
-    virtual ~FragmentSink() = default;
+// Takes the frames that an Examiner has kept. False: there is no room now. These are no virtual
+// functions, since the data plane has no type information that a sanitizer could check.
+struct FragmentSink {
     // The frame is to be examined again, and then forwarded.
-    virtual bool resubmit(const WholeFrame& frame, PolicyDirection direction) noexcept = 0;
-    virtual bool mirror(const WholeFrame& frame, unsigned rank) noexcept = 0;
+    bool (*resubmit)(FragmentSink& self,
+                     const WholeFrame& frame,
+                     PolicyDirection direction) noexcept;
+    bool (*mirror)(FragmentSink& self, const WholeFrame& frame, unsigned rank) noexcept;
 };
 
 class Examiner {

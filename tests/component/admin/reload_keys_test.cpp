@@ -163,7 +163,7 @@ const std::map<std::string, Change> kChanges = {
     {"tenant bytes_per_second", {"777"}},
     {"tenant accept_from", {"billing"}},
     {"tenant exclusive", {"yes", {{"capabilities", "billing/*"}}}},
-    {"tenant enforce", {"no"}},
+    {"tenant enforce", {"no", {{"accept_from", "billing"}}}},
 };
 
 // No part keeps a copy of these. They are read from the running configuration at each use.
@@ -312,6 +312,7 @@ Json settings_of(LiveRouter& router) {
                 {"network", network_settings(router)},
                 {"workers", worker_settings(router)},
                 {"cluster", cluster_settings(router)},
+                {"access", router.answer("show access").value()},
                 {"providers", router.module<Tables>().rib().offers_held()}};
     for (const char* const command : {"show routers",
                                       "show routes",
