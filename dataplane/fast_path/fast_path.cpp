@@ -66,11 +66,15 @@ void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
     if (const LaneMask to_agents = fast.to_agents & fast.open; to_agents.any() && !has_rules) {
         messages = egress.to_agents(to_agents);
     }
-    if (const LaneMask anycast = fast.anycast & fast.open; anycast.any()) {
-        messages |= providers.forward(anycast, egress);
+    const LaneMask anycast = fast.anycast & fast.open;
+    if (anycast.any()) {
+        providers.choose(anycast);
     }
-    if (has_rules) {  // last, so that the tenants have come from memory
+    if (has_rules) {  // their tenants have come from memory by now; those of providers are coming
         messages |= forward_by_rights(fast, fast.to_agents & fast.open, egress);
+    }
+    if (anycast.any()) {
+        messages |= providers.forward(egress);
     }
     if (limits != nullptr) [[unlikely]] {
         credit_receivers(fast, messages, *limits);

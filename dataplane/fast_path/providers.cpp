@@ -188,9 +188,9 @@ POSTHASTE_AVX2_AES LaneMask Providers::follow_conversations(LaneMask lanes) noex
     return followed;
 }
 
-POSTHASTE_AVX2_AES LaneMask Providers::allowed(LaneMask others, LaneMask nearest) noexcept {
+void Providers::note_providers(LaneMask others, LaneMask nearest) noexcept {
     if (fast_.forwarding.access == nullptr) [[likely]] {
-        return others | nearest;
+        return;
     }
     const std::uint16_t* const tenants = tables_.fib.tenants();
     for (const unsigned lane : others) {
@@ -201,7 +201,10 @@ POSTHASTE_AVX2_AES LaneMask Providers::allowed(LaneMask others, LaneMask nearest
         fast_.provider[lane] = &provider_[lane]->agent;
         routing::prefetch_line(tenants + fast_.entry[lane]);
     }
-    return check_rights(fast_, others | nearest);
+}
+
+POSTHASTE_AVX2_AES LaneMask Providers::allowed(LaneMask lanes) noexcept {
+    return fast_.forwarding.access == nullptr ? lanes : check_rights(fast_, lanes);
 }
 
 // capability() counts its choices and stores them in the flow cache.
@@ -223,26 +226,30 @@ LaneMask Providers::forward_by_stage(LaneMask lanes, Egress& egress) noexcept {
         burst.dst_nexthop[lane] = routing::NextHop::of(*burst.dst_route[lane]);
         fast_.entry[lane] = tables_.fib.number_of(*burst.dst_route[lane]);
     }
-    const LaneMask done = egress.to_next_hops(allowed(chosen, {}));
+    note_providers(chosen, {});
+    const LaneMask done = egress.to_next_hops(allowed(chosen));
     burst.routed = chosen - done;
     burst.live = others | done;
     return done;
 }
 
-POSTHASTE_AVX2_AES LaneMask Providers::forward(LaneMask lanes, Egress& egress) noexcept {
-    Burst& burst = fast_.burst;
-    const LaneMask followed = follow_conversations(lanes);
-    LaneMask fresh = lanes - followed;
-    LaneMask nearest;
-    if (fresh.any()) {
-        const LaneMask known = asked_.any() ? known_ : find_capabilities(fresh);
-        fast_.leave(fresh - known, SlowReason::destination);
-        fresh = fresh & known;
-        fast_.ids_found += fresh.count();
-        nearest = find_routes(ask_providers(find_nearest(fresh & on_ring_)));
+POSTHASTE_AVX2_AES void Providers::choose(LaneMask lanes) noexcept {
+    followed_ = follow_conversations(lanes);
+    fresh_ = lanes - followed_;
+    if (fresh_.any()) {
+        const LaneMask known = asked_.any() ? known_ : find_capabilities(fresh_);
+        fast_.leave(fresh_ - known, SlowReason::destination);
+        fresh_ = fresh_ & known;
+        fast_.ids_found += fresh_.count();
+        nearest_ = find_routes(ask_providers(find_nearest(fresh_ & on_ring_)));
     }
-    LaneMask done = egress.to_next_hops(allowed(followed, nearest));
-    remember(nearest & done);
+    note_providers(followed_, nearest_);
+}
+
+POSTHASTE_AVX2_AES LaneMask Providers::forward(Egress& egress) noexcept {
+    Burst& burst = fast_.burst;
+    LaneMask done = egress.to_next_hops(allowed(followed_ | nearest_));
+    remember(nearest_ & done);
 
     Chosen chosen{};
     chosen[static_cast<std::size_t>(routing::Strategy::sticky)] = (done & fast_.sticky).count();
@@ -252,14 +259,14 @@ POSTHASTE_AVX2_AES LaneMask Providers::forward(LaneMask lanes, Egress& egress) n
     for (const unsigned lane : done) {
         burst.dst_route[lane] = tables_.fib.entry(fast_.entry[lane]);
     }
-    tables_.conversations.confirm((followed & done).count());
+    tables_.conversations.confirm((followed_ & done).count());
     tables_.counters.names.add((done & fast_.named).count());
     count_choices(tables_, chosen);
     burst.anycast = burst.to_capability = done;
-    if (const LaneMask rest = fresh - nearest; rest.any()) {
+    if (const LaneMask rest = fresh_ - nearest_; rest.any()) {
         done |= forward_by_stage(rest, egress);
     }
-    burst.followed = followed & done;
+    burst.followed = followed_ & done;
     return done;
 }
 

@@ -25,12 +25,14 @@ class Providers {
           tables_(fast.tables),
           local_only_(fast.forwarding.local_first || fast.port.role == Role::fabric) {}
 
-    // Prefetches what forward() reads first, and changes nothing. So senders need not be checked
+    // Prefetches what choose() reads first, and changes nothing. So senders need not be checked
     // yet.
     POSTHASTE_AVX2_AES void prefetch(LaneMask lanes) noexcept;
-    // For some of those lanes. Returns the ones that it has rewritten. capability() may drop a
-    // lane, and one for which it has chosen is `routed` if it cannot leave by the fast path.
-    [[nodiscard]] POSTHASTE_AVX2_AES LaneMask forward(LaneMask lanes, Egress& egress) noexcept;
+    // For some of those lanes. Finds their providers, and prefetches the tenants of these.
+    POSTHASTE_AVX2_AES void choose(LaneMask lanes) noexcept;
+    // After choose(). Returns the lanes that it has rewritten. capability() may drop a lane, and
+    // one for which it has chosen is `routed` if it cannot leave by the fast path.
+    [[nodiscard]] POSTHASTE_AVX2_AES LaneMask forward(Egress& egress) noexcept;
 
   private:
     // Each of these prefetches what the next one reads, and returns the lanes that go on.
@@ -41,8 +43,10 @@ class Providers {
 
     [[nodiscard]] POSTHASTE_AVX2_AES LaneMask follow_conversations(LaneMask lanes) noexcept;
     POSTHASTE_AVX2_AES void remember(LaneMask lanes) noexcept;
-    // Those that the access rules allow. `nearest` have a provider_.
-    [[nodiscard]] POSTHASTE_AVX2_AES LaneMask allowed(LaneMask others, LaneMask nearest) noexcept;
+    // For access rules. `nearest` have a provider_.
+    void note_providers(LaneMask others, LaneMask nearest) noexcept;
+    // Those that the access rules allow, after note_providers().
+    [[nodiscard]] POSTHASTE_AVX2_AES LaneMask allowed(LaneMask lanes) noexcept;
     [[nodiscard]] LaneMask forward_by_stage(LaneMask lanes, Egress& egress) noexcept;
 
     FastBurst& fast_;
@@ -52,6 +56,10 @@ class Providers {
     LaneMask asked_;    // prefetch() has looked their capabilities up
     LaneMask known_;    // subset: found, with a provider set
     LaneMask on_ring_;  // found, sticky, and with points in the ring of its base
+    // Set by choose().
+    LaneMask followed_;
+    LaneMask fresh_;
+    LaneMask nearest_;  // subset of fresh_
 
     // By lane.
     std::array<routing::NextHop, kBurstMax> capability_;
