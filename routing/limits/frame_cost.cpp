@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <bit>
 
-#include "routing/base/big_endian.h"
 #include "routing/base/mix.h"
+#include "routing/frame/fragment_place.h"
 #include "routing/frame/pack.h"
 
 namespace posthaste::routing {
@@ -35,17 +35,6 @@ std::uint32_t records_of_pack(const MeteredFrame& frame) noexcept {
     return std::max(1U, records + unread / kAssumedRecordBytes);
 }
 
-// Index and count; both 0 if the TLV is missing.
-std::array<std::uint16_t, 2> place_of_fragment(const WireHeader& header) noexcept {
-    const std::span all(reinterpret_cast<const std::uint8_t*>(&header), header.header_bytes());
-    for (TlvReader tlvs(all.subspan(kHeaderBytesMin)); tlvs.next();) {
-        if (tlvs.type() == static_cast<std::uint8_t>(Tlv::fragment) && tlvs.value().size() == 4) {
-            return {read_u16(tlvs.value(), 0), read_u16(tlvs.value(), 2)};
-        }
-    }
-    return {};
-}
-
 }  // namespace
 
 FrameCost::FrameCost(const MeteredFrame& frame, FragmentAccounts& accounts) noexcept {
@@ -54,13 +43,12 @@ FrameCost::FrameCost(const MeteredFrame& frame, FragmentAccounts& accounts) noex
         return;
     }
     const bool is_packed = (header.flags & flag::packed) != 0;
-    const auto [index, count] = (header.flags & flag::fragment) != 0
-                                    ? place_of_fragment(header)
-                                    : std::array<std::uint16_t, 2>{};
+    const FragmentPlace fragment(header);
+    const std::uint16_t count = fragment.count;
     const std::uint32_t bytes = header.payload_length;
-    const bool is_last = index + 1 == count;
+    const bool is_last = fragment.index + 1 == count;
     bool is_of_pack = is_packed;
-    if (count > 1 && index < count) {
+    if (fragment.is_of_long_message()) {
         count_ = count;
         marks_ = (is_last ? kAccountHadLast : 0) | (is_packed ? kAccountIsPack : 0);
         find_account(header, accounts);
@@ -71,8 +59,8 @@ FrameCost::FrameCost(const MeteredFrame& frame, FragmentAccounts& accounts) noex
         is_of_pack = (after(account) & kAccountIsPack) != 0;
     }
     if (is_of_pack) {
-        messages_ = index == 0 || count_ == 0 ? records_of_pack(frame)
-                                              : std::max(1U, bytes / kAssumedRecordBytes);
+        messages_ = fragment.index == 0 ? records_of_pack(frame)
+                                        : std::max(1U, bytes / kAssumedRecordBytes);
     }
 }
 

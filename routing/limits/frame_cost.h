@@ -26,7 +26,7 @@ struct MeteredFrame {
         return static_cast<std::uint32_t>(header.header_bytes()) + header.payload_length;
     }
 
-    [[nodiscard]] bool is_report() const noexcept { return (header.flags & 128) != 0; }
+    [[nodiscard]] bool is_report() const noexcept { return (header.flags & flag::report) != 0; }
 
     // Frames to all providers have only the flag part.
     [[nodiscard]] bool asks_for_report() const noexcept {
