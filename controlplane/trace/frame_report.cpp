@@ -193,8 +193,15 @@ Json describe_stages(const FrameRecord& record, const TraceHost& host) {
         stages[record.origin == dataplane::Origin::copied ? "fan_out" : "control"] =
             frame_verdict_text(record, host);
     }
-    if (record.error_sent) {
-        const auto error = static_cast<std::size_t>(routing::error_of(record.reason));
+    if (record.policies != nullptr) {
+        stages["policy_rule"] = host.policy_text(record);
+    }
+    if (record.report_sent) {
+        stages["answer"] = "report sent in the receiver's name";
+    } else if (record.error_sent) {
+        const auto error = static_cast<std::size_t>(record.error == routing::ErrorCode::none
+                                                        ? routing::error_of(record.reason)
+                                                        : record.error);
         stages["answer"] = "error sent: " + std::string(routing::kErrorNames[error]);
     } else if (record.error_suppressed) {
         stages["answer"] = "error not sent: rate limit or full backlog";

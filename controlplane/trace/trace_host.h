@@ -45,6 +45,11 @@ class TraceHost {
         return {};
     }
 
+    // The rule of a content policy that a frame has matched, with its line.
+    [[nodiscard]] virtual std::string policy_text(const dataplane::FrameRecord& /*record*/) const {
+        return {};
+    }
+
     // Null: there are none.
     [[nodiscard]] virtual const routing::RateLimits* rate_limits() const { return nullptr; }
 

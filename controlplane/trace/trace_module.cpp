@@ -11,8 +11,8 @@
 #include "controlplane/core/module_interface.h"
 #include "controlplane/trace/trace_commands.h"
 #include "dataplane/trace/recording.h"
-
 #include "routing/access/access_table.h"
+#include "routing/policy/policy_set.h"
 
 namespace posthaste::controlplane {
 
@@ -50,6 +50,18 @@ class LiveTraceHost final : public TraceHost {
     std::string access_text(const dataplane::AccessNote& note) const override {
         const auto& access = parts_.publisher.state().access;
         return access == nullptr ? "the rules were removed since" : text_of(note, access->rules());
+    }
+
+    std::string policy_text(const dataplane::FrameRecord& record) const override {
+        const routing::PolicySet* const set = parts_.publisher.state().policies.get();
+        if (set != record.policies || record.policy_rule >= set->rule_count()) {
+            return "the policies were replaced since";
+        }
+        const std::size_t rank = set->policy_of(record.policy_rule);
+        const routing::Policy& policy = set->policies()[rank];
+        const routing::PolicyRule& rule = policy.rules[record.policy_rule - set->first_rule(rank)];
+        return "[policy " + policy.name + "] " + rule.expression.text + " (" + rule.where + ")" +
+               (policy.enforce ? "" : ", with enforce = no");
     }
 
     const routing::RateLimits* rate_limits() const override {

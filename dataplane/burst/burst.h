@@ -81,6 +81,7 @@ struct BurstLanes {
     LaneMask judged;           // check_access has set `access`
     LaneMask awaits_sender;    // subset: other routers must tell the sender's tenant
     LaneMask surplus_of;       // lanes that have an entry in `surplus`
+    LaneMask matched;          // a content policy has set `policy_rule`
     LaneMask with_report;      // subset of dropped: the answer is `report`, not an error
     LaneMask with_error_tlvs;  // subset of dropped: these follow the fixed header
 };
@@ -102,6 +103,7 @@ struct Burst : BurstLanes {
     std::array<std::uint16_t, kBurstMax>
         bytes_max;  // if too_large: the UDP payload that fits; or the length of the error's TLVs
     std::array<routing::BasicReport, kBurstMax> report;
+    std::array<std::uint16_t, kBurstMax> policy_rule;  // its number in the PolicySet
     std::array<PuntClass, kBurstMax> punt_class;
     std::array<SlowReason, kBurstMax> slow_reason;
     std::array<routing::RateVerdict, kBurstMax> rate;

@@ -46,6 +46,14 @@ class LaneActions {
     // The id of the capability that redirect() has given the frame; else null.
     [[nodiscard]] const routing::AgentId* new_destination() const noexcept { return redirected_; }
 
+    // For traces: the rule that decides, or else one that matches. May be routing::kNoRule.
+    void note_rule(std::uint16_t rule) noexcept {
+        if (rule != routing::kNoRule) {
+            burst_.matched.set(lane_);
+            burst_.policy_rule[lane_] = rule;
+        }
+    }
+
     void drop(routing::Drop why) noexcept { burst_.drop(lane_, why); }
 
     // Drops the frame by a verdict. An extended sender learns the age of the policies, and the

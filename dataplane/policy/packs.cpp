@@ -76,6 +76,10 @@ class PackVerdicts {
             }
             ++read;
             const routing::Policy* const policy = search(pack);
+            if (written == 0) {  // so it is the rule of the first stopped record, if there is one
+                lane_.note_rule(scanner_.first_rule(
+                    policy == nullptr ? among_ : routing::PolicyMask{1} << rank_));
+            }
             const auto value =
                 use(pack, policy == nullptr ? routing::PolicyAction::count : policy->action);
             if (value.has_value()) {

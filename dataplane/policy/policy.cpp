@@ -7,7 +7,7 @@
 #include "dataplane/policy/lane_actions.h"
 #include "dataplane/policy/packs.h"
 #include "routing/capability/capability_name.h"
-#include "routing/frame/outer_layout.h"
+#include "routing/frame/fragment_place.h"
 #include "routing/frame/pack.h"
 #include "routing/policy/examiner.h"
 #include "routing/policy/sender_workers.h"
@@ -37,34 +37,6 @@ bool is_for_agent(const routing::WireHeader& header) noexcept {
 bool follows_redirect(const routing::WireHeader& header) noexcept {
     return (header.priority & routing::kFollowsRedirect) != 0;
 }
-
-// What TLV 2 says of a frame.
-struct FragmentTlv {
-    const std::uint8_t* value = nullptr;  // null: the frame is a whole message
-    bool is_ambiguous = false;            // receivers may read it in different ways
-
-    explicit FragmentTlv(const LaneActions& lane) noexcept {
-        constexpr std::size_t kValueBytes = 4;
-        if ((lane.header().flags & routing::flag::fragment) == 0) {
-            return;
-        }
-        for (routing::TlvReader tlvs(tlvs_of_lane(lane)); tlvs.next();) {
-            if (tlvs.type() == static_cast<std::uint8_t>(routing::Tlv::fragment)) {
-                is_ambiguous |= value != nullptr || tlvs.value().size() != kValueBytes;
-                value = tlvs.value().data();
-            }
-        }
-        if (is_ambiguous || (value != nullptr && (count() < 2 || index() >= count()))) {
-            value = nullptr;
-        }
-    }
-
-    [[nodiscard]] std::uint16_t index() const noexcept { return routing::outer::load_be16(value); }
-
-    [[nodiscard]] std::uint16_t count() const noexcept {
-        return routing::outer::load_be16(value + 2);
-    }
-};
 
 // A basic sender ignores the report of another agent than the one that it has addressed. So the
 // router reports the message, after some copies have gone to the new receiver. False: it is the
@@ -100,6 +72,7 @@ void police_whole(LaneActions& lane, PolicyMask among) noexcept {
     const routing::Policy* const policy =
         lane.set().decisive(scanner.matched() & among & ~overruled, rank);
     const PolicyAction action = policy == nullptr ? PolicyAction::count : policy->action;
+    lane.note_rule(scanner.first_rule(policy == nullptr ? among : PolicyMask{1} << rank));
     if (action == PolicyAction::redirect && routing::sender_can_resend(lane.header().flags) &&
         !follows_redirect(lane.header())) {
         return lane.refuse(Drop::policy_redirect);  // it is counted when it comes again
@@ -122,20 +95,21 @@ void police_whole(LaneActions& lane, PolicyMask among) noexcept {
 
 void act_on_fragment(LaneActions& lane,
                      const routing::FragmentDecision& decision,
-                     const FragmentTlv& tlv,
+                     const routing::FragmentPlace& place,
                      PolicyMask among) noexcept {
     constexpr int kAskedMax = 1'024;  // fragments that the sender repeats at once
+    lane.note_rule(decision.rule);
     switch (decision.fate) {
         case Fate::search_alone:
             return police_whole(lane, among);
         case Fate::ask_sender: {
-            const int missing = std::min(tlv.count() - 1 - decision.arrived, kAskedMax);
+            const int missing = std::min(place.count - 1 - decision.arrived, kAskedMax);
             return lane.report(
                 Drop::policy_unexamined,
-                {tlv.count(), decision.arrived, static_cast<std::uint16_t>(missing)});
+                {place.count, decision.arrived, static_cast<std::uint16_t>(missing)});
         }
         case Fate::confirm:
-            return lane.report(Drop::policy_redirect, {tlv.count(), tlv.count(), 0});
+            return lane.report(Drop::policy_redirect, {place.count, place.count, 0});
         case Fate::pass:
             return;
         case Fate::wait:
@@ -143,8 +117,7 @@ void act_on_fragment(LaneActions& lane,
         case Fate::redirect:
             return lane.redirect(decision.rank);
         case Fate::stand_in:
-            return lane.replace_by_stand_in(
-                static_cast<std::size_t>(tlv.value + 2 - lane.frame().data));
+            return lane.replace_by_stand_in(std::size_t{lane.view().message} + place.count_at);
         case Fate::no_room:
             return lane.drop(Drop::policy_unexamined);
         case Fate::begin_again:
@@ -163,7 +136,7 @@ void act_on_fragment(LaneActions& lane,
 void police_fragment(LaneActions& lane,
                      const Burst& burst,
                      PolicyMask among,
-                     const FragmentTlv& tlv,
+                     const routing::FragmentPlace& place,
                      std::uint16_t egress) noexcept {
     const routing::WireHeader& header = lane.header();
     const unsigned own = lane.tables().worker;
@@ -174,8 +147,8 @@ void police_fragment(LaneActions& lane,
     }
     const routing::Fragment fragment{
         .key = {header.source, header.conversation, header.message, egress},
-        .index = tlv.index(),
-        .count = tlv.count(),
+        .index = place.index,
+        .count = place.count,
         .flags = header.flags,
         .among = among,
         .redirected_as = is_for_agent(header) ? 0 : lane.set().redirecting_to(header.destination),
@@ -184,7 +157,7 @@ void police_fragment(LaneActions& lane,
         .follows_redirect =
             egress == 0 && follows_redirect(header) && routing::sender_can_resend(header.flags),
         .is_released = burst.revisit == Revisit::released};
-    act_on_fragment(lane, lane.set().examiner(own).examine(fragment, burst.now_ms), tlv, among);
+    act_on_fragment(lane, lane.set().examiner(own).examine(fragment, burst.now_ms), place, among);
 }
 
 // A basic sender names the capability only until a receiver has reported. The Examiner knows the
@@ -221,18 +194,18 @@ const routing::AgentId* police_lane(Burst& burst,
     const PolicySet& set = lane.set();
     const PolicyMask among = is_for_agent(header) ? set.about_named(at, tlvs_of_lane(lane))
                                                   : set.about(at, &header.destination);
-    const FragmentTlv tlv(lane);
+    const routing::FragmentPlace place(header);
     const bool is_fragment = (header.flags & routing::flag::fragment) != 0;
     const bool is_provider_pack = routing::is_provider_pack(header);
     if ((among != 0 && is_provider_pack && is_fragment) ||
-        (tlv.is_ambiguous && (at & set.actions().stopping()) != 0)) [[unlikely]] {
+        (place.is_ambiguous && (at & set.actions().stopping()) != 0)) [[unlikely]] {
         lane.refuse(Drop::policy);
-    } else if (tlv.value != nullptr) {
+    } else if (place.is_of_long_message()) {
         const unsigned egress = direction == PolicyDirection::in ? 0 : burst.egress[number] + 1U;
         police_fragment(lane,
                         burst,
                         among | of_earlier_fragments(lane, at),
-                        tlv,
+                        place,
                         static_cast<std::uint16_t>(egress));
     } else if (among != 0 && lane.view().payload_bytes != 0) {
         const bool has_records =

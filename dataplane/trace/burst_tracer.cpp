@@ -102,6 +102,18 @@ void BurstTracer::complete(FrameRecord& record, unsigned lane) const noexcept {
         record.egress = burst_.egress[lane];
     }
     record.error_sent = burst_.answered.has(lane);
+    if (record.error_sent) {
+        // The answer has replaced the frame, and has no IP options.
+        const routing::FrameView& view = burst_.view[lane];
+        const auto& answer = *rte_pktmbuf_mtod_offset(
+            burst_.frame[lane], const routing::WireHeader*, view.l3 + ip_udp_bytes(view.family));
+        record.report_sent = burst_.with_report.has(lane);
+        record.error = static_cast<routing::ErrorCode>(answer.performative);
+    }
+    if (burst_.matched.has(lane)) {
+        record.policies = forwarding_.policies.get();
+        record.policy_rule = burst_.policy_rule[lane];
+    }
     record.error_suppressed = burst_.answer_refused.has(lane);
     record.to_capability = burst_.to_capability.has(lane);
     record.multicast = burst_.multicast.has(lane);

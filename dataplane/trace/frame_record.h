@@ -42,7 +42,11 @@ struct FrameRecord {
     bool to_capability = false;
     bool multicast = false;
     bool from_flow_cache = false;
+    bool report_sent = false;                             // in place of the error
+    routing::ErrorCode error = routing::ErrorCode::none;  // that was sent, if not the reason's own
     AccessNote access{};
+    const void* policies = nullptr;  // the PolicySet that has `policy_rule`; only to be compared
+    std::uint16_t policy_rule = 0;
     std::optional<routing::RateVerdict> rate{};  // on a port with rate limits
     RecordedRoute looked_up{};                   // after `lookup`
     RecordedRoute route{};                       // at the end

@@ -65,21 +65,28 @@ bool Examiner::acts(const LongMessage& message, PolicyMask action) const noexcep
     return message.verdict != LongMessage::kNoVerdict && (action >> message.verdict & 1) != 0;
 }
 
-// Whether the fragments may be needed after their search.
-bool Examiner::wants_frames(const LongMessage& message) const noexcept {
-    const PolicyMask copying =
-        actions_.mirror | (message.follows_redirects ? 0 : actions_.redirect);
-    if (message.verdict != LongMessage::kNoVerdict) {
-        return acts(message, copying);
-    }
-    return message.is_searching && (message.among & copying) != 0;
+// The policies for which the router sends the message's earlier fragments again.
+PolicyMask Examiner::copying(const LongMessage& message) const noexcept {
+    return actions_.mirror | (message.follows_redirects ? 0 : actions_.redirect);
 }
 
-// Whether the policy that would decide now drops or redirects.
-bool Examiner::may_be_stopped(const LongMessage& message) const noexcept {
+// The policy that would decide if the message ended now; 0: none.
+PolicyMask Examiner::leading(const LongMessage& message) const noexcept {
     const PolicyMask acting =
         message.matched & message.among & actions_.acting() & ~message.overruled;
-    return (acting & -acting & actions_.stopping()) != 0;
+    return acting & -acting;
+}
+
+// Whether the fragments may be needed after their search.
+bool Examiner::wants_frames(const LongMessage& message) const noexcept {
+    if (message.verdict != LongMessage::kNoVerdict) {
+        return acts(message, copying(message));
+    }
+    return message.is_searching && (message.among & copying(message)) != 0;
+}
+
+bool Examiner::may_be_stopped(const LongMessage& message) const noexcept {
+    return (leading(message) & actions_.stopping()) != 0;
 }
 
 FragmentDecision Examiner::examine(const Fragment& fragment, std::uint32_t now_ms) noexcept {
@@ -149,12 +156,10 @@ FragmentDecision Examiner::examine_with(LongMessage& message, const Fragment& fr
 inline bool Examiner::search_if_usual(LongMessage& message,
                                       const Fragment& fragment,
                                       std::uint32_t digest) noexcept {
-    const PolicyMask copying =
-        actions_.mirror | (message.follows_redirects ? 0 : actions_.redirect);
     if (fragment.index != message.searched || is_last(fragment) || !message.is_searching ||
         (message.form | form_of(fragment)) != 0 || message.changes != 0 || !message.kept.empty() ||
         !message.waiting.empty() ||
-        (message.among & (copying | (message.matched & actions_.acting()))) != 0) {
+        (message.among & (copying(message) | (message.matched & actions_.acting()))) != 0) {
         return false;
     }
     std::uint32_t* const place = message.digests.find(messages_.pool(), fragment.index);
@@ -185,15 +190,16 @@ FragmentDecision Examiner::decide(LongMessage& message,
         return not_examined(!message.is_enforced, refusal);
     } else if (acts(message, actions_.redirect)) {
         decision = {redirect_for_sender(message, fragment, arrival.is_new), message.verdict};
+    } else if (message.is_enforced && must_wait(message, fragment, arrival.is_suspect)) {
+        decision = {put_aside(message, fragment, arrival.is_suspect)};
     } else if (fragment.follows_redirect && fragment.index == 0 && !arrival.is_new) {
         // Its sender hears only the new receiver. Perhaps the verdict was forgotten.
         decision = {after_stall(message, fragment, Fate::pass)};
-    } else if (message.is_enforced && must_wait(message, fragment, arrival.is_suspect)) {
-        decision = {put_aside(message, fragment, arrival.is_suspect)};
     } else {
         note_passed(message, fragment);
     }
     decision.arrived = message.ready;
+    decision.rule = message.acting_rule != kNoRule ? message.acting_rule : message.counting_rule;
     settle(message);
     return decision;
 }
@@ -236,9 +242,8 @@ void Examiner::judge(LongMessage& message) noexcept {
     search_.catch_up(message, wants_frames(message));
     const PolicyMask matched = message.matched & message.among;
     scanner_.count_policies(matched & ~std::exchange(message.counted, matched));
-    const PolicyMask acting = matched & actions_.acting() & ~message.overruled;
-    if (acting != 0 && !acts(message, actions_.stopping())) {
-        const PolicyMask best = acting & -acting;
+    const PolicyMask best = leading(message);
+    if (best != 0 && !acts(message, actions_.stopping())) {
         const PolicyMask alike = (best & actions_.drop) != 0 ? actions_.drop : 0;
         const PolicyMask rivals = message.among & actions_.acting() & (best - 1) & ~alike;
         if (rivals == 0 || message.is_searched()) {
@@ -304,7 +309,10 @@ FragmentDecision Examiner::stop(LongMessage& message, const Fragment& fragment) 
         fate = fragment.follows_redirect ? Fate::redirect : Fate::tell_redirect;
     }
     const bool is_extended = (fragment.flags & flag::extended) != 0;
-    return {fate, message.verdict, is_extended && !std::exchange(message.is_told, true)};
+    return {.fate = fate,
+            .rank = message.verdict,
+            .is_news = is_extended && !std::exchange(message.is_told, true),
+            .rule = message.acting_rule};
 }
 
 // For a sender that knows no redirects. The router repeats the earlier fragments in its place.
@@ -369,8 +377,7 @@ Fate Examiner::put_aside(LongMessage& message, const Fragment& fragment, bool is
         } else if (is_unheard && may_be_stopped(message)) {
             // After a stand-in, such a provider no longer knows the message's capability. So the
             // message must be sure not to reach it.
-            const PolicyMask acting = message.matched & message.among & actions_.acting();
-            const PolicyMask rivals = message.among & actions_.mirror & ((acting & -acting) - 1);
+            const PolicyMask rivals = message.among & actions_.mirror & (leading(message) - 1);
             fate = rivals == 0 ? Fate::stand_in : Fate::wait;
         }
         return is_last(fragment) ? after_stall(message, fragment, fate) : Fate::wait;

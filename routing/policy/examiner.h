@@ -46,9 +46,10 @@ enum class Fate : std::uint8_t {
 
 struct FragmentDecision {
     Fate fate = Fate::pass;
-    std::uint8_t rank = 0;      // of the policy that drops or redirects
-    bool is_news = false;       // the sender gets an error, also if it has not asked for one
-    std::uint16_t arrived = 0;  // fragments that the router has without a gap
+    std::uint8_t rank = 0;         // of the policy that drops or redirects
+    bool is_news = false;          // the sender gets an error, also if it has not asked for one
+    std::uint16_t arrived = 0;     // fragments that the router has without a gap
+    std::uint16_t rule = kNoRule;  // that decides, or else one that has matched
 };
 
 // Takes the frames that an Examiner has kept. False: there is no room now. These are no virtual
@@ -92,6 +93,8 @@ class Examiner {
     };
 
     [[nodiscard]] bool acts(const LongMessage& message, PolicyMask action) const noexcept;
+    [[nodiscard]] PolicyMask copying(const LongMessage& message) const noexcept;
+    [[nodiscard]] PolicyMask leading(const LongMessage& message) const noexcept;
     [[nodiscard]] bool wants_frames(const LongMessage& message) const noexcept;
     [[nodiscard]] bool may_be_stopped(const LongMessage& message) const noexcept;
 

@@ -60,8 +60,10 @@ struct LongMessage {
     std::uint64_t searched_bytes = 0;
     std::uint64_t ready_bytes = 0;
     std::uint64_t data_end = 0;
-    std::uint16_t ready = 0;            // fragments that have come without a gap
-    std::uint16_t searched = 0;         // of those
+    std::uint16_t ready = 0;              // fragments that have come without a gap
+    std::uint16_t searched = 0;           // of those
+    std::uint16_t acting_rule = kNoRule;  // the first that has matched, for traces
+    std::uint16_t counting_rule = kNoRule;
     std::uint16_t form = 0;             // the flags packed and headers
     std::uint8_t verdict = kNoVerdict;  // rank of the policy that acts
     std::uint8_t changes = 0;           // repetitions that had other contents

@@ -120,6 +120,7 @@ bool FragmentSearch::search_early(LongMessage& message, RuleScanner::Bytes paylo
         scanner_.count_rules(news);
         message.matched |= news;
         message.matched_early |= news;
+        note_rules(message, news);
     }
     return (matched & actions_.stopping()) != 0 || scanner_.failed();
 }
@@ -164,7 +165,16 @@ void FragmentSearch::find_data_end(LongMessage& message) noexcept {
     message.data_end = data_end_of(message.ready_bytes, length);
 }
 
+void FragmentSearch::note_rules(LongMessage& message, PolicyMask among) const noexcept {
+    const PolicyMask acting = among & actions_.acting() & ~message.overruled;
+    message.acting_rule = std::min(message.acting_rule, scanner_.first_rule(acting));
+    message.counting_rule = std::min(message.counting_rule, scanner_.first_rule(among));
+}
+
 void FragmentSearch::take_findings(LongMessage& message) noexcept {
+    if (scanner_.matched() != 0) [[unlikely]] {
+        note_rules(message, message.among);
+    }
     message.matched |= scanner_.matched();
     message.is_unreadable |= scanner_.failed();
     scanner_.count_rules(message.among & ~message.matched_early);

@@ -51,6 +51,7 @@ class FragmentSearch {
   private:
     void search_pack(LongMessage& message) noexcept;
     void find_data_end(LongMessage& message) noexcept;
+    void note_rules(LongMessage& message, PolicyMask among) const noexcept;
     void take_findings(LongMessage& message) noexcept;
 
     RuleScanner& scanner_;

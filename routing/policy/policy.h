@@ -28,6 +28,9 @@ inline constexpr unsigned kPolicyReservePercent = 50;
 // A bit per policy, by rank. The policy with the highest priority has the lowest bit.
 using PolicyMask = std::uint64_t;
 
+// Rules are numbered over all policies, by their rank.
+inline constexpr std::uint16_t kNoRule = 0xffff;
+
 enum class PolicyAction : std::uint8_t { count, drop, mirror, redirect };
 // in: by the port of reception; out: by the port of transmission
 enum class PolicyDirection : std::uint8_t { in, out };

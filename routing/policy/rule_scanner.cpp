@@ -3,6 +3,7 @@
 
 #include <hs/hs.h>
 
+#include <algorithm>
 #include <bit>
 #include <utility>
 
@@ -86,6 +87,14 @@ PolicyMask RuleScanner::matched_anywhere() const noexcept {
         matched |= rules_[rule].matches_anywhere ? PolicyMask{1} << rules_[rule].rank : 0;
     }
     return matched;
+}
+
+std::uint16_t RuleScanner::first_rule(PolicyMask among) const noexcept {
+    std::uint32_t first = kNoRule;
+    for (const std::uint32_t rule : rules()) {
+        first = (among >> rules_[rule].rank & 1) != 0 ? std::min(first, rule) : first;
+    }
+    return static_cast<std::uint16_t>(first);
 }
 
 void RuleScanner::count_rules(PolicyMask among) noexcept {

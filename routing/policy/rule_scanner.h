@@ -78,6 +78,9 @@ class alignas(64) RuleScanner {
     // The matching policies that match any message of which the searched bytes are a fragment.
     [[nodiscard]] PolicyMask matched_anywhere() const noexcept;
 
+    // The first found rule of these policies, or kNoRule.
+    [[nodiscard]] std::uint16_t first_rule(PolicyMask among) const noexcept;
+
     // Counts a hit for each found rule of these policies.
     void count_rules(PolicyMask among) noexcept;
     // Counts a message for each of these policies.

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What content policies do to messages between kernel agents, and how they are changed."""
 import contextlib
+import itertools
 import json
 import signal
 import socket
@@ -81,6 +82,37 @@ def test_the_policy_of_a_capability_holds_for_messages_to_an_id_that_name_it(net
         assert error is not None and error.flags & ~client.RELAYED == extended | final
         sender.send(receiver.id, b"virus", tlvs=[(client.TLV_CAPABILITY, b"other")])
         assert receiver.receive(2.0).tlvs == [(client.TLV_CAPABILITY, b"other")]
+
+
+@pytest.mark.parametrize("payloads, flags, error", [
+    ([b"a virus"], 0, "unauthorised"), ([b"a vi", b"rus"], 0, "unauthorised"),
+    ([b"\0\7a virus"], 32, "unauthorised"), ([b"a virus"], 64, "forbidden")],
+    ids=["alone", "in fragments", "packed", "acknowledged"])
+def test_a_trace_names_the_rule(network, policies, build, tmp_path, payloads, flags, error):
+    rules = tmp_path / "words.rules"
+    rules.write_text("worm\nvirus\n")
+    policies(("letters", {"expression": "a", "priority": 900}),
+             ("words", {"rules": rules, "action": "drop"}))
+    sender, receiver = network.registered("a1"), network.registered("a2")
+    numbers = itertools.count(1)
+
+    def is_traced():
+        number, count = next(numbers), len(payloads)
+        for index, payload in enumerate(payloads):
+            sender.send(receiver.id, payload, want_error=True, message=number,
+                        flags=flags | client.FRAGMENT * (count > 1),
+                        tlvs=[(2, bytes([0, index, 0, count]))] * (count > 1))
+        return trace.poll() is not None
+    with subprocess.Popen([program(build, "posthastectl"), "--socket", network.west.socket,
+                           "--json", "trace", "--drop", "policy", "--count", "1"],
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as trace:
+        try:
+            wait_until(is_traced, 60.0, "a frame is traced", pause=0.1)
+        finally:
+            trace.kill()
+        stages = json.loads(trace.stdout.readline())["hops"][0]["stages"]
+    assert stages.get("policy_rule") == f"[policy words] virus ({rules}:2)"
+    assert stages["answer"] == f"error sent: {error}"
 
 
 def test_a_policy_holds_for_its_ports_and_direction(network, policies):

@@ -374,6 +374,14 @@ TEST_F(policy_messages, a_redirect_of_another_router_passes_unless_it_stands_sti
     EXPECT_TRUE(is_told_to_begin_again());
 }
 
+TEST_F(policy_messages, a_sender_that_claims_a_redirect_gets_no_waiting_fragment_through) {
+    use("^password");
+    for (int copy = 0; copy < 2; ++copy) {
+        router.send(following(fragment_spec(1, 0, 3, "password", kNew | routing::flag::headers)));
+    }
+    EXPECT_TRUE(router.receiver.frames.empty());
+}
+
 TEST_F(policy_messages, a_message_that_is_redirected_already_goes_on_once) {
     use("attachment", Action::redirect);
     for (std::size_t index = 0; index < 40; ++index) {
