@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/trace/burst_tracer.h"
 
+#include <rte_mbuf.h>
+
 #include "routing/base/check.h"
 
 namespace posthaste::dataplane {
