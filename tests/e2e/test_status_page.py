@@ -1,33 +1,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The status page in headless Chromium, which runs in the router's namespace."""
-import contextlib
-import os
-import shutil
 import uuid
 
 from lab.bonded import BondedRouter
+from lab.browser import URL, page_of
 from lab.cluster import Cluster
 from lab.laboratory import TwoRouters
 from lab.namespaces import wait_until
-from selenium import webdriver
-from selenium.webdriver.chrome.service import Service
 
-URL = "http://127.0.0.1:9747/"
 MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>'
-
-
-@contextlib.contextmanager
-def page_of(router):
-    options = webdriver.ChromeOptions()
-    for flag in ("headless", "disable-gpu", "disable-dev-shm-usage", "no-proxy-server",
-                 "disable-background-networking", "window-size=1400,1500",
-                 *(["no-sandbox"] if os.geteuid() == 0 else [])):
-        options.add_argument(f"--{flag}")
-    options.ignore_local_proxy_environment_variables()
-    service = Service(shutil.which("chromedriver"))
-    with router.namespace.entered(), webdriver.Chrome(service=service, options=options) as page:
-        page.get(URL)
-        yield page
 
 
 def await_text(page, part, text, meanwhile=lambda: True):

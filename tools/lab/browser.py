@@ -1,0 +1,26 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The status page of a router in headless Chromium, which runs in the router's namespace."""
+import contextlib
+import os
+import shutil
+from collections.abc import Iterator
+
+from lab.router import Router
+from selenium import webdriver
+from selenium.webdriver.chrome.service import Service
+
+URL = "http://127.0.0.1:9747/"
+
+
+@contextlib.contextmanager
+def page_of(router: Router) -> Iterator[webdriver.Chrome]:
+    options = webdriver.ChromeOptions()
+    for flag in ("headless", "disable-gpu", "disable-dev-shm-usage", "no-proxy-server",
+                 "disable-background-networking", "window-size=1400,1500",
+                 *(["no-sandbox"] if os.geteuid() == 0 else [])):
+        options.add_argument(f"--{flag}")
+    options.ignore_local_proxy_environment_variables()
+    service = Service(shutil.which("chromedriver") or "chromedriver")
+    with router.namespace.entered(), webdriver.Chrome(service=service, options=options) as page:
+        page.get(URL)
+        yield page
