@@ -4,7 +4,7 @@
 
 clang-tidy parses each changed file on its own, so it also finds a missing #include, which a
 unity build hides. flake8 checks all Python files. mypy checks the types of Python that is no test.
-shellcheck checks all bash scripts.
+shellcheck checks all bash scripts, and ESLint all JavaScript.
 """
 import argparse
 import concurrent.futures
@@ -22,12 +22,15 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
+from testing import npm
 from testing.builds import DEVELOPMENT
 from testing.report import ROOT, Report
 
 # Names the last commit that clang-tidy has passed. Only --record writes it.
 RECORD = ".lint-passed"
 CPP = (".cpp", ".c", ".h")
+JAVASCRIPT = (".js", ".mjs", ".cjs")
+ESLINT = ROOT / "tools/testing/eslint"
 # A file takes about ten seconds of a processor. These limits bound the time of tools/test.
 CHANGED_MAX = 150
 INCLUDERS_MAX = 20
@@ -43,14 +46,15 @@ Which C and C++ files are checked:
   without arguments   all that differ from the commit in {RECORD}, committed or not;
                       with more than {CHANGED_MAX} the check fails and asks for --record
   --since REV         all that differ from REV
-  FILE...             these files and the files of these folders, C++, Python and bash
+  FILE...             these files and the files of these folders, in any language
 
 Where a header has lost an #include, unchanged files that include the header must still compile.
 If the history lacks the recorded commit, the check begins at the commit that wrote the record, or
 at the oldest one of a shallow clone. What is left out is named in a line that begins "skipped:".
 
 A C++ file without findings is checked again when it, a header it includes, its compile flags,
-.clang-tidy or an installed package changes. Settings: .clang-tidy, .flake8, .mypy.ini.
+.clang-tidy or an installed package changes. Settings: .clang-tidy, .flake8, .mypy.ini,
+tools/testing/eslint/.
 To accept a finding, append NOLINT(CHECK): REASON (C++) or noqa: CODE (Python) to the line.
 
 status: 0 nothing found, 1 findings, 2 a tool could not run"""
@@ -351,6 +355,21 @@ def shellcheck(files: Sequence[str]) -> set[Finding]:
     return parse_findings(run(command, good=(0, 1))) if files else set()
 
 
+def eslint(files: Sequence[str]) -> set[Finding]:
+    if not files:
+        return set()
+    try:
+        node, packages = npm.node(), npm.packages(ESLINT)
+    except (npm.MissingProgram, npm.InstallFailure) as failure:
+        raise ToolFailure(str(failure)) from None
+    output = run([node, packages / "eslint/bin/eslint.js", "--format=json", "--config",
+                  ESLINT / "eslint.config.cjs", *files], good=(0, 1),
+                 env={"NODE_PATH": str(packages)})
+    return {Finding(os.path.relpath(file["filePath"], ROOT), each.get("line", 1),
+                    each["ruleId"] or "syntax", each["message"])
+            for file in json.loads(output) for each in file["messages"]}
+
+
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tools/lint.py", description=__doc__, epilog=EPILOG,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -384,12 +403,14 @@ def lint(options: argparse.Namespace) -> int:
         unchanged = includers(cpp, base, scripts, options.includers)
     python = [path for path in scripts if is_script(path, ".py", b"python")]
     bash = [path for path in scripts if is_script(path, ".bash", b"bash")]
+    javascript = [path for path in scripts if path.endswith(JAVASCRIPT) and (ROOT / path).is_file()]
     print(f"lint: {len(cpp)} C and C++ files {compared}; {len(python)} Python files", flush=True)
     no_tests = [path for path in python
                 if not path.startswith("tests/") or path.startswith("tests/history/")]
     status = max(report("clang-tidy", clang_tidy, cpp),
                  report("includers", compile_errors, unchanged), report("flake8", flake8, python),
-                 report("mypy", mypy, no_tests), report("shellcheck", shellcheck, bash))
+                 report("mypy", mypy, no_tests), report("shellcheck", shellcheck, bash),
+                 report("eslint", eslint, javascript))
     if options.record and status == 0:
         record_head()
     return status

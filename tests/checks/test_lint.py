@@ -5,8 +5,9 @@ import pathlib
 
 import pytest
 
-from lint import CHANGED_MAX, RECORD
+from lint import CHANGED_MAX, ESLINT, RECORD
 from scratch import Repository
+from testing import npm
 
 GOOD = "int one(void) { return 1; }\n"
 NO_INCLUDE = "uint8_t one(void) { return 1; }\n"
@@ -75,3 +76,19 @@ def test_a_clang_tidy_that_fails_without_findings_does_not_pass(tree: Repository
     (tree.root / "build-bin/clang-tidy").chmod(0o755)
     done = tree.run("lint", PATH=f"{tree.root}/build-bin:{os.environ['PATH']}")
     assert done.returncode == 2 and "broken" in done.stdout
+
+
+def test_defects_in_javascript_are_found(tree: Repository) -> None:
+    try:
+        npm.packages(ESLINT)
+    except npm.MissingProgram as missing:
+        pytest.skip(str(missing))
+    cache = tree.root / npm.CACHE.relative_to(npm.ROOT)
+    cache.parent.mkdir()
+    cache.symlink_to(npm.CACHE)
+    tree.write({"good.mjs": "console.log(process.argv);\n", "page.js": "document.title = proces;\n",
+                "broken.mjs": "let (;\n"})
+    assert tree.run("lint", "good.mjs").returncode == 0
+    done = tree.run("lint")
+    assert done.returncode == 1 and "eslint: 3 files, 2 findings" in done.stdout
+    assert "page.js:1: no-undef" in done.stdout and "broken.mjs:1: syntax" in done.stdout

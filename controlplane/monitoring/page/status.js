@@ -147,7 +147,8 @@ function nodeOfRouter(router) {
   if (router.withdrawn) return { ...node, state: "withdrawn" };
   if (!router.reached) return { ...node, state: "down" };
   if (router.detour) return { ...node, state: "detour", note: `through ${router.detour}` };
-  if (router.paths_in_use > 1) return { ...node, state: "up", note: `${router.paths_in_use} paths` };
+  const paths = router.paths_in_use;
+  if (paths > 1) return { ...node, state: "up", note: `${paths} paths` };
   if (router.on_second_path) return { ...node, state: router.second_path, note: "second path" };
   return { ...node, state: router.path };
 }

@@ -1,0 +1,108 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""Installs the npm packages that the tests of posthaste-link run, and prints their folder.
+
+Packages are kept in .cache/ of this tree, and so is a newer Node.js if a program needs one.
+"""
+from __future__ import annotations
+
+import argparse
+import fcntl
+import hashlib
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+CACHE = ROOT / ".cache/node"
+SDK = ROOT / "tools/lab/sdk"
+MANIFESTS = ("package.json", "package-lock.json")
+CONDA_MAJOR = 22  # the conformance suite of MCP needs it
+CONDA_NODE = f"{CONDA_MAJOR}.22.3"
+
+
+class MissingProgram(Exception):
+    """The machine lacks a program; the text says how to get it."""
+
+
+class InstallFailure(Exception):
+    """An installer failed; the text has the end of its output."""
+
+
+def installed(folder: pathlib.Path, prepare: Callable[[], list[str]]) -> pathlib.Path:
+    """Fills a folder once, also if several processes ask at the same time. `prepare` returns the
+    command that does it."""
+    complete = folder / ".complete"
+    if complete.exists():
+        return folder
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with open(f"{folder}.lock", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not complete.exists():
+            shutil.rmtree(folder, ignore_errors=True)
+            command = prepare()
+            # The installer inherits the lock, since it may outlive this process.
+            done = subprocess.run(command, cwd=CACHE, stdin=subprocess.DEVNULL, text=True,
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
+                                  pass_fds=[lock.fileno()])
+            if done.returncode != 0:
+                raise InstallFailure(f"{command[0]}: status {done.returncode}: "
+                                     + " | ".join(done.stdout.splitlines()[-8:]))
+            complete.touch()
+    return folder
+
+
+def packages(project: pathlib.Path = SDK) -> pathlib.Path:
+    """The node_modules of a folder's lock file. No package may run an install script."""
+    digest = hashlib.sha256(b"".join((project / name).read_bytes() for name in MANIFESTS))
+    folder = CACHE / f"{project.name}-{digest.hexdigest()[:12]}"
+
+    def prepare() -> list[str]:
+        if not shutil.which("npm"):
+            raise MissingProgram("npm is missing (tools/bootstrap installs it)")
+        folder.mkdir()
+        for name in MANIFESTS:
+            shutil.copy(project / name, folder)
+        return ["npm", "ci", f"--prefix={folder}", "--ignore-scripts", "--prefer-offline",
+                "--no-audit", "--no-fund"]
+    return installed(folder, prepare) / "node_modules"
+
+
+def node(major: int = 18) -> pathlib.Path:
+    """Node.js of at least this version: the machine's, or else that of conda-forge."""
+    if own := shutil.which("node"):
+        version = subprocess.run([own, "--version"], capture_output=True, text=True, check=True)
+        if int(version.stdout.lstrip("v").partition(".")[0]) >= major:
+            return pathlib.Path(own)
+    folder = CACHE / f"nodejs-{CONDA_NODE}"
+
+    def prepare() -> list[str]:
+        if not shutil.which("micromamba"):
+            raise MissingProgram(f"Node.js {major} or later is missing; install it, or install "
+                                 "micromamba, which then takes it from conda-forge")
+        return ["micromamba", "create", "--yes", "--quiet", "--prefix", os.fspath(folder),
+                "--channel", "conda-forge", f"nodejs={CONDA_NODE}"]
+    return installed(folder, prepare) / "bin/node"
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--node", type=int, default=18, metavar="MAJOR",
+                        help="also install Node.js if the machine's is older (%(default)s)")
+    options = parser.parse_args()
+    try:
+        print(packages())
+        print(node(options.node))
+    except MissingProgram as missing:
+        print(missing, file=sys.stderr)  # each test that needs it is skipped with this reason
+    except InstallFailure as failure:
+        print(failure, file=sys.stderr)
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
