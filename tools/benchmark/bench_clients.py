@@ -4,17 +4,15 @@
 agents, at a provider's death, and beside the earlier release. Needs root for the namespaces."""
 import argparse
 import functools
-import json
-import os
 import pathlib
-import signal
 import sys
 import tempfile
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from benchmark.clients import figures, local_rows, long_rows, path_rows, small_rows  # noqa: E402
+from benchmark import row_command  # noqa: E402
+from benchmark.clients import local_rows, long_rows, path_rows, small_rows  # noqa: E402
 from benchmark.clients.figures import Figure  # noqa: E402
 from benchmark.clients.network import Network  # noqa: E402
 from benchmark.clients.plan import QUICK, Plan  # noqa: E402
@@ -62,72 +60,27 @@ def rows(earlier: pathlib.Path | None = None) -> dict[str, Row]:
     }
 
 
-def parse() -> argparse.Namespace:
-    listed = "".join(f"  {name:<9} {row.title}\n" for name, row in rows().items())
-    parser = argparse.ArgumentParser(
-        prog="tools/bench clients", description=__doc__,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-        epilog=f"rows:\n{listed}\nstatus: 0 measured, also if goals are missed; 1 a row failed")
-    parser.add_argument("--build", default="build-release", type=pathlib.Path,
-                        help="build folder (%(default)s)")
-    parser.add_argument("--only", action="extend", type=lambda text: text.split(","),
-                        metavar="ROW,...", help="these rows instead of all")
-    parser.add_argument("--turns", type=int, default=1, metavar="N",
-                        help="measure N times, and show the median (%(default)s)")
+def titles(earlier: pathlib.Path | None = None) -> dict[str, str]:
+    return {name: row.title for name, row in rows(earlier).items()}
+
+
+def measure(name: str, options: argparse.Namespace, turn: int) -> Iterator[Figure]:
+    """Each turn has a new router and new hosts."""
+    libraries = (Libraries.of(options.clients) if options.clients else
+                 Libraries.of(ROOT, options.build))
+    with Laboratory(options.build) as lab:
+        yield from rows(options.earlier)[name].measure(Network(lab, libraries, seed=turn),
+                                                       QUICK if options.quick else Plan())
+
+
+def main() -> int:
+    parser = row_command.parser_of("clients", __doc__, titles())
     parser.add_argument("--clients", type=pathlib.Path, metavar="CHECKOUT",
                         help="measure its Python package, and the C library in its build-release")
     parser.add_argument("--earlier", type=pathlib.Path, metavar="CHECKOUT",
                         help=f"compare with its clients instead of those of {EARLIER}")
-    parser.add_argument("--quick", action="store_true",
-                        help="tiny sizes, to test this command; the figures mean nothing")
-    parser.add_argument("--json", action="store_true", help="one JSON object")
-    options = parser.parse_args()
-    if unknown := set(options.only or ()) - set(rows()):
-        parser.error(f"no row {', '.join(sorted(unknown))}; the rows are {', '.join(rows())}")
-    if options.turns < 1:
-        parser.error("--turns is at least 1")
-    return options
-
-
-def measure(row: Row, options: argparse.Namespace) -> dict[str, list[Figure]]:
-    """The turns of each case. Each turn has a new router and new hosts."""
-    libraries = (Libraries.of(options.clients) if options.clients else
-                 Libraries.of(ROOT, options.build))
-    cases: dict[str, list[Figure]] = {}
-    for turn in range(1, options.turns + 1):
-        with Laboratory(options.build) as lab:
-            network = Network(lab, libraries, seed=turn)
-            for figure in row.measure(network, QUICK if options.quick else Plan()):
-                cases.setdefault(figure.case, []).append(figure)
-    return cases
-
-
-def main() -> int:
-    options = parse()
-    if os.geteuid() != 0:
-        print("clients: network namespaces need root", file=sys.stderr)
-        return 1
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # laboratories are taken down
-    report, status = {}, 0
-    for name, row in rows(options.earlier).items():
-        if options.only and name not in options.only:
-            continue
-        if not options.json:
-            print(f"{name}: {row.title}{' (quick: tiny sizes)' * options.quick}", flush=True)
-        try:
-            cases = measure(row, options)
-        except FAILURES as error:
-            print(f"clients: {name}: {error}", file=sys.stderr)
-            status = 1
-            continue
-        except KeyboardInterrupt:
-            return 130
-        report[name] = {case: figures.for_json(turns) for case, turns in cases.items()}
-        if not options.json:
-            print("\n".join(map(figures.table_line, cases.values())), flush=True)
-    if options.json:
-        print(json.dumps(report, indent=2))
-    return status
+    options = row_command.parse(parser, titles())
+    return row_command.run("clients", titles(options.earlier), options, measure, FAILURES)
 
 
 if __name__ == "__main__":

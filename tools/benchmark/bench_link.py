@@ -1,0 +1,56 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""Measures other projects' programs through posthaste-link, beside haproxy and direct TCP. There
+are two providers, and the one behind NAT serves. Needs root for the namespaces."""
+import argparse
+import pathlib
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark import row_command  # noqa: E402
+from benchmark.clients.figures import Figure  # noqa: E402
+from benchmark.link import rows  # noqa: E402
+from lab.laboratory import Laboratory  # noqa: E402
+from lab.link_site import LinkSite  # noqa: E402
+from testing import npm  # noqa: E402
+
+FAILURES = (RuntimeError, OSError, AssertionError, subprocess.TimeoutExpired, npm.MissingProgram,
+            npm.InstallFailure)
+PATH = "at 40 ms, 200 Mbit/s and 1 % loss, MB/s"
+
+
+class Row(NamedTuple):
+    title: str
+    measure: Callable[[LinkSite, rows.Plan], Iterator[Figure]]
+    sockets: bool = False
+
+
+ROWS = {
+    "echo": Row("MCP's echo tool, af_packet ports, time to HTTP through haproxy", rows.echo),
+    "echo-listen": Row("MCP's echo tool, posthaste --listen, time to HTTP through haproxy",
+                       rows.echo, sockets=True),
+    "iperf3": Row(f"iperf3 {PATH}", rows.iperf3),
+    "rsync": Row(f"rsync -c {PATH}", rows.rsync),
+    "h2load": Row("h2load with nginx, rate to that through haproxy", rows.h2load),
+}
+
+
+def measure(name: str, options: argparse.Namespace, _turn: int) -> Iterator[Figure]:
+    """Each turn has a new router and new hosts."""
+    row = ROWS[name]
+    with Laboratory(options.build) as lab:
+        yield from row.measure(LinkSite(lab, row.sockets),
+                               rows.QUICK if options.quick else rows.Plan())
+
+
+def main() -> int:
+    titles = {name: row.title for name, row in ROWS.items()}
+    options = row_command.parse(row_command.parser_of("link", __doc__, titles), titles)
+    return row_command.run("link", titles, options, measure, FAILURES)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

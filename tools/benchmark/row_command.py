@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The command line and the output of a benchmark that has rows of figures, and needs root."""
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import pathlib
+import signal
+import sys
+from collections.abc import Callable, Iterator, Mapping
+
+from benchmark.clients import figures
+from benchmark.clients.figures import Figure
+
+Titles = Mapping[str, str]  # by the name of the row
+Measure = Callable[[str, argparse.Namespace, int], Iterator[Figure]]  # a row, in a turn from 1 on
+
+
+def parser_of(command: str, description: str | None, titles: Titles) -> argparse.ArgumentParser:
+    width = max(map(len, titles)) + 1
+    listed = "".join(f"  {name:<{width}} {title}\n" for name, title in titles.items())
+    parser = argparse.ArgumentParser(
+        prog=f"tools/bench {command}", description=description,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+        epilog=f"rows:\n{listed}\nstatus: 0 measured, also if goals are missed; 1 a row failed")
+    parser.add_argument("--build", default="build-release", type=pathlib.Path,
+                        help="build folder (%(default)s)")
+    parser.add_argument("--only", action="extend", type=lambda text: text.split(","),
+                        metavar="ROW,...", help="these rows instead of all")
+    parser.add_argument("--turns", type=int, default=1, metavar="N",
+                        help="measure N times, and show the median (%(default)s)")
+    parser.add_argument("--quick", action="store_true",
+                        help="tiny sizes, to test this command; the figures mean nothing")
+    parser.add_argument("--json", action="store_true", help="one JSON object")
+    return parser
+
+
+def parse(parser: argparse.ArgumentParser, titles: Titles) -> argparse.Namespace:
+    options = parser.parse_args()
+    if unknown := set(options.only or ()) - set(titles):
+        parser.error(f"no row {', '.join(sorted(unknown))}; the rows are {', '.join(titles)}")
+    if options.turns < 1:
+        parser.error("--turns is at least 1")
+    return options
+
+
+def run(command: str, titles: Titles, options: argparse.Namespace, measure: Measure,
+        failures: tuple[type[Exception], ...]) -> int:
+    """The exit status. After one of `failures`, the other rows are still measured."""
+    if os.geteuid() != 0:
+        print(f"{command}: network namespaces need root", file=sys.stderr)
+        return 1
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # laboratories are taken down
+    report, status = {}, 0
+    for name, title in titles.items():
+        if options.only and name not in options.only:
+            continue
+        if not options.json:
+            print(f"{name}: {title}{' (quick: tiny sizes)' * options.quick}", flush=True)
+        cases: dict[str, list[Figure]] = {}
+        try:
+            for turn in range(1, options.turns + 1):
+                for figure in measure(name, options, turn):
+                    cases.setdefault(figure.case, []).append(figure)
+        except failures as error:
+            print(f"{command}: {name}: {error}", file=sys.stderr)
+            status = 1
+            continue
+        except KeyboardInterrupt:
+            return 130
+        report[name] = {case: figures.for_json(turns) for case, turns in cases.items()}
+        if not options.json:
+            print("\n".join(map(figures.table_line, cases.values())), flush=True)
+    if options.json:
+        print(json.dumps(report, indent=2))
+    return status
