@@ -28,6 +28,14 @@ static void take_events(ph_agent* agent) {
     }
 }
 
+uint64_t work_and_send(ph_agent* agent, uint64_t now) {
+    const uint64_t due = ph_core_due(agent->core, now);
+    sockets_send(agent, now);
+    routers_due(agent, now); /* after the sockets have followed the core's index of the router */
+    /* sockets_send() may have begun a heartbeat. */
+    return earlier(due, agent->core->registration.next_at);
+}
+
 void work(ph_agent* agent, uint64_t now) {
     const struct output* const out = &agent->core->out;
     const bool was_blocked = out->blocked;
@@ -38,9 +46,7 @@ void work(ph_agent* agent, uint64_t now) {
             return;
         }
     }
-    const uint64_t due = ph_core_due(agent->core, now);
-    sockets_send(agent, now);
-    routers_due(agent, now); /* after the sockets have followed the core's index of the router */
+    const uint64_t due = work_and_send(agent, now);
     take_events(agent);
     const size_t on_the_way = ph_core_unreported(agent->core);
     if (all_sent(agent)) {
@@ -57,9 +63,7 @@ void work(ph_agent* agent, uint64_t now) {
                               !list_is_empty(&agent->core->deliveries.packing) ||
                               !list_is_empty(&agent->core->deliveries.batches),
                           memory_order_relaxed);
-    /* sockets_send() may have begun a heartbeat. */
-    agent->polling.due_at =
-        earlier(earlier(due, agent->core->registration.next_at), waiters_due(agent, now));
+    agent->polling.due_at = earlier(due, waiters_due(agent, now));
 }
 
 void settle(ph_agent* agent, uint64_t now) {

@@ -259,6 +259,10 @@ void polling_close(ph_agent* agent);
 /* For a socket that is replaced. */
 bool polling_add(ph_agent* agent, unsigned index);
 void polling_remove(ph_agent* agent, unsigned index);
+/* Has the set watch the sockets as the agent's state demands. */
+void polling_sockets(ph_agent* agent);
+/* Reads what has come, for an agent without a thread. Never waits. */
+void polling_read(ph_agent* agent);
 /* Tells the kernel what the agent's thread is to wake for. */
 void polling_plan(ph_agent* agent, uint64_t now);
 /* Has work() called at this time, or before. */
@@ -310,6 +314,14 @@ void process_add(ph_agent* agent);
 /* Returns whether the process has no other agent. */
 bool process_remove(ph_agent* agent);
 
+/* --- agent_life.c --- */
+/* The core and the sockets, without a thread. `key` may be NULL. NULL: failed, see errno. */
+ph_agent* agent_new(const char* routers,
+                    const ph_options* options,
+                    const ph_identity* identity,
+                    const ph_key* key);
+void agent_delete(ph_agent* agent);
+
 /* --- agent_state.c --- */
 /* Passes the agent's new state on to the program. With the lock. */
 void observer_tell(ph_agent* agent);
@@ -334,6 +346,8 @@ void refuse_requests(ph_agent* agent);
 /* --- agent.c --- */
 /* The agent's thread. */
 void* serve(void* argument);
+/* Does what is due in the core, and sends its datagrams. Returns when to do it again. */
+uint64_t work_and_send(ph_agent* agent, uint64_t now);
 /* Does what is due, and notes when to do it again. With the lock. */
 void work(ph_agent* agent, uint64_t now);
 /* After every use of the core by a thread of the program. */

@@ -5,7 +5,7 @@
 
 #include "agent.h"
 
-static void delete_agent(ph_agent* agent) {
+void agent_delete(ph_agent* agent) {
     const bool was_last = process_remove(agent);
     routers_close(&agent->routers);
     if (agent->core != NULL) {
@@ -39,19 +39,20 @@ static void stop(ph_agent* agent) {
     pthread_mutex_unlock(&agent->lock);
     signal_fd(agent->wake);
     pthread_join(agent->thread, NULL);
-    delete_agent(agent);
+    agent_delete(agent);
 }
 
 static void drain_output(void* agent) {
     sockets_send(agent, now_us());
 }
 
-/* Makes the core and the sockets, and starts the thread. Returns 0 or an errno. */
-static int start(ph_agent* agent,
-                 const char* routers,
-                 const ph_options* options,
-                 const ph_identity* identity) {
-    agent->core = ph_core_new_as(options, identity, 1, now_us()); /* routers_due() counts them */
+/* Returns 0 or an errno. */
+static int open_parts(ph_agent* agent,
+                      const char* routers,
+                      const ph_options* options,
+                      const ph_identity* identity,
+                      const ph_key* key) {
+    agent->core = core_new(options, identity, key, 1, now_us()); /* routers_due() counts them */
     if (agent->core == NULL) {
         return EINVAL;
     }
@@ -62,7 +63,30 @@ static int start(ph_agent* agent,
         return errno;
     }
     process_add(agent);
-    return start_thread(&agent->thread, serve, agent);
+    return 0;
+}
+
+ph_agent* agent_new(const char* routers,
+                    const ph_options* options,
+                    const ph_identity* identity,
+                    const ph_key* key) {
+    ph_agent* const agent = calloc(1, sizeof *agent);
+    if (agent == NULL) {
+        return NULL;
+    }
+    agent->alarm_at = NEVER;
+    agent->wake = agent->ready = agent->sockets.fd[0] = agent->sockets.fd[1] = -1;
+    agent->polling.set = agent->polling.alarm = -1;
+    pthread_mutex_init(&agent->lock, NULL);
+    pthread_mutex_init(&agent->taking, NULL);
+    pthread_mutex_init(&agent->staging, NULL);
+    const int error = open_parts(agent, routers, options, identity, key);
+    if (error != 0) {
+        agent_delete(agent);
+        errno = error;
+        return NULL;
+    }
+    return agent;
 }
 
 /* Returns 0 or an errno. */
@@ -101,20 +125,14 @@ static ph_agent* open_agent(const char* routers,
                             const ph_options* options,
                             const ph_identity* identity,
                             bool interruptible) {
-    ph_agent* const agent = calloc(1, sizeof *agent);
+    ph_agent* const agent = agent_new(routers, options, identity, NULL);
     if (agent == NULL) {
         return NULL;
     }
     agent->interruptible = interruptible;
-    agent->alarm_at = NEVER;
-    agent->wake = agent->ready = agent->sockets.fd[0] = agent->sockets.fd[1] = -1;
-    agent->polling.set = agent->polling.alarm = -1;
-    pthread_mutex_init(&agent->lock, NULL);
-    pthread_mutex_init(&agent->taking, NULL);
-    pthread_mutex_init(&agent->staging, NULL);
-    int error = start(agent, routers, options, identity);
+    int error = start_thread(&agent->thread, serve, agent);
     if (error != 0) {
-        delete_agent(agent);
+        agent_delete(agent);
     } else if ((error = await_registration(agent)) != 0) {
         stop(agent);
     } else {

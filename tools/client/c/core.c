@@ -45,6 +45,14 @@ ph_core* ph_core_new_as(const ph_options* options,
                         const ph_identity* identity,
                         unsigned routers,
                         uint64_t now) {
+    return core_new(options, identity, NULL, routers, now);
+}
+
+ph_core* core_new(const ph_options* options,
+                  const ph_identity* identity,
+                  const ph_key* key,
+                  unsigned routers,
+                  uint64_t now) {
     static const ph_options kDefaults;
     static const ph_identity kNewKey;
     ph_core* const core = calloc(1, sizeof *core);
@@ -69,7 +77,7 @@ ph_core* ph_core_new_as(const ph_options* options,
     core->registration.routers = routers != 0 ? routers : 1;
     core->registration.conversation = random_id(core);
     if (mtu < MTU_MIN || mtu > MTU_MAX || !set_options(core, options) ||
-        !identity_open(&core->identity, identity != NULL ? identity : &kNewKey, &core->id)) {
+        !identity_open(&core->identity, identity != NULL ? identity : &kNewKey, key, &core->id)) {
         ph_core_delete(core);
         return NULL;
     }
@@ -261,7 +269,7 @@ static void take_message(ph_core* core, const struct frame* frame, uint64_t came
     }
     if ((frame->flags & REPORT) != 0) {
         reports_frame(core, frame, peer, now);
-    } else {
+    } else if (!datagrams_frame(core, frame)) {
         arrivals_frame(core, frame, came_at, now);
     }
 }
@@ -289,6 +297,7 @@ bool ph_core_input_late(
         } else if (frame.type == TYPE_ERROR) {
             repairs_error(core, &frame, now);
             errors_frame(core, &frame, now);
+            datagrams_error(core, &frame, now);
             if (frame.performative == PH_UNAUTHORISED && (frame.flags & FINAL) == 0) {
                 registration_check(core, now); /* perhaps the router has started anew */
             } else if ((frame.flags & UNSETTLED) != 0) {

@@ -461,6 +461,8 @@ bool close_attempt(struct delivery* delivery, unsigned attempt);
 void count_loss(const struct delivery* delivery);
 /* Whether the router may just have started. Newer routers say so themselves. */
 bool is_unsettled(const ph_core* core, uint64_t now);
+/* The longest datagram that fits, after the error too-large. */
+unsigned error_limit(const struct frame* frame);
 void errors_frame(ph_core* core, const struct frame* frame, uint64_t now);
 
 /* --- search.c --- */

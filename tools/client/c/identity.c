@@ -80,27 +80,60 @@ static bool open_secret(struct identity* identity, const char* path) {
     return credentials_read_secret(identity);
 }
 
-bool identity_open(struct identity* identity, const ph_identity* options, ph_id* id) {
+ph_id ph_key_id(const uint8_t public_key[PH_KEY_BYTES]) {
+    uint8_t fingerprint[SHA256_DIGEST_LENGTH];
+    return SHA256(public_key, KEY_BYTES, fingerprint) != NULL ? as_key_id(fingerprint) : (ph_id){0};
+}
+
+static void start_libcrypto(void) {
     /* The thread of an open agent still uses libcrypto while the program exits. */
     OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+}
+
+/* `file` may be NULL. NULL: failed, and the program is told. */
+static EVP_PKEY* open_key(const struct identity* identity, const char* file, const ph_key* given) {
+    if (given == NULL && file != NULL) {
+        return credentials_load_key(identity, file);
+    }
+    EVP_PKEY* const key = given != NULL ? EVP_PKEY_new_raw_private_key(
+                                              EVP_PKEY_ED25519, NULL, given->private_key, KEY_BYTES)
+                                        : credentials_new_key(EVP_PKEY_ED25519);
+    if (key == NULL) {
+        identity_notify(identity, PH_IDENTITY, "libcrypto does not provide Ed25519");
+    }
+    return key;
+}
+
+bool ph_key_open(const ph_identity* identity, ph_key* key) {
+    start_libcrypto();
+    const struct identity told = {.notify = identity->notify, .context = identity->context};
+    EVP_PKEY* const opened = open_key(&told, identity->key_file, NULL);
+    size_t bytes = KEY_BYTES;
+    const bool read = read_public_key(opened, key->public_key) &&
+                      EVP_PKEY_get_raw_private_key(opened, key->private_key, &bytes) == 1;
+    EVP_PKEY_free(opened);
+    return read;
+}
+
+bool identity_open(struct identity* identity,
+                   const ph_identity* options,
+                   const ph_key* key,
+                   ph_id* id) {
+    start_libcrypto();
     identity->notify = options->notify;
     identity->context = options->context;
     if (options->secret_file != NULL && !open_secret(identity, options->secret_file)) {
         return false;
     }
-    if (options->key_file == NULL) {
-        identity->key = credentials_new_key(EVP_PKEY_ED25519);
-    } else if ((identity->key = credentials_load_key(identity, options->key_file)) == NULL) {
+    if ((identity->key = open_key(identity, options->key_file, key)) == NULL) {
         return false;
     }
-    uint8_t fingerprint[SHA256_DIGEST_LENGTH];
-    if (!open_siphash(identity) || !read_public_key(identity->key, identity->public_key) ||
-        SHA256(identity->public_key, KEY_BYTES, fingerprint) == NULL) {
+    if (!open_siphash(identity) || !read_public_key(identity->key, identity->public_key)) {
         identity_notify(identity, PH_IDENTITY, "libcrypto does not provide Ed25519 and SipHash");
         return false;
     }
-    const ph_id own = as_key_id(fingerprint), marked = as_key_id(id->bytes);
-    if (uuid_is_null(id->bytes) && options->key_file == NULL) {
+    const ph_id own = ph_key_id(identity->public_key), marked = as_key_id(id->bytes);
+    if (uuid_is_null(id->bytes) && options->key_file == NULL && key == NULL) {
         uuid_generate_random(id->bytes); /* programs may keep it for a later run */
     } else if (uuid_is_null(id->bytes)) {
         *id = own;

@@ -52,8 +52,11 @@ static inline size_t tag_room(const struct identity* identity, uint8_t type) {
     return tagged ? TAG_ROOM : 0;
 }
 
-/* Replaces a nil id: see ph_options. False: failed, and the program is told. */
-bool identity_open(struct identity* identity, const ph_identity* options, ph_id* id);
+/* Replaces a nil id: see ph_options. `key` may be NULL. False: failed, and the program is told. */
+bool identity_open(struct identity* identity,
+                   const ph_identity* options,
+                   const ph_key* key,
+                   ph_id* id);
 void identity_close(struct identity* identity);
 void identity_notify(const struct identity* identity, ph_error what, const char* format, ...)
     __attribute__((format(printf, 3, 4)));

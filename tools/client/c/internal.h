@@ -256,8 +256,9 @@ struct ph_core {
     struct queued *first_event, *last_event; /* answers and states */
     struct stored_list messages;
     size_t inbox_bytes; /* of `messages`, and of those that ph_agent has taken from there */
-    uint64_t now;       /* of the last datagram or ph_core_due() */
-    uint64_t seed;      /* of hashes */
+    ph_datagram_receiver receiver;
+    uint64_t now;  /* of the last datagram or ph_core_due() */
+    uint64_t seed; /* of hashes */
     uint32_t incarnation;
     uint64_t number;
     uint64_t own; /* conversation of all messages to agents, so that packed ones need no ids */
@@ -273,6 +274,12 @@ static inline uint64_t next_ticket(ph_core* core) {
     return core->number += core->number == UINT64_MAX ? 2 : 1;
 }
 
+/* ph_core_new_as() with a key in place of the key file. `key` may be NULL. */
+ph_core* core_new(const ph_options* options,
+                  const ph_identity* identity,
+                  const ph_key* key,
+                  unsigned routers,
+                  uint64_t now);
 /* An id that others cannot guess. */
 uint64_t random_id(ph_core* core);
 /* Three quarters of the time, up to all of it. Agents that failed together drift apart. */
@@ -295,6 +302,11 @@ ph_message* message_in(struct block* block,
                        size_t bytes);
 /* What is wrong with a message before it is sent. */
 ph_error message_error(const ph_address* to, size_t bytes);
+
+/* --- datagrams.c --- */
+/* False: the frame is no datagram, or the program takes none. */
+bool datagrams_frame(ph_core* core, const struct frame* frame);
+void datagrams_error(ph_core* core, const struct frame* error, uint64_t now);
 
 /* --- headers.c --- */
 bool headers_are_valid(const ph_header* headers);

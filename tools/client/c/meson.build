@@ -21,6 +21,7 @@ client_sources = files(
   'congestion.c',
   'core.c',
   'credentials.c',
+  'datagrams.c',
   'feed_audience.c',
   'feed_history.c',
   'feed_repairs.c',
@@ -31,6 +32,7 @@ client_sources = files(
   'identity.c',
   'inbox.c',
   'jobs.c',
+  'loop.c',
   'memory.c',
   'offers.c',
   'ordering.c',
@@ -83,7 +85,7 @@ client_lib = library(
   version: '1.0.0',
   install: true,
 )
-install_headers('posthaste.h', 'posthaste_missed.h', 'posthaste_tenant.h')
+install_headers('posthaste.h', 'posthaste_loop.h', 'posthaste_missed.h', 'posthaste_tenant.h')
 client = declare_dependency(
   link_with: client_lib,
   include_directories: client_folder,

@@ -68,7 +68,7 @@ void polling_remove(ph_agent* agent, unsigned index) {
 
 /* --- the agent's thread --- */
 
-static void polling_sockets(ph_agent* agent) {
+void polling_sockets(ph_agent* agent) {
     struct polling* const polling = &agent->polling;
     for (unsigned i = 0; i < 2; ++i) {
         const bool joined = i == agent->sockets.joined;
@@ -109,6 +109,14 @@ void wake_at(ph_agent* agent, uint64_t at) {
     arrange(agent, 0);
 }
 
+static void read_ready(ph_agent* agent, const struct epoll_event* event, int count) {
+    for (int i = 0; i < count; ++i) {
+        if (event[i].data.u32 != NO_SOCKET && (event[i].events & ~(uint32_t)EPOLLOUT) != 0) {
+            read_socket(agent, event[i].data.u32);
+        }
+    }
+}
+
 void polling_sleep(ph_agent* agent) {
     struct polling* const polling = &agent->polling;
     struct epoll_event event[4];
@@ -128,11 +136,13 @@ void polling_sleep(ph_agent* agent) {
         polling->reader_until = NEVER;
         read_socket(agent, agent->sockets.joined);
     }
-    for (int i = 0; i < count; ++i) {
-        if (event[i].data.u32 != NO_SOCKET && (event[i].events & ~(uint32_t)EPOLLOUT) != 0) {
-            read_socket(agent, event[i].data.u32);
-        }
-    }
+    read_ready(agent, event, count);
+}
+
+void polling_read(ph_agent* agent) {
+    struct epoll_event event[4];
+    read_ready(
+        agent, event, epoll_wait(agent->polling.set, event, sizeof event / sizeof *event, 0));
 }
 
 /* --- the program's threads --- */

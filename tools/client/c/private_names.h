@@ -4,6 +4,8 @@
 #pragma once
 
 #define admit ph_private_admit
+#define agent_delete ph_private_agent_delete
+#define agent_new ph_private_agent_new
 #define answer_ended ph_private_answer_ended
 #define arrival_admit ph_private_arrival_admit
 #define arrival_complete ph_private_arrival_complete
@@ -42,11 +44,14 @@
 #define condition_in ph_private_condition_in
 #define core_ended ph_private_core_ended
 #define core_event ph_private_core_event
+#define core_new ph_private_core_new
 #define count_loss ph_private_count_loss
 #define count_unreported ph_private_count_unreported
 #define credentials_load_key ph_private_credentials_load_key
 #define credentials_new_key ph_private_credentials_new_key
 #define credentials_read_secret ph_private_credentials_read_secret
+#define datagrams_error ph_private_datagrams_error
+#define datagrams_frame ph_private_datagrams_frame
 #define deliveries_close ph_private_deliveries_close
 #define deliveries_due ph_private_deliveries_due
 #define deliveries_end ph_private_deliveries_end
@@ -62,6 +67,7 @@
 #define detach ph_private_detach
 #define divide ph_private_divide
 #define enqueue ph_private_enqueue
+#define error_limit ph_private_error_limit
 #define errors_frame ph_private_errors_frame
 #define feed_of ph_private_feed_of
 #define feed_review_at ph_private_feed_review_at
@@ -191,10 +197,12 @@
 #define polling_close ph_private_polling_close
 #define polling_open ph_private_polling_open
 #define polling_plan ph_private_polling_plan
+#define polling_read ph_private_polling_read
 #define polling_recall ph_private_polling_recall
 #define polling_remove ph_private_polling_remove
 #define polling_rouse ph_private_polling_rouse
 #define polling_sleep ph_private_polling_sleep
+#define polling_sockets ph_private_polling_sockets
 #define prepare_request ph_private_prepare_request
 #define probe_new ph_private_probe_new
 #define process_add ph_private_process_add
@@ -345,6 +353,7 @@
 #define window_lost ph_private_window_lost
 #define window_restart ph_private_window_restart
 #define work ph_private_work
+#define work_and_send ph_private_work_and_send
 #define write_headers ph_private_write_headers
 #define write_load ph_private_write_load
 #define write_name ph_private_write_name

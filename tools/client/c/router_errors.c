@@ -134,8 +134,7 @@ static void absent(ph_core* core,
     }
 }
 
-/* The longest datagram that fits, after the error too-large. */
-static unsigned limit_of(const struct frame* frame) {
+unsigned error_limit(const struct frame* frame) {
     size_t bytes = 0;
     const uint8_t* const value = tlv_find(frame->data, frame->bytes, TLV_LIMIT, &bytes);
     return value != NULL && bytes == 2 ? read16(value) : DATAGRAM_SMALL;
@@ -167,7 +166,7 @@ void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
     }
     struct delivery* const delivery = delivery_find(core, frame->conversation, frame->number, NULL);
     if (delivery == NULL && frame->performative == PH_TOO_LARGE) {
-        size_refused(core, frame, limit_of(frame), now);
+        size_refused(core, frame, error_limit(frame), now);
     }
     /* An error does not name the destination, so it could be about any with these ids. */
     if (delivery == NULL || delivery->state == WAITING || delivery->state == IN_HAND ||
@@ -197,7 +196,7 @@ void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
     if (code <= PH_NO_PROVIDER) {
         absent(core, delivery, frame, now);
     } else if (code == PH_TOO_LARGE) {
-        too_large(core, delivery, limit_of(frame), now);
+        too_large(core, delivery, error_limit(frame), now);
     } else if (!is_transient(code)) {
         delivery_fail(core, delivery, code < PH_NO_ANSWER ? code : MALFORMED, now);
     } else if (delivery->state == SENDING) {
