@@ -49,4 +49,5 @@ posthastectl = executable(
 subdir('client/c')
 subdir('client/conformance')
 subdir('client/examples')
+subdir('link')
 subdir('benchmark')

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The addresses of TCP servers and listeners.
+#pragma once
+
+#include <netinet/in.h>
+#include <sys/socket.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <tl/expected.hpp>
+#include <vector>
+
+namespace posthaste::link {
+
+struct SocketAddress {
+    union {
+        sockaddr any;
+        sockaddr_in v4;
+        sockaddr_in6 v6{};
+    };
+
+    [[nodiscard]] socklen_t size() const {
+        return any.sa_family == AF_INET ? sizeof v4 : sizeof v6;
+    }
+
+    [[nodiscard]] bool is_loopback() const;
+    [[nodiscard]] std::string to_text() const;
+};
+
+struct HostAndPort {
+    std::string host;
+    std::uint16_t port = 0;
+
+    // PORT, :PORT, HOST:PORT or [IPv6]:PORT. Without a host it is 127.0.0.1.
+    [[nodiscard]] static tl::expected<HostAndPort, std::string> from_text(std::string_view text);
+    [[nodiscard]] std::string to_text() const;
+    // Waits for the name server. Returns at least one address.
+    [[nodiscard]] tl::expected<std::vector<SocketAddress>, std::string> resolve() const;
+};
+
+}  // namespace posthaste::link

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/link/base/agent.h"
+
+#include <cerrno>
+
+#include "tools/link/base/log.h"
+
+namespace posthaste::link {
+
+namespace {
+
+std::uint64_t in_us(Duration time) {
+    return static_cast<std::uint64_t>(time / 1us);
+}
+
+std::uint64_t in_us(Time time) {
+    return in_us(time.time_since_epoch());
+}
+
+Time time_of(std::uint64_t us) {
+    return Time(std::chrono::microseconds(us));
+}
+
+}  // namespace
+
+std::string AgentOptions::router_list() const {
+    std::string list;
+    for (const std::string& router : routers) {
+        list += (list.empty() ? "" : ",") + router;
+    }
+    return list.empty() ? "127.0.0.1" : list;
+}
+
+Agent::Agent()
+    : readable_([this] {
+          ph_sockets_read(sockets_.get());
+          work_.schedule();
+      }),
+      work_([this] { work(); }, Turn::frames),
+      due_([this] { work_.schedule(); }) {}
+
+tl::expected<void, std::string> Agent::open(const AgentOptions& options, const ph_key& key) {
+    const ph_options given{.name = options.name.c_str(), .port = options.port};
+    const ph_identity identity{
+        .secret_file = options.secret_file.empty() ? nullptr : options.secret_file.c_str(),
+        .notify =
+            [](void* self, ph_error what, const char* text) {
+                Agent& agent = *static_cast<Agent*>(self);
+                if (agent.core_ != nullptr && (what == PH_IDENTITY || what == PH_CONFLICT)) {
+                    complain(text);  // no event follows
+                } else {
+                    agent.reason_ = text;
+                }
+            },
+        .context = this};
+    sockets_.reset(ph_sockets_open(options.router_list().c_str(), &given, &identity, &key));
+    if (!sockets_) {
+        return tl::unexpected(reason_.empty() ? "cannot open a UDP socket: " + error_text(errno)
+                                              : take_reason());
+    }
+    core_ = ph_sockets_core(sockets_.get());
+    const ph_datagram_receiver receiver{
+        .datagram =
+            [](void* self,
+               ph_id from,
+               std::uint64_t conversation,
+               const std::uint8_t* data,
+               std::size_t bytes) {
+                if (const auto& take = static_cast<Agent*>(self)->on.datagram) {
+                    take(id_of(from), conversation, {data, bytes});
+                }
+            },
+        .refusal =
+            [](void* self, const ph_refusal* refusal) {
+                if (const auto& take = static_cast<Agent*>(self)->on.refusal) {
+                    take(*refusal);
+                }
+            },
+        .context = this};
+    ph_core_receive_datagrams(changed_core(), &receiver);
+    readable_.start(ph_sockets_fd(sockets_.get()), EV_READ);
+    return {};
+}
+
+ph_core* Agent::changed_core() {
+    work_.schedule();
+    return core_;
+}
+
+void Agent::end() {
+    ph_core_end(changed_core(), in_us(Clock::now()));
+}
+
+ph_error Agent::offer(const std::string& capability) {
+    return ph_core_offer(changed_core(), capability.c_str(), in_us(Clock::now()));
+}
+
+void Agent::withdraw(const std::string& capability) {
+    ph_core_withdraw(changed_core(), capability.c_str(), in_us(Clock::now()));
+}
+
+void Agent::drain() {
+    ph_core_drain(changed_core(), in_us(Clock::now()));
+}
+
+Agent::Ticket Agent::await(Ticket ticket, Answered answered) {
+    if (ticket != 0) {
+        waiting_.emplace(ticket, std::move(answered));
+    }
+    return ticket;
+}
+
+Agent::Ticket Agent::ask(const ph_address& to,
+                         std::string_view data,
+                         Duration timeout,
+                         Answered answered) {
+    return await(
+        ph_core_request(
+            changed_core(), &to, data.data(), data.size(), in_us(timeout), in_us(Clock::now())),
+        std::move(answered));
+}
+
+Agent::Ticket Agent::list_providers(const std::string& capability,
+                                    Duration timeout,
+                                    Answered answered) {
+    return await(
+        ph_core_providers(changed_core(), capability.c_str(), in_us(timeout), in_us(Clock::now())),
+        std::move(answered));
+}
+
+void Agent::forget(Ticket ticket) {
+    if (waiting_.erase(ticket) != 0) {
+        ph_core_forget(changed_core(), ticket, in_us(Clock::now()));
+    }
+}
+
+void Agent::reply(const ph_message& request, std::string_view data, bool failed) {
+    ph_core_reply(changed_core(), &request, data.data(), data.size(), failed, in_us(Clock::now()));
+}
+
+void Agent::send_datagram(const Id& to, std::uint64_t conversation, Bytes data, Time now) {
+    ph_core_send_datagram(
+        changed_core(), for_library(to), conversation, data.data(), data.size(), in_us(now));
+}
+
+std::size_t Agent::datagram_bytes(const Id& to) const {
+    return ph_core_datagram_bytes(core_, for_library(to));
+}
+
+Time Agent::datagrams_wait_until(Time now) const {
+    return time_of(ph_core_datagrams_wait_until(core_, in_us(now)));
+}
+
+void Agent::work() {
+    const std::uint64_t due = ph_sockets_work(sockets_.get());
+    if (due == UINT64_MAX) {
+        due_.stop();
+    } else {
+        due_.in(time_of(due) - Clock::now());
+    }
+    for (ph_event event; ph_core_event(core_, &event);) {
+        take(event);
+        ph_free(event.message);
+    }
+}
+
+void Agent::take(const ph_event& event) {
+    const ph_message message = event.message != nullptr ? *event.message : ph_message{};
+    if (event.kind == PH_STATE) {
+        state_ = event.state;
+        registered_at_ = is_registered() ? Clock::now() : registered_at_;
+        if (on.state) {
+            on.state(event.state, event.error);
+        }
+    } else if (event.kind == PH_CHANGED && on.offers_changed) {
+        on.offers_changed(event.error);
+    } else if (event.kind == PH_MESSAGE && ph_wants_reply(event.message)) {
+        if (on.request) {
+            on.request(*event.message);
+        } else {
+            reply(*event.message, "this agent is a posthaste-link that offers nothing", true);
+        }
+    } else if (event.kind == PH_ANSWER) {
+        if (const auto waiter = waiting_.extract(event.ticket)) {
+            waiter.mapped()(event.error,
+                            id_of(message.from),
+                            {reinterpret_cast<const char*>(message.data), message.bytes});
+        }
+    }
+}
+
+}  // namespace posthaste::link

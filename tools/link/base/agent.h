@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Agent: the client library in the event loop.
+#pragma once
+
+#include <posthaste.h>
+#include <posthaste_loop.h>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "tools/link/base/byte_queue.h"
+#include "tools/link/base/events.h"
+#include "tools/link/base/id.h"
+
+namespace posthaste::link {
+
+struct AgentOptions {
+    std::vector<std::string> routers;
+    std::uint16_t port = 0;
+    std::string name;
+    std::string key_file;
+    std::string secret_file;
+
+    [[nodiscard]] std::string router_list() const;
+};
+
+class Agent {
+  public:
+    using Ticket = std::uint64_t;
+    // The data are those of the answer, or the text of a failure.
+    using Answered = std::function<void(ph_error, const Id& from, std::string_view data)>;
+
+    // Each may be left empty.
+    struct Events {
+        std::function<void(ph_state, ph_error)> state;
+        std::function<void(ph_error)> offers_changed;
+        std::function<void(const ph_message&)> request;
+        std::function<void(const Id& from, std::uint64_t conversation, Bytes)> datagram;
+        std::function<void(const ph_refusal&)> refusal;
+    };
+
+    Agent();
+
+    // Begins to register.
+    [[nodiscard]] tl::expected<void, std::string> open(const AgentOptions& options,
+                                                       const ph_key& key);
+    // Deregisters. The state PH_ENDED follows.
+    void end();
+
+    [[nodiscard]] Id id() const { return id_of(ph_core_id(core_)); }
+
+    [[nodiscard]] bool is_registered() const { return state_ == PH_REGISTERED; }
+
+    [[nodiscard]] Time registered_at() const { return registered_at_; }
+
+    // The router's last reason for a refusal, which is then forgotten. Empty: it gave none.
+    [[nodiscard]] std::string take_reason() { return std::exchange(reason_, {}); }
+
+    ph_error offer(const std::string& capability);
+    void withdraw(const std::string& capability);
+    void drain();
+
+    Ticket ask(const ph_address& to, std::string_view data, Duration timeout, Answered answered);
+    // The data of the answer are an array of ph_provider.
+    Ticket list_providers(const std::string& capability, Duration timeout, Answered answered);
+    void forget(Ticket ticket);
+    void reply(const ph_message& request, std::string_view data, bool failed);
+
+    void send_datagram(const Id& to, std::uint64_t conversation, Bytes data, Time now);
+    [[nodiscard]] std::size_t datagram_bytes(const Id& to) const;
+    [[nodiscard]] Time datagrams_wait_until(Time now) const;
+
+    Events on;
+
+  private:
+    // The core, for a call after which it has work.
+    ph_core* changed_core();
+    Ticket await(Ticket ticket, Answered answered);
+    void work();
+    void take(const ph_event& event);
+
+    std::unique_ptr<ph_sockets, decltype(&ph_sockets_close)> sockets_{nullptr, ph_sockets_close};
+    ph_core* core_ = nullptr;
+    DescriptorWatch readable_;
+    Task work_;
+    Timer due_;
+    std::map<Ticket, Answered> waiting_;
+    ph_state state_ = PH_NEW;
+    Time registered_at_;
+    std::string reason_;
+};
+
+}  // namespace posthaste::link

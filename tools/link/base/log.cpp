@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/link/base/log.h"
+
+#include <poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <climits>
+#include <cstring>
+#include <map>
+
+#include "controlplane/files/write.h"
+#include "tools/link/base/events.h"
+
+namespace posthaste::link {
+
+void say(std::string_view text) {
+    // A pipe that is writable takes PIPE_BUF bytes at once.
+    std::string line = "posthaste-link: " + std::string(text.substr(0, PIPE_BUF / 2));
+    std::ranges::replace_if(
+        line, [](unsigned char c) { return c < ' ' || c == 0x7f; }, '?');
+    line += '\n';
+    pollfd error{.fd = STDERR_FILENO, .events = POLLOUT};
+    if (::poll(&error, 1, 0) != 0) {
+        static_cast<void>(controlplane::write_all(STDERR_FILENO, line));
+    }
+}
+
+void complain(const std::string& text) {
+    constexpr Duration kQuiet = 10s;
+    constexpr std::size_t kTextsMax = 100;
+    static std::map<std::string, Time> written;
+    const Time now = Clock::now();
+    std::erase_if(written, [&](const auto& each) { return now - each.second >= kQuiet; });
+    if (written.size() < kTextsMax && written.emplace(text, now).second) {
+        say(text);
+    }
+}
+
+std::string counted(std::size_t count, std::string_view thing) {
+    return std::to_string(count) + " " + std::string(thing) + (count == 1 ? "" : "s");
+}
+
+std::string error_text(int error) {
+    return std::strerror(error);
+}
+
+}  // namespace posthaste::link

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Lines on standard error.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+namespace posthaste::link {
+
+// Writes one line. Control characters are replaced. The line is lost if nobody reads standard
+// error, so that no stream waits for it.
+void say(std::string_view text);
+
+// The same for failures that others can cause at any rate. A text is written once in 10 s, and at
+// most 100 texts are.
+void complain(const std::string& text);
+
+// "1 stream", "2 streams".
+[[nodiscard]] std::string counted(std::size_t count, std::string_view thing);
+
+[[nodiscard]] std::string error_text(int error);
+
+}  // namespace posthaste::link

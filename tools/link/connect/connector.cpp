@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/link/connect/connector.h"
+
+#include <cerrno>
+
+#include "tools/link/base/log.h"
+
+namespace posthaste::link {
+
+Connector::Connector(const RoleContext& context, const Settings& settings, IdList trusted)
+    : context_(context),
+      settings_(settings),
+      providers_(context, settings.name, std::move(trusted), settings.spread, [this] {
+          for (Call& call : calls_) {
+              if (call.opening) {
+                  call.opening->look_again();
+              }
+          }
+      }) {}
+
+Connector::~Connector() {
+    close();
+}
+
+tl::expected<void, std::string> Connector::listen(const HostAndPort& address) {
+    listener_.emplace([this](Descriptor socket) { open(socket_endpoint(std::move(socket))); });
+    return listener_->listen(address);
+}
+
+void Connector::start() {
+    if (providers_.trusted().path().empty()) {
+        say("warning: anyone who may offer " + settings_.name +
+            " can answer; list its providers with --trust FILE");
+    }
+    if (!listener_) {
+        open(standard_endpoint());
+        return;
+    }
+    const std::string address = listener_->name().to_text();
+    if (!listener_->is_loopback()) {
+        say("warning: anyone who reaches " + address +
+            " calls with this key, and that way is not encrypted; prefer 127.0.0.1");
+    }
+    listener_->start();
+    say("listening on " + address + " for " + settings_.name + " as " +
+        context_.listed_as.to_text());
+}
+
+void Connector::open(std::unique_ptr<Endpoint> endpoint) {
+    if (calls_.size() >= settings_.streams_max) {
+        complain("refused a connection: the limit of " + counted(settings_.streams_max, "stream") +
+                 " is reached; raise --max-streams");
+        return;
+    }
+    const auto call = calls_.emplace(calls_.end());
+    call->endpoint = std::move(endpoint);
+    call->opening.emplace(context_.agent,
+                          providers_,
+                          *call->endpoint,
+                          settings_.timeout,
+                          [this, call](auto accepted) { join(call, std::move(accepted)); });
+}
+
+void Connector::join(CallPlace call, tl::expected<Opening::Accepted, std::string> accepted) {
+    call->opening.reset();
+    if (!accepted) {
+        end(call,
+            false,
+            accepted.error().empty() ? ""
+                                     : "cannot reach " + settings_.name + ": " + accepted.error());
+        return;
+    }
+    call->connection = std::move(accepted->connection);
+    call->relay.emplace(std::move(call->endpoint),
+                        std::move(accepted->stream),
+                        accepted->input_ended,
+                        [this, call](const Relay::Result& result) {
+                            end(call, result.code == Code::done, failure_of(*call, result));
+                        });
+}
+
+// Empty: it has ended well, or as TCP connections often do.
+std::string Connector::failure_of(const Call& call, const Relay::Result& result) const {
+    const std::string provider = call.connection->peer().to_text();
+    if (result.code == Code::done || (listener_ && result.local_error != 0)) {
+        return "";
+    }
+    if (result.local_error != 0) {
+        return "cannot use standard input or output: " + error_text(result.local_error) +
+               "; keep them open until the stream ends";
+    }
+    if (const unsigned status = command_status(result.code); status != 0) {
+        return "the command of " + settings_.name + " has ended with status " +
+               std::to_string(status) + "; see the standard error of its provider " + provider;
+    }
+    if (const std::optional<Ending>& ending = call.connection->ending();
+        ending && ending->code != Code::done) {
+        return "lost the provider " + provider + " of " + settings_.name + ": " + ending->text;
+    }
+    return listener_ ? ""
+                     : "the server of " + settings_.name + " has reset the connection; see its log";
+}
+
+void Connector::end(CallPlace call, bool well, const std::string& failure) {
+    if (!failure.empty()) {
+        complain(failure);
+    }
+    calls_.erase(call);
+    if (listener_) {
+        context_.less_work();
+    } else {
+        context_.quit(well ? 0 : 1);
+    }
+}
+
+void Connector::drain() {
+    if (listener_) {
+        listener_->close();
+    }
+}
+
+void Connector::close() {
+    drain();
+    providers_.close(calls_.empty());
+    calls_.clear();
+}
+
+}  // namespace posthaste::link

@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/link/connect/opening.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+
+namespace posthaste::link {
+
+namespace {
+
+constexpr std::size_t kEarlyMax = 64 << 10;
+constexpr Duration kTick = 100ms;
+constexpr Duration kSearchPause = 200ms;
+constexpr Duration kFullMax = 1s;  // a place may be about to become free
+// An opening leaves a provider after so long, if no bytes have gone there.
+constexpr Duration kGone = 500ms;
+constexpr Duration kSilent = 3s;
+constexpr Duration kRouterAway = 6s;
+constexpr Duration kOpeningMax = 60s;  // besides the timeout; mostly for our own router's return
+
+std::string text_of_refusal(Code code) {
+    return code == Code::full ? "it has reached its limit of streams; raise its --max-streams, or "
+                                "start another provider"
+           : code == Code::draining ? "it drains; start another provider"
+                                    : "its server accepts no connections; start that server";
+}
+
+}  // namespace
+
+Opening::Opening(
+    Agent& agent, Providers& providers, const Endpoint& endpoint, Duration timeout, Done done)
+    : agent_(agent),
+      providers_(providers),
+      input_(endpoint.input()),
+      timeout_(timeout),
+      done_(std::move(done)),
+      readable_([this] { read_early(); }),
+      update_([this] { update(); }),
+      tick_([this] { update(); }) {
+    update_.schedule();
+    tick_.every(kTick);
+}
+
+Opening::~Opening() {
+    let_go();
+}
+
+void Opening::update() {
+    const Time now = Clock::now();
+    if (!result_ && stream_) {
+        follow_stream(now);
+    }
+    if (!result_ && !connection_ && !search_ && now >= search_at_ && agent_.is_registered()) {
+        choose(now);
+    }
+    if (!result_ && connection_ && !stream_) {
+        follow_connection(now);
+    }
+    if (!result_ && now - begun_at_ >= timeout_ + kOpeningMax) {
+        result_ = tl::unexpected(
+            !agent_.is_registered()
+                ? "our router does not answer; start it, or name a second --router"
+            : obstacle_ ? obstacle_->text
+                        : "its provider does not accept the stream; see its standard error");
+    }
+    if (result_) {
+        const Done tell = done_;
+        tell(std::move(*result_));
+    }
+}
+
+void Opening::choose(Time now) {
+    const std::optional<Id>& kept = providers_.kept();
+    const std::optional<Id> only = kept && !tried_.contains(*kept) ? kept : std::nullopt;
+    if (only && providers_.is_connected(*only)) {
+        connection_ = providers_.connection_to(*only);
+        return;
+    }
+    // A provider that has restarted may offer another name, so the kept one is asked, too.
+    searched_at_ = now;
+    search_.emplace(agent_,
+                    providers_.name(),
+                    providers_.trusted(),
+                    tried_,
+                    only,
+                    [this, only](const auto& found) {
+                        searched(only, found);
+                        search_.reset();
+                        update_.schedule();
+                    });
+}
+
+void Opening::searched(const std::optional<Id>& only,
+                       const tl::expected<Id, std::optional<Obstacle>>& found) {
+    const Time now = Clock::now();
+    if (found && providers_.trusted().has(*found)) {
+        // Another opening may have been faster.
+        providers_.keep(*found);
+        const std::optional<Id>& kept = providers_.kept();
+        connection_ = providers_.connection_to(kept && !tried_.contains(*kept) ? *kept : *found);
+        search_at_ = connection_ ? search_at_ : now + kSearchPause;
+        return;
+    }
+    if (found || !agent_.is_registered() || agent_.registered_at() > searched_at_) {
+        return;  // that says nothing about the providers
+    }
+    if (only) {
+        providers_.leave(*only);
+        return;
+    }
+    if (const std::optional<Obstacle>& obstacle = found.error()) {
+        obstacle_ = obstacle_ && !tried_.empty() ? obstacle_ : obstacle;
+        all_final_ &= obstacle->is_final;
+    } else if (tried_.empty()) {
+        all_final_ = false;
+    }
+    missing_since_ = missing_since_.value_or(searched_at_);
+    const Duration patience =
+        all_full_ && !tried_.empty() ? std::min(kFullMax, timeout_) : timeout_;
+    if (all_final_ || now - *missing_since_ >= patience) {
+        result_ = tl::unexpected(
+            obstacle_ ? obstacle_->text
+                      : "nobody offers that name; start 'posthaste-link expose " +
+                            providers_.name() + "' and its server, or correct the name");
+    }
+    tried_.clear();
+    all_final_ = all_full_ = true;
+    search_at_ = now + kSearchPause;
+}
+
+bool Opening::seems_lost(Time now) const {
+    const Liveness& liveness = connection_->liveness();
+    const Duration registered = now - agent_.registered_at();
+    return agent_.is_registered() &&
+           (liveness.gone_for() >= kGone ||
+            std::min(liveness.unexplained_silence(now), registered) >= kSilent ||
+            std::min(liveness.silence(now), registered) >= kRouterAway);
+}
+
+void Opening::follow_connection(Time now) {
+    if (const std::optional<Ending>& ending = connection_->ending()) {
+        // A provider that was there may be there again, with its state.
+        if (connection_->listed_as() && !ending->is_final && ending->code != Code::full &&
+            !std::exchange(has_redialled_, true)) {
+            let_go();
+        } else {
+            give_up_provider({ending->text, ending->is_final}, true);
+        }
+    } else if (seems_lost(now)) {
+        const Ending cause = connection_->ending_by_silence();
+        if (!connection_->is_ready()) {
+            connection_->close(cause);
+        }
+        give_up_provider({cause.text, cause.is_final}, true);
+    } else if (connection_->is_ready()) {
+        stream_ = connection_->open_stream();
+        if (!stream_) {
+            give_up_provider({text_of_refusal(Code::full)}, false);
+            return;
+        }
+        stream_->on_change([this] { update(); });
+        stream_->write({&kOpen, 1});
+        sends_early_ = connection_->liveness().is_fresh(now);
+        if (sends_early_) {
+            stream_->write(early_);
+            read_early();
+        }
+    }
+}
+
+void Opening::follow_stream(Time now) {
+    const bool may_repeat = !sends_early_ || early_.empty();
+    if (!stream_->received().empty()) {
+        if (stream_->received().front() != kAccepted) {
+            result_ = tl::unexpected(connection_->peer().to_text() +
+                                     " breaks the protocol; check that it is a posthaste-link");
+            return;
+        }
+        stream_->consume(1);
+        stream_->write(sends_early_ ? Bytes() : early_);
+        readable_.stop();
+        result_ = Accepted{connection_, std::move(stream_), input_ended_};
+    } else if (const std::optional<Code> code = stream_->end(); code && is_refusal(*code)) {
+        give_up_provider({text_of_refusal(*code)}, *code != Code::full);
+    } else if (code && connection_->ending() && (may_repeat || *code == Code::done)) {
+        readable_.stop();
+        stream_.reset();  // follow_connection() goes on
+    } else if (code) {
+        result_ = tl::unexpected(connection_->peer().to_text() + ": " +
+                                 (connection_->ending()
+                                      ? connection_->ending()->text
+                                      : "its server has reset the connection; see its log"));
+    } else if (may_repeat && seems_lost(now)) {
+        give_up_provider({connection_->ending_by_silence().text}, true);
+    }
+}
+
+// A provider that is only full is not left: it has the state of the other streams.
+void Opening::give_up_provider(Obstacle obstacle, bool leave) {
+    const Id provider = connection_->peer();
+    obstacle.text = provider.to_text() + ": " + obstacle.text;
+    all_final_ &= obstacle.is_final;
+    all_full_ &= !leave;
+    obstacle_ = std::move(obstacle);
+    tried_.insert(provider);
+    if (leave) {
+        providers_.leave(provider);
+    }
+    let_go();
+}
+
+void Opening::let_go() {
+    readable_.stop();
+    if (stream_) {
+        stream_->abort(Code::reset);
+    }
+    stream_.reset();
+    connection_.reset();
+    update_.schedule();
+}
+
+void Opening::read_early() {
+    std::array<std::uint8_t, kEarlyMax> buffer;
+    if (!input_ended_ && early_.size() < kEarlyMax) {
+        const ssize_t count = ::read(input_, buffer.data(), kEarlyMax - early_.size());
+        if (count > 0) {
+            early_.insert(early_.end(), buffer.begin(), buffer.begin() + count);
+            stream_->write({buffer.data(), static_cast<std::size_t>(count)});
+        } else if (count == 0) {
+            input_ended_ = true;
+        } else if (errno != EAGAIN && errno != EINTR) {
+            result_ = tl::unexpected<std::string>("");
+            update_.schedule();
+        }
+    }
+    if (input_ended_ || early_.size() == kEarlyMax || result_) {
+        readable_.stop();
+    } else {
+        readable_.start(input_, EV_READ);
+    }
+}
+
+}  // namespace posthaste::link

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Search: finds a provider of a name that answers as a posthaste-link.
+//
+// A request to the name lets routers choose by weight. The list of providers comes meanwhile. If
+// the answer is late or unsuitable, those on the list are asked by their ids, one after another.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "tools/link/base/agent.h"
+#include "tools/link/base/id_list.h"
+
+namespace posthaste::link {
+
+// Why an opening has no provider.
+struct Obstacle {
+    std::string text;       // cause and cure
+    bool is_final = false;  // another try would end in the same way
+};
+
+class Search {
+  public:
+    // The error is empty if no provider was left to ask. It may destroy the search.
+    using Found = std::function<void(tl::expected<Id, std::optional<Obstacle>>)>;
+
+    // Finds a trusted provider that is not among `tried`. With `only`, it asks just that one.
+    Search(Agent& agent,
+           std::string name,
+           const IdList& trusted,
+           std::set<Id> tried,
+           const std::optional<Id>& only,
+           Found found);
+    ~Search();
+
+  private:
+    struct Candidate {
+        Id id;
+        std::uint16_t priority;
+    };
+
+    void ask(const std::optional<ph_id>& provider, Duration timeout);
+    void take_answer(ph_error error,
+                     const std::optional<Id>& asked,
+                     const Id& from,
+                     std::string_view data);
+    void take_list(std::string_view providers);
+    [[nodiscard]] bool is_usable(const Id& id);
+    void decide(bool is_late);
+
+    Agent& agent_;
+    std::string name_;
+    const IdList& trusted_;
+    std::set<Id> tried_;
+    Found found_;
+    std::vector<Agent::Ticket> tickets_;
+    std::size_t open_requests_ = 0;
+    bool awaits_list_ = false;
+    std::vector<Candidate> candidates_;  // not asked yet; the best one is the last
+    std::optional<Id> answered_;
+    std::optional<Obstacle> obstacle_;
+    Timer late_;
+};
+
+}  // namespace posthaste::link

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// CommandServer: starts a command for each stream.
+#pragma once
+
+#include <cstddef>
+#include <list>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "tools/link/base/events.h"
+#include "tools/link/expose/process.h"
+#include "tools/link/expose/server.h"
+
+namespace posthaste::link {
+
+// Why the program cannot be started, with the cure. Empty: it is there, and may be executed.
+[[nodiscard]] std::string command_fault(const std::string& program);
+
+class CommandServer final : public Server {
+  public:
+    // `process_ended` is called when processes() has gone down.
+    CommandServer(std::vector<std::string> command,
+                  std::size_t processes_max,
+                  Callback process_ended);
+
+    [[nodiscard]] std::unique_ptr<Attempt> open(const Id& caller, Opened opened) override;
+
+    [[nodiscard]] std::size_t processes() const override { return processes_.size(); }
+
+  private:
+    [[nodiscard]] tl::expected<std::unique_ptr<Endpoint>, Code> start(const Id& caller);
+    void check();
+
+    std::vector<std::string> command_;
+    std::size_t processes_max_;
+    Callback process_ended_;
+    std::list<Process> processes_;
+    Timer check_;
+};
+
+}  // namespace posthaste::link

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/link/expose/listening.h"
+
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/sock_diag.h>
+#include <netinet/tcp.h>
+
+#include <cstring>
+
+#include "controlplane/files/descriptor.h"
+
+namespace posthaste::link {
+
+using controlplane::Descriptor;
+
+// The kernel sends to an address of its own from that address. Connecting UDP sends nothing.
+bool is_own_address(const SocketAddress& address) {
+    const Descriptor probe(::socket(address.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    SocketAddress source;
+    socklen_t size = sizeof source.v6;
+    if (::connect(probe.get(), &address.any, address.size()) != 0 ||
+        ::getsockname(probe.get(), &source.any, &size) != 0) {
+        return false;
+    }
+    return address.is_loopback() ||
+           (address.any.sa_family == AF_INET
+                ? source.v4.sin_addr.s_addr == address.v4.sin_addr.s_addr
+                : std::memcmp(&source.v6.sin6_addr, &address.v6.sin6_addr, sizeof(in6_addr)) == 0);
+}
+
+// The kernel looks the socket up as it would for a new connection, so a wildcard counts.
+bool has_listener(const SocketAddress& address) {
+    struct {
+        nlmsghdr header;
+        inet_diag_req_v2 wanted;
+    } question{};
+
+    question.header = {.nlmsg_len = sizeof question,
+                       .nlmsg_type = SOCK_DIAG_BY_FAMILY,
+                       .nlmsg_flags = NLM_F_REQUEST};
+    question.wanted.sdiag_family = static_cast<std::uint8_t>(address.any.sa_family);
+    question.wanted.sdiag_protocol = IPPROTO_TCP;
+    inet_diag_sockid& id = question.wanted.id;
+    id.idiag_cookie[0] = id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
+    if (address.any.sa_family == AF_INET) {
+        id.idiag_sport = address.v4.sin_port;
+        id.idiag_src[0] = address.v4.sin_addr.s_addr;
+    } else {
+        id.idiag_sport = address.v6.sin6_port;
+        std::memcpy(id.idiag_src, &address.v6.sin6_addr, sizeof id.idiag_src);
+    }
+
+    struct {
+        nlmsghdr header;
+        inet_diag_msg found;
+    } answer{};
+
+    const Descriptor kernel(::socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
+    return ::send(kernel.get(), &question, sizeof question, 0) > 0 &&
+           ::recv(kernel.get(), &answer, sizeof answer, MSG_DONTWAIT) == sizeof answer &&
+           answer.header.nlmsg_type == SOCK_DIAG_BY_FAMILY &&
+           answer.found.idiag_state == TCP_LISTEN;
+}
+
+}  // namespace posthaste::link

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Process: one run of a command, from its start until its stream is over and it has ended.
+#pragma once
+
+#include <sys/types.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "tools/link/base/events.h"
+#include "tools/link/base/id.h"
+#include "tools/link/relay/endpoint.h"
+
+namespace posthaste::link {
+
+class Process {
+  public:
+    Process();
+    // Kills what still runs.
+    ~Process();
+
+    // The endpoint has the process's pipes, and must be destroyed first. `over` may destroy the
+    // Process. The error is an errno.
+    [[nodiscard]] tl::expected<std::unique_ptr<Endpoint>, int> start(
+        const std::vector<std::string>& command, const Id& caller, Callback over);
+
+  private:
+    class Pipes;
+
+    void exited();
+    void release(bool ends_well);
+    void step();
+    [[nodiscard]] bool has_members() const;
+
+    std::string program_;
+    pid_t pid_ = 0;  // also of its group
+    std::optional<Code> exit_code_;
+    std::optional<Time> terminate_at_;
+    std::optional<Time> kill_at_;
+    bool released_ = false;
+    Callback on_exit_;
+    Callback over_;
+    std::optional<ChildWatch> watch_;
+    Timer step_;
+};
+
+}  // namespace posthaste::link

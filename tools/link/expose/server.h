@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Server: what `expose` gives its streams to.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <tl/expected.hpp>
+
+#include "tools/link/base/id.h"
+#include "tools/link/relay/endpoint.h"
+
+namespace posthaste::link {
+
+class Server {
+  public:
+    // The error is a refusal: `server_down` or `full`.
+    using Opened = std::function<void(tl::expected<std::unique_ptr<Endpoint>, Code>)>;
+
+    // Destroying it cancels the opening.
+    struct Attempt {
+        virtual ~Attempt() = default;
+    };
+
+    virtual ~Server() = default;
+
+    // `opened` is called later, from the event loop. It may destroy the attempt.
+    [[nodiscard]] virtual std::unique_ptr<Attempt> open(const Id& caller, Opened opened) = 0;
+
+    [[nodiscard]] virtual std::size_t processes() const { return 0; }
+
+    [[nodiscard]] bool is_up() const { return fault_ && fault_->empty(); }
+
+    // Why it accepts no connections, with the cure. Empty: it does. None: not known yet.
+    [[nodiscard]] const std::optional<std::string>& fault() const { return fault_; }
+
+    // Called when it goes up or down.
+    Callback on_health;
+
+  protected:
+    void set_fault(std::string fault) {
+        const bool changes = !fault_ || fault_->empty() != fault.empty();
+        fault_ = std::move(fault);
+        if (changes && on_health) {
+            on_health();
+        }
+    }
+
+  private:
+    std::optional<std::string> fault_;
+};
+
+}  // namespace posthaste::link

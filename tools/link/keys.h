@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Keys: the key with which this process registers, and the key that the lists of others name.
+//
+// An id belongs to one process at a time, but an MCP client starts a process for each server. So
+// the first one to lock the key file takes its id. Each further one makes a new key, and the file's
+// key certifies that.
+#pragma once
+
+#include <posthaste_loop.h>
+
+#include <optional>
+#include <string>
+#include <tl/expected.hpp>
+
+#include "controlplane/files/descriptor.h"
+#include "tools/link/base/id.h"
+
+namespace posthaste::link {
+
+struct Keys {
+    ph_key own{};
+    std::optional<ph_key> owner;  // the file's, if that is not `own`
+    controlplane::Descriptor lock;
+
+    // Without a file the key is new. With `may_share`, it leaves the id to a process that has it.
+    [[nodiscard]] static tl::expected<Keys, std::string> open(const std::string& file,
+                                                              bool may_share);
+
+    [[nodiscard]] Id listed_as() const { return id_of(ph_key_id(owner.value_or(own).public_key)); }
+};
+
+// Creates the file if it is missing.
+[[nodiscard]] tl::expected<ph_key, std::string> read_key(const std::string& file);
+
+}  // namespace posthaste::link

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// posthaste-link: carries TCP connections and standard input between agents. It needs no DPDK.
+#include <fcntl.h>
+#include <malloc.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <iostream>
+
+#include "tools/link/base/log.h"
+#include "tools/link/keys.h"
+#include "tools/link/options.h"
+#include "tools/link/program.h"
+
+namespace posthaste::link {
+namespace {
+
+void prepare_process(std::size_t streams_max) {
+    // A socket must not get the number of a standard file that the parent has closed.
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; ++fd) {
+        if (::fcntl(fd, F_GETFD) < 0) {
+            ::open("/dev/null", O_RDWR);
+        }
+    }
+    std::signal(SIGPIPE, SIG_IGN);
+    rlimit files{};
+    if (::getrlimit(RLIMIT_NOFILE, &files) == 0) {
+        files.rlim_cur = std::clamp<rlim_t>(2 * streams_max + 100, files.rlim_cur, files.rlim_max);
+        ::setrlimit(RLIMIT_NOFILE, &files);
+    }
+    // Else each long message would take its buffers from the kernel, and give them back.
+    ::mallopt(M_TRIM_THRESHOLD, 8 << 20);
+}
+
+int fail(const std::string& text) {
+    say(text);
+    return 1;
+}
+
+int print_id(const std::string& key_file) {
+    const auto key = read_key(key_file);
+    if (!key) {
+        return fail(key.error());
+    }
+    std::cout << id_of(ph_key_id(key->public_key)).to_text() << std::endl;
+    return std::cout ? 0 : fail("cannot write the id; check where standard output leads");
+}
+
+int run(const Options& options) {
+    if (options.verb == Options::Verb::id) {
+        return print_id(options.agent.key_file);
+    }
+    prepare_process(options.streams_max);
+    auto keys = Keys::open(options.agent.key_file, options.verb == Options::Verb::connect);
+    if (!keys) {
+        return fail(keys.error());
+    }
+    auto credentials = Credentials::make(keys->own, keys->owner);
+    if (!credentials) {
+        return fail(credentials.error());
+    }
+    return Program(options, std::move(*keys), std::move(*credentials)).run();
+}
+
+}  // namespace
+}  // namespace posthaste::link
+
+int main(int count, char** words) {
+    const auto options = posthaste::link::parse_options({words + 1, words + count});
+    return options ? posthaste::link::run(*options) : options.error();
+}

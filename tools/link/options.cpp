@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/link/options.h"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <memory>
+
+#include "controlplane/process/version.h"
+#include "tools/link/base/log.h"
+
+namespace posthaste::link {
+
+namespace {
+
+constexpr int kWrongUsage = 2;
+constexpr std::size_t kStreamsDefault = 1000;
+constexpr std::size_t kProcessesDefault = 64;
+
+constexpr const char* kFooter =
+    "Examples:\n"
+    "  posthaste-link expose mcp/files --allow callers.txt -- some-mcp-server\n"
+    "  posthaste-link expose a2a/planner --allow callers.txt 127.0.0.1:3003\n"
+    "  posthaste-link connect mcp/files\n"
+    "  posthaste-link connect a2a/planner --listen 127.0.0.1:3003\n"
+    "\n"
+    "Options may also follow the verb. An ADDRESS is PORT (on 127.0.0.1), HOST:PORT or "
+    "[IPv6]:PORT.\n"
+    "The files of --allow and --trust have an id a line; # begins a comment. SIGHUP reads them "
+    "again.\n"
+    "SIGTERM and SIGINT wait for open streams; a second signal resets them.\n"
+    "\n"
+    "Exit status: 0 success, 1 failure, 2 wrong usage.";
+
+constexpr const char* kExposeFooter =
+    "After -- comes a command instead of ADDRESS. It is started for each stream, which is its\n"
+    "standard input and output. The variable POSTHASTE_CALLER has the caller's id.\n"
+    "NAME@PRIORITY*WEIGHT ranks this provider among those of the name.";
+
+constexpr const char* kConnectFooter =
+    "Without --listen, standard input and output are the one stream. So this is a \"command\" for\n"
+    "any MCP client. Several such processes may use one key file at the same time.";
+
+// What the parser fills in besides Options.
+struct Line {
+    Options options;
+    std::string address;
+    bool anyone = false;
+    double timeout_s = 5;
+    double drain_timeout_s = -1;
+};
+
+const CLI::Validator kNotEmpty(
+    [](const std::string& text) { return text.empty() ? "it is empty" : ""; }, "");
+
+void declare_agent(CLI::App& app, AgentOptions& agent) {
+    app.add_option("--router",
+                   agent.routers,
+                   "HOST or HOST:PORT of a router; repeat it for others (127.0.0.1)")
+        ->type_name("ADDRESS")
+        ->allow_extra_args(false)
+        ->check(kNotEmpty);
+    app.add_option("--port", agent.port, "UDP port of the routers (4747)")
+        ->type_name("N")
+        ->check(CLI::Range(1, 65535).description(""));
+    app.add_option("--name", agent.name, "Name of this agent, for operators")->type_name("TEXT");
+    app.add_option("--key-file",
+                   agent.key_file,
+                   "This agent's key; created if missing (a new key in memory)")
+        ->type_name("FILE")
+        ->check(kNotEmpty);
+    app.add_option("--secret-file",
+                   agent.secret_file,
+                   "The tenant's secret, for ports that ask for a token")
+        ->type_name("FILE")
+        ->check(kNotEmpty);
+}
+
+void declare_limits(CLI::App& verb,
+                    Line& line,
+                    const std::string& streams,
+                    const std::string& drain) {
+    verb.add_option(
+            "--max-streams", line.options.streams_max, "Streams at a time (" + streams + ")")
+        ->type_name("N")
+        ->check(CLI::Range(1, 100'000).description(""));
+    verb.add_option("--drain-timeout",
+                    line.drain_timeout_s,
+                    "How long SIGTERM waits for open streams (" + drain + ")")
+        ->type_name("SECONDS")
+        ->check(CLI::Range(0.0, 1e6).description(""));
+}
+
+void declare_expose(CLI::App& app, Line& line) {
+    CLI::App& verb = *app.add_subcommand("expose", "Offer a TCP server or a command under a name");
+    verb.footer(kExposeFooter);
+    verb.add_option("NAME", line.options.name, "The capability that callers ask for")
+        ->required()
+        ->type_name("");
+    verb.add_option("ADDRESS", line.address, "Where the server listens")->type_name("");
+    CLI::Option* const allow =
+        verb.add_option("--allow", line.options.list_file, "The ids of those who may call")
+            ->type_name("FILE")
+            ->check(kNotEmpty);
+    verb.add_flag("--allow-anyone", line.anyone, "Let every agent call that reaches this one")
+        ->excludes(allow);
+    declare_limits(verb, line, "1000; 64 with a command", "30");
+}
+
+void declare_connect(CLI::App& app, Line& line) {
+    CLI::App& verb = *app.add_subcommand(
+        "connect", "Carry standard input and output, or TCP connections, to a name");
+    verb.footer(kConnectFooter);
+    verb.add_option("NAME", line.options.name, "The capability that providers expose")
+        ->required()
+        ->type_name("");
+    verb.add_option(
+            "--listen", line.address, "Accept TCP connections here; port 0 takes a free one")
+        ->type_name("ADDRESS")
+        ->check(kNotEmpty);
+    verb.add_option("--trust", line.options.list_file, "The ids of those who may answer (anyone)")
+        ->type_name("FILE")
+        ->check(kNotEmpty);
+    verb.add_flag("--spread",
+                  line.options.spread,
+                  "Choose a provider for each connection; for servers without state");
+    verb.add_option("--timeout",
+                    line.timeout_s,
+                    "How long a stream waits while the name has no provider (5)")
+        ->type_name("SECONDS")
+        ->check(CLI::Range(0.0, 1e6).description(""));
+    declare_limits(verb, line, "1000", "30; 1 without --listen");
+}
+
+// The library alone knows how an offer is written.
+bool is_offer(const std::string& text) {
+    const std::array<const char*, 2> offers = {text.c_str(), nullptr};
+    const ph_options options{.capabilities = offers.data()};
+    return std::unique_ptr<ph_core, decltype(&ph_core_delete)>(ph_core_new(&options, 1, 0),
+                                                               ph_core_delete) != nullptr;
+}
+
+// Returns what is wrong, or nothing.
+std::string fault_of(const Line& line) {
+    const Options& options = line.options;
+    const bool exposes = options.verb == Options::Verb::expose;
+    if (!exposes && !options.command.empty()) {
+        return "only expose takes a command after --";
+    }
+    if (options.verb == Options::Verb::id) {
+        return options.agent.key_file.empty() ? "id needs --key-file FILE" : "";
+    }
+    if (exposes ? !is_offer(options.name) : ph_to_all(options.name.c_str()).capability[0] == 0) {
+        return "'" + options.name +
+               "' is no name of a capability; write lower-case words and digits, joined by / . - "
+               "or _, as in mcp/files";
+    }
+    if (exposes && options.list_file.empty() && !line.anyone) {
+        return "expose opens the server to other agents; list their ids with --allow FILE, or say "
+               "--allow-anyone";
+    }
+    if (exposes && line.address.empty() == options.command.empty()) {
+        return "expose needs one server; give its ADDRESS, or its command after --";
+    }
+    if (exposes && options.address && options.address->port == 0) {
+        return "no server listens on port 0; give its port";
+    }
+    return "";
+}
+
+tl::expected<Options, std::string> complete(Line line) {
+    Options& options = line.options;
+    if (!line.address.empty()) {
+        const auto address = HostAndPort::from_text(line.address);
+        if (!address) {
+            return tl::unexpected(address.error() + (options.verb == Options::Verb::expose
+                                                         ? "; a command comes after --"
+                                                         : ""));
+        }
+        options.address = *address;
+    }
+    if (const std::string fault = fault_of(line); !fault.empty()) {
+        return tl::unexpected(fault);
+    }
+    if (options.streams_max == 0) {
+        options.streams_max = options.command.empty() ? kStreamsDefault : kProcessesDefault;
+    }
+    // An MCP client kills its server 2 s after SIGTERM.
+    const bool is_stdio = options.verb == Options::Verb::connect && !options.address;
+    const double drain_s = line.drain_timeout_s >= 0 ? line.drain_timeout_s : is_stdio ? 1 : 30;
+    options.drain_timeout = duration_cast<Duration>(std::chrono::duration<double>(drain_s));
+    options.timeout = duration_cast<Duration>(std::chrono::duration<double>(line.timeout_s));
+    return options;
+}
+
+}  // namespace
+
+tl::expected<Options, int> parse_options(std::vector<std::string> words) {
+    Line line;
+    if (const auto dashes = std::ranges::find(words, "--"); dashes != words.end()) {
+        line.options.command.assign(dashes + 1, words.end());
+        words.erase(dashes, words.end());
+    }
+    CLI::App app(
+        "posthaste-link: carry TCP connections and standard input between agents, by name and "
+        "encrypted.",
+        "posthaste-link");
+    app.set_version_flag("-V,--version",
+                         "posthaste-link " + std::string(controlplane::version()),
+                         "Print the version");
+    app.fallthrough()->require_subcommand(0, 1)->footer(kFooter);
+    declare_agent(app, line.options.agent);
+    declare_expose(app, line);
+    declare_connect(app, line);
+    app.add_subcommand("id", "Print the id of --key-file, for the lists of others")->footer("");
+    try {
+        std::ranges::reverse(words);
+        app.parse(words);
+    } catch (const CLI::Success& request) {
+        return tl::unexpected(app.exit(request));
+    } catch (const CLI::ParseError& error) {
+        say(std::string(error.what()) + "; see posthaste-link --help");
+        return tl::unexpected(kWrongUsage);
+    }
+    if (app.get_subcommands().empty()) {
+        say("say expose, connect or id; see posthaste-link --help");
+        return tl::unexpected(kWrongUsage);
+    }
+    line.options.verb = app.got_subcommand("expose")    ? Options::Verb::expose
+                        : app.got_subcommand("connect") ? Options::Verb::connect
+                                                        : Options::Verb::id;
+    return complete(std::move(line)).map_error([](const std::string& fault) {
+        say(fault);
+        return kWrongUsage;
+    });
+}
+
+}  // namespace posthaste::link

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The command line.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "tools/link/base/address.h"
+#include "tools/link/base/agent.h"
+#include "tools/link/base/events.h"
+
+namespace posthaste::link {
+
+struct Options {
+    enum class Verb : std::uint8_t { expose, connect, id };
+
+    Verb verb = Verb::id;
+    AgentOptions agent;
+    std::string name;
+    std::string list_file;               // of --allow or --trust; empty: anyone
+    std::optional<HostAndPort> address;  // of the server, or of --listen
+    std::vector<std::string> command;
+    bool spread = false;
+    std::size_t streams_max = 0;
+    Duration timeout{};
+    Duration drain_timeout{};
+};
+
+// The error is the exit status, after the help, the version or a line that says what is wrong.
+[[nodiscard]] tl::expected<Options, int> parse_options(std::vector<std::string> words);
+
+}  // namespace posthaste::link

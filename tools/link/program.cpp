@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/link/program.h"
+
+#include <csignal>
+
+#include "tools/link/base/log.h"
+#include "tools/link/connect/connector.h"
+#include "tools/link/expose/command_server.h"
+#include "tools/link/expose/exposer.h"
+#include "tools/link/expose/socket_server.h"
+
+namespace posthaste::link {
+
+namespace {
+
+constexpr Duration kRegisterMax = 10s;
+constexpr Duration kDeregisterMax = 1s;
+constexpr Duration kProcessesMax = 5s;  // they get SIGKILL before that
+
+}  // namespace
+
+Program::Program(Options options, Keys keys, Credentials credentials)
+    : options_(std::move(options)),
+      keys_(std::move(keys)),
+      credentials_(std::move(credentials)),
+      advance_([this] { advance(); }, Turn::packets),
+      deadline_([this] { deadline_passed(); }),
+      terminate_(SIGTERM, [this] { take_stop_signal(); }),
+      interrupt_(SIGINT, [this] { take_stop_signal(); }),
+      hang_up_(SIGHUP, [this] { role_->reload(); }) {}
+
+tl::expected<std::unique_ptr<Role>, std::string> Program::make_role() {
+    auto list = options_.list_file.empty() ? IdList() : IdList::from_file(options_.list_file);
+    if (!list) {
+        return tl::unexpected(list.error());
+    }
+    const RoleContext context{.agent = agent_,
+                              .credentials = credentials_,
+                              .listed_as = keys_.listed_as(),
+                              .less_work = [this] { advance_.schedule(); },
+                              .quit = [this](int status) { quit(status); }};
+    if (options_.verb == Options::Verb::connect) {
+        const Connector::Settings settings{
+            options_.name, options_.spread, options_.timeout, options_.streams_max};
+        auto connector = std::make_unique<Connector>(context, settings, std::move(*list));
+        if (const auto listens = options_.address ? connector->listen(*options_.address)
+                                                  : tl::expected<void, std::string>();
+            !listens) {
+            return tl::unexpected(listens.error());
+        }
+        return connector;
+    }
+    std::unique_ptr<Server> server;
+    if (options_.address) {
+        server = std::make_unique<SocketServer>(*options_.address);
+    } else if (const std::string fault = command_fault(options_.command.front()); !fault.empty()) {
+        return tl::unexpected(fault);
+    } else {
+        server = std::make_unique<CommandServer>(
+            options_.command, options_.streams_max, context.less_work);
+    }
+    return std::make_unique<Exposer>(
+        context, options_.name, std::move(*list), std::move(server), options_.streams_max);
+}
+
+int Program::run() {
+    const auto opened = make_role().and_then([this](std::unique_ptr<Role> role) {
+        role_ = std::move(role);
+        return agent_.open(options_.agent, keys_.own);
+    });
+    if (!opened) {
+        say(opened.error());
+        return 1;
+    }
+    agent_.on.state = [this](ph_state state, ph_error error) { follow_state(state, error); };
+    ev_now_update(EV_DEFAULT);
+    deadline_.in(kRegisterMax);
+    ev_run(EV_DEFAULT);
+    return status_;
+}
+
+void Program::follow_state(ph_state state, ph_error error) {
+    const std::string routers = options_.agent.router_list();
+    if (phase_ == Phase::ending) {
+        deregistered_ = state == PH_ENDED;
+        advance_.schedule();
+    } else if (state == PH_REGISTERED && phase_ == Phase::registering) {
+        phase_ = Phase::running;
+        deadline_.stop();
+        role_->start();
+        notifier_.notify("READY=1");
+    } else if (state == PH_REGISTERED && std::exchange(was_lost_, false)) {
+        say("registered again");
+    } else if (state == PH_LOST) {
+        was_lost_ = true;
+        const std::string reason = agent_.take_reason();
+        say(error == PH_NO_ANSWER
+                ? "the router at " + routers +
+                      " does not answer; streams wait 60 s for it, or for another --router"
+                : "the router refuses this agent: " +
+                      (reason.empty() ? ph_error_text(error) : reason) + "; it tries again");
+    } else if (state == PH_TAKEN) {
+        say("another process has registered the id " + agent_.id().to_text() +
+            "; give each host and each expose a key file of its own");
+        quit(1);
+    } else if (state == PH_REFUSED) {
+        registration_failed(error);
+    }
+}
+
+void Program::registration_failed(ph_error error) {
+    const std::string routers = options_.agent.router_list();
+    const std::string reason = agent_.take_reason();
+    if (error == PH_INVALID) {
+        say("cannot find the router " + routers + "; correct --router");
+    } else if (error == PH_NO_ANSWER && reason.empty()) {
+        say("no router answers at " + routers +
+            "; start one, as with 'posthaste --listen 127.0.0.1:4747', or correct --router");
+    } else {
+        say("the router refuses this agent: " + (reason.empty() ? ph_error_text(error) : reason) +
+            "; check --key-file and --secret-file");
+    }
+    quit(1);
+}
+
+void Program::take_stop_signal() {
+    if (phase_ != Phase::running) {
+        quit(0);
+        return;
+    }
+    phase_ = Phase::draining;
+    notifier_.notify("STOPPING=1");
+    role_->drain();
+    if (role_->streams() != 0) {
+        say("draining " + counted(role_->streams(), "stream"));
+    }
+    deadline_.in(options_.drain_timeout);
+    advance_.schedule();
+}
+
+void Program::deadline_passed() {
+    if (phase_ == Phase::registering) {
+        registration_failed(PH_NO_ANSWER);
+    } else if (phase_ == Phase::draining) {
+        say("reset " + counted(role_->streams(), "stream") +
+            " at the end of the drain; --drain-timeout gives them more time");
+        quit(0);
+    } else {
+        ev_break(EV_DEFAULT);
+    }
+}
+
+void Program::quit(int status) {
+    status_ = std::max(status_, status);
+    must_quit_ = true;
+    advance_.schedule();
+}
+
+void Program::advance() {
+    if (phase_ != Phase::ending &&
+        (must_quit_ || (phase_ == Phase::draining && role_->streams() == 0))) {
+        deregistered_ = !agent_.is_registered();
+        phase_ = Phase::ending;
+        role_->close();
+        agent_.end();
+        deadline_.in(role_->processes() != 0 ? kProcessesMax : kDeregisterMax);
+    }
+    if (phase_ == Phase::ending && deregistered_ && role_->processes() == 0) {
+        ev_break(EV_DEFAULT);
+    }
+}
+
+}  // namespace posthaste::link

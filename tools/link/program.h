@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Program: the life of the process. It registers, runs a role, obeys signals, and deregisters.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <tl/expected.hpp>
+
+#include "controlplane/process/service_notifier.h"
+#include "tools/link/base/agent.h"
+#include "tools/link/keys.h"
+#include "tools/link/options.h"
+#include "tools/link/relay/role.h"
+
+namespace posthaste::link {
+
+class Program {
+  public:
+    Program(Options options, Keys keys, Credentials credentials);
+
+    // Returns the exit status.
+    [[nodiscard]] int run();
+
+  private:
+    enum class Phase : std::uint8_t { registering, running, draining, ending };
+
+    [[nodiscard]] tl::expected<std::unique_ptr<Role>, std::string> make_role();
+    void follow_state(ph_state state, ph_error error);
+    void registration_failed(ph_error error);
+    void take_stop_signal();
+    void deadline_passed();
+    void quit(int status);
+    void advance();
+
+    Options options_;
+    Keys keys_;
+    Credentials credentials_;
+    controlplane::ServiceNotifier notifier_;
+    Agent agent_;
+    Phase phase_ = Phase::registering;
+    int status_ = 0;
+    bool must_quit_ = false;
+    bool was_lost_ = false;
+    bool deregistered_ = false;
+    Task advance_;
+    Timer deadline_;  // of the phase
+    SignalWatch terminate_;
+    SignalWatch interrupt_;
+    SignalWatch hang_up_;
+    std::unique_ptr<Role> role_;
+};
+
+}  // namespace posthaste::link

@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/link/quic/connection.h"
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+
+namespace posthaste::link {
+
+namespace {
+
+constexpr Duration kRepeat = 250ms;  // between two tries of a path that is silent
+constexpr Duration kHandshakeMax = 10s;
+constexpr Duration kGoneMax = 2s;
+constexpr Duration kSilenceMax = 10s;
+constexpr Duration kRouterAwayMax = 60s;
+constexpr Duration kClosing = 3s;
+// Timers have steps of 1 ms. On a shorter path they would only delay what the window allows.
+constexpr Duration kPacedFrom = 2ms;
+constexpr std::size_t kBurstBytes = 60'000;  // with their headers they make one train
+
+std::uint64_t tag_of(Bytes packet) {
+    std::uint64_t tag = 0;
+    if (packet.size() >= sizeof tag) {
+        std::memcpy(&tag, packet.last(sizeof tag).data(), sizeof tag);
+    }
+    return tag;
+}
+
+}  // namespace
+
+Connection::Connection(const ConnectionContext& context,
+                       const Id& peer,
+                       std::uint64_t conversation,
+                       Callback expired)
+    : context_(context),
+      peer_(peer),
+      conversation_(conversation),
+      session_(std::make_unique<Session>(context.credentials, [this] { send_.schedule(); })),
+      send_([this] { send(); }, Turn::packets),
+      due_([this] { send_.schedule(); }),
+      silence_([this] { check_silence(); }),
+      expiry_(std::move(expired)) {
+    silence_.every(kRepeat);
+}
+
+bool Connection::dial() {
+    send_.schedule();
+    return session_->dial(Clock::now());
+}
+
+bool Connection::accept(const ngtcp2_pkt_hd& first, std::size_t streams_max) {
+    side_ = Side::provider;
+    return session_->accept(first, streams_max, Clock::now());
+}
+
+void Connection::take_packet(Bytes packet) {
+    const Time now = Clock::now();
+    // A copy says that the peer hears nothing.
+    if (ending_ || std::exchange(last_received_, tag_of(packet)) == tag_of(packet)) {
+        repeat_last_packet(now);
+        return;
+    }
+    if (const int error = session_->read_packet(packet, now); error != 0) {
+        fail(error);
+        return;
+    }
+    liveness_.heard(now);
+    send_.schedule();
+    if (!listed_as_) {
+        check_handshake();
+    }
+    if (is_ready()) {
+        for (std::shared_ptr<Stream>& stream : session_->take_opened()) {
+            context_.user.stream_opened(*this, std::move(stream));
+        }
+    }
+}
+
+// A provider checks before it confirms the handshake, and a caller opens no stream before that.
+void Connection::check_handshake() {
+    const bool calls = side_ == Side::caller;
+    if (!(calls ? session_->is_confirmed() : session_->is_complete())) {
+        return;
+    }
+    const std::optional<Id> proven = session_->proven_id(peer_);
+    if (!proven || (calls && proven != peer_)) {
+        lose({Code::wrong_key,
+              "its TLS key does not yield its id; check who has registered that id",
+              true});
+        return;
+    }
+    listed_as_ = proven;
+    context_.user.proven(*this);
+}
+
+void Connection::take_refusal(const ph_refusal& refusal) {
+    if (ending_) {
+        return;
+    }
+    liveness_.refused(refusal, Clock::now());
+    const bool too_narrow = refusal.error == PH_TOO_LARGE && !listed_as_;
+    if (too_narrow || refusal.error == PH_FORBIDDEN || liveness_.gone_for() >= kGoneMax) {
+        lose(Ending::by_refusal(refusal));
+    }
+}
+
+void Connection::send() {
+    if (ending_) {
+        return;
+    }
+    ngtcp2_conn* const conn = session_->conn();
+    const Time now = Clock::now();
+    if (const Time until = context_.agent.datagrams_wait_until(now); until > now) {
+        due_.in(until - now);
+        return;
+    }
+    if (ngtcp2_conn_get_expiry(conn) <= stamp_of(now)) {
+        if (const int error = ngtcp2_conn_handle_expiry(conn, stamp_of(now)); error != 0) {
+            fail(error);
+            return;
+        }
+    }
+    const bool has_more = send_packets(now);
+    if (ending_) {
+        return;
+    }
+    const ng::Statistics statistics = ng::statistics(conn);
+    const bool paced = statistics.min_rtt >= static_cast<ngtcp2_duration>(kPacedFrom / 1ns);
+    if (paced) {
+        ngtcp2_conn_update_pkt_tx_time(conn, stamp_of(now));
+    }
+    const ngtcp2_tstamp due = std::min(ngtcp2_conn_get_expiry(conn), stamp_of(now + kSilenceMax));
+    due_.in(has_more && !paced ? 0s : Time(Duration(due)) - now);
+    if (statistics.bytes_in_flight != 0) {
+        liveness_.waiting(now);
+        if (!silence_.is_running()) {
+            silence_.every(kRepeat);
+        }
+    }
+}
+
+// Returns whether it has stopped only because a burst was full.
+bool Connection::send_packets(Time now) {
+    std::array<std::uint8_t, kPacketBytesMax> buffer;
+    const std::size_t size = listed_as_
+                                 ? std::min(context_.agent.datagram_bytes(peer_), buffer.size())
+                                 : kHandshakePacketBytes;
+    const std::size_t burst = std::min(ngtcp2_conn_get_send_quantum(session_->conn()), kBurstBytes);
+    for (std::size_t sent = 0; sent < burst;) {
+        const ngtcp2_ssize length = session_->write_packet({buffer.data(), size}, stamp_of(now));
+        if (length <= 0) {
+            if (length < 0) {
+                fail(static_cast<int>(length));
+            }
+            return false;
+        }
+        last_sent_.assign(buffer.begin(), buffer.begin() + length);
+        context_.agent.send_datagram(peer_, conversation_, last_sent_, now);
+        sent_at_ = now;
+        sent += last_sent_.size();
+    }
+    return true;
+}
+
+// QUIC doubles its pauses in an outage, and would find a router's return that late. A copy of the
+// last packet finds it soon, and does no harm (RFC 9000, 12.3).
+void Connection::repeat_last_packet(Time now) {
+    if (!last_sent_.empty() && now - sent_at_ >= kRepeat / 2) {
+        context_.agent.send_datagram(peer_, conversation_, last_sent_, now);
+        sent_at_ = now;
+    }
+}
+
+void Connection::check_silence() {
+    const Time now = Clock::now();
+    if (!context_.agent.is_registered()) {
+        liveness_.router_away(now);
+    }
+    const Duration silence = liveness_.silence(now);
+    if (liveness_.unexplained_silence(now) >= kSilenceMax || silence >= kRouterAwayMax ||
+        (!listed_as_ && now - begun_at_ >= kHandshakeMax)) {
+        lose(ending_by_silence());
+    } else if (silence >=
+               kRepeat / 2 + 2 * Duration(ng::statistics(session_->conn()).smoothed_rtt)) {
+        repeat_last_packet(now);
+    } else if (silence == 0s && listed_as_) {
+        silence_.stop();
+    }
+}
+
+Ending Connection::ending_by_silence() const {
+    if (!context_.agent.is_registered()) {
+        return {Code::silent, "our router does not answer; start it, or name a second --router"};
+    }
+    return listed_as_ || liveness_.refusal() ? Ending::by_silence(liveness_.refusal())
+                                             : Ending::by_narrow_path(std::nullopt);
+}
+
+void Connection::fail(int error) {
+    const std::size_t open = streams();
+    ngtcp2_conn* const conn = session_->conn();
+    if (session_->was_forgotten()) {
+        end({Code::reset, "it has restarted, or has given up this connection; connect again"},
+            std::nullopt);
+    } else if (error == NGTCP2_ERR_DRAINING) {
+        const ng::CloseError said = ng::close_error_of_peer(conn);
+        end(Ending::by_peer(said.of_application ? Code{said.code} : Code::reset,
+                            context_.listed_as.to_text()),
+            std::nullopt);
+    } else {
+        const bool is_mute = error == NGTCP2_ERR_DROP_CONN || error == NGTCP2_ERR_RETRY;
+        const ng::CloseError tell{false, ngtcp2_err_infer_quic_transport_error_code(error)};
+        end({Code::reset,
+             error == NGTCP2_ERR_NOMEM
+                 ? "QUIC has used up its memory here; allow fewer callers or streams"
+                 : std::string("QUIC has failed with ") + ngtcp2_strerror(error) +
+                       "; check that it is a posthaste-link"},
+            is_mute ? std::nullopt : std::optional(tell));
+    }
+    context_.user.lost(*this, open);
+}
+
+void Connection::lose(const Ending& ending) {
+    const std::size_t open = streams();
+    close(ending);
+    context_.user.lost(*this, open);
+}
+
+void Connection::close(const Ending& ending) {
+    if (!ending_) {
+        end(ending, ng::CloseError{true, static_cast<std::uint64_t>(ending.code)});
+    }
+}
+
+void Connection::end(const Ending& ending, const std::optional<ng::CloseError>& tell) {
+    const Time now = Clock::now();
+    ending_ = ending;
+    last_sent_.clear();
+    if (tell) {
+        const ng::RawCloseError error = ng::raw_close_error(*tell);
+        last_sent_.resize(kHandshakePacketBytes);
+        const ngtcp2_ssize length = ngtcp2_conn_write_connection_close(session_->conn(),
+                                                                       nullptr,
+                                                                       nullptr,
+                                                                       last_sent_.data(),
+                                                                       last_sent_.size(),
+                                                                       &error,
+                                                                       stamp_of(now));
+        last_sent_.resize(static_cast<std::size_t>(std::max<ngtcp2_ssize>(length, 0)));
+        sent_at_ = {};
+        repeat_last_packet(now);
+    }
+    // Only a stream's own refusal says that its bytes may be sent again.
+    session_->close_all(is_refusal(ending.code) ? Code::reset : ending.code);
+    session_.reset();
+    due_.stop();
+    silence_.stop();
+    expiry_.in(kClosing);
+}
+
+}  // namespace posthaste::link

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Connection: QUIC between two agents. Each packet is a datagram of one conversation.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/link/base/agent.h"
+#include "tools/link/base/events.h"
+#include "tools/link/quic/ending.h"
+#include "tools/link/quic/liveness.h"
+#include "tools/link/quic/ngtcp2_versions.h"
+#include "tools/link/quic/session.h"
+
+namespace posthaste::link {
+
+class Connection;
+
+// Who uses connections.
+class ConnectionUser {
+  public:
+    virtual ~ConnectionUser() = default;
+
+    // The peer has proven its id. Nothing passes before this. Close the connection to refuse it.
+    virtual void proven(Connection& connection) = 0;
+    virtual void stream_opened(Connection& connection, std::shared_ptr<Stream> stream) = 0;
+    // Not after close(). So many streams were open.
+    virtual void lost(Connection& connection, std::size_t streams) = 0;
+};
+
+struct ConnectionContext {
+    Agent& agent;
+    const Credentials& credentials;
+    ConnectionUser& user;
+    Id listed_as;  // our own id in the lists of others
+};
+
+class Connection {
+  public:
+    // `expired` is called a while after the end. Until then, late packets are told of the end.
+    Connection(const ConnectionContext& context,
+               const Id& peer,
+               std::uint64_t conversation,
+               Callback expired);
+
+    // One of these two begins. False: there is no memory.
+    [[nodiscard]] bool dial();
+    [[nodiscard]] bool accept(const ngtcp2_pkt_hd& first, std::size_t streams_max);
+
+    [[nodiscard]] const Id& peer() const { return peer_; }
+
+    // The id by which lists know the peer, once it is proven.
+    [[nodiscard]] const std::optional<Id>& listed_as() const { return listed_as_; }
+
+    [[nodiscard]] bool is_ready() const { return listed_as_ && !ending_; }
+
+    [[nodiscard]] const std::optional<Ending>& ending() const { return ending_; }
+
+    [[nodiscard]] const Liveness& liveness() const { return liveness_; }
+
+    [[nodiscard]] std::size_t streams() const { return session_ ? session_->size() : 0; }
+
+    // Why the peer is given up, if it is given up now.
+    [[nodiscard]] Ending ending_by_silence() const;
+
+    // It must be ready. Null: the peer allows no more.
+    [[nodiscard]] std::shared_ptr<Stream> open_stream() { return session_->open(); }
+
+    void take_packet(Bytes packet);
+    void take_refusal(const ph_refusal& refusal);
+    // Ends its streams, and tells the peer the code.
+    void close(const Ending& ending);
+
+  private:
+    void check_handshake();
+    void send();
+    [[nodiscard]] bool send_packets(Time now);
+    void repeat_last_packet(Time now);
+    void check_silence();
+    void fail(int error);
+    void lose(const Ending& ending);
+    void end(const Ending& ending, const std::optional<ng::CloseError>& tell);
+
+    ConnectionContext context_;
+    Id peer_;
+    std::uint64_t conversation_;
+    Side side_ = Side::caller;
+    std::unique_ptr<Session> session_;  // null after the end
+    std::optional<Id> listed_as_;
+    std::optional<Ending> ending_;
+    Liveness liveness_;
+    Time begun_at_ = Clock::now();
+    Time sent_at_;
+    std::vector<std::uint8_t> last_sent_;
+    std::uint64_t last_received_ = 0;  // the end of its authentication tag
+    Task send_;
+    Timer due_;
+    Timer silence_;
+    Timer expiry_;
+};
+
+}  // namespace posthaste::link

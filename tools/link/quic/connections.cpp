@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/link/quic/connections.h"
+
+#include <array>
+#include <bit>
+
+namespace posthaste::link {
+
+Connections::Connections(const ConnectionContext& context) : context_(context) {
+    context_.agent.on.datagram = [this](const Id& from, std::uint64_t conversation, Bytes packet) {
+        take_datagram(from, conversation, packet);
+    };
+    context_.agent.on.refusal = [this](const ph_refusal& refusal) {
+        if (const auto found = connections_.find(refusal.conversation);
+            found != connections_.end()) {
+            found->second->take_refusal(refusal);
+        }
+    };
+}
+
+Connections::~Connections() {
+    context_.agent.on.datagram = nullptr;
+    context_.agent.on.refusal = nullptr;
+}
+
+std::shared_ptr<Connection> Connections::make(const Id& peer, std::uint64_t conversation) {
+    return std::make_shared<Connection>(
+        context_, peer, conversation, [this, conversation] { connections_.erase(conversation); });
+}
+
+std::shared_ptr<Connection> Connections::dial(const Id& peer) {
+    std::array<std::uint8_t, sizeof(std::uint64_t)> random{};
+    fill_at_random(random);
+    const auto conversation = std::bit_cast<std::uint64_t>(random);
+    const std::shared_ptr<Connection> connection = make(peer, conversation);
+    return connection->dial() ? connections_[conversation] = connection : nullptr;
+}
+
+std::vector<std::shared_ptr<Connection>> Connections::all() const {
+    std::vector<std::shared_ptr<Connection>> open;
+    for (const auto& [conversation, connection] : connections_) {
+        if (!connection->ending()) {
+            open.push_back(connection);
+        }
+    }
+    return open;
+}
+
+void Connections::close_all(bool streams_have_ended) {
+    streams_max_ = 0;
+    for (const std::shared_ptr<Connection>& connection : all()) {
+        connection->close({streams_have_ended ? Code::done : Code::stopped, "posthaste-link ends"});
+    }
+}
+
+void Connections::take_datagram(const Id& from, std::uint64_t conversation, Bytes packet) {
+    constexpr std::uint8_t kLongHeader = 0x80;
+    const auto found = connections_.find(conversation);
+    if (packet.empty()) {
+        return;
+    }
+    if (found != connections_.end()) {
+        if (found->second->peer() == from) {
+            found->second->take_packet(packet);
+        }
+    } else if (streams_max_ != 0 && (packet[0] & kLongHeader) != 0) {
+        accept(from, conversation, packet);
+    } else if (streams_max_ != 0) {
+        send_stateless_reset(from, conversation, packet);
+    }
+}
+
+void Connections::accept(const Id& from, std::uint64_t conversation, Bytes packet) {
+    ngtcp2_pkt_hd first;
+    if (ngtcp2_accept(&first, packet.data(), packet.size()) != 0 ||
+        first.version != NGTCP2_PROTO_VER_V1) {
+        return;
+    }
+    if (unproven_.size() == kUnprovenMax) {
+        const auto oldest = connections_.find(unproven_.front());
+        if (oldest != connections_.end() && !oldest->second->is_ready()) {
+            connections_.erase(oldest);
+        }
+        unproven_.pop_front();
+    }
+    const std::shared_ptr<Connection> connection = make(from, conversation);
+    if (connection->accept(first, streams_max_)) {
+        connections_[conversation] = connection;
+        unproven_.push_back(conversation);
+        connection->take_packet(packet);
+    }
+}
+
+// Tells a caller that this process does not know its connection. The answer is shorter than the
+// packet, so two providers cannot answer each other for ever (RFC 9000, 10.3.3).
+void Connections::send_stateless_reset(const Id& to, std::uint64_t conversation, Bytes packet) {
+    std::array<std::uint8_t, NGTCP2_MIN_STATELESS_RESET_RANDLEN> random{};
+    std::array<std::uint8_t, NGTCP2_STATELESS_RESET_TOKENLEN> token{};
+    std::array<std::uint8_t, random.size() + token.size()> reset{};
+    if (packet.size() <= reset.size()) {
+        return;
+    }
+    ngtcp2_cid id;
+    ngtcp2_cid_init(&id, packet.data() + 1, kConnectionIdBytes);
+    fill_at_random(random);
+    if (context_.credentials.write_reset_token(id, token.data()) &&
+        ngtcp2_pkt_write_stateless_reset(
+            reset.data(), reset.size(), token.data(), random.data(), random.size()) > 0) {
+        context_.agent.send_datagram(to, conversation, reset, Clock::now());
+    }
+}
+
+}  // namespace posthaste::link

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/link/quic/ending.h"
+
+namespace posthaste::link {
+
+Ending Ending::by_peer(Code code, const std::string& own_id) {
+    switch (code) {
+        case Code::done:
+            return {code, "it has ended; start it again"};
+        case Code::stopped:
+            return {code, "it was stopped with streams open; give it a longer --drain-timeout"};
+        case Code::not_listed:
+            return {code,
+                    "it does not allow " + own_id +
+                        "; add that id to its file of --allow or --trust, and send it SIGHUP",
+                    true};
+        case Code::wrong_key:
+            return {
+                code,
+                "it finds that our TLS key does not yield our id; check what lies between the two",
+                true};
+        case Code::full:
+            return {code, "it has too many connections; start another provider"};
+        case Code::silent:
+            return {code, "it has heard nothing from us; check the network and the routers"};
+        default:
+            return {Code::reset, "it has closed the connection; see its standard error"};
+    }
+}
+
+std::string refusal_text(ph_error error) {
+    switch (error) {
+        case PH_UNKNOWN_AGENT:
+            return "it is no longer registered; see whether its posthaste-link runs";
+        case PH_FORBIDDEN:
+            return "an access rule forbids it; add this tenant to accept_from of the other one";
+        case PH_UNAUTHORISED:
+            return "a content policy of a router drops the frames; 'posthastectl show policies' "
+                   "names it";
+        case PH_RATE_LIMITED:
+        case PH_LIMITED_NO_ANSWER:
+            return "a router's rate limit refuses the frames; raise that limit";
+        default:
+            return std::string("a router refuses the frames: ") + ph_error_text(error) +
+                   "; see 'posthastectl show drops'";
+    }
+}
+
+Ending Ending::by_refusal(const ph_refusal& refusal) {
+    if (refusal.error == PH_TOO_LARGE) {
+        return by_narrow_path(refusal.bytes_max);
+    }
+    return {Code::silent, refusal_text(refusal.error), refusal.kind == PH_REFUSAL_BARRED};
+}
+
+Ending Ending::by_silence(const std::optional<ph_refusal>& refusal) {
+    if (!refusal) {
+        return {Code::silent, "it is silent; check its host, the network and the routers"};
+    }
+    if (refusal->kind == PH_REFUSAL_AWAY) {
+        return {Code::silent,
+                "its router cannot be reached; start that router, or give it a second --router"};
+    }
+    return by_refusal(*refusal);
+}
+
+Ending Ending::by_narrow_path(std::optional<std::size_t> bytes_max) {
+    return {
+        Code::silent,
+        (bytes_max
+             ? "the path is too narrow for QUIC: it takes packets of " +
+                   std::to_string(*bytes_max) + " bytes, not 1200"
+             : "it answers short frames but no handshake, so the path seems too narrow for QUIC") +
+            "; raise the MTU to 1328 or more in both directions",
+        bytes_max.has_value()};
+}
+
+}  // namespace posthaste::link

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Ending: why a connection has ended, for programs and for people.
+#pragma once
+
+#include <posthaste_loop.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "tools/link/base/protocol.h"
+
+namespace posthaste::link {
+
+struct Ending {
+    Code code = Code::silent;
+    // Cause and cure. "It" is the peer.
+    std::string text;
+    // Another try would end in the same way.
+    bool is_final = false;
+
+    // The peer has closed the connection with this code.
+    [[nodiscard]] static Ending by_peer(Code code, const std::string& own_id);
+    [[nodiscard]] static Ending by_refusal(const ph_refusal& refusal);
+    [[nodiscard]] static Ending by_silence(const std::optional<ph_refusal>& refusal);
+    // `bytes_max`: the longest packet that passes, if that is known.
+    [[nodiscard]] static Ending by_narrow_path(std::optional<std::size_t> bytes_max);
+};
+
+// Cause and cure of an error with which a router has refused a frame.
+[[nodiscard]] std::string refusal_text(ph_error error);
+
+}  // namespace posthaste::link

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Role: what `expose` and `connect` have in common for the program that runs them.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+
+#include "tools/link/base/agent.h"
+#include "tools/link/quic/credentials.h"
+
+namespace posthaste::link {
+
+struct RoleContext {
+    Agent& agent;
+    const Credentials& credentials;
+    Id listed_as;
+    // A stream or a process has ended.
+    Callback less_work;
+    // Ends the program with this status.
+    std::function<void(int)> quit;
+};
+
+class Role {
+  public:
+    virtual ~Role() = default;
+
+    // The agent is registered for the first time.
+    virtual void start() = 0;
+    // SIGHUP.
+    virtual void reload() = 0;
+    // Takes no more streams.
+    virtual void drain() = 0;
+    // Resets the streams that are left, and closes the connections.
+    virtual void close() = 0;
+    [[nodiscard]] virtual std::size_t streams() const = 0;
+
+    [[nodiscard]] virtual std::size_t processes() const { return 0; }
+};
+
+}  // namespace posthaste::link
