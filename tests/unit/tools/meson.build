@@ -51,3 +51,21 @@ test(
   suite: 'benchmark',
   protocol: 'gtest',
 )
+
+test(
+  'unit-link',
+  executable(
+    'unit-link',
+    [
+      'link_address_test.cpp',
+      'link_byte_queue_test.cpp',
+      'link_credentials_test.cpp',
+      'link_id_list_test.cpp',
+      'link_liveness_test.cpp',
+      'link_memory_test.cpp',
+    ],
+    dependencies: [gtest_main, link_parts],
+  ),
+  suite: 'unit',
+  protocol: 'gtest',
+)

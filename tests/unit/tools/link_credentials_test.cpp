@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <array>
+#include <vector>
+
+#include "routing/identity/credentials.h"
+#include "tools/link/keys.h"
+#include "tools/link/quic/credentials.h"
+
+namespace posthaste::link {
+namespace {
+
+class LinkCredentials : public ::testing::Test {
+  protected:
+    static Id id(const ph_key& key) { return id_of(ph_key_id(key.public_key)); }
+
+    static std::optional<Id> proven(std::vector<Certificate> chain, const ph_key& peer) {
+        std::vector<gnutls_datum_t> data;
+        for (Certificate& each : chain) {
+            data.push_back({each.data(), static_cast<unsigned>(each.size())});
+        }
+        return proven_id(data, id(peer));
+    }
+
+    const ph_key peer_ = *read_key("");
+    const ph_key owner_ = *read_key("");
+    const ph_key other_ = *read_key("");
+};
+
+TEST_F(LinkCredentials, AKeyProvesItsOwnIdOnly) {
+    EXPECT_TRUE(routing::is_key_id(id(peer_)));
+    EXPECT_EQ(proven({make_certificate(peer_, peer_)}, peer_), id(peer_));
+    EXPECT_EQ(proven({make_certificate(other_, other_)}, peer_), std::nullopt);
+    EXPECT_EQ(proven({make_certificate(other_, peer_)}, peer_), std::nullopt);
+}
+
+TEST_F(LinkCredentials, AnOwnerLendsItsId) {
+    EXPECT_EQ(proven({make_certificate(peer_, owner_), make_certificate(owner_, owner_)}, peer_),
+              id(owner_));
+}
+
+TEST_F(LinkCredentials, TheChainOfAnotherAgentProvesNothing) {
+    EXPECT_EQ(proven({make_certificate(other_, owner_), make_certificate(owner_, owner_)}, peer_),
+              std::nullopt);
+}
+
+TEST_F(LinkCredentials, AnOwnerThatHasNotSignedLendsNothing) {
+    const Certificate owner = make_certificate(owner_, owner_);
+    EXPECT_EQ(proven({make_certificate(peer_, peer_), owner}, peer_), std::nullopt);
+    EXPECT_EQ(proven({make_certificate(peer_, other_), owner}, peer_), std::nullopt);
+    Certificate altered = make_certificate(peer_, owner_);
+    altered[altered.size() - 40] ^= 1;  // in the signature
+    EXPECT_EQ(proven({altered, owner}, peer_), std::nullopt);
+}
+
+TEST_F(LinkCredentials, TheOwnersNameOnAnotherKeyLendsNothing) {
+    // The certificate names the owner as its issuer, but another key has signed it.
+    Certificate forged = make_certificate(peer_, other_);
+    const std::string signer = id(other_).to_text();
+    const auto name = std::ranges::search(forged, signer);
+    ASSERT_FALSE(name.empty());
+    std::ranges::copy(id(owner_).to_text(), name.begin());
+    EXPECT_EQ(proven({forged, make_certificate(owner_, owner_)}, peer_), std::nullopt);
+}
+
+TEST_F(LinkCredentials, OtherChainsAreRefused) {
+    const Certificate own = make_certificate(peer_, owner_);
+    const Certificate owner = make_certificate(owner_, owner_);
+    EXPECT_EQ(proven({}, peer_), std::nullopt);
+    EXPECT_EQ(proven({{1, 2, 3}}, peer_), std::nullopt);
+    EXPECT_EQ(proven({own, {1, 2, 3}}, peer_), std::nullopt);
+    EXPECT_EQ(proven({own, owner, owner}, peer_), std::nullopt);
+}
+
+TEST_F(LinkCredentials, ResetTokensFollowFromTheKey) {
+    const auto token = [](const ph_key& key) {
+        std::array<std::uint8_t, NGTCP2_STATELESS_RESET_TOKENLEN> bytes{};
+        EXPECT_TRUE(
+            Credentials::make(key, std::nullopt)->write_reset_token({.datalen = 8}, bytes.data()));
+        return bytes;
+    };
+    EXPECT_EQ(token(peer_), token(peer_));
+    EXPECT_NE(token(peer_), token(other_));
+}
+
+}  // namespace
+}  // namespace posthaste::link

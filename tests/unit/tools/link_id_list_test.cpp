@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include <gtest/gtest.h>
+
+#include <set>
+#include <string>
+
+#include "tools/link/base/id_list.h"
+
+namespace posthaste::link {
+namespace {
+
+const std::string kFirst = "50484706-86e3-8061-9c98-9d5f92a202dd";
+const std::string kSecond = "504821b0-b926-8844-9ede-aec04d0ba01f";
+
+TEST(LinkIdList, ReadsFilesAsPeopleSaveThem) {
+    const std::set<Id> both = {*Id::from_text(kFirst), *Id::from_text(kSecond)};
+    for (const std::string& text : {
+             kFirst + "\n" + kSecond,
+             "\xef\xbb\xbf" + kFirst + "\r\n" + kSecond + "\r\n\x1a",
+             kFirst + "\r" + kSecond + "\r",
+             "# callers\n\n  " + kFirst + "\t# Ada\n" + kSecond + " ; build host\n" + kFirst,
+             "\"" + kFirst + "\",\n\u201c" + kSecond + "\u201d\u00a0\n,,\n",
+             kFirst + "\n\xef\xbb\xbf{504821B0-B926-8844-9EDE-AEC04D0BA01F}",
+         }) {
+        EXPECT_EQ(parse_ids(text).value_or(std::set<Id>()), both) << text;
+    }
+}
+
+TEST(LinkIdList, AnIdInACommentIsNotListed) {
+    EXPECT_EQ(parse_ids("#" + kFirst + "\n; " + kSecond), std::set<Id>());
+}
+
+TEST(LinkIdList, AnErrorNamesLineAndCause) {
+    const auto error = [](const std::string& text) { return parse_ids(text).error(); };
+    EXPECT_TRUE(error("\r\n\r\n" + kFirst.substr(1)).starts_with("line 3: this is no id"));
+    EXPECT_TRUE(error(kFirst + " " + kSecond).starts_with("line 1: this is no id"));
+    EXPECT_TRUE(error("-----BEGIN PUBLIC KEY-----").starts_with("line 1: this is a key"));
+    EXPECT_NE(error("6ba7b810-9dad-41d1-80b4-00c04fd430c8").find("not the id of a key"),
+              std::string::npos);
+    EXPECT_NE(error(std::string("\xff\xfe"
+                                "5\0",
+                                4))
+                  .find("UTF-16"),
+              std::string::npos);
+}
+
+}  // namespace
+}  // namespace posthaste::link
