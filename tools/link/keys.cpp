@@ -2,9 +2,8 @@
 #include "tools/link/keys.h"
 
 #include <fcntl.h>
-#include <sys/file.h>
 
-#include <cerrno>
+#include "tools/link/base/log.h"
 
 namespace posthaste::link {
 
@@ -18,27 +17,35 @@ tl::expected<ph_key, std::string> read_key(const std::string& file) {
     ph_key key{};
     if (!ph_key_open(&identity, &key)) {
         return tl::unexpected(
-            cause.find(';') != cause.npos
-                ? cause
-                : cause + "; name a key file, or a new one in a folder that you may write to");
+            with_cure(cause, "name a key file, or a new one in a folder that you may write to"));
     }
     return key;
 }
 
-tl::expected<Keys, std::string> Keys::open(const std::string& file, bool may_share) {
+tl::expected<Keys, std::string> Keys::open(const std::string& file, Claim claim) {
     const auto key = read_key(file);
     if (!key) {
         return tl::unexpected(key.error());
     }
+    // Locks for reading do not exclude each other, but each process can see those of the others.
     Keys keys{.own = *key,
               .lock = controlplane::Descriptor(::open(file.c_str(), O_RDONLY | O_CLOEXEC))};
-    const bool is_taken =
-        ::flock(keys.lock.get(), (may_share ? LOCK_EX : LOCK_SH) | LOCK_NB) != 0 &&
-        errno == EWOULDBLOCK;
-    if (!is_taken || !may_share) {
+
+    struct flock own {
+        .l_type = F_RDLCK
+    };
+
+    struct flock other {
+        .l_type = F_WRLCK
+    };
+
+    const bool is_taken = ::fcntl(keys.lock.get(), F_OFD_SETLK, &own) == 0 &&
+                          ::fcntl(keys.lock.get(), F_OFD_GETLK, &other) == 0 &&
+                          other.l_type != F_UNLCK;
+    if (claim == Claim::always || (claim == Claim::if_free && !is_taken)) {
         return keys;
     }
-    return read_key("").map([&](const ph_key& own) { return Keys{.own = own, .owner = *key}; });
+    return read_key("").map([&](const ph_key& made) { return Keys{.own = made, .owner = *key}; });
 }
 
 }  // namespace posthaste::link

@@ -8,6 +8,7 @@
 
 #include <posthaste_loop.h>
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <tl/expected.hpp>
@@ -22,9 +23,11 @@ struct Keys {
     std::optional<ph_key> owner;  // the file's, if that is not `own`
     controlplane::Descriptor lock;
 
-    // Without a file the key is new. With `may_share`, it leaves the id to a process that has it.
-    [[nodiscard]] static tl::expected<Keys, std::string> open(const std::string& file,
-                                                              bool may_share);
+    // When the process registers the id of the file's key.
+    enum class Claim : std::uint8_t { always, if_free, never };
+
+    // Without a file the key is new.
+    [[nodiscard]] static tl::expected<Keys, std::string> open(const std::string& file, Claim claim);
 
     [[nodiscard]] Id listed_as() const { return id_of(ph_key_id(owner.value_or(own).public_key)); }
 };

@@ -48,12 +48,8 @@ int print_id(const std::string& key_file) {
     return std::cout ? 0 : fail("cannot write the id; check where standard output leads");
 }
 
-int run(const Options& options) {
-    if (options.verb == Options::Verb::id) {
-        return print_id(options.agent.key_file);
-    }
-    prepare_process(options.streams_max);
-    auto keys = Keys::open(options.agent.key_file, options.verb == Options::Verb::connect);
+int run(Options options, Keys::Claim claim) {
+    auto keys = Keys::open(options.agent.key_file, claim);
     if (!keys) {
         return fail(keys.error());
     }
@@ -61,7 +57,19 @@ int run(const Options& options) {
     if (!credentials) {
         return fail(credentials.error());
     }
-    return Program(options, std::move(*keys), std::move(*credentials)).run();
+    const Program::Result result =
+        Program(options, std::move(*keys), std::move(*credentials)).run();
+    options.address = result.listen_again;
+    return result.listen_again ? run(options, Keys::Claim::never) : result.status;
+}
+
+int run(const Options& options) {
+    if (options.verb == Options::Verb::id) {
+        return print_id(options.agent.key_file);
+    }
+    prepare_process(options.streams_max);
+    return run(options,
+               options.verb == Options::Verb::connect ? Keys::Claim::if_free : Keys::Claim::always);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-# posthaste-link. The libraries of the router need DPDK, so it compiles the few files that it shares.
+# The libraries of the router need DPDK, so the link compiles the few files that it shares with it.
 link_needs = [
   client,
   compiler.find_library('ev', has_headers: 'ev.h'),

@@ -3,6 +3,8 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <array>
+#include <cstdlib>
 #include <memory>
 
 #include "controlplane/process/version.h"
@@ -52,6 +54,13 @@ struct Line {
 const CLI::Validator kNotEmpty(
     [](const std::string& text) { return text.empty() ? "it is empty" : ""; }, "");
 
+const CLI::Validator kSeconds(
+    [](const std::string& text) {
+        const double seconds = std::strtod(text.c_str(), nullptr);
+        return seconds >= 0 && seconds <= 1e6 ? "" : "give 0 to 1000000 seconds";
+    },
+    "");
+
 void declare_agent(CLI::App& app, AgentOptions& agent) {
     app.add_option("--router",
                    agent.routers,
@@ -87,7 +96,7 @@ void declare_limits(CLI::App& verb,
                     line.drain_timeout_s,
                     "How long SIGTERM waits for open streams (" + drain + ")")
         ->type_name("SECONDS")
-        ->check(CLI::Range(0.0, 1e6).description(""));
+        ->check(kSeconds);
 }
 
 void declare_expose(CLI::App& app, Line& line) {
@@ -127,7 +136,7 @@ void declare_connect(CLI::App& app, Line& line) {
                     line.timeout_s,
                     "How long a stream waits while the name has no provider (5)")
         ->type_name("SECONDS")
-        ->check(CLI::Range(0.0, 1e6).description(""));
+        ->check(kSeconds);
     declare_limits(verb, line, "1000", "30; 1 without --listen");
 }
 

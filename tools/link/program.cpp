@@ -43,10 +43,12 @@ tl::expected<std::unique_ptr<Role>, std::string> Program::make_role() {
         const Connector::Settings settings{
             options_.name, options_.spread, options_.timeout, options_.streams_max};
         auto connector = std::make_unique<Connector>(context, settings, std::move(*list));
-        if (const auto listens = options_.address ? connector->listen(*options_.address)
-                                                  : tl::expected<void, std::string>();
-            !listens) {
-            return tl::unexpected(listens.error());
+        if (options_.address) {
+            const auto address = connector->listen(*options_.address);
+            if (!address) {
+                return tl::unexpected(address.error());
+            }
+            listens_at_ = *address;
         }
         return connector;
     }
@@ -63,20 +65,20 @@ tl::expected<std::unique_ptr<Role>, std::string> Program::make_role() {
         context, options_.name, std::move(*list), std::move(server), options_.streams_max);
 }
 
-int Program::run() {
+Program::Result Program::run() {
     const auto opened = make_role().and_then([this](std::unique_ptr<Role> role) {
         role_ = std::move(role);
         return agent_.open(options_.agent, keys_.own);
     });
     if (!opened) {
         say(opened.error());
-        return 1;
+        return {.status = 1};
     }
     agent_.on.state = [this](ph_state state, ph_error error) { follow_state(state, error); };
     ev_now_update(EV_DEFAULT);
     deadline_.in(kRegisterMax);
     ev_run(EV_DEFAULT);
-    return status_;
+    return result_;
 }
 
 void Program::follow_state(ph_state state, ph_error error) {
@@ -100,12 +102,19 @@ void Program::follow_state(ph_state state, ph_error error) {
                 : "the router refuses this agent: " +
                       (reason.empty() ? ph_error_text(error) : reason) + "; it tries again");
     } else if (state == PH_TAKEN) {
-        say("another process has registered the id " + agent_.id().to_text() +
-            "; give each host and each expose a key file of its own");
-        quit(1);
+        lose_id();
     } else if (state == PH_REFUSED) {
         registration_failed(error);
     }
+}
+
+void Program::lose_id() {
+    const bool goes_on = listens_at_ && phase_ == Phase::running && !keys_.owner;
+    say("another process has registered the id " + agent_.id().to_text() +
+        (goes_on ? ", so open streams are reset, and this one goes on with a new key" : "") +
+        "; give each host and each expose a key file of its own");
+    result_.listen_again = goes_on ? listens_at_ : std::nullopt;
+    quit(1);
 }
 
 void Program::registration_failed(ph_error error) {
@@ -118,12 +127,15 @@ void Program::registration_failed(ph_error error) {
             "; start one, as with 'posthaste --listen 127.0.0.1:4747', or correct --router");
     } else {
         say("the router refuses this agent: " + (reason.empty() ? ph_error_text(error) : reason) +
-            "; check --key-file and --secret-file");
+            (keys_.owner
+                 ? "; another link has the id of this key file, so give this one a file of its own"
+                 : "; check --key-file and --secret-file"));
     }
     quit(1);
 }
 
 void Program::take_stop_signal() {
+    result_.listen_again.reset();
     if (phase_ != Phase::running) {
         quit(0);
         return;
@@ -151,7 +163,7 @@ void Program::deadline_passed() {
 }
 
 void Program::quit(int status) {
-    status_ = std::max(status_, status);
+    result_.status = std::max(result_.status, status);
     must_quit_ = true;
     advance_.schedule();
 }

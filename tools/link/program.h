@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <tl/expected.hpp>
 
@@ -19,14 +20,20 @@ class Program {
   public:
     Program(Options options, Keys keys, Credentials credentials);
 
-    // Returns the exit status.
-    [[nodiscard]] int run();
+    struct Result {
+        int status = 0;
+        // Another process has taken the id of a `connect` that listened here. A new key will do.
+        std::optional<HostAndPort> listen_again;
+    };
+
+    [[nodiscard]] Result run();
 
   private:
     enum class Phase : std::uint8_t { registering, running, draining, ending };
 
     [[nodiscard]] tl::expected<std::unique_ptr<Role>, std::string> make_role();
     void follow_state(ph_state state, ph_error error);
+    void lose_id();
     void registration_failed(ph_error error);
     void take_stop_signal();
     void deadline_passed();
@@ -39,7 +46,8 @@ class Program {
     controlplane::ServiceNotifier notifier_;
     Agent agent_;
     Phase phase_ = Phase::registering;
-    int status_ = 0;
+    Result result_;
+    std::optional<HostAndPort> listens_at_;
     bool must_quit_ = false;
     bool was_lost_ = false;
     bool deregistered_ = false;

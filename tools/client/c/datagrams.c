@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Single frames for programs that have a transport of their own. A datagram is an inform without
- * the flag acknowledge. So other clients drop it as an answer that nobody waits for. */
+/* Single frames for programs that have a transport of their own. A datagram has the
+ * performative proxy, or inform if it answers, and lacks the flag acknowledge. */
 #include "internal.h"
 
 static const uint64_t kFullSocket = 1 * MS; /* until it is worth another try */
+
+static const unsigned kOfMessages = FRAGMENT | PACKED | ACKNOWLEDGE | PROBE | HEADERS | PART;
 
 static size_t overhead(const ph_core* core) {
     return HEADER + tag_room(&core->identity, TYPE_MESSAGE);
@@ -13,32 +15,33 @@ void ph_core_receive_datagrams(ph_core* core, const ph_datagram_receiver* receiv
     core->receiver = *receiver;
 }
 
-ph_error ph_core_send_datagram(
-    ph_core* core, ph_id to, uint64_t conversation, const void* data, size_t bytes, uint64_t now) {
+ph_error ph_core_send_datagram(ph_core* core, const ph_datagram* datagram, uint64_t now) {
+    const size_t bytes = datagram->bytes;
     if (core->ended) {
         return PH_CLOSED;
     }
     if (bytes > core->deliveries.datagram_bytes - overhead(core)) {
         return PH_TOO_LARGE;
     }
-    const struct frame frame = {.to = to,
+    const struct frame frame = {.to = datagram->peer,
                                 .from = core->id,
-                                .conversation = conversation,
+                                .conversation = datagram->conversation,
                                 .number = next_ticket(core),
                                 .flags = EXTENDED | WANT_ERROR,
                                 .type = TYPE_MESSAGE,
-                                .performative = INFORM,
+                                .performative = datagram->answers ? INFORM : PROXY,
                                 .bytes = bytes};
     uint8_t* const at = output_frame(core, &frame);
     if (at == NULL) {
         return PH_NO_MEMORY;
     }
     if (bytes != 0) {
-        memcpy(at, data, bytes);
+        memcpy(at, datagram->data, bytes);
     }
-    struct path* const path = bytes + overhead(core) >= DATAGRAM_MIN ? path_get(core, &to) : NULL;
+    struct path* const path =
+        bytes + overhead(core) >= DATAGRAM_MIN ? path_get(core, &frame.to) : NULL;
     if (path != NULL) {
-        size_sent_once(core, path, conversation, frame.number, now);
+        size_sent_once(core, path, frame.conversation, frame.number, now);
     }
     return PH_OK;
 }
@@ -54,12 +57,14 @@ uint64_t ph_core_datagrams_wait_until(const ph_core* core, uint64_t now) {
 }
 
 bool datagrams_frame(ph_core* core, const struct frame* frame) {
-    if (core->receiver.datagram == NULL || frame->performative != INFORM ||
-        (frame->flags & ~(WANT_ERROR | TRACE)) != EXTENDED || !same_id(&frame->to, &core->id)) {
+    const bool answers = frame->performative == INFORM;
+    if (core->receiver.datagram == NULL || !(answers || frame->performative == PROXY) ||
+        (frame->flags & (EXTENDED | kOfMessages)) != EXTENDED || !same_id(&frame->to, &core->id)) {
         return false;
     }
-    core->receiver.datagram(
-        core->receiver.context, frame->from, frame->conversation, frame->data, frame->bytes);
+    const ph_datagram datagram = {
+        frame->from, frame->conversation, answers, frame->data, frame->bytes};
+    core->receiver.datagram(core->receiver.context, &datagram);
     return true;
 }
 

@@ -57,7 +57,7 @@ enum { ASK = 1, CANCEL, PROBE_BYTES = 9 }; /* what a probe wants, and its payloa
 
 enum { ALL_STATES = 1, ONLY_UNAVAILABLE = 4 }; /* flags of a query */
 
-enum { FAILURE = 0x07, INFORM = 0x08, REQUEST = 0x13 }; /* FIPA00069 */
+enum { FAILURE = 0x07, INFORM = 0x08, PROXY = 0x0e, REQUEST = 0x13 }; /* FIPA00069 */
 
 enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_TRACE = 3, TLV_TAG = 4, TLV_ERROR = 5, TLV_ADDS = 42 };
 

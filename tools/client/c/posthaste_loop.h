@@ -56,6 +56,16 @@ void ph_sockets_read(ph_sockets* sockets);
 uint64_t ph_sockets_work(ph_sockets* sockets);
 
 /* --- datagrams --- */
+typedef struct ph_datagram {
+    ph_id peer; /* where it goes, or where it has come from */
+    uint64_t conversation;
+    /* It is from the agent that did not begin. Access rules let it pass like an answer, so a
+     * receiver must not take such a one for a caller's. */
+    bool answers;
+    const uint8_t* data;
+    size_t bytes;
+} ph_datagram;
+
 typedef enum ph_refusal_kind {
     PH_REFUSAL_OTHER,
     PH_REFUSAL_GONE,  /* the destination has ended, or has never existed */
@@ -73,19 +83,16 @@ typedef struct ph_refusal {
 
 /* The core calls these while it takes input. They may send datagrams. */
 typedef struct ph_datagram_receiver {
-    void (*datagram)(
-        void* context, ph_id from, uint64_t conversation, const uint8_t* data, size_t bytes);
+    void (*datagram)(void* context, const ph_datagram* datagram);
     /* Also for conversations that the program does not know. */
     void (*refusal)(void* context, const ph_refusal* refusal);
     void* context;
 } ph_datagram_receiver;
 
-/* An agent without a receiver drops datagrams. */
+/* Without a receiver, answers are dropped, and other datagrams are messages. */
 void ph_core_receive_datagrams(ph_core* core, const ph_datagram_receiver* receiver);
-/* Sends one frame once. It passes access rules like an answer. PH_TOO_LARGE: it exceeds the MTU of
- * ph_options. The path may take less. */
-ph_error ph_core_send_datagram(
-    ph_core* core, ph_id to, uint64_t conversation, const void* data, size_t bytes, uint64_t now);
+/* Sends one frame once. PH_TOO_LARGE: it exceeds the MTU of ph_options. The path may take less. */
+ph_error ph_core_send_datagram(ph_core* core, const ph_datagram* datagram, uint64_t now);
 /* The longest datagram that the path to an agent is known to take. While long datagrams are sent,
  * the core probes the path, so the value may rise and fall. */
 size_t ph_core_datagram_bytes(ph_core* core, ph_id to);

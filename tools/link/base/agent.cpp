@@ -55,19 +55,16 @@ tl::expected<void, std::string> Agent::open(const AgentOptions& options, const p
         .context = this};
     sockets_.reset(ph_sockets_open(options.router_list().c_str(), &given, &identity, &key));
     if (!sockets_) {
-        return tl::unexpected(reason_.empty() ? "cannot open a UDP socket: " + error_text(errno)
-                                              : take_reason());
+        return tl::unexpected(
+            reason_.empty() ? "cannot open a UDP socket: " + error_text(errno)
+                            : with_cure(take_reason(), "name the file with the tenant's secret"));
     }
     core_ = ph_sockets_core(sockets_.get());
     const ph_datagram_receiver receiver{
         .datagram =
-            [](void* self,
-               ph_id from,
-               std::uint64_t conversation,
-               const std::uint8_t* data,
-               std::size_t bytes) {
+            [](void* self, const ph_datagram* datagram) {
                 if (const auto& take = static_cast<Agent*>(self)->on.datagram) {
-                    take(id_of(from), conversation, {data, bytes});
+                    take(*datagram);
                 }
             },
         .refusal =
@@ -138,9 +135,8 @@ void Agent::reply(const ph_message& request, std::string_view data, bool failed)
     ph_core_reply(changed_core(), &request, data.data(), data.size(), failed, in_us(Clock::now()));
 }
 
-void Agent::send_datagram(const Id& to, std::uint64_t conversation, Bytes data, Time now) {
-    ph_core_send_datagram(
-        changed_core(), for_library(to), conversation, data.data(), data.size(), in_us(now));
+void Agent::send_datagram(const ph_datagram& datagram, Time now) {
+    ph_core_send_datagram(changed_core(), &datagram, in_us(now));
 }
 
 std::size_t Agent::datagram_bytes(const Id& to) const {

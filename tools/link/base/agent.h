@@ -14,7 +14,6 @@
 #include <tl/expected.hpp>
 #include <vector>
 
-#include "tools/link/base/byte_queue.h"
 #include "tools/link/base/events.h"
 #include "tools/link/base/id.h"
 
@@ -41,7 +40,7 @@ class Agent {
         std::function<void(ph_state, ph_error)> state;
         std::function<void(ph_error)> offers_changed;
         std::function<void(const ph_message&)> request;
-        std::function<void(const Id& from, std::uint64_t conversation, Bytes)> datagram;
+        std::function<void(const ph_datagram&)> datagram;
         std::function<void(const ph_refusal&)> refusal;
     };
 
@@ -72,7 +71,7 @@ class Agent {
     void forget(Ticket ticket);
     void reply(const ph_message& request, std::string_view data, bool failed);
 
-    void send_datagram(const Id& to, std::uint64_t conversation, Bytes data, Time now);
+    void send_datagram(const ph_datagram& datagram, Time now);
     [[nodiscard]] std::size_t datagram_bytes(const Id& to) const;
     [[nodiscard]] Time datagrams_wait_until(Time now) const;
 

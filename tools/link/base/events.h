@@ -15,7 +15,10 @@ using Clock = std::chrono::steady_clock;  // CLOCK_MONOTONIC, as the client libr
 using Time = Clock::time_point;
 using Duration = Clock::duration;
 using Callback = std::function<void()>;
-using namespace std::chrono_literals;
+using std::chrono_literals::operator""ns;
+using std::chrono_literals::operator""us;
+using std::chrono_literals::operator""ms;
+using std::chrono_literals::operator""s;
 
 // The order of callbacks within one turn of the loop. So all that has come is read before a timer
 // takes it for lost, and all that is to be sent leaves together.

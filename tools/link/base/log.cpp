@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <climits>
+#include <csignal>
 #include <cstring>
 #include <map>
 
@@ -39,6 +40,16 @@ void complain(const std::string& text) {
 
 std::string counted(std::size_t count, std::string_view thing) {
     return std::to_string(count) + " " + std::string(thing) + (count == 1 ? "" : "s");
+}
+
+std::string with_cure(const std::string& cause, const std::string& cure) {
+    return cause.find(';') != cause.npos ? cause : cause + "; " + cure;
+}
+
+std::string status_text(unsigned status) {
+    const bool may_be_signal = status > 128 && status < 128 + NSIG;
+    return "status " + std::to_string(status) +
+           (may_be_signal ? " (signal " + std::to_string(status - 128) + ")" : "");
 }
 
 std::string error_text(int error) {

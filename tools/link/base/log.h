@@ -21,4 +21,10 @@ void complain(const std::string& text);
 
 [[nodiscard]] std::string error_text(int error);
 
+// Adds the cure to a text of the client library, unless it has one.
+[[nodiscard]] std::string with_cure(const std::string& cause, const std::string& cure);
+
+// "status 3", or "status 137 (signal 9)".
+[[nodiscard]] std::string status_text(unsigned status);
+
 }  // namespace posthaste::link

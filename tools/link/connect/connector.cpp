@@ -22,9 +22,9 @@ Connector::~Connector() {
     close();
 }
 
-tl::expected<void, std::string> Connector::listen(const HostAndPort& address) {
+tl::expected<HostAndPort, std::string> Connector::listen(const HostAndPort& address) {
     listener_.emplace([this](Descriptor socket) { open(socket_endpoint(std::move(socket))); });
-    return listener_->listen(address);
+    return listener_->listen(address).map([this] { return listener_->name(); });
 }
 
 void Connector::start() {
@@ -90,8 +90,8 @@ std::string Connector::failure_of(const Call& call, const Relay::Result& result)
                "; keep them open until the stream ends";
     }
     if (const unsigned status = command_status(result.code); status != 0) {
-        return "the command of " + settings_.name + " has ended with status " +
-               std::to_string(status) + "; see the standard error of its provider " + provider;
+        return "the command of " + settings_.name + " has ended with " + status_text(status) +
+               "; see the standard error of its provider " + provider;
     }
     if (const std::optional<Ending>& ending = call.connection->ending();
         ending && ending->code != Code::done) {

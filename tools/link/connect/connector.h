@@ -30,9 +30,9 @@ class Connector final : public Role {
     Connector(const RoleContext& context, const Settings& settings, IdList trusted);
     ~Connector() override;
 
-    // Without it, the one stream is that of standard input and output, and the program ends with
-    // it.
-    [[nodiscard]] tl::expected<void, std::string> listen(const HostAndPort& address);
+    // Returns the address with its port. Without this call, the one stream is that of standard
+    // input and output, and the program ends with it.
+    [[nodiscard]] tl::expected<HostAndPort, std::string> listen(const HostAndPort& address);
 
     void start() override;
 

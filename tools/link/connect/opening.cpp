@@ -117,10 +117,9 @@ void Opening::searched(const std::optional<Id>& only,
     } else if (tried_.empty()) {
         all_final_ = false;
     }
-    missing_since_ = missing_since_.value_or(searched_at_);
     const Duration patience =
         all_full_ && !tried_.empty() ? std::min(kFullMax, timeout_) : timeout_;
-    if (all_final_ || now - *missing_since_ >= patience) {
+    if (all_final_ || now - std::max(begun_at_, agent_.registered_at()) >= patience) {
         result_ = tl::unexpected(
             obstacle_ ? obstacle_->text
                       : "nobody offers that name; start 'posthaste-link expose " +

@@ -60,7 +60,6 @@ class Opening {
     std::optional<tl::expected<Accepted, std::string>> result_;
 
     Time begun_at_ = Clock::now();
-    std::optional<Time> missing_since_;  // since when searches have found nobody
     Time search_at_;
     std::set<Id> tried_;
     std::optional<Obstacle> obstacle_;

@@ -74,9 +74,8 @@ std::unique_ptr<Server::Attempt> CommandServer::open(const Id& caller, Opened op
 
 tl::expected<std::unique_ptr<Endpoint>, Code> CommandServer::start(const Id& caller) {
     if (processes_.size() >= processes_max_) {
-        complain("refused a stream: " + command_.front() + " runs " +
-                 counted(processes_.size(), "time") +
-                 "; raise --max-streams, or start another provider");
+        complain("refused a stream: the limit of " + counted(processes_max_, "running command") +
+                 " is reached; raise --max-streams, or start another provider");
         return tl::unexpected(Code::full);
     }
     const auto process = processes_.emplace(processes_.end());

@@ -151,7 +151,7 @@ void Process::exited() {
     watch_.reset();
     exit_code_ = command_code(number);
     if (number != 0 && !kill_at_) {
-        complain(program_ + " has ended with status " + std::to_string(number) +
+        complain(program_ + " has ended with " + status_text(number) +
                  "; its own lines above may say why");
     }
     if (released_) {

@@ -55,6 +55,11 @@ class Dial final : public Server::Attempt {
     Timer timeout_;
 };
 
+// The server may have accepted, answered and reset before we have looked.
+bool has_connected(int error) {
+    return error == 0 || error == ECONNRESET || error == EPIPE;
+}
+
 // This host lacks something; the server may be well.
 bool is_shortage(int error) {
     return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM ||
@@ -70,9 +75,9 @@ SocketServer::SocketServer(HostAndPort name) : name_(std::move(name)), check_([t
 std::unique_ptr<Server::Attempt> SocketServer::open(const Id& /*caller*/, Opened opened) {
     return std::make_unique<Dial>(
         addresses_.front(), [this, opened = std::move(opened)](Descriptor socket, int error) {
-            if (error == 0) {
+            if (has_connected(error)) {
                 connected_at_ = Clock::now();
-                opened(socket_endpoint(std::move(socket)));
+                opened(socket_endpoint(std::move(socket), error));
             } else if (is_shortage(error)) {
                 complain("cannot connect to " + name_.to_text() + ": " + error_text(error) +
                          "; lower --max-streams, or raise the limits of this host");
@@ -134,7 +139,7 @@ void SocketServer::probe(std::size_t index) {
     connected_at_ = Clock::now();
     probe_ = std::make_unique<Dial>(addresses_[index], [this, index](Descriptor, int error) {
         probe_.reset();
-        if (error == 0) {
+        if (has_connected(error)) {
             std::swap(addresses_.front(), addresses_[index]);
             needs_connection_ = false;
             set_fault("");

@@ -10,7 +10,6 @@ namespace posthaste::link {
 namespace {
 
 constexpr Duration kRepeat = 250ms;  // between two tries of a path that is silent
-constexpr Duration kHandshakeMax = 10s;
 constexpr Duration kGoneMax = 2s;
 constexpr Duration kSilenceMax = 10s;
 constexpr Duration kRouterAwayMax = 60s;
@@ -41,6 +40,7 @@ Connection::Connection(const ConnectionContext& context,
       due_([this] { send_.schedule(); }),
       silence_([this] { check_silence(); }),
       expiry_(std::move(expired)) {
+    liveness_.waiting(Clock::now());
     silence_.every(kRepeat);
 }
 
@@ -65,12 +65,13 @@ void Connection::take_packet(Bytes packet) {
         fail(error);
         return;
     }
-    liveness_.heard(now);
     send_.schedule();
     if (!listed_as_) {
         check_handshake();
     }
+    // Before that, short packets may pass on a path that is too narrow for the handshake.
     if (is_ready()) {
+        liveness_.heard(now);
         for (std::shared_ptr<Stream>& stream : session_->take_opened()) {
             context_.user.stream_opened(*this, std::move(stream));
         }
@@ -156,19 +157,24 @@ bool Connection::send_packets(Time now) {
             return false;
         }
         last_sent_.assign(buffer.begin(), buffer.begin() + length);
-        context_.agent.send_datagram(peer_, conversation_, last_sent_, now);
-        sent_at_ = now;
+        send_last_packet(now);
         sent += last_sent_.size();
     }
     return true;
+}
+
+void Connection::send_last_packet(Time now) {
+    const bool answers = side_ == Side::provider;
+    context_.agent.send_datagram(
+        {for_library(peer_), conversation_, answers, last_sent_.data(), last_sent_.size()}, now);
+    sent_at_ = now;
 }
 
 // QUIC doubles its pauses in an outage, and would find a router's return that late. A copy of the
 // last packet finds it soon, and does no harm (RFC 9000, 12.3).
 void Connection::repeat_last_packet(Time now) {
     if (!last_sent_.empty() && now - sent_at_ >= kRepeat / 2) {
-        context_.agent.send_datagram(peer_, conversation_, last_sent_, now);
-        sent_at_ = now;
+        send_last_packet(now);
     }
 }
 
@@ -178,13 +184,13 @@ void Connection::check_silence() {
         liveness_.router_away(now);
     }
     const Duration silence = liveness_.silence(now);
-    if (liveness_.unexplained_silence(now) >= kSilenceMax || silence >= kRouterAwayMax ||
-        (!listed_as_ && now - begun_at_ >= kHandshakeMax)) {
+    if (liveness_.unexplained_silence(now) >= kSilenceMax ||
+        silence >= (listed_as_ ? kRouterAwayMax : kSilenceMax)) {
         lose(ending_by_silence());
     } else if (silence >=
                kRepeat / 2 + 2 * Duration(ng::statistics(session_->conn()).smoothed_rtt)) {
         repeat_last_packet(now);
-    } else if (silence == 0s && listed_as_) {
+    } else if (silence == 0s) {
         silence_.stop();
     }
 }
@@ -205,8 +211,11 @@ void Connection::fail(int error) {
             std::nullopt);
     } else if (error == NGTCP2_ERR_DRAINING) {
         const ng::CloseError said = ng::close_error_of_peer(conn);
-        end(Ending::by_peer(said.of_application ? Code{said.code} : Code::reset,
-                            context_.listed_as.to_text()),
+        // In a handshake QUIC hides the code (RFC 9000, 10.2.3). Links close then only for silence.
+        const bool has_given_up = !said.of_application && said.code == NGTCP2_APPLICATION_ERROR;
+        end(has_given_up ? Ending::by_narrow_path(std::nullopt)
+                         : Ending::by_peer(said.of_application ? Code{said.code} : Code::reset,
+                                           context_.listed_as.to_text()),
             std::nullopt);
     } else {
         const bool is_mute = error == NGTCP2_ERR_DROP_CONN || error == NGTCP2_ERR_RETRY;

@@ -78,6 +78,7 @@ class Connection {
     void check_handshake();
     void send();
     [[nodiscard]] bool send_packets(Time now);
+    void send_last_packet(Time now);
     void repeat_last_packet(Time now);
     void check_silence();
     void fail(int error);
@@ -92,7 +93,6 @@ class Connection {
     std::optional<Id> listed_as_;
     std::optional<Ending> ending_;
     Liveness liveness_;
-    Time begun_at_ = Clock::now();
     Time sent_at_;
     std::vector<std::uint8_t> last_sent_;
     std::uint64_t last_received_ = 0;  // the end of its authentication tag

@@ -7,9 +7,7 @@
 namespace posthaste::link {
 
 Connections::Connections(const ConnectionContext& context) : context_(context) {
-    context_.agent.on.datagram = [this](const Id& from, std::uint64_t conversation, Bytes packet) {
-        take_datagram(from, conversation, packet);
-    };
+    context_.agent.on.datagram = [this](const ph_datagram& datagram) { take_datagram(datagram); };
     context_.agent.on.refusal = [this](const ph_refusal& refusal) {
         if (const auto found = connections_.find(refusal.conversation);
             found != connections_.end()) {
@@ -47,26 +45,29 @@ std::vector<std::shared_ptr<Connection>> Connections::all() const {
 }
 
 void Connections::close_all(bool streams_have_ended) {
-    streams_max_ = 0;
+    closed_ = true;
     for (const std::shared_ptr<Connection>& connection : all()) {
         connection->close({streams_have_ended ? Code::done : Code::stopped, "posthaste-link ends"});
     }
 }
 
-void Connections::take_datagram(const Id& from, std::uint64_t conversation, Bytes packet) {
+void Connections::take_datagram(const ph_datagram& datagram) {
     constexpr std::uint8_t kLongHeader = 0x80;
-    const auto found = connections_.find(conversation);
-    if (packet.empty()) {
+    const Id from = id_of(datagram.peer);
+    const Bytes packet(datagram.data, datagram.bytes);
+    const bool provides = streams_max_ != 0;
+    // A caller whose packets passed as answers would get round the access rules.
+    if (packet.empty() || datagram.answers == provides) {
         return;
     }
-    if (found != connections_.end()) {
+    if (const auto found = connections_.find(datagram.conversation); found != connections_.end()) {
         if (found->second->peer() == from) {
             found->second->take_packet(packet);
         }
-    } else if (streams_max_ != 0 && (packet[0] & kLongHeader) != 0) {
-        accept(from, conversation, packet);
-    } else if (streams_max_ != 0) {
-        send_stateless_reset(from, conversation, packet);
+    } else if (provides && !closed_ && (packet[0] & kLongHeader) != 0) {
+        accept(from, datagram.conversation, packet);
+    } else if (provides && !closed_) {
+        send_stateless_reset(from, datagram.conversation, packet);
     }
 }
 
@@ -106,7 +107,8 @@ void Connections::send_stateless_reset(const Id& to, std::uint64_t conversation,
     if (context_.credentials.write_reset_token(id, token.data()) &&
         ngtcp2_pkt_write_stateless_reset(
             reset.data(), reset.size(), token.data(), random.data(), random.size()) > 0) {
-        context_.agent.send_datagram(to, conversation, reset, Clock::now());
+        context_.agent.send_datagram(
+            {for_library(to), conversation, true, reset.data(), reset.size()}, Clock::now());
     }
 }
 

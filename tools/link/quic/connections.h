@@ -22,7 +22,7 @@ class Connections {
     explicit Connections(const ConnectionContext& context);
     ~Connections();
 
-    // From now on others may connect, and each may open so many streams.
+    // Makes this agent a provider, which does not dial. Each caller may open so many streams.
     void accept_callers(std::size_t streams_max) { streams_max_ = streams_max; }
 
     // Null: there is no memory.
@@ -34,12 +34,13 @@ class Connections {
 
   private:
     [[nodiscard]] std::shared_ptr<Connection> make(const Id& peer, std::uint64_t conversation);
-    void take_datagram(const Id& from, std::uint64_t conversation, Bytes packet);
+    void take_datagram(const ph_datagram& datagram);
     void accept(const Id& from, std::uint64_t conversation, Bytes packet);
     void send_stateless_reset(const Id& to, std::uint64_t conversation, Bytes packet);
 
     ConnectionContext context_;
-    std::size_t streams_max_ = 0;
+    std::size_t streams_max_ = 0;  // 0: this agent only calls
+    bool closed_ = false;
     std::map<std::uint64_t, std::shared_ptr<Connection>> connections_;
     std::list<std::uint64_t> unproven_;  // the oldest first; some are proven or gone by now
 };

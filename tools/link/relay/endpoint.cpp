@@ -15,7 +15,7 @@ namespace {
 
 class SocketEndpoint final : public Endpoint {
   public:
-    explicit SocketEndpoint(Descriptor socket) : socket_(std::move(socket)) {
+    SocketEndpoint(Descriptor socket, int error) : socket_(std::move(socket)), error_(error) {
         constexpr int kKeepAliveSeconds = 15;
         set(IPPROTO_TCP, TCP_NODELAY, 1);
         // A socket that was closed looks like one that was half closed, until it answers a probe.
@@ -36,6 +36,8 @@ class SocketEndpoint final : public Endpoint {
 
     void close_output() override { ::shutdown(socket_.get(), SHUT_WR); }
 
+    [[nodiscard]] int earlier_error() const override { return error_; }
+
     [[nodiscard]] std::size_t bytes_in_kernel() const override {
         int count = 0;
         return ::ioctl(socket_.get(), SIOCOUTQ, &count) == 0 ? static_cast<std::size_t>(count) : 0;
@@ -48,6 +50,7 @@ class SocketEndpoint final : public Endpoint {
     }
 
     Descriptor socket_;
+    int error_;
 };
 
 // Other processes may share the flags of these files, so it puts them back.
@@ -86,8 +89,8 @@ class StandardEndpoint final : public Endpoint {
 
 }  // namespace
 
-std::unique_ptr<Endpoint> socket_endpoint(Descriptor socket) {
-    return std::make_unique<SocketEndpoint>(std::move(socket));
+std::unique_ptr<Endpoint> socket_endpoint(Descriptor socket, int error) {
+    return std::make_unique<SocketEndpoint>(std::move(socket), error);
 }
 
 std::unique_ptr<Endpoint> standard_endpoint() {

@@ -25,6 +25,9 @@ class Endpoint {
     [[nodiscard]] virtual int output() const = 0;
     virtual void close_output() = 0;
 
+    // An errno that writing would have found, but that was reported before. 0: none.
+    [[nodiscard]] virtual int earlier_error() const { return 0; }
+
     void end_well() { ends_well_ = true; }
 
     // Bytes that were written, and that a failure would discard.
@@ -44,8 +47,8 @@ class Endpoint {
     bool ends_well_ = false;
 };
 
-// A connected TCP socket. A failure resets it.
-[[nodiscard]] std::unique_ptr<Endpoint> socket_endpoint(Descriptor socket);
+// A connected TCP socket. A failure resets it. `error` is one that it has reported already.
+[[nodiscard]] std::unique_ptr<Endpoint> socket_endpoint(Descriptor socket, int error = 0);
 
 // Standard input and output of this process.
 [[nodiscard]] std::unique_ptr<Endpoint> standard_endpoint();

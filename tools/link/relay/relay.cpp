@@ -46,6 +46,9 @@ Relay::Relay(std::unique_ptr<Endpoint> endpoint,
     if (input_ended) {
         end_input();
     }
+    if (const int error = endpoint_->earlier_error(); error != 0) {
+        fail_output(error);
+    }
     linger_.in(0s);
 }
 
