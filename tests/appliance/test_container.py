@@ -120,6 +120,18 @@ def test_the_image_serves_agents_without_privileges(podman: Podman, user: int) -
     assert "open to all" in podman.log("alone")
 
 
+def test_the_image_links_a_command_without_privileges(podman: Podman) -> None:
+    podman("run", "--detach", "--name=alone", *CONFINED, NAME)
+    await_success(podman, "exec", "alone", "posthastectl", "show", "ports")
+    podman("run", "--detach", "--name=link", "--network=container:alone", *CONFINED,
+           "--entrypoint=posthaste-link", NAME,
+           "expose", "text/upper", "--allow-anyone", "--", "tr", "a-z", "A-Z")
+    assert podman("exec", "--interactive", "alone", "posthaste-link", "connect", "text/upper",
+                  "--timeout=60", input="hello") == "HELLO"
+    podman("stop", "--time=60", "link")
+    assert podman.inspect("link")["State"]["ExitCode"] == 0
+
+
 def test_the_health_check_follows_the_router_and_sigterm_ends_it(
         podman: Podman, image: pathlib.Path, measured: Measured) -> None:
     # Podman takes the health check only if it reads the file as Docker does.

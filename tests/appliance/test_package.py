@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import concurrent.futures
+import contextlib
 import os
 import pathlib
 import re
 import shutil
+import socket
 import statistics
 import time
 from collections.abc import Callable, Iterator
@@ -19,11 +21,15 @@ from container import Container
 from debian_system import install_debian, proxy_variables
 from lab.laboratory import ROOT, Laboratory, client
 from lab.namespaces import link, run, wait_until
+from lab.page import code_blocks
 from lab.tshark import read_fields
+from link_services import FOLDER, Instance, LinkServices, call_echo
 from messages import await_forwarding
+from testing import npm
 
 INSTALL = "apt-get install --yes"
 ROUTER = "/packages/posthaste_*.deb /packages/posthastectl_*.deb"
+LINK = "/packages/posthaste-link_*.deb /packages/libposthaste1_*.deb"
 Measured = Callable[[str, float], None]
 
 
@@ -45,8 +51,8 @@ def debian_with_router(lab: Laboratory, packages: pathlib.Path, measured: Measur
     measured("empty Debian to running service", time.monotonic() - began)
     link(lab.namespace("agents"), "edge", debian.space, "eth1")
     lab.namespaces["agents"].address("edge", "192.0.2.2/24")
-    download(root, f"{INSTALL} --no-install-recommends --download-only /packages/*.deb")
-    debian.shell(f"{INSTALL} --no-install-recommends /packages/*.deb")
+    download(root, f"{INSTALL} --no-install-recommends --download-only /packages/*.deb nodejs")
+    debian.shell(f"{INSTALL} --no-install-recommends /packages/*.deb nodejs")
     return debian
 
 
@@ -61,6 +67,32 @@ def connected_configuration(debian: Container) -> Iterator[pathlib.Path]:
     print(debian.output("journalctl --lines 40 --unit posthaste"))
     ini.write_text(installed)
     debian.shell("systemctl restart posthaste")
+
+
+@pytest.fixture(name="links")
+def link_services(lab: Laboratory, debian: Container) -> Iterator[LinkServices]:
+    with contextlib.closing(LinkServices(lab, debian)) as links:
+        yield links
+
+
+@pytest.fixture(name="everything")
+def service_of_the_page(debian: Container, links: LinkServices) -> Instance:
+    """The MCP server of configs/mcp.md. Another instance leads to it from port 3001."""
+    if not (debian.root / "opt/mcp").exists():
+        try:
+            shutil.copytree(npm.packages(), debian.root / "opt/mcp/node_modules", symlinks=True)
+        except npm.MissingProgram as missing:
+            pytest.skip(str(missing))
+    settings, commands = code_blocks(ROOT / "configs/mcp.md", "As a service")
+    server = links.configure("everything", settings)
+    links.list_ids("callers.txt")
+    links.list_ids("servers.txt", debian.output(commands))
+    caller = links.start("caller",
+                         f"connect mcp/everything --trust {FOLDER}/servers.txt --listen 3001")
+    links.list_ids("callers.txt", *caller.ids())
+    server.systemctl("reload")
+    server.await_line(r"callers.txt: 1 id")
+    return server
 
 
 def replace(file: pathlib.Path, old: str, new: str) -> None:
@@ -190,6 +222,94 @@ def test_the_dissector_is_where_wireshark_looks(lab: Laboratory, debian: Contain
     wrpcap(str(lab.folder / "frame.pcap"), IP() / UDP(sport=50000, dport=4747) / frame)
     assert read_fields((lab.folder / "frame.pcap").read_bytes(), ["posthaste.payload"],
                        dissector=pathlib.Path(script)) == [[b"seen".hex()]]
+
+
+def test_the_link_needs_neither_dpdk_nor_the_router(debian: Container) -> None:
+    planned = debian.output(f"{INSTALL} --simulate --option Dir::State::status=/dev/null {LINK}")
+    names = re.findall(r"^Inst (\S+)", planned, flags=re.M)
+    assert {"posthaste-link", "libc6"} <= set(names)
+    assert not [name for name in names if re.match(r"librte|dpdk|python|posthaste(ctl)?$", name)]
+
+
+def test_a_stopped_link_lets_its_command_finish(links: LinkServices, everything: Instance) -> None:
+    with links.connection(3001) as stream:
+        assert call_echo(stream, "before") == "Echo: before"
+        everything.systemctl("stop --no-block")
+        everything.await_line("draining 1 stream")
+        assert call_echo(stream, "meanwhile") == "Echo: meanwhile"
+    everything.systemctl("stop")
+    assert everything.shown("Result") == "success"
+
+
+def test_a_reload_of_the_link_removes_a_caller(links: LinkServices, everything: Instance) -> None:
+    pid = everything.shown("MainPID")
+    with links.connection(3001) as stream:
+        assert call_echo(stream, "listed") == "Echo: listed"
+        links.list_ids("callers.txt")
+        everything.systemctl("reload")
+        with pytest.raises(ConnectionResetError):
+            stream.recv(1)
+    assert everything.shown("MainPID") == pid
+
+
+def test_a_link_keeps_its_id_over_a_crash_and_an_upgrade(
+        debian: Container, links: LinkServices, everything: Instance) -> None:
+    debian.shell(f"kill -KILL {everything.shown('MainPID')}")
+    everything.ids(2)
+    debian.shell(f"{INSTALL} --reinstall {LINK}")
+    assert everything.ids(3) == 3 * (links.folder / "servers.txt").read_text().split()
+    with links.connection(3001) as stream:
+        assert call_echo(stream, "again") == "Echo: again"
+
+
+def test_the_command_of_a_link_is_confined(links: LinkServices) -> None:
+    script = "echo $GREETING; id -u; touch own; ls; ls /var/lib/posthaste-link/*/key.pem; " \
+             "grep -E '^(CapBnd|NoNewPrivs|Seccomp):' /proc/self/status"
+    links.start("shell", "expose test/shell --allow-anyone -- /bin/sh -s 'one word'", "GREETING=hi")
+    caller = links.start("caller", "connect test/shell --listen 3001")
+    with links.connection(3001) as stream, stream.makefile() as output:
+        stream.sendall(f"echo $#; {script}\n".encode())
+        stream.shutdown(socket.SHUT_WR)
+        count, greeting, user, *rest = output.read().splitlines()
+    assert (count, greeting) == ("1", "hi")
+    assert user not in ("0", caller.shown("UID"))
+    assert rest == ["own", "/var/lib/posthaste-link/shell/key.pem", f"CapBnd:\t{0:016}",
+                    "NoNewPrivs:\t1", "Seccomp:\t2"]
+
+
+def test_a_link_asks_the_kernel_about_its_server(debian: Container, links: LinkServices) -> None:
+    web = links.start("web", "expose test/web --allow-anyone 3002")
+    links.start("caller", "connect test/web --listen 3001")
+    with debian.space.socket(socket.AF_INET, socket.SOCK_STREAM) as server:
+        server.settimeout(60)
+        server.bind(("127.0.0.1", 3002))
+        server.listen()
+        web.ids()
+        with links.connection(3001) as stream:
+            stream.sendall(b"!")
+            with server.accept()[0] as first:
+                assert first.recv(1) == b"!", "no probe has connected"
+
+
+def test_a_link_with_wrong_settings_is_not_started_again(debian: Container,
+                                                         links: LinkServices) -> None:
+    wrong = links.configure("wrong", "ARGUMENTS=expose test/web 3002")
+    assert debian.shell(f"systemctl start {wrong.unit}", check=False).returncode != 0
+    wrong.await_line("--allow")
+    assert (wrong.shown("ActiveState"), wrong.shown("NRestarts")) == ("failed", "0")
+    assert wrong.key.exists()
+
+
+def test_remove_stops_the_links_and_purge_deletes_their_keys(debian: Container,
+                                                             links: LinkServices) -> None:
+    caller = links.start("caller", "connect test/web --listen 3001")
+    caller.systemctl("enable")
+    debian.shell("apt-get remove --yes posthaste-link")
+    assert caller.shown("ActiveState") == "inactive" and caller.key.exists()
+    debian.shell("apt-get purge --yes posthaste-link")
+    assert not caller.key.exists()
+    assert not list(debian.root.glob("etc/systemd/system/*/posthaste-link*"))
+    links.instances.clear()
 
 
 def test_remove_keeps_the_data_and_purge_deletes_it(debian: Container) -> None:

@@ -10,6 +10,7 @@ import sys
 import pytest
 
 from lab.laboratory import ROOT, Laboratory, program
+from lab.link import link_program
 from lab.namespaces import run
 
 PACKAGING = ROOT / "tools/packaging"
@@ -37,9 +38,10 @@ def rendered(page: pathlib.Path) -> str:
 
 def completed(generated: pathlib.Path, build: pathlib.Path, line: str) -> set[str]:
     name, *words = line.split(" ")
+    path = program(build.resolve(), {"posthaste-link": "link/posthaste-link"}.get(name, name))
     script = f'''source completions/{name}; COMP_WORDS=("$@"); COMP_CWORD={len(words)}
                  _{name} "$1"; echo "${{COMPREPLY[@]}}"'''
-    done = run("bash", "-c", script, "bash", program(build.resolve(), name), *words, cwd=generated)
+    done = run("bash", "-c", script, "bash", path, *words, cwd=generated)
     assert not done.stderr
     return set(done.stdout.split())
 
@@ -61,6 +63,23 @@ def test_manual_and_completion_have_every_option(generated: pathlib.Path, build:
     assert "--version" in options
     assert options <= set(rendered(generated / f"{name}.1").split())
     assert options == completed(generated, build, f"{name} --")
+
+
+@pytest.mark.parametrize("verb", manuals.LINK_VERBS)
+def test_manual_and_completion_have_every_option_of_the_link(
+        generated: pathlib.Path, build: pathlib.Path, verb: str) -> None:
+    told = "".join(run(link_program(build), *words, "--help").stdout for words in ([], [verb]))
+    options = set(re.findall(r"^ +(?:-\w, ?)?(--[\w-]+)", told, flags=re.M))
+    assert "--key-file" in options
+    text = rendered(generated / "posthaste-link.1")
+    assert options <= set(text.split()) and f"posthaste-link {verb} " in text
+    assert options == completed(generated, build, f"posthaste-link {verb} --")
+    assert set(manuals.LINK_VERBS) == completed(generated, build, "posthaste-link ")
+
+
+def test_the_manual_has_the_settings_of_the_link_service(generated: pathlib.Path) -> None:
+    comments = re.findall(r"^#(.*)", (PACKAGING / "link/example.conf").read_text(), flags=re.M)
+    assert " ".join("".join(comments).split()) in rendered(generated / "posthaste-link.1")
 
 
 def test_the_manual_has_every_key(generated: pathlib.Path) -> None:
@@ -88,6 +107,8 @@ def test_the_manual_has_every_metric(generated: pathlib.Path, build: pathlib.Pat
     ("posthastectl selftest --config posthaste.i", {"posthaste.ini.5"}),
     ("posthastectl policy test posthaste.i", {"posthaste.ini.5"}),
     ("posthastectl -s missing.sock show agents --port ", set()),
+    ("posthaste-link --router 192.0.2.1 connect mcp/files --trust posthaste.i",
+     {"posthaste.ini.5"}),
     ("posthaste --check posthaste.i", {"posthaste.ini.5"}),
     ("posthaste posthaste.i", {"posthaste.ini.5"})])
 def test_bash_completes(generated: pathlib.Path, build: pathlib.Path, line: str,
@@ -114,6 +135,13 @@ def test_systemd_accepts_the_unit(build: pathlib.Path, tmp_path: pathlib.Path) -
     unit = tmp_path / "posthaste.service"
     unit.write_text(text.replace("/usr/bin", str(build.resolve() / "controlplane"))
                     .replace("/usr/share/posthaste", str(PACKAGING)))
+    assert unit.name not in run("systemd-analyze", "verify", "--man=no", unit).stderr
+
+
+def test_systemd_accepts_the_template_of_the_link(tmp_path: pathlib.Path) -> None:
+    unit = tmp_path / "posthaste-link@files.service"
+    unit.write_text((PACKAGING / "debian/posthaste-link@.service").read_text()
+                    .replace("/usr/share/posthaste-link", str(PACKAGING / "link")))
     assert unit.name not in run("systemd-analyze", "verify", "--man=no", unit).stderr
 
 

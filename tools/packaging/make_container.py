@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Makes a container image in OCI format with the router, posthastectl and posthaste-agent. Needs
-root. The image has the same release of Debian as this machine."""
+"""Makes a container image in OCI format with the router, posthastectl, posthaste-agent and
+posthaste-link. Needs root. The image has the same release of Debian as this machine."""
 from __future__ import annotations
 
 import argparse
@@ -22,13 +22,14 @@ from small_system import InstalledSystem
 NAME = "localhost/posthaste:latest"
 USER_ID = 4747
 SECOND = 10**9  # the format counts nanoseconds
+PACKAGES = (*OWN_PACKAGES, "posthaste-link", "libposthaste1")
 # The libraries that these load are added. DPDK finds its drivers only at run time.
-KEPT_PACKAGES = (*OWN_PACKAGES, "base-files", "busybox", "netbase", "librte-mempool-ring*",
+KEPT_PACKAGES = (*PACKAGES, "base-files", "busybox", "netbase", "librte-mempool-ring*",
                  "librte-net-null*", "ncurses-base", "gcc-*-base", "python3-minimal",
                  "python3.*-minimal", "libpython3.*-minimal", "libpython3.*-stdlib")
 LEFT_OUT = ("usr/lib/*/gconv/*", "usr/lib/systemd/*", "usr/bin/py3*", "usr/share/python3/*",
             "usr/share/bash-completion/*", "usr/share/lintian/*", "usr/share/gdb/*",
-            "usr/share/gcc/*", "usr/share/posthaste/*", "etc/posthaste/*",
+            "usr/share/gcc/*", "usr/share/posthaste*", "etc/posthaste*",
             *(f"usr/lib/python3*/lib-dynload/{module}.*"
               for module in ("_curses*", "_dbm", "nis", "readline", "_test*")),
             *(f"usr/lib/python3*/{folder}/*" for folder in ("pydoc_data", "test", "unittest")))
@@ -86,7 +87,7 @@ def configure_system(root: pathlib.Path) -> None:
     (root / "etc/group").write_text(f"root:x:0:\nposthaste:x:{USER_ID}:\n")
     (root / "etc/nsswitch.conf").write_text("passwd: files\ngroup: files\nhosts: files dns\n")
     run("chroot", root, "/usr/bin/python3", "-B", "-c", COMPILE, env={"PATH": os.environ["PATH"]})
-    for program in ("posthaste", "posthastectl", "posthaste-agent"):
+    for program in ("posthaste", "posthastectl", "posthaste-agent", "posthaste-link"):
         run("chroot", root, "/usr/bin/env", "PYTHONDONTWRITEBYTECODE=1", f"/usr/bin/{program}",
             "--help")
 
@@ -123,7 +124,7 @@ def main() -> None:
     os.umask(0o022)
     if options.packages is None:
         make_packages(OUTPUT)
-    packages = own_packages(options.packages or OUTPUT)
+    packages = own_packages(options.packages or OUTPUT, PACKAGES)
     version = run("dpkg-deb", "--field", packages[0], "Version").strip()
     options.output.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="container-", dir=options.output.parent) as scratch:

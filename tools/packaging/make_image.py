@@ -11,6 +11,7 @@ import shlex
 import shutil
 import sys
 import tempfile
+from collections.abc import Sequence
 
 from build_steps import HERE, ROOT, Failed, exit_status, run, step
 from debian_system import install_debian, machine_suite
@@ -42,9 +43,9 @@ PRIVATE_FILES = ("etc/*resolv.conf*", "etc/ssh/ssh_host_*", "run/**/*resolv*",
                  "var/lib/dbus/machine-id", "var/lib/systemd/random-seed", "var/log/**/*")
 
 
-def own_packages(folder: pathlib.Path) -> list[pathlib.Path]:
+def own_packages(folder: pathlib.Path, names: Sequence[str] = OWN_PACKAGES) -> list[pathlib.Path]:
     packages = []
-    for name in OWN_PACKAGES:
+    for name in names:
         found = list(folder.glob(f"{name}_*.deb"))
         if len(found) != 1:
             raise Failed(f"{folder} must have one file {name}_*.deb, but has {len(found)}; "

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Makes the Debian packages: the router, posthastectl, the clients and the Wireshark dissector."""
+"""Makes the Debian packages: the router, posthastectl, posthaste-link, the clients and the
+Wireshark dissector."""
 from __future__ import annotations
 
 import argparse
@@ -17,7 +18,8 @@ from build_steps import HERE, ROOT, Failed, exit_status, run, step
 from debian_system import machine_suite
 
 OUTPUT = ROOT / "build-packages"
-TARGETS = ("controlplane/posthaste", "tools/posthastectl", "tools/client/c/libposthaste.so.1.0.0")
+TARGETS = ("controlplane/posthaste", "tools/posthastectl", "tools/link/posthaste-link",
+           "tools/client/c/libposthaste.so.1.0.0")
 
 
 def source_time() -> int:

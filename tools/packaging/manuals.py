@@ -20,6 +20,7 @@ Row = dict[str, Any]  # of a table that the router prints as JSON
 PAGES = {"posthaste.1": "message router for agents",
          "posthastectl.1": "inspect and control a Posthaste router",
          "posthaste-agent.1": "send and receive Posthaste messages in a shell",
+         "posthaste-link.1": "carry encrypted streams between programs, by name",
          "posthaste.ini.5": "configuration of the Posthaste router",
          "posthaste-metrics.7": "metrics of the Posthaste router"}
 FILES = {"/etc/posthaste/posthaste.ini": "The configuration of posthaste.service.",
@@ -27,6 +28,14 @@ FILES = {"/etc/posthaste/posthaste.ini": "The configuration of posthaste.service
          "$XDG_RUNTIME_DIR/posthaste/, /tmp/posthaste-UID/": "Lock and admin socket of --listen.",
          "/var/lib/posthaste/": "The store and the keyring.",
          "/usr/share/doc/posthaste/": "Examples, and how to install and operate a router."}
+LINK_FILES = {
+    "/etc/posthaste-link/INSTANCE.conf": "The settings of posthaste-link@INSTANCE.service.",
+    "/etc/posthaste-link/INSTANCE.secret": "The tenant's secret, if the router asks for a token. "
+    "Only root needs to read it.",
+    "/var/lib/posthaste-link/INSTANCE/key.pem": "The key of the instance, made at its first start.",
+    "/var/lib/posthaste-link/INSTANCE/home/": "The home and working folder of its commands.",
+    "/usr/share/doc/posthaste-link/": "A guide for MCP and A2A servers, and the reference."}
+LINK_VERBS = ("expose", "connect", "id")
 LOCAL_COMMANDS = ("doctor", "selftest")  # posthastectl runs them without a router
 
 
@@ -60,6 +69,8 @@ def read_help(*command: object) -> Help:
             for entry in re.split(r"\n(?= {2,4}\S)", rest):
                 term, *words = re.split(r"\s{2,}", entry.strip())
                 found.arguments[re.sub(r",(?=-)", ", ", term)] = " ".join(words)
+        elif first == "Subcommands:":
+            continue  # each has a help of its own
         elif not found.description:
             found.description = block
         else:
@@ -142,6 +153,13 @@ def metric_sections(metrics: Iterable[Row]) -> Iterator[str]:
         yield from items({f"{metric['name']}{labels} ({metric['type']})": metric["help"]})
 
 
+def service_section(settings: str) -> Iterator[str]:
+    """The comments of a file of settings. Their indented lines are examples."""
+    yield ".SH SERVICE"
+    for line in re.findall(r"^# ?(.*)", settings, flags=re.M):
+        yield f".RS\n{roff(line.strip())}\n.RE" if line.startswith(" ") else roff(line) or ".PP"
+
+
 def page(file: str, version: str, body: Iterable[str]) -> str:
     name, section = file.rsplit(".", 1)
     day = time.strftime("%F", time.gmtime(float(os.environ.get("SOURCE_DATE_EPOCH", time.time()))))
@@ -174,6 +192,19 @@ def completion(program: str, options: Mapping[str, Mapping[str, str]],
     return text
 
 
+def write_link_manual(link: pathlib.Path, version: str, output: pathlib.Path) -> None:
+    told = read_help(link)
+    verbs = {verb: read_help(link, verb) for verb in LINK_VERBS}
+    body = [*program_sections(told, (line for verb in verbs.values()
+                                     for line in command_entry(verb))),
+            *service_section((HERE / "link/example.conf").read_text()),
+            ".SH FILES", *items(LINK_FILES)]
+    (output / "posthaste-link.1").write_text(page("posthaste-link.1", version, body),
+                                             encoding="utf-8")
+    options = {name: each.options() for name, each in {"": told, **verbs}.items()}
+    (output / "completions/posthaste-link").write_text(completion("posthaste-link", options, {}))
+
+
 def write_manuals(build: pathlib.Path, output: pathlib.Path) -> None:
     router, ctl = build / "controlplane/posthaste", build / "tools/posthastectl"
     agent = (sys.executable, "-B", HERE / "posthaste-agent")
@@ -197,6 +228,7 @@ def write_manuals(build: pathlib.Path, output: pathlib.Path) -> None:
     version = run(router, "--version").split()[1]
     for file, body in bodies.items():
         (output / file).write_text(page(file, version, body), encoding="utf-8")
+    write_link_manual(build / "tools/link/posthaste-link", version, output)
 
     options = {name: told.options() for name, told in {"": ctl_help, **local}.items()}
     parameters = {}
