@@ -130,6 +130,7 @@ def test_the_image_links_a_command_without_privileges(podman: Podman) -> None:
                   "--timeout=60", input="hello") == "HELLO"
     podman("stop", "--time=60", "link")
     assert podman.inspect("link")["State"]["ExitCode"] == 0
+    podman("rm", "link")  # before the container whose network it has
 
 
 def test_the_health_check_follows_the_router_and_sigterm_ends_it(
