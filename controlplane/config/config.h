@@ -178,7 +178,7 @@ struct ClusterConfig {                          // [cluster]; without an address
 };
 
 struct StoreConfig {              // [store]
-    std::string path;             // SQLite file; empty: nothing survives a restart
+    std::string path;             // SQLite file; empty: there is none
     std::uint32_t commit_ms = 2;  // registrations are collected for this time
 
     friend bool operator==(const StoreConfig&, const StoreConfig&) = default;

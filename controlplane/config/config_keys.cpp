@@ -126,7 +126,7 @@ constexpr KeyRow kGeneralKeys[] = {
          .max = 10'000,
          .unit = "us",
          .help = "Pause of an idle worker between two polls. A worker whose ports are all "
-                 "af_packet sleeps until a frame arrives. 0: polls without pause."}),
+                 "af_packet or sockets sleeps until a frame arrives. 0: polls without pause."}),
     field<&DataplaneConfig::shed>(
         {.name = "shed",
          .help = "While a receive ring is more than half full, drop messages of low priority "

@@ -137,7 +137,7 @@ constexpr KeyRow kClusterKeys[] = {
          .rule = TextRule::path,
          .example = "/var/lib/posthaste/posthaste.db",
          .help = "SQLite file for registered agents and the generation number of this router. Not "
-                 "set: nothing survives a restart."}),
+                 "set: agents survive only a restart within a minute."}),
     field<&StoreConfig::commit_ms>(
         {.name = "commit_ms",
          .min = 0,
