@@ -119,7 +119,7 @@ class Process::Pipes final : public Endpoint {
 Process::Process() : step_([this] { step(); }) {}
 
 Process::~Process() {
-    if (pid_ != 0 && (!exit_code_ || kill_at_)) {
+    if (pid_ != 0 && (!exit_code_ || has_members())) {
         ::kill(-pid_, SIGKILL);
     }
 }
@@ -177,10 +177,10 @@ bool Process::has_members() const {
     return ::kill(-pid_, 0) == 0;
 }
 
-// After SIGTERM it waits for the whole group: npx and shells end before their children.
+// It waits for the whole group: npx and shells may end before their children.
 void Process::step() {
     const Time now = Clock::now();
-    if (exit_code_ && (!kill_at_ || now >= *kill_at_ || !has_members())) {
+    if (exit_code_ && (!has_members() || (kill_at_ && now >= *kill_at_))) {
         const Callback tell = over_;
         tell();
         return;

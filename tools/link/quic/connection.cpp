@@ -238,7 +238,13 @@ void Connection::lose(const Ending& ending) {
 
 void Connection::close(const Ending& ending) {
     if (!ending_) {
-        end(ending, ng::CloseError{true, static_cast<std::uint64_t>(ending.code)});
+        // After `done`, a caller repeats the bytes of streams that it has not seen accepted.
+        const bool is_unsafe = ending.code == Code::done && session_->has_unheard_stream();
+        end(ending,
+            ng::CloseError{
+                true,
+                static_cast<std::uint64_t>(is_unsafe && side_ == Side::provider ? Code::stopped
+                                                                                : ending.code)});
     }
 }
 

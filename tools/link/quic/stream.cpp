@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/link/quic/stream.h"
 
+#include <algorithm>
 #include <array>
 
 #include "tools/link/quic/ngtcp2_versions.h"
@@ -86,9 +87,14 @@ void Stream::write(Bytes bytes) {
     commit(0);
 }
 
-void Stream::finish() {
-    finishing_ = true;
-    commit(0);
+void Stream::finish(Code code) {
+    if (code == Code::done) {
+        finishing_ = true;
+        commit(0);
+    } else {
+        after_delivery_ = code;
+        changed_.schedule();
+    }
 }
 
 bool Stream::has_unsent() const {
@@ -116,6 +122,9 @@ void Stream::abort(Code code) {
 // ngtcp2 does not answer the reset of a stream that it has not seen. The stream would then stay
 // here for ever. So the reset of our own stream waits until its first byte has arrived.
 void Stream::apply_abort() {
+    if (after_delivery_ && is_delivered() && !abort_) {
+        abort_ = std::exchange(after_delivery_, std::nullopt);
+    }
     if (!abort_ || table_ == nullptr ||
         (acknowledged_ == 0 && !shut_ && ngtcp2_conn_is_local_stream(table_->conn_, id_) != 0)) {
         return;
@@ -173,6 +182,7 @@ void StreamTable::set_callbacks(ngtcp2_callbacks& callbacks) {
     callbacks.stream_reset =
         [](ngtcp2_conn*, std::int64_t, std::uint64_t, std::uint64_t code, void*, void* stream) {
             if (stream != nullptr && !stream_of(stream).stopped_) {
+                stream_of(stream).complete_ |= command_status(Code{code}) != 0;  // see finish()
                 stream_of(stream).ended(Code{code});
             }
             return 0;
@@ -208,6 +218,12 @@ void StreamTable::remove(Stream& stream, Code code) {
 std::shared_ptr<Stream> StreamTable::open() {
     std::int64_t id = 0;
     return ngtcp2_conn_open_bidi_stream(conn_, &id, nullptr) == 0 ? add(id) : nullptr;
+}
+
+bool StreamTable::has_unheard_stream() const {
+    return std::ranges::any_of(streams_, [](const auto& each) {
+        return each.second->acknowledged_ == 0 && !each.second->is_delivered();
+    });
 }
 
 void StreamTable::close_all(Code code) {

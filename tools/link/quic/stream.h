@@ -52,8 +52,8 @@ class Stream : public std::enable_shared_from_this<Stream> {
 
     void commit(std::size_t count);
     void write(Bytes bytes);
-    // No more bytes follow.
-    void finish();
+    // No more bytes follow. The code of a failed command follows them as a reset.
+    void finish(Code code = Code::done);
 
     // The peer has all bytes that were written.
     [[nodiscard]] bool is_delivered() const { return sending_.empty(); }
@@ -82,7 +82,8 @@ class Stream : public std::enable_shared_from_this<Stream> {
     Callback on_change_;
     Task changed_;
     std::optional<Code> end_;
-    std::optional<Code> abort_;  // that has not been sent
+    std::optional<Code> abort_;           // that has not been sent
+    std::optional<Code> after_delivery_;  // then it becomes `abort_`
 
     ByteQueue received_;
     Allowance window_;
@@ -122,6 +123,9 @@ class StreamTable {
     }
 
     [[nodiscard]] std::size_t size() const { return streams_.size(); }
+
+    // Whether a stream has sent bytes of which the peer may have got none.
+    [[nodiscard]] bool has_unheard_stream() const;
 
     // Fills a packet; the streams take turns. Returns its length, 0, or an error of ngtcp2.
     [[nodiscard]] ngtcp2_ssize write_packet(std::span<std::uint8_t> packet, ngtcp2_tstamp now);

@@ -15,6 +15,8 @@ namespace {
 // Bytes that have come before a reset are passed on first, unless they stand still for so long.
 constexpr Duration kLinger = 1s;
 constexpr Duration kLingerStep = 10ms;
+// The end of a command's output waits so long for its exit status.
+constexpr Duration kExit = 500ms;
 // An endpoint that is not being read or written is checked for errors this often.
 constexpr Duration kErrorCheck = 250ms;
 
@@ -111,7 +113,17 @@ void Relay::read_input() {
 
 void Relay::end_input() {
     input_ = State::ended;
-    stream_->finish();
+    finish_by_ = Clock::now() + (endpoint_->is_process() ? kExit : 0s);
+}
+
+void Relay::finish_stream() {
+    const Duration left = *finish_by_ - Clock::now();
+    if (left > 0s && !endpoint_->exit_code()) {
+        linger_.in(left);
+        return;
+    }
+    finish_by_.reset();
+    stream_->finish(endpoint_->exit_code().value_or(Code::done));
 }
 
 void Relay::look_for_errors() {
@@ -176,6 +188,9 @@ void Relay::update() {
         stream_->stop(*code);
     }
     write_output();
+    if (finish_by_) {
+        finish_stream();
+    }
     const bool reads = input_ == State::open && stream_->has_room();
     if (reads) {
         readable_.start(endpoint_->input(), EV_READ);

@@ -37,6 +37,7 @@ class Relay {
     void write_output();
     void read_input();
     void end_input();
+    void finish_stream();
     void fail_output(int error);
     void look_for_errors();
     // Each returns the result once nothing more is worth waiting for.
@@ -49,6 +50,7 @@ class Relay {
     Ended ended_;
     State input_ = State::open;
     State output_ = State::open;
+    std::optional<Time> finish_by_;  // the input has ended, and the stream has not been told
     int local_error_ = 0;
     bool was_reset_ = false;  // so the end of the input is no half-close
     std::uint64_t written_ = 0;
