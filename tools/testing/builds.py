@@ -98,7 +98,7 @@ class Build:
 PROGRAMS = ("controlplane/posthaste", "tools/posthastectl", "tests/support/libpreloaded_card.so",
             "tools/client/conformance/client-adapter", "tools/client/examples/example-greeter-c",
             "tools/client/examples/example-hello-c", "tools/client/examples/example-hello-cpp",
-            "tests/sim/libclient-simulation.so")
+            "tests/sim/libclient-simulation.so", "tools/link/posthaste-link")
 BENCHMARKS = ("tools/benchmark/posthaste-bench", "tools/benchmark/request-timer",
               "tools/benchmark/messages/message-load", "tools/benchmark/client-agents",
               "tools/benchmark/path-relay", "tools/benchmark/crowd/posthaste-crowd",

@@ -15,7 +15,7 @@ namespace posthaste::link {
 struct Ending {
     Code code = Code::silent;
     // Cause and cure. "It" is the peer.
-    std::string text;
+    std::string text{};
     // Another try would end in the same way.
     bool is_final = false;
 
