@@ -18,8 +18,9 @@ std::optional<StrayVerdict> StrayHeartbeats::judge(const StrayHeartbeat& heartbe
     if (known == cases_.end()) {
         return open({heartbeat, asker, now_ms, kQuestionBit | ++questions_}, now_ms);
     }
-    known->second.heartbeat = heartbeat;
-    return now_ms >= known->second.begun_ms + kPatienceMs
+    Case& stray = known->second;
+    stray.heartbeat = heartbeat;
+    return ++stray.repetitions >= kRepetitions || now_ms >= stray.begun_ms + kPatienceMs
                ? std::optional(StrayVerdict::not_known_yet)
                : std::nullopt;
 }

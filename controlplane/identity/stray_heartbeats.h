@@ -51,7 +51,10 @@ class StrayHeartbeats {
     // firewall hides a closed one.
     static constexpr std::uint32_t kVouchMs = 5'000;
     static constexpr std::uint64_t kAnswerMs = 2'000;  // for another router
-    static constexpr std::uint64_t kPatienceMs = 700;  // clients wait for 1 s
+    // A client repeats a heartbeat three times, the last time after 0.56 to 0.75 s. Without an
+    // answer to that one it registers again, and so takes the id back.
+    static constexpr unsigned kRepetitions = 3;
+    static constexpr std::uint64_t kPatienceMs = 550;
 
     struct Observers {
         routing::Rib::LastHeard last_heard;
@@ -98,6 +101,7 @@ class StrayHeartbeats {
         std::uint64_t begun_ms = 0;
         std::uint64_t number = 0;  // of its question, or of the other router's
         std::optional<Probe> probe{};
+        unsigned repetitions = 0;
         bool asked = false;
         std::optional<HolderVerdict> answer{};
     };

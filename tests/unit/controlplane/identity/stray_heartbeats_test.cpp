@@ -118,6 +118,22 @@ TEST_F(StrayHeartbeatsTest, behind_a_gateway_the_next_heartbeat_of_the_holder_de
     EXPECT_EQ(verdict_within(10), StrayVerdict::taken_here);
 }
 
+TEST_F(StrayHeartbeatsTest, the_last_repetition_of_a_client_is_answered_however_early_it_comes) {
+    hold_here(at("192.168.0.5", 5));
+    for (int sent = 0; sent < 3; ++sent) {
+        ASSERT_EQ(judge(), std::nullopt);
+        ASSERT_EQ(verdict_within(100), std::nullopt);
+    }
+    EXPECT_EQ(judge(), StrayVerdict::not_known_yet);
+}
+
+TEST_F(StrayHeartbeatsTest, the_last_repetition_is_answered_although_the_others_were_lost) {
+    hold_here(at("192.168.0.5", 5));
+    ASSERT_EQ(judge(), std::nullopt);
+    ASSERT_EQ(verdict_within(560), std::nullopt);
+    EXPECT_EQ(judge(), StrayVerdict::not_known_yet);
+}
+
 TEST_F(StrayHeartbeatsTest, the_router_of_the_holder_is_asked_and_its_silence_ends_nobody) {
     hold_elsewhere(true);
     ASSERT_EQ(judge(), std::nullopt);
