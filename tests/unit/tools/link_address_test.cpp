@@ -19,18 +19,18 @@ SocketAddress resolved(const std::string& text) {
     return HostAndPort::from_text(text)->resolve()->front();
 }
 
-TEST(LinkAddress, WithoutAHostItIsLoopback) {
+TEST(LinkAddress, without_a_host_it_is_loopback) {
     EXPECT_EQ(parsed("3003"), "127.0.0.1:3003");
     EXPECT_EQ(parsed(":3003"), "127.0.0.1:3003");
 }
 
-TEST(LinkAddress, HostsStayAsWritten) {
+TEST(LinkAddress, hosts_stay_as_written) {
     for (const char* text : {"localhost:80", "0.0.0.0:65535", "[::1]:1", "[fe80::1%lo]:1"}) {
         EXPECT_EQ(parsed(text), text);
     }
 }
 
-TEST(LinkAddress, OtherTextIsRefused) {
+TEST(LinkAddress, other_text_is_refused) {
     for (const char* text : {"",
                              "host",
                              "host:",
@@ -46,14 +46,14 @@ TEST(LinkAddress, OtherTextIsRefused) {
     }
 }
 
-TEST(LinkAddress, KnowsLoopback) {
+TEST(LinkAddress, knows_loopback) {
     EXPECT_TRUE(resolved("127.9.9.9:1").is_loopback());
     EXPECT_TRUE(resolved("[::1]:1").is_loopback());
     EXPECT_FALSE(resolved("0.0.0.0:1").is_loopback());
     EXPECT_FALSE(resolved("[::]:1").is_loopback());
 }
 
-TEST(LinkAddress, OnlyASocketThatListensCounts) {
+TEST(LinkAddress, only_a_socket_that_listens_counts) {
     const controlplane::Descriptor server(::socket(AF_INET, SOCK_STREAM, 0));
     SocketAddress address = resolved("127.0.0.1:0");
     socklen_t size = address.size();

@@ -20,7 +20,7 @@ std::vector<std::uint8_t> bytes_from(const ByteQueue& queue, std::size_t offset)
     return bytes;
 }
 
-TEST(LinkByteQueue, BehavesLikeAVector) {
+TEST(LinkByteQueue, behaves_like_a_vector) {
     constexpr std::size_t kChunk = ByteQueue::kChunkBytes;
     constexpr std::array<std::size_t, 6> kSizes = {
         0, 1, kChunk - 1, kChunk, kChunk + 1, 3 * kChunk};
@@ -45,7 +45,7 @@ TEST(LinkByteQueue, BehavesLikeAVector) {
     }
 }
 
-TEST(LinkByteQueue, BytesStayAtTheirAddress) {
+TEST(LinkByteQueue, bytes_stay_at_their_address) {
     ByteQueue queue;
     std::array<iovec, 1> before{};
     std::array<iovec, 1> after{};

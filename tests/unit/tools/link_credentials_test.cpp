@@ -29,24 +29,24 @@ class LinkCredentials : public ::testing::Test {
     const ph_key other_ = *read_key("");
 };
 
-TEST_F(LinkCredentials, AKeyProvesItsOwnIdOnly) {
+TEST_F(LinkCredentials, a_key_proves_its_own_id_only) {
     EXPECT_TRUE(routing::is_key_id(id(peer_)));
     EXPECT_EQ(proven({make_certificate(peer_, peer_)}, peer_), id(peer_));
     EXPECT_EQ(proven({make_certificate(other_, other_)}, peer_), std::nullopt);
     EXPECT_EQ(proven({make_certificate(other_, peer_)}, peer_), std::nullopt);
 }
 
-TEST_F(LinkCredentials, AnOwnerLendsItsId) {
+TEST_F(LinkCredentials, an_owner_lends_its_id) {
     EXPECT_EQ(proven({make_certificate(peer_, owner_), make_certificate(owner_, owner_)}, peer_),
               id(owner_));
 }
 
-TEST_F(LinkCredentials, TheChainOfAnotherAgentProvesNothing) {
+TEST_F(LinkCredentials, the_chain_of_another_agent_proves_nothing) {
     EXPECT_EQ(proven({make_certificate(other_, owner_), make_certificate(owner_, owner_)}, peer_),
               std::nullopt);
 }
 
-TEST_F(LinkCredentials, AnOwnerThatHasNotSignedLendsNothing) {
+TEST_F(LinkCredentials, an_owner_that_has_not_signed_lends_nothing) {
     const Certificate owner = make_certificate(owner_, owner_);
     EXPECT_EQ(proven({make_certificate(peer_, peer_), owner}, peer_), std::nullopt);
     EXPECT_EQ(proven({make_certificate(peer_, other_), owner}, peer_), std::nullopt);
@@ -55,7 +55,7 @@ TEST_F(LinkCredentials, AnOwnerThatHasNotSignedLendsNothing) {
     EXPECT_EQ(proven({altered, owner}, peer_), std::nullopt);
 }
 
-TEST_F(LinkCredentials, TheOwnersNameOnAnotherKeyLendsNothing) {
+TEST_F(LinkCredentials, the_owners_name_on_another_key_lends_nothing) {
     // The certificate names the owner as its issuer, but another key has signed it.
     Certificate forged = make_certificate(peer_, other_);
     const std::string signer = id(other_).to_text();
@@ -65,7 +65,7 @@ TEST_F(LinkCredentials, TheOwnersNameOnAnotherKeyLendsNothing) {
     EXPECT_EQ(proven({forged, make_certificate(owner_, owner_)}, peer_), std::nullopt);
 }
 
-TEST_F(LinkCredentials, OtherChainsAreRefused) {
+TEST_F(LinkCredentials, other_chains_are_refused) {
     const Certificate own = make_certificate(peer_, owner_);
     const Certificate owner = make_certificate(owner_, owner_);
     EXPECT_EQ(proven({}, peer_), std::nullopt);
@@ -74,15 +74,16 @@ TEST_F(LinkCredentials, OtherChainsAreRefused) {
     EXPECT_EQ(proven({own, owner, owner}, peer_), std::nullopt);
 }
 
-TEST_F(LinkCredentials, ResetTokensFollowFromTheKey) {
-    const auto token = [](const ph_key& key) {
+TEST_F(LinkCredentials, reset_tokens_follow_from_key_and_conversation) {
+    const auto token = [](const ph_key& key, std::uint64_t conversation = 1) {
         std::array<std::uint8_t, NGTCP2_STATELESS_RESET_TOKENLEN> bytes{};
-        EXPECT_TRUE(
-            Credentials::make(key, std::nullopt)->write_reset_token({.datalen = 8}, bytes.data()));
+        EXPECT_TRUE(Credentials::make(key, std::nullopt)
+                        ->write_reset_token(conversation, {.datalen = 8}, bytes.data()));
         return bytes;
     };
     EXPECT_EQ(token(peer_), token(peer_));
     EXPECT_NE(token(peer_), token(other_));
+    EXPECT_NE(token(peer_), token(peer_, 2));
 }
 
 }  // namespace

@@ -12,7 +12,7 @@ namespace {
 const std::string kFirst = "50484706-86e3-8061-9c98-9d5f92a202dd";
 const std::string kSecond = "504821b0-b926-8844-9ede-aec04d0ba01f";
 
-TEST(LinkIdList, ReadsFilesAsPeopleSaveThem) {
+TEST(LinkIdList, reads_files_as_people_save_them) {
     const std::set<Id> both = {*Id::from_text(kFirst), *Id::from_text(kSecond)};
     for (const std::string& text : {
              kFirst + "\n" + kSecond,
@@ -26,11 +26,11 @@ TEST(LinkIdList, ReadsFilesAsPeopleSaveThem) {
     }
 }
 
-TEST(LinkIdList, AnIdInACommentIsNotListed) {
+TEST(LinkIdList, an_id_in_a_comment_is_not_listed) {
     EXPECT_EQ(parse_ids("#" + kFirst + "\n; " + kSecond), std::set<Id>());
 }
 
-TEST(LinkIdList, AnErrorNamesLineAndCause) {
+TEST(LinkIdList, an_error_names_line_and_cause) {
     const auto error = [](const std::string& text) { return parse_ids(text).error(); };
     EXPECT_TRUE(error("\r\n\r\n" + kFirst.substr(1)).starts_with("line 3: this is no id"));
     EXPECT_TRUE(error(kFirst + " " + kSecond).starts_with("line 1: this is no id"));

@@ -10,7 +10,7 @@ constexpr Time kStart(1000s);
 constexpr ph_refusal kGoneError{.error = PH_UNKNOWN_AGENT, .kind = PH_REFUSAL_GONE};
 constexpr ph_refusal kAwayError{.error = PH_UNKNOWN_AGENT, .kind = PH_REFUSAL_AWAY};
 
-TEST(LinkLiveness, SilenceBeginsWithThePacketThatWaits) {
+TEST(LinkLiveness, silence_begins_with_the_packet_that_waits) {
     Liveness peer;
     peer.heard(kStart);
     EXPECT_EQ(peer.silence(kStart + 30s), 0s);
@@ -21,7 +21,7 @@ TEST(LinkLiveness, SilenceBeginsWithThePacketThatWaits) {
     EXPECT_EQ(peer.silence(kStart + 34s), 0s);
 }
 
-TEST(LinkLiveness, ARouterThatIsAwayExplainsSilence) {
+TEST(LinkLiveness, a_router_that_is_away_explains_silence) {
     Liveness peer;
     peer.waiting(kStart);
     peer.refused(kAwayError, kStart + 8s);
@@ -29,7 +29,7 @@ TEST(LinkLiveness, ARouterThatIsAwayExplainsSilence) {
     EXPECT_EQ(peer.unexplained_silence(kStart + 9s), 1s);
 }
 
-TEST(LinkLiveness, APeerIsGoneOnlyWhileRoutersKeepSayingSo) {
+TEST(LinkLiveness, a_peer_is_gone_only_while_routers_keep_saying_so) {
     Liveness peer;
     peer.refused(kGoneError, kStart);
     EXPECT_EQ(peer.gone_for(), 0s);
@@ -43,7 +43,7 @@ TEST(LinkLiveness, APeerIsGoneOnlyWhileRoutersKeepSayingSo) {
     EXPECT_EQ(peer.gone_for(), 0s);
 }
 
-TEST(LinkLiveness, TimeOrAnErrorEndsFreshness) {
+TEST(LinkLiveness, time_or_an_error_ends_freshness) {
     Liveness peer;
     peer.heard(kStart);
     EXPECT_TRUE(peer.is_fresh(kStart + 400ms));

@@ -8,7 +8,7 @@
 namespace posthaste::link {
 namespace {
 
-TEST(LinkMemory, StreamsShareTheReserveAndGiveItBack) {
+TEST(LinkMemory, streams_share_the_reserve_and_give_it_back) {
     for (int round = 0; round < 2; ++round) {
         std::array<Allowance, 20> streams;
         std::size_t borrowed = 0;
@@ -23,7 +23,7 @@ TEST(LinkMemory, StreamsShareTheReserveAndGiveItBack) {
     }
 }
 
-TEST(LinkMemory, QuicGetsNoMoreThanItsLimit) {
+TEST(LinkMemory, quic_gets_no_more_than_its_limit) {
     const ngtcp2_mem& memory = *quic_memory();
     constexpr std::size_t kOverHalf = kQuicBytesMax / 2 + 1;
     for (int round = 0; round < 2; ++round) {

@@ -104,7 +104,7 @@ void Connections::send_stateless_reset(const Id& to, std::uint64_t conversation,
     ngtcp2_cid id;
     ngtcp2_cid_init(&id, packet.data() + 1, kConnectionIdBytes);
     fill_at_random(random);
-    if (context_.credentials.write_reset_token(id, token.data()) &&
+    if (context_.credentials.write_reset_token(conversation, id, token.data()) &&
         ngtcp2_pkt_write_stateless_reset(
             reset.data(), reset.size(), token.data(), random.data(), random.size()) > 0) {
         context_.agent.send_datagram(

@@ -174,9 +174,18 @@ TlsSession Credentials::new_session(Side side) const {
     return session;
 }
 
-bool Credentials::write_reset_token(const ngtcp2_cid& id, std::uint8_t* token) const {
-    return ngtcp2_crypto_generate_stateless_reset_token(
-               token, reset_secret_.data(), reset_secret_.size(), &id) == 0;
+bool Credentials::write_reset_token(std::uint64_t conversation,
+                                    const ngtcp2_cid& id,
+                                    std::uint8_t* token) const {
+    decltype(reset_secret_) secret{};
+    return gnutls_hmac_fast(GNUTLS_MAC_SHA256,
+                            reset_secret_.data(),
+                            reset_secret_.size(),
+                            &conversation,
+                            sizeof conversation,
+                            secret.data()) == 0 &&
+           ngtcp2_crypto_generate_stateless_reset_token(token, secret.data(), secret.size(), &id) ==
+               0;
 }
 
 void fill_at_random(std::span<std::uint8_t> bytes) {

@@ -42,8 +42,12 @@ class Credentials {
     // For ngtcp2. It demands a certificate of the peer, but leaves the check to proven_id().
     [[nodiscard]] TlsSession new_session(Side side) const;
 
-    // The token of a stateless reset (RFC 9000, 10.3). It is the same after a restart.
-    [[nodiscard]] bool write_reset_token(const ngtcp2_cid& id, std::uint8_t* token) const;
+    // The token of a stateless reset (RFC 9000, 10.3). It is the same after a restart. It
+    // depends on the conversation, or a packet in another one would fetch the token of a connection
+    // that lives (RFC 9000, 21.11).
+    [[nodiscard]] bool write_reset_token(std::uint64_t conversation,
+                                         const ngtcp2_cid& id,
+                                         std::uint8_t* token) const;
 
   private:
     std::shared_ptr<gnutls_certificate_credentials_st> certificates_;

@@ -77,7 +77,8 @@ ngtcp2_callbacks Session::callbacks() {
     all.get_new_connection_id =
         [](ngtcp2_conn*, ngtcp2_cid* id, std::uint8_t* token, std::size_t, void* self) {
             *id = random_connection_id();
-            return session_of(self).credentials_.write_reset_token(*id, token)
+            const Session& session = session_of(self);
+            return session.credentials_.write_reset_token(session.conversation_, *id, token)
                        ? 0
                        : NGTCP2_ERR_CALLBACK_FAILURE;
         };
@@ -122,7 +123,7 @@ bool Session::accept(const ngtcp2_pkt_hd& first, std::size_t streams_max, Time n
     parameters.stateless_reset_token_present = 1;
     ng::set_original_id(parameters, first.dcid);
     ngtcp2_conn* made = nullptr;
-    return credentials_.write_reset_token(own, parameters.stateless_reset_token) &&
+    return credentials_.write_reset_token(conversation_, own, parameters.stateless_reset_token) &&
            ngtcp2_conn_server_new(&made,
                                   &first.scid,
                                   &own,

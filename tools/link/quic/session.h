@@ -26,8 +26,8 @@ inline constexpr std::size_t kPacketBytesMax = 1388;  // in an Ethernet frame wi
 // It is the user data of ngtcp2's callbacks, as a StreamTable.
 class Session : public StreamTable {
   public:
-    Session(const Credentials& credentials, Callback wake)
-        : StreamTable(std::move(wake)), credentials_(credentials) {}
+    Session(const Credentials& credentials, std::uint64_t conversation, Callback wake)
+        : StreamTable(std::move(wake)), credentials_(credentials), conversation_(conversation) {}
 
     // False: there is no memory.
     [[nodiscard]] bool dial(Time now);
@@ -58,6 +58,7 @@ class Session : public StreamTable {
     [[nodiscard]] bool attach_tls(ngtcp2_conn* conn, Side side);
 
     const Credentials& credentials_;
+    std::uint64_t conversation_;
     ngtcp2_crypto_conn_ref reference_{};
     TlsSession tls_{nullptr, gnutls_deinit};
     std::unique_ptr<ngtcp2_conn, decltype(&ngtcp2_conn_del)> conn_{nullptr, ngtcp2_conn_del};
