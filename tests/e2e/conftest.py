@@ -13,6 +13,7 @@ sys.path.insert(0, str(ROOT / "tools"))
 sys.path.insert(0, str(ROOT / "tests" / "scapy"))
 from lab.laboratory import Laboratory, TwoRouters  # noqa: E402
 from lab.site import Site  # noqa: E402
+from link_ends import laptop_of  # noqa: E402
 from site_echoes import Echoes  # noqa: E402
 from testing import earlier_release  # noqa: E402
 
@@ -71,6 +72,11 @@ def clients_of_the_earlier_release(tmp_path_factory):
 @pytest.fixture(name="echoes")
 def echoes_in_a_site(lab, build, earlier_clients):
     return Echoes(Site(lab).start(), build, earlier_clients)
+
+
+@pytest.fixture(name="laptop")
+def host_for_links(lab):
+    return laptop_of(lab)
 
 
 def interrupted(request):
@@ -132,8 +138,10 @@ def pytest_runtest_makereport(item):
 
 
 def show_logs(request, lab):
-    """Prints what the routers said, where the test failed; pytest shows it with the failure."""
+    """Prints what routers and links said, where the test failed; pytest shows it with that."""
     report = getattr(request.node, "report_call", None)
     if report is not None and report.failed:
         for router in lab.routers:
             print(f"--- log of {router.name}\n{router.log_text()}")
+        for log in sorted(lab.folder.glob("link*.log")):
+            print(f"--- {log.name}\n{log.read_text(errors='replace')}")

@@ -11,6 +11,7 @@ from typing import Any
 
 from .laboratory import Laboratory, program
 from .namespaces import Namespace, run, wait_until
+from .router import Router
 
 PATIENCE_SECONDS = 30.0
 PREFIX = "posthaste-link: "
@@ -24,6 +25,12 @@ def link_program(build: pathlib.Path) -> pathlib.Path:
 def key_id(build: pathlib.Path, key_file: pathlib.Path) -> str:
     """The id of a key. A missing file is created."""
     return str(run(link_program(build), "id", "--key-file", key_file).stdout).strip()
+
+
+def await_offers(router: Router) -> None:
+    """Waits until the workers know all offers that the router has acknowledged."""
+    wait_until(lambda: router.command("show", "capabilities")["waiting"] == 0, PATIENCE_SECONDS,
+               "workers know the offers")
 
 
 class Link:

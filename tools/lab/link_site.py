@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from .laboratory import Laboratory, behind_nat, port, program
-from .link import ID, PATIENCE_SECONDS, Link, key_id, link_program
+from .link import ID, PATIENCE_SECONDS, Link, await_offers, key_id, link_program
 from .listening import ListeningRouter
 from .namespaces import Namespace, link, wait_until
 from .router import Router
@@ -52,6 +52,18 @@ class Program:
             return bool(self.space.run("ss", "-Hltn", f"sport = :{number}").stdout)
         wait_until(listens, 2 * PATIENCE_SECONDS, f"{self.process.args} listens", pause=0.05)
         return self
+
+
+def listening_router(lab: Laboratory, space: Namespace, address: str) -> Router:
+    """Its run folder is the laboratory's. In a shared one it would find the agents of an earlier
+    router, since Linux uses the numbers of namespaces again."""
+    name = f"r{len(lab.routers)}"
+    prefix = space.command("env", f"XDG_RUNTIME_DIR={lab.folder}", "unshare", "--mount", "sh",
+                           "-ec", 'mount -t tmpfs none /run; exec "$@"', "sh")
+    router = ListeningRouter(program(lab.build, "posthaste"), name, lab.folder / name, prefix)
+    lab.routers.append(router)
+    router.start("--listen", address)
+    return router
 
 
 class LinkSite:
@@ -96,11 +108,7 @@ class LinkSite:
                      for number, host in enumerate(edges)]
             made: Router = self.lab.router("r", [*ports, *DEFAULTS], self.router_space).start()
             return made
-        made = ListeningRouter(program(self.lab.build, "posthaste"), "r", self.lab.folder / "r",
-                               prefix=self.router_space.command())
-        self.lab.routers.append(made)
-        made.start("--listen", f":{ROUTER_PORT}")
-        return made
+        return listening_router(self.lab, self.router_space, f":{ROUTER_PORT}")
 
     def serve(self, number: int, *command: object) -> list[Program]:
         """Starts a server on each provider, and waits until it listens on that port."""
@@ -114,8 +122,7 @@ class LinkSite:
                      *target, space=host.space) for host, offer in zip(self.providers, offers)]
         with open(self.trusted, "a", encoding="ascii") as trusted:
             trusted.writelines(f"{end.offering().id}\n" for end in ends)
-        wait_until(lambda: self.router.command("show", "capabilities")["waiting"] == 0,
-                   PATIENCE_SECONDS, f"workers know {name}")
+        await_offers(self.router)
         return ends
 
     def _connect_words(self, name: str) -> list[object]:

@@ -99,7 +99,7 @@ def long_path(site: LinkSite) -> EmulatedPath:
 
 
 class Load(NamedTuple):
-    succeeded: int  # requests with status 2xx
+    succeeded: int  # requests; the count of status codes is too high if a status line is split
     body_bytes: int
     per_second: float
     output: str
@@ -111,5 +111,5 @@ def h2load(site: LinkSite, host: str, number: int, requests: int) -> Load:
         "h2load", "--h1", f"--clients={CONNECTIONS}", f"--requests={requests}",
         "--connection-inactivity-timeout=60", f"http://{host}:{number}/", timeout=500).stdout
     rate, succeeded, body = (re.findall(pattern, output)[0] for pattern in (
-        r"finished in \S+ ([\d.]+) req/s", r"status codes: (\d+) 2xx", r"\((\d+)\) data"))
+        r"finished in \S+ ([\d.]+) req/s", r"(\d+) succeeded", r"\((\d+)\) data"))
     return Load(int(succeeded), int(body), float(rate), output)

@@ -1,6 +1,6 @@
 # The tests compile these programs themselves. Here they get the project's warnings and lint.
-foreach name : ['closing', 'kernel', 'layout', 'names', 'offers', 'own_names', 'peer', 'process',
-                'to_all']
+foreach name : ['between', 'closing', 'kernel', 'layout', 'names', 'offers', 'own_names', 'peer',
+                'process', 'to_all']
   executable(
     'c-client-' + name,
     name + '.c',

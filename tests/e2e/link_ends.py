@@ -1,0 +1,150 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""For tests of posthaste-link that hold both ends of each TCP connection themselves."""
+import concurrent.futures
+import random
+import select
+import socket
+import struct
+import subprocess
+
+import pytest
+
+from lab.link import PATIENCE_SECONDS, Link, await_offers
+from lab.link_site import listening_router
+
+NAME = "a/stream"
+
+
+class Host:
+    """Runs links in a namespace. `words` are the options that all of them get."""
+
+    def __init__(self, lab, space, *words, router=None):
+        self.lab, self.space, self.words, self.router = lab, space, words, router
+
+    def link(self, *words, **options):
+        return Link(self.lab, *self.words, *words, space=self.space, **options)
+
+    def expose(self, *words, name=NAME):
+        anyone = [] if "--allow" in words else ["--allow-anyone"]
+        made = self.link("expose", name, *anyone, *words).offering()
+        if self.router:
+            await_offers(self.router)
+        return made
+
+    def provider(self, *words, name=NAME):
+        """A server, with its `expose` as the member `link`."""
+        server = Server(self)
+        server.link = self.expose(*words, server.port, name=name)
+        return server
+
+    def caller(self, *words):
+        return Caller(self, self.link("connect", NAME, "--listen", 0, *words).listening())
+
+    def stdio(self, *words):
+        return self.link("connect", NAME, *words, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                         bufsize=0)
+
+    def call(self, *words, data=b""):
+        """Runs `connect` to its end. Returns its status, its output and its last line."""
+        link = self.stdio(*words)
+        output, _ = link.process.communicate(data, timeout=2 * PATIENCE_SECONDS)
+        return link.wait(), output, link.lines()[-1]
+
+    def keep(self, sock):
+        sock.settimeout(PATIENCE_SECONDS)
+        self.lab.closing.append(sock)
+        return sock
+
+
+def laptop_of(lab):
+    """One host with `posthaste --listen`."""
+    space = lab.namespace("laptop")
+    return Host(lab, space, router=listening_router(lab, space, "127.0.0.1:4747"))
+
+
+class Server:
+    def __init__(self, host):
+        self.host, self.port, self.link = host, 0, None
+        self.listen()
+
+    def listen(self):
+        with self.host.space.entered():
+            self.socket = self.host.keep(
+                socket.create_server(("127.0.0.1", self.port), backlog=1000))
+        self.port = self.socket.getsockname()[1]
+
+    def fileno(self):
+        return self.socket.fileno()
+
+    def accept(self):
+        return self.host.keep(self.socket.accept()[0])
+
+    def is_called(self):
+        return bool(select.select([self], [], [], 0)[0])
+
+
+class Caller:
+    def __init__(self, host, link):
+        self.host, self.link = host, link
+
+    def dial(self, data=b""):
+        near = self.host.keep(self.host.space.socket())
+        near.connect(("127.0.0.1", self.link.port))
+        near.sendall(data)
+        return near
+
+    def reach(self, *servers):
+        """A new connection: the server that gets it, the client's end and the server's end."""
+        near = self.dial(b"first")
+        ready = select.select([*servers, near], [], [], PATIENCE_SECONDS)[0]
+        assert len(ready) == 1 and near not in ready, self.link.text()
+        far = ready[0].accept()
+        assert receive(far, 5) == b"first"
+        transfer(far, near)
+        return ready[0], near, far
+
+    def ends(self, server):
+        return self.reach(server)[1:]
+
+    def is_refused(self, pattern):
+        """A new connection is reset, and `connect` says why."""
+        with pytest.raises(ConnectionError):
+            self.dial(b"refused").recv(1)
+        return self.link.await_line(pattern)
+
+
+def receive(sock, count=-1):
+    """So many bytes, or all up to the end."""
+    data = bytearray()
+    while len(data) != count and (part := sock.recv(count - len(data) if count > 0 else 1 << 20)):
+        data += part
+    return bytes(data)
+
+
+def transfer(sender, receiver, count=100, meanwhile=None):
+    """Random bytes must arrive unchanged. `meanwhile` is called after a tenth of them."""
+    data = random.randbytes(count)
+    with concurrent.futures.ThreadPoolExecutor(1) as thread:
+        sent = thread.submit(sender.sendall, data)
+        first = receive(receiver, count // 10)
+        if meanwhile:
+            meanwhile()
+        is_equal = first + receive(receiver, count - len(first)) == data
+        sent.result()
+    assert is_equal
+
+
+def both_ways(near, far, count=100):
+    transfer(near, far, count)
+    transfer(far, near, count)
+
+
+def reset(sock):
+    sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    sock.close()
+
+
+def await_reset(*socks):
+    for sock in socks:
+        with pytest.raises(ConnectionResetError):
+            sock.recv(1)

@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""posthaste-link with standard input and output, and the commands that `expose` starts."""
+import pathlib
+import random
+
+import pytest
+
+from lab.link import key_id
+from lab.namespaces import wait_until
+from link_ends import NAME, receive, reset
+
+
+def runs(pid):
+    try:
+        return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
+    except OSError:
+        return False
+
+
+def test_a_command_gets_all_input_and_then_its_end(laptop):
+    laptop.expose("--", "sh", "-c", "cat; echo end")
+    for data in (b"", random.randbytes(5_000_000)):
+        assert laptop.call(data=data)[:2] == (0, data + b"end\n")
+
+
+def test_standard_input_and_output_may_be_files(laptop, tmp_path):
+    laptop.expose("--", "cat")
+    original, copy = tmp_path / "original", tmp_path / "copy"
+    original.write_bytes(random.randbytes(1_000_000))
+    with open(original, "rb") as stdin, open(copy, "wb") as stdout:
+        assert laptop.link("connect", NAME, stdin=stdin, stdout=stdout).wait() == 0
+    assert copy.read_bytes() == original.read_bytes()
+
+
+def test_a_command_gets_its_words_as_text_and_the_id_of_its_caller(laptop, build, tmp_path):
+    key, word = tmp_path / "key.pem", "--port $(id); *"
+    provider = laptop.expose("--", "sh", "-c", 'echo "$POSTHASTE_CALLER $0"; echo aside >&2', word)
+    assert laptop.call("--key-file", key)[1].decode() == f"{key_id(build, key)} {word}\n"
+    assert "aside" in provider.text()
+
+
+def test_connect_ends_with_the_command_although_its_input_is_open(laptop):
+    laptop.expose("--", "echo", "bye")
+    caller = laptop.stdio()
+    assert (caller.wait(), caller.process.stdout.read()) == (0, b"bye\n")
+
+
+@pytest.mark.parametrize("end, text", [("exit 3", "status 3;"), ("kill -9 $$", "(signal 9)")])
+def test_a_failed_command_gives_all_its_output_and_then_its_status(laptop, end, text):
+    laptop.expose("--", "sh", "-c", f"head -c 2000000 /dev/zero; {end}")
+    status, output, line = laptop.call()
+    assert (status, len(output)) == (1, 2_000_000) and text in line
+
+
+@pytest.mark.parametrize("how", ["reset", "connect is killed", "expose is stopped"])
+def test_no_process_outlives_its_stream(laptop, how):
+    """This one is a child of the command, reads no input and ignores SIGTERM."""
+    provider = laptop.expose("--drain-timeout", 0, "--", "sh", "-c",
+                             "trap '' TERM; sleep 100 & printf %9d $!; wait")
+    caller = laptop.caller()
+    near = caller.dial()
+    child = int(receive(near, 9))
+    assert runs(child)
+    {"reset": lambda: reset(near), "connect is killed": caller.link.kill,
+     "expose is stopped": provider.stop}[how]()
+    wait_until(lambda: not runs(child), 40, provider.text)
+
+
+def test_connect_ends_when_its_client_has_died(laptop):
+    laptop.expose("--", "sh", "-c", "echo here; exec sleep 100")
+    caller = laptop.stdio()
+    assert caller.process.stdout.readline() == b"here\n"
+    caller.process.stdin.close()
+    caller.process.stdout.close()
+    assert caller.wait() == 1
+
+
+def test_the_number_of_commands_is_limited(laptop):
+    laptop.expose("--max-streams", 1, "--", "sh", "-c", "echo here; cat")
+    first = laptop.stdio()
+    assert first.process.stdout.readline() == b"here\n"
+    status, output, line = laptop.call()
+    assert (status, output) == (1, b"") and "--max-streams" in line
+    first.process.stdin.close()
+    assert first.wait() == 0
+    assert laptop.call()[:2] == (0, b"here\n")
+
+
+def test_a_command_that_cannot_start_leaves_the_stream_to_another_provider(laptop, tmp_path):
+    script = tmp_path / "server"
+    script.write_text("#!/no/such/interpreter\n")
+    script.chmod(0o755)
+    broken = laptop.expose("--", script, name=f"{NAME}@2")
+    laptop.expose("--", "cat", name=f"{NAME}@1")
+    assert laptop.call(data=b"once")[:2] == (0, b"once")
+    assert broken.lines("^not offering .*cannot run")
