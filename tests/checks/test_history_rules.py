@@ -300,6 +300,7 @@ def test_the_report_has_what_is_needed_to_trace_a_violation(story, tmp_path):
                                      "1970-01-01T01:00:20.700Z warning r2 has not answered\n")
     story.silence(FAULT, FAULT + 3.0)
     story.call(21.0, "failed", to="old-c-list")
+    story.record.add_event(FAULT + 2.0, "echo", FAULT, "a/link", "ok", "")
     report = Report(story.record, judge(story.record, True))
     assert [line.strip() for line in report.details()] == [
         "seed 5, round 1: kill r2; repaired at +20.00 s",
@@ -307,7 +308,7 @@ def test_the_report_has_what_is_needed_to_trace_a_violation(story, tmp_path):
         "2.5 s",
         "+0.70 r1 warning r2 has not answered",
         "again: tests/history/run.py --seed 5 --round 1 --fault 'kill r2'"]
-    assert "| kill r2 | 3.00 | 0 | 1 | 1 gap |" in report.faults_table()
+    assert "| kill r2 | 3.00 | 2.00 | 0 | 1 | 1 gap |" in report.faults_table()
     assert "where a working way exists, s | 3.00 | 2.5 |" in report.goals_table()
 
 
@@ -318,3 +319,17 @@ def test_a_kept_record_is_judged_again(tmp_path):
                           text=True, check=False)
     assert done.returncode == 1 and "c-list.0 ended by itself: taken" in done.stdout
     assert "c-list.0 ended by itself" in (tmp_path / "violations.txt").read_text()
+
+
+@pytest.mark.parametrize("fault, seconds, outcome, found", [
+    ("kill r2", 3, "ok", []),
+    ("kill r2", 11, "ok", ["deaf"]),
+    ("kill r2", 3, "failed", ["reset"]),
+    ("power cut of routers", 20, "failed", []),
+    ("power cut of routers", 31, "ok", ["deaf"]),
+    ("power cut of routers", 3, "damaged", ["damaged"]),
+])
+def test_a_stream_of_a_link_may_fail_only_without_a_way(fault, seconds, outcome, found):
+    story = Story(fault)
+    story.record.add_event(FAULT + seconds, "echo", FAULT, "a/link", outcome, "")
+    assert story.found() == found

@@ -61,6 +61,10 @@ AGENTS = {agent.name: agent for agent in (
     Agent("old-py-nat", (R2, R1, R3), NAT),
 )}
 NAMES = list(AGENTS)
+# The two ends of each posthaste-link, by its name. The packets of b need a way back.
+LINKS = {"a/link": (Agent("connect-shared", (SHARED,), 1), Agent("expose-nat", (R2, R3, R1), NAT)),
+         "b/link": (Agent("connect-list", (R3, R2, R1), 2, tenant="c"),
+                    Agent("expose-list", (R1, R2, R3), 1, tenant="b"))}
 
 
 def pinged_by(name: str) -> list[str]:
@@ -124,17 +128,20 @@ class Processes:
     def key_file(self, name: str) -> pathlib.Path:
         return pathlib.Path(self._site.lab.folder, f"{name}.pem")
 
-    def _space_of(self, name: str) -> Namespace:
-        return self._nat if self.hosts[name] == NAT else self._site.host(self.hosts[name])
+    def space_of(self, host: int) -> Namespace:
+        return self._nat if host == NAT else self._site.host(host)
+
+    def routers_of(self, agent: Agent) -> str:
+        has_no_address = self._site.sockets and SHARED in agent.routers
+        return ",".join((R1, R2, R3) if has_no_address else agent.routers)
 
     def start(self, name: str) -> None:
         agent, pinged = AGENTS[name], pinged_by(name)
-        routers = (R1, R2, R3) if self._site.sockets and SHARED in agent.routers else agent.routers
         peers = [*pinged, *(other for other in NAMES if other not in (name, *pinged))]
         path = self._folder / f"{name}.{next(self._numbers)}.agent"
-        command = self._space_of(name).command(
+        command = self.space_of(self.hosts[name]).command(
             *self._commands[agent.language, agent.current], path.stem, id_of(name),
-            ",".join(routers), self._site.secret_files[agent.tenant], self.key_file(name),
+            self.routers_of(agent), self._site.secret_files[agent.tenant], self.key_file(name),
             agent.capability, len(pinged),
             *(word for peer in peers for word in (peer, id_of(peer))))
         with open(path, "ab") as output:

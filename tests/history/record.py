@@ -121,6 +121,14 @@ class Health(NamedTuple):
         return not self.problems.keys() <= LINGERING.keys()
 
 
+class Echo(NamedTuple):
+    """Bytes that went through a posthaste-link and back."""
+    span: Span
+    name: str
+    outcome: str  # ok, damaged or failed
+    text: str
+
+
 class Record:
     def __init__(self, folder: pathlib.Path) -> None:
         self.folder = folder
@@ -136,6 +144,7 @@ class Record:
             lambda: array.array("d"))  # by sender and receiver
         self.rounds: list[Round] = []
         self.health: list[Health] = []
+        self.echoes: list[Echo] = []
         self.stalls: list[Span] = []
         self.router_faults: list[tuple[float, str]] = []
         self._offsets: dict[pathlib.Path, int] = {}
@@ -211,6 +220,8 @@ class Record:
             self.rounds[-1].repaired = at
         elif word == "health":
             self.health.append(Health(Span(values[0], at), *values[1:]))
+        elif word == "echo":
+            self.echoes.append(Echo(Span(values[0], at), *values[1:]))
         elif word == "stall":
             self.stalls.append(Span(values[0], at))
         elif word == "router":

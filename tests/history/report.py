@@ -8,7 +8,7 @@ import re
 import shlex
 from collections.abc import Iterable, Iterator, Sequence
 
-from . import rules_delivery, rules_health, rules_service
+from . import rules_delivery, rules_health, rules_links, rules_service
 from .faults import GAP_SECONDS, LINK_GAP_SECONDS
 from .record import Record, Round, Span
 from .rules_delivery import among_current, has_failed
@@ -22,7 +22,7 @@ COMMAND = "tests/history/run.py"
 
 
 def judge(record: Record, goals: bool) -> list[Violation]:
-    rules = (*rules_delivery.RULES, *rules_service.RULES, *rules_health.RULES,
+    rules = (*rules_delivery.RULES, *rules_service.RULES, *rules_health.RULES, *rules_links.RULES,
              *([rules_service.long_gaps, rules_delivery.left_out] if goals else []))
     return sorted((found for rule in rules for found in rule(record)), key=lambda it: it.span)
 
@@ -92,15 +92,19 @@ class Report:
         failures = collections.Counter(
             (during.name, among_current(call)) for call in self.record.calls.values()
             if has_failed(call) and (during := self.record.round_at(call.begin)))
+        slowest = {during.number: span
+                   for span, *_ in sorted(self.record.echoes, key=lambda echo: echo.span.seconds)
+                   if (during := round_of(self.record, span))}
         rows = []
         for name, numbers in sorted(by_name.items()):
             counts = collections.Counter(found.rule + " (undecided)" * found.stalled
                                          for n in numbers for found in self.by_round.get(n, ()))
             rows.append((name, ", ".join(self._gap_text(self.longest.get(n)) for n in numbers),
+                         ", ".join(self._gap_text(slowest.get(n)) for n in numbers),
                          failures[name, True], failures[name, False],
                          ", ".join(f"{count} {rule}" for rule, count in counts.items())))
-        return table(("fault", "longest gap of each round, s", "failed calls: today's clients",
-                      "with an earlier one", "violations"), rows)
+        return table(("fault", "longest gap of each round, s", "slowest echo through a link, s",
+                      "failed calls: today's clients", "with an earlier one", "violations"), rows)
 
     def _gap_text(self, gap: Span | None) -> str:
         if gap is None:
@@ -133,5 +137,7 @@ class Report:
         succeeded = sum(call.outcome == "ok" for call in record.calls.values())
         stall = max((span.seconds for span in record.stalls), default=0.0)
         return (f"seed {record.seed}: {len(record.rounds)} rounds, {len(record.calls)} calls, "
-                f"{succeeded} succeeded; longest stall of the machine {stall:.2f} s; "
+                f"{succeeded} succeeded; {len(record.echoes)} echoes through links, "
+                f"{sum(echo.outcome == 'ok' for echo in record.echoes)} succeeded; "
+                f"longest stall of the machine {stall:.2f} s; "
                 f"{len(self.violations) - undecided} violations, {undecided} undecided")

@@ -13,7 +13,8 @@ from lab.namespaces import wait_until
 from lab.router import AdminError
 from lab.site import Site
 
-from .agents import AGENTS, NAMES, PINGED_PAIRS, Processes, add_rules
+from .agents import AGENTS, LINKS, NAMES, PINGED_PAIRS, Processes, add_rules
+from .links import LinkPair
 from .record import Record, write_event
 from .rules_health import GREEN_SECONDS
 from .rules_service import DEAF_SECONDS
@@ -24,6 +25,7 @@ from .ways import has_way
 IDLE_SLEEP_US = 1_000
 POLL_SECONDS = 0.25
 PATIENCE_SECONDS = DEAF_SECONDS + 2.0  # after it, the record has enough for the rule
+RETURN_SECONDS = 45.0  # a client tries a router again 30 s after that has refused it
 RESTARTS_MAX = 5  # of an agent after one round
 SOCKET_ROUTERS = (1, 2)  # most faults are theirs
 
@@ -34,6 +36,7 @@ class Rounds:
         self._events = folder / "run.events"
         self._record = Record(folder)
         self._agents = Processes(site, folder)
+        self._links = [LinkPair(name, site, self._agents, folder) for name in LINKS]
 
     def begin(self, seed: int) -> None:
         write_event(self._events, "run", seed, time.time() - time.monotonic())
@@ -48,6 +51,9 @@ class Rounds:
     def play(self, plan: Plan) -> None:
         """The faults last for their time, and until pings pass wherever a working way exists."""
         damages = [kind.damage for kind in plan.kinds]
+        if any(damage.no_management for damage in damages):
+            # A move that the previous round still causes would be a second fault.
+            self._await(lambda: all(link.has_returned() for link in self._links), RETURN_SECONDS)
         write_event(self._events, "round", plan.number, plan.name)
         faults = []
         for place, kind in enumerate(plan.kinds):
@@ -67,6 +73,8 @@ class Rounds:
 
     def end(self) -> None:
         """Ends agents and routers, and records each frame that is not accounted for."""
+        for link in self._links:
+            link.close()
         for name in NAMES:
             self._agents.kill(name)
         wrong = self._site.lab.settle()
