@@ -57,6 +57,7 @@ test(
   executable(
     'unit-link',
     [
+      'link_ack_delay_test.cpp',
       'link_address_test.cpp',
       'link_byte_queue_test.cpp',
       'link_credentials_test.cpp',

@@ -24,7 +24,7 @@ MEGABYTES_PER_SECOND = at_least(10)
 
 class Plan(NamedTuple):
     small_rounds: int = 600
-    large_rounds: int = 24
+    large_rounds: int = 60
     iperf_seconds: int = 10
     file_bytes: int = 100_000_000
     requests: int = 100_000

@@ -14,8 +14,6 @@ constexpr Duration kGoneMax = 2s;
 constexpr Duration kSilenceMax = 10s;
 constexpr Duration kRouterAwayMax = 60s;
 constexpr Duration kClosing = 3s;
-// Timers have steps of 1 ms. On a shorter path they would only delay what the window allows.
-constexpr Duration kPacedFrom = 2ms;
 constexpr std::size_t kBurstBytes = 60'000;  // with their headers they make one train
 
 std::uint64_t tag_of(Bytes packet) {
@@ -62,11 +60,12 @@ void Connection::take_packet(Bytes packet) {
         repeat_last_packet(now);
         return;
     }
+    const std::uint64_t received = session_->received_bytes();
     if (const int error = session_->read_packet(packet, now); error != 0) {
         fail(error);
         return;
     }
-    send_.schedule();
+    plan_acknowledgement(session_->received_bytes() != received, now);
     if (!listed_as_) {
         check_handshake();
     }
@@ -77,6 +76,22 @@ void Connection::take_packet(Bytes packet) {
             context_.user.stream_opened(*this, std::move(stream));
         }
     }
+}
+
+// A packet behind a gap gives no data, so a loss is reported at once (RFC 9000, 13.2.1).
+void Connection::plan_acknowledgement(bool gave_data, Time now) {
+    const bool may_wait = gave_data && is_path_short() && !session_->has_unsent() &&
+                          ng::statistics(session_->conn()).bytes_in_flight == 0;
+    if (const Time due = may_wait ? ack_delay_.received(now) : now; due > now) {
+        due_.in(due - now);
+    } else {
+        send_.schedule();
+    }
+}
+
+bool Connection::is_path_short() const {
+    return ng::statistics(session_->conn()).min_rtt <
+           static_cast<ngtcp2_duration>(kShortPath / 1ns);
 }
 
 // A provider checks before it confirms the handshake, and a caller opens no stream before that.
@@ -123,18 +138,19 @@ void Connection::send() {
             return;
         }
     }
+    ack_delay_.acknowledged();
     const bool has_more = send_packets(now);
     if (ending_) {
         return;
     }
-    const ng::Statistics statistics = ng::statistics(conn);
-    const bool paced = statistics.min_rtt >= static_cast<ngtcp2_duration>(kPacedFrom / 1ns);
+    // Timers have steps of 1 ms. On a short path they would only delay what the window allows.
+    const bool paced = !is_path_short();
     if (paced) {
         ngtcp2_conn_update_pkt_tx_time(conn, stamp_of(now));
     }
     const ngtcp2_tstamp due = std::min(ngtcp2_conn_get_expiry(conn), stamp_of(now + kSilenceMax));
     due_.in(has_more && !paced ? 0s : Time(Duration(due)) - now);
-    if (statistics.bytes_in_flight != 0) {
+    if (ng::statistics(conn).bytes_in_flight != 0) {
         liveness_.waiting(now);
         if (!silence_.is_running()) {
             silence_.every(kRepeat);
@@ -148,7 +164,9 @@ bool Connection::send_packets(Time now) {
     const std::size_t size = listed_as_
                                  ? std::min(context_.agent.datagram_bytes(peer_), buffer.size())
                                  : kHandshakePacketBytes;
-    const std::size_t burst = std::min(ngtcp2_conn_get_send_quantum(session_->conn()), kBurstBytes);
+    const std::size_t burst =
+        is_path_short() ? kBurstBytes
+                        : std::min(ngtcp2_conn_get_send_quantum(session_->conn()), kBurstBytes);
     for (std::size_t sent = 0; sent < burst;) {
         const ngtcp2_ssize length = session_->write_packet({buffer.data(), size}, stamp_of(now));
         if (length <= 0) {

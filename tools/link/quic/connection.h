@@ -10,6 +10,7 @@
 
 #include "tools/link/base/agent.h"
 #include "tools/link/base/events.h"
+#include "tools/link/quic/ack_delay.h"
 #include "tools/link/quic/ending.h"
 #include "tools/link/quic/liveness.h"
 #include "tools/link/quic/ngtcp2_versions.h"
@@ -75,6 +76,8 @@ class Connection {
     void close(const Ending& ending);
 
   private:
+    void plan_acknowledgement(bool gave_data, Time now);
+    [[nodiscard]] bool is_path_short() const;
     void check_handshake();
     void send();
     [[nodiscard]] bool send_packets(Time now);
@@ -93,6 +96,7 @@ class Connection {
     std::optional<Id> listed_as_;
     std::optional<Ending> ending_;
     Liveness liveness_;
+    AckDelay ack_delay_;
     Time sent_at_;
     std::vector<std::uint8_t> last_sent_;
     std::uint64_t last_received_ = 0;  // the end of its authentication tag

@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t kUnsentMax = 128 << 10;
 // A window grows if it is consumed within so many round trips. After a loss it must last for three.
 constexpr int kWindowRoundTrips = 4;
+// ngtcp2 announces room only when it exceeds half of the first window.
+constexpr std::size_t kWindowStep = kStreamBytes / 4;
 
 Stream& stream_of(void* data) {
     return *static_cast<Stream*>(data);
@@ -33,6 +35,10 @@ Stream::Stream(StreamTable& table, std::int64_t id)
       measured_from_(Clock::now()) {}
 
 void Stream::take(Bytes bytes, bool last) {
+    table_->received_bytes_ += bytes.size();
+    if (last) {
+        table_->wake_();  // the peer keeps the stream until its end is acknowledged
+    }
     if (!stopped_) {
         received_.append(bytes);
         complete_ = last;
@@ -45,16 +51,19 @@ void Stream::consume(std::size_t count) {
     if (table_ == nullptr || count == 0) {
         return;
     }
+    if (consumed_ % kWindowStep + count >= kWindowStep) {
+        table_->wake_();
+    }
     consumed_ += count;
     if (consumed_ >= window_.bytes()) {
         const Time now = Clock::now();
-        const Duration round_trip(ng::statistics(table_->conn_).min_rtt);
+        const Duration round_trip =
+            std::max(Duration(ng::statistics(table_->conn_).min_rtt), kShortPath);
         count += now - measured_from_ < kWindowRoundTrips * round_trip ? window_.grow() : 0;
         measured_from_ = now;
         consumed_ = 0;
     }
     ngtcp2_conn_extend_max_stream_offset(table_->conn_, id_, count);
-    table_->wake_();
 }
 
 void Stream::stop(Code code) {

@@ -22,6 +22,9 @@
 
 namespace posthaste::link {
 
+// Below this round trip, a stream waits for processes and not for the network.
+inline constexpr Duration kShortPath = 2ms;
+
 class StreamTable;
 
 class Stream : public std::enable_shared_from_this<Stream> {
@@ -124,6 +127,11 @@ class StreamTable {
 
     [[nodiscard]] std::size_t size() const { return streams_.size(); }
 
+    // Of all streams, as far as they have come without a gap.
+    [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
+
+    [[nodiscard]] bool has_unsent() { return next_to_send() != nullptr; }
+
     // Whether a stream has sent bytes of which the peer may have got none.
     [[nodiscard]] bool has_unheard_stream() const;
 
@@ -145,6 +153,7 @@ class StreamTable {
 
     ngtcp2_conn* conn_ = nullptr;
     Callback wake_;
+    std::uint64_t received_bytes_ = 0;
     std::unordered_map<std::int64_t, std::shared_ptr<Stream>> streams_;
     std::deque<std::shared_ptr<Stream>> sending_;
     std::vector<std::shared_ptr<Stream>> opened_;
