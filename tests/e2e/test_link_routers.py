@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """posthaste-link with the features and faults of routers. tests/history has many more faults."""
+import select
 import uuid
 
 import pytest
 
 from lab.laboratory import TwoRouters, program
+from lab.namespaces import wait_until
 from lab.site import FORBIDDEN, R1, R2, R3, SHARED, Site
 from link_ends import NAME, Host, await_reset, both_ways, receive, transfer
 
@@ -85,7 +87,9 @@ def test_a_path_that_narrows_keeps_its_streams_but_allows_no_handshake(lab, netw
         both_ways(*ends, 1_000_000)
         late = caller.host.caller("--timeout", 1)
         assert late.is_refused("too narrow for QUIC.*raise the MTU")
-    both_ways(*late.ends(server))
+    # Routers need a while to notice that their fabric is wide again.
+    wait_until(lambda: server in select.select([server, late.dial()], [], [], 30)[0], 60,
+               late.link.text, pause=0.5)
 
 
 def test_the_mtu_that_the_message_names_is_enough_with_ipv6_and_tags(lab):

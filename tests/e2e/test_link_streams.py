@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What posthaste-link does with TCP connections: bytes, half-close, reset and limits."""
+import concurrent.futures
+import random
 import select
 import socket
 
@@ -91,6 +93,30 @@ def test_many_streams_share_a_connection_and_leave_nothing_behind(laptop):
         wait_until(lambda: all(link.descriptors() <= count for link, count in zip(links, before)),
                    30, "the links close their sockets")
     assert len(caller.link.lines("^connected to")) == 1
+
+
+def test_streams_that_end_in_any_way_under_loss_keep_their_bytes_and_are_freed(laptop):
+    provider, caller = laptop.expose("--max-streams", 300, "--", "cat"), laptop.caller()
+    assert receive(first := caller.dial(b"x"), 1) == b"x"
+    first.close()
+    laptop.space.run("nft", "table ip loss { chain in { type filter hook input priority 0; "
+                     "udp sport 4747 numgen random mod 100 < 5 drop; }; }")
+
+    def use(seed):
+        dice = random.Random(seed)
+        data = dice.randbytes(int(2 ** dice.uniform(0, 18)))
+        with caller.dial(data) as near:
+            if dice.random() < 0.5:
+                near.shutdown(socket.SHUT_WR)
+                return receive(near) == data
+            count = dice.choice((0, dice.randrange(len(data))))
+            part = receive(near, count)
+            dice.choice((reset, socket.socket.close))(near)
+            return part == data[:count]
+    with concurrent.futures.ThreadPoolExecutor(16) as threads:
+        assert [seed for seed, right in enumerate(threads.map(use, range(300))) if not right] == []
+    for link in (provider, caller.link):
+        assert link.stop(40) == 0 and not link.lines("end of the drain")
 
 
 @pytest.mark.parametrize("verb", ["expose", "connect"])
