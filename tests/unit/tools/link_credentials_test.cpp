@@ -59,9 +59,9 @@ TEST_F(LinkCredentials, the_owners_name_on_another_key_lends_nothing) {
     // The certificate names the owner as its issuer, but another key has signed it.
     Certificate forged = make_certificate(peer_, other_);
     const std::string signer = id(other_).to_text();
-    const auto name = std::ranges::search(forged, signer);
-    ASSERT_FALSE(name.empty());
-    std::ranges::copy(id(owner_).to_text(), name.begin());
+    const auto name = std::search(forged.begin(), forged.end(), signer.begin(), signer.end());
+    ASSERT_NE(name, forged.end());
+    std::ranges::copy(id(owner_).to_text(), name);
     EXPECT_EQ(proven({forged, make_certificate(owner_, owner_)}, peer_), std::nullopt);
 }
 
