@@ -66,6 +66,7 @@ bool ServiceModule::poll(Phase phase, std::uint64_t now_ms) {
 
 void ServiceModule::contribute(dataplane::ForwardingState& state) const {
     state.condition = told_;
+    state.acks_omit_condition = awaits_others_;
     state.gives_agents_away = state_.gives_agents_away;
 }
 
@@ -136,6 +137,10 @@ void ServiceModule::tell_agents(bool reaches_other, std::uint64_t now_ms) {
         now_ms >= well_ms_ + ServiceJudge::kPatienceMs) {
         parts_.publisher.invalidate_if(std::exchange(told_, state_.condition) != state_.condition);
     }
+    // If the whole fabric has failed, an agent would move to a router that has not noticed it yet.
+    const bool awaits = told_ == RouterCondition::cut_off && !state_.gives_agents_away &&
+                        now_ms < well_ms_ + ServiceJudge::kAnswerMs;
+    parts_.publisher.invalidate_if(std::exchange(awaits_others_, awaits) != awaits);
 }
 
 ServiceFacts ServiceModule::facts() const {

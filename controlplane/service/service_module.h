@@ -66,6 +66,7 @@ class ServiceModule final : public Module {
     ServiceState state_;
     routing::RouterCondition told_ = routing::RouterCondition::well;  // to agents
     std::uint64_t well_ms_ = 0;                                       // when it was well last
+    bool awaits_others_ = false;
     bool reached_other_ = false;
     Members members_;
     std::size_t asked_ = 0;

@@ -100,6 +100,7 @@ struct ForwardingState {
     std::uint32_t registrations_per_worker = 100'000;  // a second: the rate at which a herd returns
     bool draining = false;                             // shutting down: acks of heartbeats say so
     bool gives_agents_away = false;  // cut off, and another router is not: acks say "draining" too
+    bool acks_omit_condition = false;
     routing::RouterCondition condition = routing::RouterCondition::well;
     bool patterns = false;      // punt frames to unknown capabilities, to match their names
     bool asks_routers = false;  // hold messages to unknown agents while other routers are asked

@@ -19,7 +19,8 @@ class RouterNews {
             put(routing::Tlv::agent_state, routing::AgentState::draining);
         }
         basic_bytes_ = bytes_;
-        if (!forwarding.draining && forwarding.condition != routing::RouterCondition::well) {
+        if (!forwarding.draining && !forwarding.acks_omit_condition &&
+            forwarding.condition != routing::RouterCondition::well) {
             put(routing::Tlv::router_condition, forwarding.condition);
         }
         if (forwarding.heartbeat_ms != 0) {

@@ -77,14 +77,19 @@ TEST_F(herd, an_ack_tells_the_interval_beside_other_news) {
     dataplane::ForwardingState state = small_world();
     state.heartbeat_ms = 0x1234;
     state.condition = routing::RouterCondition::no_moves;
-    CapabilityRouter router(with_small_ring());
-    router.publish(state);
-    FrameSpec heartbeat = control_spec(routing::Type::heartbeat, std::vector<std::uint8_t>(64));
-    heartbeat.flags = routing::flag::extended;
-    router.arrive(kEdge, build(heartbeat));
-    router.turn();
-    const FrameBytes ack = router.leave(kEdge).at(0);
-    const auto tlvs = static_cast<std::ptrdiff_t>(message_offset(ack) + routing::kHeaderBytesMin);
-    EXPECT_EQ(FrameBytes(ack.begin() + tlvs, ack.end()),
-              (FrameBytes{49, 1, 1, 50, 4, 0, 0, 0x12, 0x34}));
+    const auto tlvs_of_ack = [&] {
+        CapabilityRouter router(with_small_ring());
+        router.publish(state);
+        FrameSpec heartbeat = control_spec(routing::Type::heartbeat, std::vector<std::uint8_t>(64));
+        heartbeat.flags = routing::flag::extended;
+        router.arrive(kEdge, build(heartbeat));
+        router.turn();
+        const FrameBytes ack = router.leave(kEdge).at(0);
+        const auto tlvs =
+            static_cast<std::ptrdiff_t>(message_offset(ack) + routing::kHeaderBytesMin);
+        return FrameBytes(ack.begin() + tlvs, ack.end());
+    };
+    EXPECT_EQ(tlvs_of_ack(), (FrameBytes{49, 1, 1, 50, 4, 0, 0, 0x12, 0x34}));
+    state.acks_omit_condition = true;
+    EXPECT_EQ(tlvs_of_ack(), (FrameBytes{50, 4, 0, 0, 0x12, 0x34}));
 }
