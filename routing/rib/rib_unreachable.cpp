@@ -6,6 +6,21 @@
 
 namespace posthaste::routing {
 
+namespace {
+
+// Agents without a lease send no heartbeats, so they would stay unreachable. After a crash of this
+// router, a living agent may have closed its socket while it tried its other routers. It gets time
+// to register again.
+bool may_become_unreachable(const AgentRecord& record, std::uint64_t now_ms) {
+    constexpr std::uint64_t kReturnMs = 2'500;
+    const Registration& held = record.registration;
+    const bool may_return = held.credentials.session.rules_version == SessionKey::kLost &&
+                            now_ms < record.heard_ms + kReturnMs;
+    return held.origin == Origin::registered && !record.unreachable && !may_return;
+}
+
+}  // namespace
+
 std::size_t Rib::set_unreachable(const Endpoint& at,
                                  std::uint64_t now_ms,
                                  const LastHeard& last_heard,
@@ -14,8 +29,7 @@ std::size_t Rib::set_unreachable(const Endpoint& at,
     const std::uint64_t missed_ms = heartbeat_ms() + 300;
     std::size_t count = 0;
     for (AgentRecord* const record : endpoints_.find(at, kAgentsPerError)) {
-        // Agents without a lease send no heartbeats, so they would stay unreachable.
-        if (record->registration.origin != Origin::registered || record->unreachable) {
+        if (!may_become_unreachable(*record, now_ms)) {
             continue;
         }
         // Heartbeats from before the refused message must not revive the agent.

@@ -111,3 +111,12 @@ TEST_F(rib_unreachable, many_agents_of_many_sockets_are_told_apart) {
         ASSERT_EQ(rib.set_unreachable(endpoint(0, 7, port), 10, heard()), 2U) << socket;
     }
 }
+
+TEST_F(rib_unreachable, an_agent_from_before_a_crash_gets_time_to_register_again) {
+    Registration stored = registered_agent(1);
+    stored.endpoint = endpoint(0, 7, 5001);
+    stored.credentials.session.rules_version = SessionKey::kLost;
+    ASSERT_TRUE(rib_.register_agent(std::move(stored), 0));
+    EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5001), 2'499, heard()), 0U);
+    EXPECT_EQ(rib_.set_unreachable(endpoint(0, 7, 5001), 2'500, heard()), 1U);
+}
