@@ -44,7 +44,7 @@ class herd : public testing::Test {
         std::vector<std::uint32_t> waits_ms;
         for (const FrameBytes& answer : router_.leave(kEdge)) {
             routing::TlvReader tlvs(
-                std::span(answer).subspan(message_offset(answer) + routing::kHeaderBytesMin));
+                std::span{answer}.subspan(message_offset(answer) + routing::kHeaderBytesMin));
             EXPECT_TRUE(tlvs.next());
             EXPECT_EQ(tlvs.type(), static_cast<std::uint8_t>(routing::Tlv::retry_ms));
             waits_ms.push_back(routing::read_u32(tlvs.value()));
