@@ -2,14 +2,12 @@
 """Fixtures of the end-to-end tests. See tests/README.md."""
 import os
 import pathlib
-import shutil
 import signal
 import sys
 
 import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tools"))
 sys.path.insert(0, str(ROOT / "tests" / "scapy"))
 from lab.laboratory import Laboratory, TwoRouters  # noqa: E402
 from lab.site import Site  # noqa: E402
@@ -37,15 +35,6 @@ def pytest_collection_modifyitems(items):
             item.add_marker(pytest.mark.xdist_group(item.path.stem))
     items.sort(key=lambda item: (item.path.stem != WAIT_LONG,
                                  item.get_closest_marker("xdist_group") is None))
-    if os.geteuid() == 0 and shutil.which("ip"):
-        return
-    for item in items:
-        item.add_marker(pytest.mark.skip(reason="network namespaces need root and iproute2"))
-
-
-@pytest.fixture(name="build", scope="session")
-def build_folder():
-    return pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build"))
 
 
 @pytest.fixture(name="earlier_build", scope="session")

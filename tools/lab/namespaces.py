@@ -9,7 +9,10 @@ import socket
 import struct
 import subprocess
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any
+
+from lab.timing import HANG_SECONDS, assert_in_time, require_limits_allowed
 
 CLONE_NEWNET = 0x40000000
 SIOCGIFFLAGS, SIOCSIFFLAGS = 0x8913, 0x8914
@@ -19,6 +22,10 @@ libc = ctypes.CDLL(None, use_errno=True)
 
 class CommandFailed(RuntimeError):
     """A command of the laboratory failed; the text has the command and what it said."""
+
+
+class NeedsRoot(PermissionError):
+    """This user cannot make network namespaces. A test that meets this is skipped."""
 
 
 def run(*command, check=True, text=True, **options):
@@ -31,11 +38,13 @@ def run(*command, check=True, text=True, **options):
     return done
 
 
-def wait_until(condition, timeout=5.0, what="the condition", pause=0.01):
+def wait_until(condition, timeout=HANG_SECONDS, what="the condition", pause=0.01):
     """Polls where nothing can be awaited; returns the first true value of condition().
 
     what: is said where it never comes; a function is asked then. pause: seconds between two calls,
     longer where a call takes much of a CPU."""
+    if timeout < HANG_SECONDS:
+        require_limits_allowed(timeout, what)
     deadline = time.monotonic() + timeout
     while True:
         value = condition()
@@ -46,6 +55,15 @@ def wait_until(condition, timeout=5.0, what="the condition", pause=0.01):
         _pause(pause)
 
 
+def wait_in_time(condition: Callable[[], Any], limit: float, what: str) -> Any:
+    """For a claim about time. Raises Late if the condition comes after `limit` seconds, and
+    TimeoutError if it never comes."""
+    began = time.monotonic()
+    value = wait_until(condition, limit + HANG_SECONDS, what)
+    assert_in_time(time.monotonic() - began, limit, what)
+    return value
+
+
 def _pause(seconds):
     select.select([], [], [], seconds)
 
@@ -54,6 +72,8 @@ class Namespace:
     """A network namespace of ours, by name. Deleting it takes its interfaces away."""
 
     def __init__(self, name):
+        if os.geteuid() != 0:
+            raise NeedsRoot("network namespaces need root")
         self.name = name
         run("ip", "netns", "add", name)
         self.set_up("lo")

@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""What all Python tests share: which of them are quick, and which need root. See README.md."""
+import os
+import pathlib
+import sys
+
+import pytest
+
+ROOT = pathlib.Path(__file__).resolve().parents[1]
+sys.path.insert(0, str(ROOT / "tools"))
+from lab import timing  # noqa: E402
+from lab.namespaces import NeedsRoot  # noqa: E402
+
+MARKERS = ("timed: judges real time, or needs every process to run without a pause",
+           "slow: takes long, or needs a program that tools/test does not install or build",
+           "root: needs root for more than the namespaces of a laboratory")
+SLOW_FIXTURES = {"earlier_build", "earlier_clients"}  # they compile an earlier release
+SLOW_FOLDERS = {"appliance", "vm"}
+
+
+def pytest_configure(config):
+    for marker in MARKERS:
+        config.addinivalue_line("markers", marker)
+
+
+def pytest_itemcollected(item):
+    if SLOW_FIXTURES & set(item.fixturenames) or item.path.parent.name in SLOW_FOLDERS:
+        item.add_marker(pytest.mark.slow)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    timing.limits_allowed = any(item.get_closest_marker(name) for name in ("timed", "slow"))
+    if item.get_closest_marker("root") and os.geteuid() != 0:
+        pytest.skip("it needs root")
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item, call):
+    report = (yield).get_result()
+    if call.excinfo is not None and call.excinfo.errisinstance(NeedsRoot):
+        report.outcome = "skipped"
+        report.longrepr = (str(item.path), item.location[1], f"Skipped: {call.excinfo.value}")
+
+
+@pytest.fixture(name="build", scope="session")
+def build_folder():
+    return pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build"))
