@@ -13,6 +13,7 @@ from .namespaces import Namespace, wait_until
 from .open_vswitch import OpenVSwitch
 from .router import af_packet
 from .site_agent import SiteAgent
+from .timing import HANG_SECONDS
 
 import posthaste
 
@@ -24,7 +25,7 @@ def open_agent(lab: Laboratory, host: Namespace, router: str) -> SiteAgent:
     """An agent of the Python package that answers what it gets. The laboratory closes it."""
     agent = SiteAgent(router)
     with host.entered():
-        agent.open(30.0)
+        agent.open(HANG_SECONDS)
     closing = contextlib.ExitStack()
     closing.callback(agent.abandon)
     lab.closing.append(closing)
@@ -119,8 +120,8 @@ class Flow:
 
 def await_progress(flows: list[Flow], messages: int = 10) -> None:
     goals = [len(flow.acknowledged) + messages for flow in flows]
-    wait_until(lambda: all(len(flow.acknowledged) >= goal for flow, goal in zip(flows, goals)), 30,
-               lambda: f"all flows go on; errors: {[flow.error for flow in flows]}")
+    wait_until(lambda: all(len(flow.acknowledged) >= goal for flow, goal in zip(flows, goals)),
+               what=lambda: f"all flows go on; errors: {[flow.error for flow in flows]}")
 
 
 @contextlib.contextmanager

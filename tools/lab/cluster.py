@@ -8,6 +8,7 @@ import uuid
 
 from lab.laboratory import client, port
 from lab.namespaces import link, wait_until
+from lab.timing import HANG_SECONDS, unless_quick
 
 SIDES = 2  # bridges of each kind: routers on different ones cannot talk
 
@@ -75,7 +76,7 @@ class Cluster:
         return {row["name"]: "linked" if row["status"] == "alive" and row["session"]
                 else row["status"] for row in rows if not row["self"]}
 
-    def await_peers(self, among=None, timeout=20.0):
+    def await_peers(self, among=None, timeout=HANG_SECONDS):
         """Each of `among` is linked to all others of them."""
         among = set(among or self.routers)
 
@@ -85,12 +86,12 @@ class Cluster:
         wait_until(lambda: all(linked(number) for number in among), timeout,
                    lambda: f"{sorted(among)} are linked: {[self.peers(n) for n in among]}")
 
-    def await_status(self, number, status, by, timeout=20.0):
+    def await_status(self, number, status, by, timeout=None):
         """All of `by` say that the router's status is `status`."""
         wait_until(lambda: all(self.peers(other).get(f"r{number}") == status for other in by),
-                   timeout, f"r{number} is {status}")
+                   timeout or unless_quick(20.0), f"r{number} is {status}")
 
-    def await_equal(self, among=None, timeout=10.0):
+    def await_equal(self, among=None, timeout=HANG_SECONDS):
         """All of `among` know the same of each other's claims."""
         among = sorted(among or self.routers)
         wait_until(lambda: len({str(self.versions(number, among)) for number in among}) == 1,
@@ -130,8 +131,8 @@ class Cluster:
                    if row["router"] == f"r{other}")
         return row["path"], row["second_path"], row["on_second_path"]
 
-    def await_path(self, number, other, wanted, timeout=10.0):
-        wait_until(lambda: self.path_to(number, other) == wanted, timeout,
+    def await_path(self, number, other, wanted, timeout=None):
+        wait_until(lambda: self.path_to(number, other) == wanted, timeout or unless_quick(10.0),
                    lambda: f"{wanted} from r{number} to r{other}: {self.path_to(number, other)}")
 
     def heal(self):
@@ -156,17 +157,17 @@ class Cluster:
         usable = answer["answer"] == "remote" and "router" in steps
         return steps["router"]["result"] if usable else None
 
-    def await_route(self, agent, at, by=None, timeout=20.0):
+    def await_route(self, agent, at, by=None, timeout=None):
         """Routers `by` (default: all others) route to the agent at router `at`; None: nobody."""
         others = [number for number in by or self.routers if number != at]
 
         def routed(number):
             return self.route_of(number, agent) == (f"r{at}" if at is not None else None)
-        wait_until(lambda: all(routed(number) for number in others), timeout,
+        wait_until(lambda: all(routed(number) for number in others), timeout or unless_quick(20.0),
                    f"{agent} is routed to {at}")
 
 
-def exchange(sender, receiver, count=1, timeout=5.0):
+def exchange(sender, receiver, count=1, timeout=HANG_SECONDS):
     """Messages one after the other; all arrive, in order."""
     for number in range(count):
         sent = sender.send(receiver.id, number.to_bytes(4, "big"))

@@ -10,6 +10,7 @@ from typing import Any
 
 from .laboratory import Laboratory, port
 from .namespaces import Namespace, link, wait_until
+from .timing import HANG_SECONDS
 
 CLIENT = pathlib.Path(__file__).resolve().parents[1] / "client"
 
@@ -41,7 +42,8 @@ class TwoHosts:
         self.lab.processes.append(process)
         return process
 
-    def run(self, host: str, *command: object, text: str = "", timeout: float = 60.0) -> str:
+    def run(self, host: str, *command: object, text: str = "",
+            timeout: float = HANG_SECONDS) -> str:
         """Its output; status 0 is expected."""
         process = self.start(host, *command, stdin=subprocess.PIPE)
         output, _ = process.communicate(text, timeout)
@@ -59,4 +61,4 @@ class TwoHosts:
         def offered() -> bool:
             shown = self.router.command("show", "capabilities")
             return name in str(shown["capabilities"]) and shown["waiting"] == 0
-        wait_until(offered, 10.0, f"{name} is offered")
+        wait_until(offered, what=f"{name} is offered")

@@ -17,9 +17,9 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from lab.cluster import Cluster
 from lab.laboratory import PatientAgent, client
 from lab.namespaces import run
+from lab.timing import HANG_SECONDS
 
 HELLO, COOKIE = 23, 24
-ANSWER_SECONDS = 20.0
 
 
 def public_bytes(key: Ed25519PrivateKey | X25519PrivateKey) -> bytes:
@@ -72,7 +72,7 @@ class KeyedAgent(PatientAgent):
         """Sends it as it is, once. Returns the answer, or raises Refused."""
         self.recorded[datagram[3]] = datagram
         super().send_datagram(datagram)
-        while (answer := self._next_message(time.monotonic() + ANSWER_SECONDS)) is not None:
+        while (answer := self._next_message(time.monotonic() + HANG_SECONDS)) is not None:
             if answer.encode()[48:64] != datagram[48:64]:
                 self._received.append(answer)
             elif answer.error:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Everything one experiment makes, and the two-router network most of them use."""
 import itertools
+import math
 import os
 import pathlib
 import shutil
@@ -12,6 +13,7 @@ import uuid
 
 from lab.namespaces import Namespace, delete, link, wait_until
 from lab.router import Router, af_packet
+from lab.timing import HANG_SECONDS
 
 NUMBERS = itertools.count()  # of the laboratories of this process
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
@@ -29,16 +31,15 @@ def program(build, name):
 
 
 class PatientAgent(client.Agent):
-    """An agent that waits for what is to come for as long as a busy machine may need."""
-
-    PATIENCE = 10  # times what a waiter is ready for who waits a second or more
+    """An agent that waits for an expected answer or message until it counts as a hang. Only a
+    request with a timeout below 2 s, and a receive() with one below 1 s, keep their timeouts."""
 
     def request(self, kind, payload, timeout=2.0, tries=3):
-        patience = self.PATIENCE if timeout >= 2.0 else 1
+        patience = math.ceil(HANG_SECONDS / timeout) if timeout >= 2.0 else 1
         return super().request(kind, payload, timeout * patience,
                                tries * patience if tries > 1 else 1)
 
-    def register_once_taken(self, seconds=10.0, **options):
+    def register_once_taken(self, seconds=HANG_SECONDS, **options):
         """Registers as soon as the router, which refuses it now, has room again."""
         def taken():
             try:
@@ -49,7 +50,7 @@ class PatientAgent(client.Agent):
 
     def receive(self, timeout=None):
         if timeout is not None and timeout >= 1.0:
-            timeout *= self.PATIENCE
+            timeout = max(timeout, HANG_SECONDS)
         return super().receive(timeout)
 
 

@@ -12,8 +12,9 @@ from typing import Any
 from .laboratory import Laboratory, program
 from .namespaces import Namespace, run, wait_until
 from .router import Router
+from .timing import HANG_SECONDS
 
-PATIENCE_SECONDS = 30.0
+PATIENCE_SECONDS = HANG_SECONDS
 PREFIX = "posthaste-link: "
 ID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 

@@ -50,7 +50,7 @@ class Program:
         def listens() -> bool:
             assert self.process.poll() is None, f"{self.process.args} has ended\n{self.text()}"
             return bool(self.space.run("ss", "-Hltn", f"sport = :{number}").stdout)
-        wait_until(listens, 2 * PATIENCE_SECONDS, f"{self.process.args} listens", pause=0.05)
+        wait_until(listens, what=f"{self.process.args} listens", pause=0.05)
         return self
 
 

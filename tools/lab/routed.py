@@ -18,6 +18,7 @@ from lab.cluster import Cluster
 from lab.laboratory import Laboratory
 from lab.namespaces import link, wait_until
 from lab.site_agent import SiteAgent
+from lab.timing import HANG_SECONDS, unless_quick
 
 from posthaste.blocking import Outcome
 
@@ -103,13 +104,13 @@ class RoutedRack(Cluster):
         wait_until(lambda: names == {(row["port"], row["address"])
                                      for row in self.paths(number, other)
                                      if row["in_use"] and row["state"] in ("up", "partial")},
-                   20.0, lambda: f"{names} are in use: {self.paths(number, other)}")
+                   unless_quick(20.0), lambda: f"{names} are in use: {self.paths(number, other)}")
 
     def library_agent(self, number: int) -> SiteAgent:
         """An open agent of the Python package, on the host of a router."""
         with self.hosts[number].entered():
             agent = SiteAgent(f"10.{number}.1.1")
-            agent.open()
+            agent.open(HANG_SECONDS)
         self.lab.closing.append(agent)
         return agent
 
@@ -159,7 +160,7 @@ def stream_through(sender: SiteAgent, receiver: SiteAgent, fault: Callable[[], o
     sending.start()
     receiving.start()
     try:
-        wait_until(lambda: all(len(each) >= 10 for each in stream.arrivals), 20.0, "first messages")
+        wait_until(lambda: all(len(each) >= 10 for each in stream.arrivals), what="first messages")
         fault()
         ended.wait(seconds)
         ended.set()

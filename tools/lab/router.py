@@ -12,10 +12,10 @@ import subprocess
 from typing import Any
 
 from lab.namespaces import run, wait_until
+from lab.timing import HANG_SECONDS
 
-START_SECONDS = 20.0
+START_SECONDS = STOP_SECONDS = HANG_SECONDS
 DRAIN_MS = 300  # agents of experiments seldom have another router to move to
-STOP_SECONDS = 15.0
 HTTP = ("127.0.0.1", 9747)
 
 # Small tables and few buffers: a router without hugepages that starts at once.
@@ -152,7 +152,7 @@ class Router:
         except (OSError, EOFError):
             return False
 
-    def run(self, *arguments, timeout=60):
+    def run(self, *arguments, timeout=HANG_SECONDS):
         """Runs the process to its end; returns it with what it printed."""
         command = [str(self.binary), *(str(word) for word in arguments), str(self.ini)]
         if self.namespace is not None:
@@ -167,7 +167,7 @@ class Router:
     def log_text(self):
         return self.log.read_text(errors="replace") if self.log.exists() else ""
 
-    def await_logged(self, text, times=1, seconds=15.0):
+    def await_logged(self, text, times=1, seconds=HANG_SECONDS):
         """Until the log has `text` that often. A thread of its own writes the log, so a line may
         come after the answer to the command that caused it."""
         wait_until(lambda: self.log_text().count(text) >= times, seconds,
@@ -210,7 +210,7 @@ class Router:
         if arguments:
             request["arguments"] = arguments
         with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as admin:
-            admin.settimeout(30.0)
+            admin.settimeout(HANG_SECONDS)
             admin.connect(str(self.socket))
             admin.sendall(json.dumps(request).encode() + b"\n")
             with admin.makefile("rb") as lines:
@@ -243,7 +243,8 @@ class Router:
 
     def http(self, path: str, method: str = "GET", **headers: str) -> tuple[int, str]:
         """Status and body of a request to the default address in the router's namespace."""
-        with contextlib.closing(http.client.HTTPConnection(*HTTP, timeout=30.0)) as connection:
+        connection = http.client.HTTPConnection(*HTTP, timeout=HANG_SECONDS)
+        with contextlib.closing(connection):
             with self.namespace.entered():
                 connection.connect()
             connection.request(method, path, headers=headers)
@@ -269,7 +270,7 @@ class Router:
                              f"{pool['size']} buffers available")
         return wrong
 
-    def settle(self, timeout=10.0):
+    def settle(self, timeout=HANG_SECONDS):
         """Waits until every frame is accounted for; what is then still wrong, as sentences."""
         wrong: list[str] = []
 

@@ -33,13 +33,14 @@ from .router import Router, af_packet
 from .site_agent import SiteAgent
 from .site_faults import Faults
 from .switch import Switch
+from .timing import HANG_SECONDS
 
 SHARED, GATEWAY = "10.7.0.100", "10.7.0.254"
 R1, R2, R3 = "10.7.0.1", "10.7.0.2", "10.7.0.3"
 TENANTS = ("a", "b")  # tenant a has the ids a111* and the capabilities a/*
 FORBIDDEN = b"password=x"  # the policy drops a message with this text
 DRAIN_MS = 2_000  # the router's default, which the laboratory shortens
-CLUSTER_SECONDS = 60.0
+CLUSTER_SECONDS = HANG_SECONDS
 
 # By section: keys that replace the site's own. None leaves a key or a section out.
 Changes = Mapping[str, Mapping[str, Any] | None]
@@ -223,7 +224,7 @@ class Site:
         return space
 
     def agent(self, *routers: str, host: int | Namespace = 1, tenant: str = "a",
-              timeout: float = 20.0, **options: Any) -> SiteAgent:
+              timeout: float = HANG_SECONDS, **options: Any) -> SiteAgent:
         """An open agent of the Python package, in this process. The laboratory closes it."""
         made = SiteAgent(*routers, **{"id": new_id(tenant),
                                       "secret_file": self.secret_files[tenant], **options})

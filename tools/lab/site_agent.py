@@ -9,6 +9,7 @@ import uuid
 from typing import Any
 
 from . import laboratory  # noqa: F401  (it puts the package on the path)
+from .timing import unless_quick
 
 import posthaste
 
@@ -43,8 +44,9 @@ class SiteAgent(posthaste.blocking.Agent):
         self.received.append(message.data)
         return message.data
 
-    def reaches(self, to: uuid.UUID | str, seconds: float = 20.0, size: int = 8) -> float:
+    def reaches(self, to: uuid.UUID | str, seconds: float | None = None, size: int = 8) -> float:
         """Sends requests until one is answered. Returns the seconds that this took."""
+        seconds = unless_quick(20.0) if seconds is None else seconds
         begin = time.monotonic()
         while True:
             try:

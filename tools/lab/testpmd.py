@@ -10,6 +10,7 @@ import time
 
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
 
 PROMPT = b"testpmd> "
 PATIENCE_SECONDS = 120.0
@@ -18,7 +19,7 @@ MBUF_BYTES = 2_600  # with its header, and its place in rings
 
 def let_pass(seconds: float) -> None:
     end = time.monotonic() + seconds
-    wait_until(lambda: time.monotonic() >= end, seconds + 1, pause=seconds / 4)
+    wait_until(lambda: time.monotonic() >= end, seconds + HANG_SECONDS, pause=seconds / 4)
 
 
 class Testpmd:

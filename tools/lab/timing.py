@@ -16,6 +16,11 @@ def require_limits_allowed(limit: float, what: object) -> None:
                              "the limit, or mark the test with pytest.mark.timed")
 
 
+def unless_quick(limit: float) -> float:
+    """The default limit of a wait that a slower mechanism, such as a lease, would also end."""
+    return limit if limits_allowed else HANG_SECONDS
+
+
 def assert_in_time(seconds: float, limit: float, what: str) -> None:
     """Call it after the checks of the result, so that lateness cannot hide a wrong result."""
     require_limits_allowed(limit, what)
