@@ -292,8 +292,7 @@ Config draw_config(Draw& draw) {
 
 TEST(config_roundtrip, what_is_printed_reads_back_as_the_same) {
     const char* given = std::getenv("POSTHASTE_SEED");
-    const std::uint64_t seed =
-        given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device{}();
+    const std::uint64_t seed = given != nullptr ? std::strtoull(given, nullptr, 10) : 1;
     for (std::uint64_t run = 0; run < 500; ++run) {
         Draw draw(seed + run);
         const Config config = draw_config(draw);

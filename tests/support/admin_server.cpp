@@ -8,6 +8,8 @@
 
 #include <chrono>
 
+#include "tests/support/eventually.h"
+
 namespace posthaste::test {
 
 AdminServer::AdminServer(const std::string& path,
@@ -16,7 +18,8 @@ AdminServer::AdminServer(const std::string& path,
                          unsigned connections_max)
     : turn_(std::move(turn)), stop_fd_(::eventfd(0, EFD_CLOEXEC)) {
     auto socket = controlplane::AdminSocket::open(
-        {.path = path, .connections_max = connections_max, .stall_ms = 5'000}, std::move(execute));
+        {.path = path, .connections_max = connections_max, .stall_ms = support::kHangLimitMs},
+        std::move(execute));
     EXPECT_TRUE(socket.has_value()) << socket.error();
     if (socket) {
         socket_ = std::move(*socket);

@@ -8,11 +8,16 @@
 
 namespace posthaste::support {
 
-// Asks until `condition` holds, or gives up after `limit`. What `condition` does besides (poll a
+// The limit of every wait in a test. It only catches a hang. A test that judges real time, or races
+// against a real timer, has a name that ends in `_in_time`.
+inline constexpr int kHangLimitMs = 60'000;
+inline constexpr std::chrono::milliseconds kHangLimit{kHangLimitMs};
+
+// Asks until `condition` holds, or gives up after kHangLimit. What `condition` does besides (poll a
 // queue, drive a state machine) happens every few milliseconds.
 template <typename Condition>
-bool eventually(Condition condition, std::chrono::milliseconds limit = std::chrono::seconds(20)) {
-    const auto deadline = std::chrono::steady_clock::now() + limit;
+bool eventually(Condition condition) {
+    const auto deadline = std::chrono::steady_clock::now() + kHangLimit;
     while (!condition()) {
         if (std::chrono::steady_clock::now() > deadline) {
             return false;

@@ -15,11 +15,11 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "tests/support/eventually.h"
+
 namespace posthaste::test {
 
 namespace {
-
-constexpr int kDeadlineMs = 20'000;
 
 // What execve() wants; made before fork(), after which a process with threads may not allocate.
 class Image {
@@ -82,7 +82,7 @@ int exit_status(pid_t pid) {
 bool read_some(int fd, std::string& text) {
     std::array<char, 4096> buffer;
     pollfd wanted{fd, POLLIN, 0};
-    if (::poll(&wanted, 1, kDeadlineMs) <= 0) {
+    if (::poll(&wanted, 1, support::kHangLimitMs) <= 0) {
         return false;
     }
     const ssize_t got = ::read(fd, buffer.data(), buffer.size());
@@ -121,7 +121,7 @@ Finished run_to_end(const std::vector<std::string>& argv,
     Finished finished;
     while (out.ends[0] >= 0 || err.ends[0] >= 0) {
         pollfd wanted[2] = {{out.ends[0], POLLIN, 0}, {err.ends[0], POLLIN, 0}};
-        if (::poll(wanted, 2, kDeadlineMs) <= 0) {
+        if (::poll(wanted, 2, support::kHangLimitMs) <= 0) {
             ADD_FAILURE() << argv[0] << " does not end";
             ::kill(pid, SIGKILL);
             break;

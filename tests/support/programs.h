@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Programs run by a test: to the end with pipes, or in a terminal of their own.
 //
-// Every wait is for an event and ends at a deadline of 20 s, as a failure.
+// Every wait is for an event and ends after kHangLimit (eventually.h), as a failure.
 #pragma once
 
 #include <sys/types.h>

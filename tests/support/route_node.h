@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <memory>
@@ -16,10 +17,18 @@
 
 namespace posthaste::support {
 
+// The clock of routers that share the test's thread. It follows real time, but by at most 5 ms for
+// each reading. So a pause of the process ends no timer of theirs.
 inline std::uint64_t steady_ms() {
+    constexpr std::uint64_t kStepMaxMs = 5;
     const auto since = std::chrono::steady_clock::now().time_since_epoch();
-    return static_cast<std::uint64_t>(
+    const auto real_ms = static_cast<std::uint64_t>(
         std::chrono::duration_cast<std::chrono::milliseconds>(since).count());
+    static std::uint64_t read_ms = real_ms;
+    static std::uint64_t now_ms = real_ms;
+    now_ms += std::min(real_ms - read_ms, kStepMaxMs);
+    read_ms = real_ms;
+    return now_ms;
 }
 
 inline gossip::seal::Keyring keyring_of(const std::string& key) {

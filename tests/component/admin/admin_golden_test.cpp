@@ -210,7 +210,14 @@ void add_top_talkers(Shapes& shapes, LiveRouter& router) {
     add_answer(shapes, router, "show top");
 }
 
-TEST(admin_golden, every_command_answers_with_the_keys_and_types_of_its_file) {
+std::string golden_path(std::string command) {
+    const char* const folder = std::getenv("POSTHASTE_GOLDEN");
+    std::ranges::replace(command, ' ', '_');
+    return std::string(folder == nullptr ? "tests/golden" : folder) + "/admin_" + command + ".json";
+}
+
+// Neighbours, members, leases and top talkers expire on the router's clock, and change the answers.
+TEST(admin_golden, every_command_has_the_keys_and_types_of_its_file_if_asked_in_time) {
     Shapes shapes;
     {
         LiveRouter router(LiveRouter::Kind::in_cluster);
@@ -238,10 +245,8 @@ TEST(admin_golden, every_command_answers_with_the_keys_and_types_of_its_file) {
     add_answer(shapes, router, "show rekey");
     add_top_talkers(shapes, router);
     EXPECT_EQ(shapes.size(), commands().size()) << "add the new command to kInCluster or kAlone";
-    const char* const folder = std::getenv("POSTHASTE_GOLDEN");
     for (const auto& [command, shape] : shapes) {
-        const std::string path = std::string(folder == nullptr ? "tests/golden" : folder) +
-                                 "/admin_" + command + ".json";
+        const std::string path = golden_path(command);
         if (std::getenv("POSTHASTE_WRITE_GOLDEN") != nullptr) {
             std::ofstream(path) << shape.dump(2) << '\n';
         }
@@ -251,6 +256,38 @@ TEST(admin_golden, every_command_answers_with_the_keys_and_types_of_its_file) {
         EXPECT_EQ(shape, expected) << path << " is\n"
                                    << expected.dump(2) << "\nnot\n"
                                    << shape.dump(2);
+    }
+}
+
+TEST(admin_golden, every_command_has_a_file) {
+    for (const Command& command : commands()) {
+        const std::string path = golden_path(std::string(command.path));
+        EXPECT_TRUE(std::ifstream(path).is_open())
+            << path << " is missing; add the command to kInCluster or kAlone";
+    }
+}
+
+TEST(admin_golden, answers_without_a_timer_have_only_keys_and_types_of_their_files) {
+    Shapes shapes;
+    LiveRouter router(LiveRouter::Kind::alone);
+    for (const char* const line : {"help",
+                                   "tree",
+                                   "show version",
+                                   "show agents --name WORKER",
+                                   "show policies",
+                                   "agent add " UNKNOWN " --port edge0 --address 10.0.0.5",
+                                   "agent drain " UNKNOWN,
+                                   "agent undrain " UNKNOWN,
+                                   "agent remove " UNKNOWN,
+                                   "router withdraw r2",
+                                   "router restore r2",
+                                   "reload"}) {
+        add_answer(shapes, router, line);
+    }
+    for (const auto& [command, shape] : shapes) {
+        std::ifstream file(golden_path(command));
+        const Json expected = Json::parse(file, nullptr, false);
+        EXPECT_EQ(test::merge_shapes(expected, shape).dump(), expected.dump()) << command;
     }
 }
 

@@ -15,6 +15,7 @@
 #include "controlplane/router_catalog.h"
 #include "tests/support/admin_server.h"
 #include "tests/support/eal_fixture.h"
+#include "tests/support/eventually.h"
 #include "tests/support/live_router.h"
 #include "tests/support/programs.h"
 #include "tests/support/scratch_directory.h"
@@ -62,6 +63,10 @@ std::string program() {
 class posthastectl : public testing::Test {
   protected:
     std::vector<std::string> argv(std::vector<std::string> words) const {
+        if (std::ranges::count(words, std::string("--timeout")) == 0) {
+            words.insert(words.begin(),
+                         "--timeout=" + std::to_string(support::kHangLimitMs / 1'000));
+        }
         words.insert(words.begin(), {program(), "--socket", path});
         return words;
     }
@@ -95,11 +100,16 @@ TEST_F(posthastectl, prints_tables_for_people_and_json_for_programs) {
     }
 }
 
-TEST_F(posthastectl, a_check_of_the_cluster_tells_by_its_exit_status_and_lists_what_differs) {
-    Server server(path, LiveRouter::Kind::in_cluster);
+TEST_F(posthastectl, a_check_of_the_cluster_tells_by_its_exit_status) {
+    const Server server(path, LiveRouter::Kind::in_cluster);
     const Finished unhealthy = run({"cluster", "check"});
     EXPECT_EQ(unhealthy.status, 1) << unhealthy.out << unhealthy.err;
     EXPECT_NE(unhealthy.out.find("port edge2 is down"), std::string::npos) << unhealthy.out;
+}
+
+TEST_F(posthastectl, a_check_lists_the_differences_to_peers_that_answer_in_time) {
+    Server server(path, LiveRouter::Kind::in_cluster);
+    EXPECT_EQ(run({"cluster", "check"}).status, 1);
     server.router.keep_changing();
     const Finished check = run({"--json", "cluster", "check"});
     EXPECT_EQ(check.status, 1) << check.out << check.err;
@@ -109,7 +119,7 @@ TEST_F(posthastectl, a_check_of_the_cluster_tells_by_its_exit_status_and_lists_w
     EXPECT_EQ(data["differences"][0]["peer"], "west-2");
 }
 
-TEST_F(posthastectl, answers_of_the_cluster_are_waited_for) {
+TEST_F(posthastectl, answers_of_the_cluster_are_waited_for_if_they_come_in_time) {
     const Server server(path, LiveRouter::Kind::in_cluster);
     const Finished keys = run({"cluster", "keys", "list"});
     EXPECT_EQ(keys.status, 0) << keys.err;
@@ -215,7 +225,7 @@ TEST_F(posthastectl, a_router_that_is_not_there_is_named_with_what_to_do) {
     EXPECT_NE(by_variable.err.find(path + "y"), std::string::npos);
 }
 
-TEST_F(posthastectl, a_router_that_does_not_answer_is_given_up_in_time) {
+TEST_F(posthastectl, a_router_that_does_not_answer_is_given_up_after_the_timeout) {
     const support::UnixListener silent(path);
     const Finished finished = run({"--timeout", "0.05", "show", "ports"});
     EXPECT_EQ(finished.status, 3);
@@ -321,7 +331,9 @@ TEST_F(posthastectl, help_is_of_the_client_or_of_the_routers_commands) {
               "route add AGENT ROUTER [--seconds NUMBER]\n    Add a route to an agent at another "
               "router.\n"
               "route remove AGENT\n    Remove the route to an agent.\n");
-    EXPECT_EQ(run({"--version"}).out.substr(0, 14), "posthastectl 0");
+    const std::string version = run({"--version"}).out;
+    EXPECT_TRUE(version.starts_with("posthastectl " + std::string(controlplane::version())))
+        << version;
 }
 
 TEST_F(posthastectl, a_terminal_completes_words_names_and_options) {

@@ -193,7 +193,7 @@ TEST(bench_forward, leaves_testpmd_out_where_there_is_none) {
 }
 
 // With what the machine has: one repetition, which runs each mode once.
-TEST(bench_forward, measures_testpmd_beside_where_there_is_one) {
+TEST(bench_forward, measures_an_installed_testpmd_that_answers_in_time) {
     const Finished run = bench({"--agents", "1000", "--seconds", "0.2", "--repeat", "1", "--json"});
     ASSERT_EQ(run.status, 0) << run.err;
     const Json report = Json::parse(run.out);

@@ -17,7 +17,7 @@
 
 using posthaste::dataplane::IdleWait;
 
-TEST(idle_wait, whoever_sleeps_is_woken_for_each_number) {
+TEST(idle_wait, whoever_sleeps_is_woken_for_each_number_in_time) {
     std::array<int, 2> ends{};
     ASSERT_EQ(socketpair(AF_UNIX, SOCK_DGRAM, 0, ends.data()), 0);
     IdleWait idle{std::span(ends).first(1)};
@@ -45,6 +45,14 @@ TEST(idle_wait, whoever_sleeps_is_woken_for_each_number) {
     worker.join();
     const auto lost = std::chrono::milliseconds(IdleWait::kLongestMs) * kNumbers / 4;
     EXPECT_LT(std::chrono::steady_clock::now() - began, lost);
+    close(ends[0]);
+    close(ends[1]);
+}
+
+TEST(idle_wait, a_frame_at_a_socket_ends_the_wait) {
+    std::array<int, 2> ends{};
+    ASSERT_EQ(socketpair(AF_UNIX, SOCK_DGRAM, 0, ends.data()), 0);
+    IdleWait idle{std::span(ends).first(1)};
     ASSERT_EQ(write(ends[1], "x", 1), 1);
     EXPECT_TRUE(idle.wait([] { return false; })) << "a frame has come";
     close(ends[0]);

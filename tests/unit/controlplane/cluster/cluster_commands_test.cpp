@@ -145,7 +145,7 @@ TEST_F(cluster_commands, a_check_of_equal_routers_ends_as_soon_as_all_have_answe
     EXPECT_LT(result["took_ms"], 100);
 }
 
-TEST_F(cluster_commands, a_check_without_an_answer_says_so_in_time) {
+TEST_F(cluster_commands, a_check_without_an_answer_says_so_at_its_limit) {
     source.group.cut(1, 2);
     source.third = MemberStatus::left;
     const Json result = last_answer(commands.check()).value();
@@ -199,7 +199,7 @@ TEST_F(cluster_commands, keys_are_answered_when_the_members_have) {
     EXPECT_EQ(source.asked_key, "AgICAgICAgICAgICAgICAg==");
 }
 
-TEST_F(cluster_commands, questions_about_keys_end_in_time_and_are_bounded) {
+TEST_F(cluster_commands, questions_about_keys_end_at_their_limit_and_are_bounded) {
     source.answers_to = nullptr;
     std::vector<Reply> open;
     for (std::size_t i = 0; i < ClusterCommands::kQuestionsMax; ++i) {

@@ -5,7 +5,8 @@
 
 #include <future>
 #include <mutex>
-#include <thread>
+
+#include "tests/support/eventually.h"
 
 namespace posthaste::controlplane {
 namespace {
@@ -39,14 +40,7 @@ ClusterConfig seeded_with(std::vector<std::string> seeds) {
 }
 
 bool await_answer(SeedNames& names) {
-    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(30);
-    while (std::chrono::steady_clock::now() < end) {
-        if (names.collect()) {
-            return true;
-        }
-        std::this_thread::yield();
-    }
-    return false;
+    return support::eventually([&names] { return names.collect(); });
 }
 
 routing::IpAddress seed_ip(const char* text) {

@@ -18,6 +18,7 @@
 #include <thread>
 
 #include "controlplane/files/descriptor.h"
+#include "tests/support/eventually.h"
 #include "tests/support/scratch_directory.h"
 
 namespace posthaste::controlplane {
@@ -56,8 +57,9 @@ class InterruptedWrite {
             done = true;
         });
         // The first signal that finds the writer waiting cuts a write short, the next gives EINTR.
-        const auto until = std::chrono::steady_clock::now() +
-                           std::chrono::milliseconds(on_signal == OnSignal::fail ? 10'000 : 100);
+        const auto until =
+            std::chrono::steady_clock::now() +
+            std::chrono::milliseconds(on_signal == OnSignal::fail ? support::kHangLimitMs : 100);
         while (!done && std::chrono::steady_clock::now() < until) {
             ::pthread_kill(writer.native_handle(), SIGUSR1);
             std::this_thread::yield();

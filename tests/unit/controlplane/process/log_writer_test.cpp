@@ -9,6 +9,8 @@
 #include <array>
 #include <string>
 
+#include "tests/support/eventually.h"
+
 namespace posthaste::controlplane {
 namespace {
 
@@ -59,7 +61,7 @@ TEST(log_writer, writes_lines_in_their_order) {
     LogWriter writer(pipe.writer());
     writer.write("one\n");
     writer.write("two\nthree\n");
-    EXPECT_TRUE(writer.flush(10'000ms));
+    EXPECT_TRUE(writer.flush(support::kHangLimit));
     EXPECT_EQ(pipe.read(14), "one\ntwo\nthree\n");
     EXPECT_EQ(writer.take_dropped(), 0U);
 }
@@ -84,7 +86,7 @@ TEST(log_writer, never_waits_for_a_reader_and_counts_what_it_drops) {
     EXPECT_GT(dropped, kLines - 700);
     EXPECT_EQ(pipe.read((kLines - dropped - read) * 1'024).size(),
               (kLines - dropped - read) * 1'024);
-    EXPECT_TRUE(writer.flush(10'000ms));
+    EXPECT_TRUE(writer.flush(support::kHangLimit));
 }
 
 TEST(log_writer, outlives_its_reader) {
@@ -92,7 +94,7 @@ TEST(log_writer, outlives_its_reader) {
     LogWriter writer(pipe.writer());
     pipe.close_reader();
     writer.write("nobody reads this\n");
-    EXPECT_TRUE(writer.flush(10'000ms)) << "and no SIGPIPE ends the process";
+    EXPECT_TRUE(writer.flush(support::kHangLimit)) << "and no SIGPIPE ends the process";
 }
 
 }  // namespace

@@ -130,7 +130,7 @@ TEST_F(reload, that_finds_no_room_at_the_builder_is_refused) {
     gate.set_value();
 }
 
-TEST_F(reload, is_answered_in_time_even_if_it_is_not_finished) {
+TEST_F(reload, is_answered_at_the_limit_even_if_it_is_not_finished) {
     write("");
     const Reload::Result result = all.begin(ini);
     ReloadAnswer answer(result, ini, 4'000, [this] { return now_ms; });

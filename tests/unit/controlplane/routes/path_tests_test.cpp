@@ -168,7 +168,7 @@ TEST(path_tests, a_change_of_the_list_keeps_what_is_known) {
 
 // A thousand paths of a router whose cycles take 40 ms, and that can send 200 tests in each. Only
 // its workers see the replies.
-TEST(path_tests, a_busy_router_keeps_healthy_paths_and_finds_a_dead_one_in_time) {
+TEST(path_tests, a_busy_router_keeps_healthy_paths_and_finds_a_dead_one_soon) {
     constexpr std::uint64_t kCycleMs = 40;
     constexpr std::size_t kRoom = 200;
     constexpr std::uint16_t kBrokenPath = 777;

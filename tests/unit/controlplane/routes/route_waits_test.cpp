@@ -58,7 +58,7 @@ TEST(route_waits, frames_of_an_agent_come_back_in_order_with_the_answer) {
     EXPECT_EQ(waits.size(), 0U);
 }
 
-TEST(route_waits, no_answer_in_time_is_an_answer) {
+TEST(route_waits, no_answer_within_the_limit_is_an_answer) {
     RouteWaits waits(kThreeEach, support::hash_key(1));
     EXPECT_TRUE(waits.hold(support::numbered_id(1), numbered_frame(1, 0)));
     EXPECT_TRUE(waits.hold(support::numbered_id(1), numbered_frame(2, 50)));

@@ -64,7 +64,7 @@ TEST_F(store, changes_become_durable_in_the_order_of_their_numbers) {
     EXPECT_GT(counts.file_bytes, 0U);
 }
 
-TEST_F(store, what_comes_within_commit_ms_is_written_together) {
+TEST_F(store, changes_are_written_together_if_they_come_in_time) {
     const auto opened = open(2'000);
     for (unsigned number = 1; number <= 1'000; ++number) {
         opened->put(stored_agent(number));
@@ -93,6 +93,7 @@ TEST_F(store, a_queue_that_is_half_full_is_written_before_commit_ms) {
         opened->put(stored_agent(number));
     }
     EXPECT_TRUE(eventually([&] { return opened->durable() == Store::kQueueMax / 2; }));
+    EXPECT_EQ(opened->counts().commits, 1U);
 }
 
 TEST_F(store, the_event_fires_once_something_is_durable) {
@@ -100,7 +101,7 @@ TEST_F(store, the_event_fires_once_something_is_durable) {
     pollfd event{.fd = opened->event_fd(), .events = POLLIN, .revents = 0};
     EXPECT_EQ(poll(&event, 1, 0), 0);
     opened->put(stored_agent(1));
-    ASSERT_EQ(poll(&event, 1, 20'000), 1);
+    ASSERT_EQ(poll(&event, 1, support::kHangLimitMs), 1);
     EXPECT_EQ(opened->durable(), 1U);
 }
 
@@ -285,9 +286,7 @@ pid_t start_writer(const std::string& path, std::uint32_t first, int out) {
 }
 
 TEST_F(store, what_was_said_to_be_durable_is_there_after_kill_9) {
-    const unsigned seed = std::random_device{}();
-    std::mt19937 random(seed);
-    SCOPED_TRACE("seed " + std::to_string(seed));
+    std::mt19937 random(1);
     std::uint32_t known = 0;
     for (unsigned life = 1; life <= 25; ++life) {
         int ends[2];

@@ -235,7 +235,7 @@ TEST(probe, the_fast_profile_knows_a_crash_in_a_second_and_a_half) {
     }
 }
 
-TEST(probe, those_asked_say_so_in_time_and_nobody_takes_itself_for_slow) {
+TEST(probe, those_asked_say_so_early_enough_and_nobody_takes_itself_for_slow) {
     MemberWorld world;
     world.add_joined(5);
     world.crash(4);
