@@ -11,7 +11,8 @@ import pytest
 from history.agents import AGENTS, NAMES, PINGED_PAIRS, accepts
 from history.faults import KINDS
 from history.record import Record, Span
-from history.report import Report, judge
+from history.report import SHOWN_OF_A_RULE, Report, judge
+from history.run import KEPT, UNDECIDED, VIOLATED, check
 from history.schedule import FIRST, plan_of, plans_of
 from history.ways import has_way
 
@@ -241,6 +242,85 @@ def test_a_stall_of_the_machine_leaves_a_gap_undecided_but_never_right(story, st
     for _processor in range(2):
         story.stall(FAULT + 1.0, FAULT + 1.0 + stall)
     assert story.found() == expected
+
+
+def test_no_stall_excuses_a_wrong_result():
+    story = Story("none")
+    for second in range(int(END)):
+        story.stall(second, second + 0.9)
+    story.call(21.0, "ok")
+    story.call(21.0, "ok", ("c-list.0", 21.1), ("c-list.0", 21.2))
+    story.call(21.0, "ok", ("c-list.0", 21.1), state="damaged")
+    story.call(21.0, "ok", ("c-list.0", 21.1), kind="forbidden")
+    story.call(21.0, "ok", ("py-nat.0", 21.1), sender="c-nat", to="py-nat")
+    story.call(21.0, "undelivered", ("c-list.0", 21.1))
+    story.call(21.0, "sent", ("c-list.0", 21.1), ("py-list.0", 21.1), sender="c-shared", kind="all",
+               to="a/work")
+    for at, arrival in ((22.0, 22.4), (22.1, 22.3)):
+        story.call(at, "ok", ("c-list.0", arrival), conversation=7)
+    for at, provider in ((24.0, "c-list.0"), (25.0, "py-list.0")):
+        story.call(at, "ok", (provider, at + 0.1), kind="request", to="a/work", conversation=1)
+    story.record.add_event(26.0, "echo", 21.0, "a/link", "damaged", "")
+    story.record.add_line("c-nat.0", 50.0, "end", "taken")
+    story.record.add_event(END, "router", "r1 ended with status -6")
+    assert story.found() == ["damaged", "damaged", "ended", "gave up", "intruded", "leaked",
+                             "left out", "lost", "order", "router", "strayed", "twice", "untrue"]
+
+
+@pytest.mark.parametrize("stall, expected", [
+    ((22.0, 24.0), ["unread?"]), ((22.0, 23.0), ["lost"]), ((25.0, 30.0), ["lost"])],
+    ids=["no time to read", "time to read", "after the end"])
+def test_a_stall_excuses_only_the_late_reading_of_a_receiver_that_ends(story, stall, expected):
+    story.call(21.0, "ok")
+    story.restart("c-list", 25.0)
+    story.stall(*stall)
+    assert story.found() == expected
+
+
+@pytest.mark.parametrize("seconds, expected", [(1.9, ["left out"]), (2.0, [])])
+def test_only_a_provider_that_can_be_left_behind_may_miss_a_message_to_all(seconds, expected):
+    story = Story("none")
+    story.call(21.0, "sent", ("c-list.0", 21.1), ("py-list.0", 21.1), sender="c-shared", kind="all",
+               to="a/work")
+    story.stall(21.0, 21.0 + seconds)
+    assert story.found() == expected
+
+
+@pytest.mark.parametrize("seconds, expected", [(0.1, ["timeout", "untold"]),
+                                               (2.1, ["timeout?", "untold?"])])
+def test_a_short_stall_excuses_no_timeout(seconds, expected):
+    story = Story("none")
+    for kind in ("send", "forbidden"):
+        story.call(21.0, "failed", kind=kind, seconds=8.0)
+    story.stall(22.0, 22.0 + seconds)
+    assert story.found() == expected
+
+
+@pytest.mark.parametrize("codes, expected", [
+    (["path_down", "overloaded"], ["false alarm?"]), (["secrets_differ"], ["false alarm"]),
+    (["path_down", "table_full"], ["false alarm"])])
+def test_a_stall_excuses_only_the_findings_of_a_late_router(codes, expected):
+    story = Story("none")
+    story.stall(21.0, 22.0)
+    story.health(22.0, **dict.fromkeys(codes, "text"))
+    assert story.found() == expected
+
+
+@pytest.mark.parametrize("goals, is_lost, status", [
+    (False, False, KEPT), (True, False, UNDECIDED), (False, True, VIOLATED)])
+def test_each_excuse_is_one_line(story, tmp_path, monkeypatch, capsys, goals, is_lost, status):
+    story.record.folder = tmp_path
+    monkeypatch.setattr("history.run.Record", lambda _: story.record)
+    for _ in range(SHOWN_OF_A_RULE + 2):
+        story.call(21.0, "failed first\nsecond", seconds=8.0)
+    story.stall(22.0, 25.0)
+    if is_lost:
+        story.call(30.0, "ok")
+    assert check(tmp_path, goals) == status
+    excuses = [line for line in capsys.readouterr().out.splitlines()
+               if line.startswith("excused: ")]
+    assert len(excuses) == SHOWN_OF_A_RULE + 2
+    assert all("round 1, timeout" in line and line.endswith("first second") for line in excuses)
 
 
 @pytest.mark.parametrize("at, code, expected", [

@@ -57,7 +57,8 @@ class Report:
             yield (f"seed {self.record.seed}, round {played.number}: {played.name}; "
                    f"repaired at {played.repaired - played.begin:+.2f} s")
             for rule in dict.fromkeys(violation.rule for violation in found):
-                of_rule = [violation for violation in found if violation.rule == rule]
+                of_rule = sorted((violation for violation in found if violation.rule == rule),
+                                 key=lambda violation: violation.stalled)
                 yield from (self._line(violation, played) for violation in of_rule[:shown])
                 if shown is not None and len(of_rule) > shown:
                     yield f"  {rule}: {len(of_rule) - shown} more"
@@ -67,6 +68,13 @@ class Report:
                 yield (f"  again: {COMMAND} --seed {self.record.seed} --round {played.number} "
                        f"--fault {shlex.quote(played.name)}{' --rack' * self.record.rack}"
                        f"{' --sockets' * self.record.sockets}\n")
+
+    def excuses(self) -> Iterator[str]:
+        """One line for each violation that a stall excuses."""
+        for number, found in sorted(self.by_round.items()):
+            for rule, _, agents, text, _ in (each for each in found if each.stalled):
+                yield " ".join(f"excused: seed {self.record.seed}, round {number}, {rule}, "
+                               f"{' -> '.join(agents) or 'site'}: {text}".split())
 
     @staticmethod
     def _line(violation: Violation, played: Round) -> str:

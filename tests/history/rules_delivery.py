@@ -14,6 +14,7 @@ from .violation import Violation, with_hidden_agents, without_way
 UNREAD_SECONDS = 2.0  # a process that ends may not have read the messages of this time
 KNOWN_SECONDS = 1.0  # all routers know of a new process after this time
 LATE_SECONDS = 2.0  # a call may return so long after its timeout
+LEFT_BEHIND_SECONDS = 2.0  # a sender to all waits so long for a provider that makes no progress
 
 
 def about(call: Call, rule: str, text: str, stalled: bool = False) -> Violation:
@@ -35,30 +36,42 @@ def among_current(call: Call) -> bool:
         agent.current for name, agent in AGENTS.items() if call.to in (name, agent.capability))
 
 
+def explains_timeout(record: Record, call: Call) -> bool:
+    """Repetitions back off, so a stall can cost a call more time than it lasts."""
+    return record.stalled(call.span) > call.timeout / 4
+
+
 def lost(record: Record) -> Iterator[Violation]:
+    """The contract lets a receiver that ends lose what it has not read. A stall may delay the
+    reading, but excuses no loss at a receiver that had the time."""
     for call in record.calls.values():
         if call.outcome != "ok" or call.arrivals:
             continue
-        until = call.end + UNREAD_SECONDS + record.stalled(Span(call.begin, call.end + 10.0))
-        unread = call.kind == "send" and any(call.begin < min(process.ended, record.end) < until
-                                             for process in record.processes_of(call.to))
-        if not unread:
+        ends = [end for process in record.processes_of(call.to)
+                if call.kind == "send" and (end := min(process.ended, record.end)) > call.begin]
+        unread = Span(call.end, max(call.end, min(ends, default=call.end)))
+        if not ends or unread.seconds - record.stalled(unread) >= UNREAD_SECONDS:
             yield about(call, "lost", "was acknowledged, but no program got it")
+        elif unread.seconds >= UNREAD_SECONDS:
+            yield about(call, "unread", f"was still unread after {unread.seconds:.1f} s, when its "
+                        "receiver ended", stalled=True)
 
 
 def left_out(record: Record) -> Iterator[Violation]:
-    """Without a fault, a message to all reaches each provider other than its sender."""
+    """Without a fault, a message to all reaches each provider other than its sender.
+    routing/messages-to-all.md promises that only to a provider that keeps up."""
+    pauses = [stall for stall in record.stalls if stall.seconds >= LEFT_BEHIND_SECONDS]
     for call in record.calls.values():
         span = Span(call.begin, call.end + UNREAD_SECONDS)
         played = record.round_at(call.begin)
         if (call.outcome != "sent" or played is None or played.name != NO_FAULT
-                or span.end > played.repaired or not steady(record, call.to, span)):
+                or span.end > played.repaired or not steady(record, call.to, span)
+                or any(map(span.overlaps, pauses))):
             continue
         reached = {call.sender, *(arrival.process for arrival in call.arrivals)}
         for process in record.processes_of(call.to):
             if span.end < process.ended and process.opened < call.begin and process not in reached:
-                yield about(call, "left out", f"did not reach {process.name}",
-                            record.stalled(span) > 0)
+                yield about(call, "left out", f"did not reach {process.name}")
 
 
 def twice(record: Record) -> Iterator[Violation]:
@@ -105,7 +118,7 @@ def untold(record: Record) -> Iterator[Violation]:
                 and played.name == NO_FAULT and call.begin + UNREAD_SECONDS < played.repaired
                 and call.span.seconds >= call.timeout - 0.1 and steady(record, call.to, call.span)):
             yield about(call, "untold", f"had to be refused, but timed out: {call.error}",
-                        record.stalled(call.span) > 0)
+                        explains_timeout(record, call))
 
 
 def untrue(record: Record) -> Iterator[Violation]:
@@ -182,7 +195,7 @@ def failed(record: Record) -> Iterator[Violation]:
                         f"destination was alive: {call.error}")
         elif not any(call.span.overlaps(span) for name in ends for span in wayless[name]):
             yield about(call, "timeout", f"failed, although a working way existed: {call.error}",
-                        record.stalled(call.span) > call.timeout / 4)
+                        explains_timeout(record, call))
 
 
 RULES = (lost, twice, damaged, leaked, intruded, untold, untrue, order, strayed, hung, failed)

@@ -15,6 +15,11 @@ POLL_SECONDS = 1.5  # until each router has been asked again
 GREEN_SECONDS = 30.0  # after a repair
 LINGERING_SLACK_SECONDS = 15.0
 STALL_SECONDS = 0.25  # after a longer stall, routers may be right to warn
+# The findings and checks that say that a router or its disk was late. A stall excuses no other.
+OF_LATENESS = {"worker_hangs", "overloaded", "frames_missed", "path_down", "path_untested",
+               "path_partial", "router_unreachable", "cut_off", "port_deaf", "two_masters",
+               "member_failed", "router_alone", "no_route_session", "store_fails", "check",
+               "/readyz", "cluster check"}
 
 
 def unnoticed(record: Record) -> Iterator[Violation]:
@@ -44,7 +49,8 @@ def false_alarms(record: Record) -> Iterator[Violation]:
         if not any(map(Span(max(since, recent.begin), recent.end).overlaps, faults)):
             yield Violation("false alarm", health.span, (),
                             f"{health.router} says: {health.problems}",
-                            any(map(recent.overlaps, stalls)))
+                            health.problems.keys() <= OF_LATENESS
+                            and any(map(recent.overlaps, stalls)))
 
 
 def unwatched(record: Record) -> Iterator[Violation]:

@@ -17,7 +17,8 @@ import tempfile
 from collections.abc import Iterable
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:1] = [str(ROOT / "tests"), str(ROOT / "tools")]
+if __name__ == "__main__":
+    sys.path[:1] = [str(ROOT / "tests"), str(ROOT / "tools")]
 from history.faults import KINDS  # noqa: E402
 from history.record import Record  # noqa: E402
 from history.report import Report, judge  # noqa: E402
@@ -26,8 +27,8 @@ from history.schedule import SHORT_ROUNDS, Plan, plan_of, plans_of  # noqa: E402
 from testing.earlier_release import MissingCommit  # noqa: E402
 
 KEPT, VIOLATED, NOT_RUN, UNDECIDED = range(4)
-STATUSES = """status: 0 all rules are kept, 1 violations, 2 it cannot run, 3 no violation but those
-that stalls of the machine explain"""
+STATUSES = """status: 0 all rules are kept, 1 violations, 2 it cannot run, 3 no violation but
+lateness that stalls of the machine excuse"""
 
 
 def parse_arguments() -> tuple[argparse.Namespace, Iterable[Plan]]:
@@ -86,7 +87,7 @@ def check(folder: pathlib.Path, goals: bool) -> int:
     print(*report.details(), report.faults_table(), "", sep="\n")
     if goals:
         print(report.goals_table(), end="\n\n")
-    print(report.summary())
+    print(*report.excuses(), report.summary(), sep="\n")
     if not all(found.stalled for found in report.violations):
         return VIOLATED
     return UNDECIDED if report.violations and goals else KEPT

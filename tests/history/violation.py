@@ -17,7 +17,7 @@ class Violation(NamedTuple):
     span: Span
     agents: tuple[str, ...]
     text: str
-    stalled: bool = False  # a stall of the machine explains it, so it says nothing of the product
+    stalled: bool = False  # it is lateness, and a stall of the machine is long enough to excuse it
 
 
 def kinds_of(played: Round) -> list[Kind]:
