@@ -17,10 +17,7 @@ from collections.abc import Iterator, Sequence
 Rules = Sequence[tuple[str, str]]  # a regular expression, and what is wrong where it matches
 
 COLUMNS_MAX = 100
-FILE_LINES_MAX = 500
 FUNCTION_LINES_MAX = 70
-# Users copy this library with its command as one file, so it cannot be split.
-LONGER_FILES = {"tools/client/posthaste_client.py": 600}
 
 # Of the functions of a class in all its source files, so that a further file gains nothing.
 CLASS_LINES_MAX = 500
@@ -30,7 +27,7 @@ LONG_CLASS_FOLDERS = ("gossip/",)
 LONGER_CLASSES = {"ClusterRoutes": 577, "Neighbours": 731, "Port": 597, "Rib": 694}
 
 FOLDERS = ("dataplane", "controlplane", "routing", "gossip", "tests", "tools", "configs")
-TOP_LEVEL = {*FOLDERS, "meson.build", "README.md", "LICENSE"}  # and dot files
+TOP_LEVEL = {*FOLDERS, "meson.build", "meson_options.txt", "README.md", "LICENSE"}  # and dot files
 
 # A folder's README says in one line which of our folders, or single headers, its files may include.
 # Folders without such a line follow the folder above them.
@@ -234,10 +231,10 @@ class Tree:
             return "cpp"
         if suffix == ".py":
             return "python"
+        if pathlib.PurePath(path).name in ("meson.build", "meson_options.txt"):
+            return "meson"
         if suffix in (".md", ".ini", ".txt") or path == "LICENSE" or path.startswith("."):
             return "prose" if path != ".ci/run" else "shell"
-        if pathlib.PurePath(path).name == "meson.build":
-            return "meson"
         with open(self.root / path, "rb") as stream:
             first = stream.readline(80)
         if first.startswith(b"#!/usr/bin/make"):
@@ -271,8 +268,6 @@ class Tree:
             self.search(path, text, "machine", BANNED_EVERYWHERE[-1:])
             return
         self.search(path, text, "words", BANNED_EVERYWHERE)
-        if len(lines) - 1 > (lines_max := LONGER_FILES.get(path, FILE_LINES_MAX)):
-            self.report(path, len(lines), "size", f"{len(lines) - 1} > {lines_max} lines")
         if kind != "meson" and not any("SPDX-License-Identifier: BSD-3-Clause" in line
                                        for line in lines[:2]):
             self.report(path, 1, "licence", "no SPDX line at the top")

@@ -10,7 +10,7 @@ from scratch import Repository
 @pytest.mark.parametrize("name", ["tools/client/c/bad.c", "tools/client/c/bad.cpp"])
 def test_a_source_that_breaks_the_rules_is_reported(tmp_path: pathlib.Path, name: str) -> None:
     tree = Repository(tmp_path)
-    tree.write({name: '#include "routing/rib.h"\nvoid f(void) {' + "\n" * 500 + "}" + ";" * 100})
+    tree.write({name: '#include "routing/rib.h"\nvoid f(void) {' + "\n" * 70 + "}" + ";" * 100})
     lines = tree.run("tidy").stdout.splitlines()
     rules = {line.split(": ")[1] for line in lines if line.startswith(f"{name}:")}
     assert rules == {"build", "columns", "layers", "licence", "size", "text"}
@@ -18,6 +18,22 @@ def test_a_source_that_breaks_the_rules_is_reported(tmp_path: pathlib.Path, name
 
 def violations(tree: Repository, rule: str) -> list[str]:
     return [line for line in tree.run("tidy").stdout.splitlines() if f": {rule}: " in line]
+
+
+@pytest.mark.parametrize(("name", "function"), [
+    ("routing/long.h", "void f() {{{}}}\n"), ("tools/long.py", "def f():{}    pass\n")])
+def test_functions_have_a_limit_and_files_have_none(tmp_path: pathlib.Path, name: str,
+                                                    function: str) -> None:
+    tree = Repository(tmp_path)
+    tree.write({name: function.format("\n" * 69) * 20 + function.format("\n" * 70)})
+    assert violations(tree, "size") == [f"{name}:1401: size: f has 71 > 70 lines"]
+
+
+def test_the_options_of_meson_may_stand_at_the_top_level(tmp_path: pathlib.Path) -> None:
+    tree = Repository(tmp_path)
+    tree.write({"meson_options.txt": "", "options.txt": ""})
+    assert [line for line in violations(tree, "layout") if "top level" in line] == [
+        "options.txt:1: layout: outside the agreed top level"]
 
 
 def test_a_folder_includes_only_those_above_it(tmp_path: pathlib.Path) -> None:
