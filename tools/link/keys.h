@@ -6,7 +6,7 @@
 // key certifies that.
 #pragma once
 
-#include <posthaste_loop.h>
+#include <posthaste.h>
 
 #include <cstdint>
 #include <optional>

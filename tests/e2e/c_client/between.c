@@ -5,7 +5,7 @@
  * Arguments: NAME, ROUTER and KEY towards the caller, ROUTER and KEY towards the provider, and the
  * provider's KEY. */
 #include <poll.h>
-#include <posthaste_loop.h>
+#include <posthaste.h>
 #include <stdio.h>
 #include <time.h>
 

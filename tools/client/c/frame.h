@@ -6,7 +6,6 @@
 
 #define PH_NO_INTERRUPTS /* the library defines both kinds of ph_open() */
 #include <posthaste.h>
-#include <posthaste_loop.h>
 
 #include "private_names.h"
 

@@ -9,8 +9,9 @@
  *     }
  *     ph_close(agent);
  *
- * ph_agent has a socket and a thread, and may be used by several threads. ph_core, below, is the
- * protocol alone, for programs that have their own sockets and event loop.
+ * This header declares the whole API. ph_agent has a socket and a thread, and may be used by
+ * several threads. ph_core, below, is the protocol alone, for programs that have their own sockets
+ * and event loop. ph_sockets adds the sockets to a ph_core, but no thread.
  *
  * Signals. The library's threads block all signals. If a handler without SA_RESTART runs in a
  * thread that waits in a call, the call returns PH_INTERRUPTED or NULL, and errno is EINTR. With
@@ -77,7 +78,12 @@ typedef struct ph_address {
 /* An agent by its UUID, or a capability by its name. With other text, calls return PH_INVALID. */
 ph_address ph_to(const char* agent_or_capability);
 ph_address ph_to_agent(ph_id agent);
-/* All that have a capability. Send with PH_ONCE; posthaste_missed.h says what then holds. */
+/* All that have a capability. Send with PH_ONCE.
+ *
+ * The messages of one sender to all providers of a capability arrive once and in order. Lost ones
+ * are sent again. The sender waits 2 s for a provider that is silent or too slow, and then goes on
+ * without it. Such a provider may miss messages, and so does one from which a policy keeps them.
+ * ph_missed() counts them. Messages from before an agent offered the capability do not count. */
 ph_address ph_to_all(const char* capability);
 
 /* How routers choose among the providers of a capability. */
@@ -163,6 +169,9 @@ bool ph_wants_reply(const ph_message* message);
 /* The name of the capability that a message from the library was sent to, also if a pattern covers
  * it. Empty: it was sent to the agent's id. Valid until ph_free(). */
 const char* ph_capability(const ph_message* message);
+/* Of a message to all: how many messages of the same sender to this capability were missed right
+ * before this one. */
+uint64_t ph_missed(const ph_message* message);
 
 /* A header of a message from the library, valid until ph_free(). NULL: it has no such header. */
 const char* ph_header_value(const ph_message* message, const char* name);
@@ -200,7 +209,7 @@ ph_agent* ph_open(const char* routers, const ph_options* options);
 /* The same with an identity, which may be NULL. errno is EINVAL if a file cannot be used. */
 ph_agent* ph_open_as(const char* routers, const ph_options* options, const ph_identity* identity);
 /* No signal interrupts the calls of an agent that was opened by the two link names above, since
- * programs that were built for d627855 do not expect it. Programs that are compiled with this
+ * programs that were built for release 0.1.0 do not expect it. Programs that are compiled with this
  * header get the two below instead, unless they define PH_NO_INTERRUPTS. */
 ph_agent* ph_open_interruptible(const char* routers, const ph_options* options);
 ph_agent* ph_open_as_interruptible(const char* routers,
@@ -309,6 +318,8 @@ ph_error ph_flush(ph_agent* agent, int timeout_ms);
  * its id. Up to 64 MiB of messages wait; after that, senders try again later. Requests whose
  * callers wait no longer are left out. */
 ph_message* ph_receive(ph_agent* agent, int timeout_ms);
+/* How many messages to all the agent has missed, also those that no message has followed yet. */
+uint64_t ph_agent_missed(ph_agent* agent);
 /* Answers a request; the second one with headers, which may be NULL. */
 ph_error ph_reply(ph_agent* agent, const ph_message* request, const void* data, size_t bytes);
 ph_error ph_reply_with(ph_agent* agent,
@@ -351,6 +362,14 @@ ph_error ph_providers(ph_agent* agent,
                       int timeout_ms,
                       ph_provider** providers,
                       size_t* count);
+
+#define PH_TENANT_BYTES 256
+
+/* Writes the name of an agent's tenant, with a NUL; "" if it has none. The router knows the tenant
+ * from the token of the registration, so no sender can influence the answer. Each call is a round
+ * trip to the router. PH_UNKNOWN_AGENT: that agent is not registered now. A router that is too old
+ * gives the error 6, malformed. */
+ph_error ph_tenant_of(ph_agent* agent, ph_id of, int timeout_ms, char name[PH_TENANT_BYTES]);
 
 /* PH_ENDED in a child of fork(). */
 ph_state ph_agent_state(ph_agent* agent);
@@ -485,6 +504,10 @@ ph_error ph_core_drain(ph_core* core, uint64_t now);
 ph_error ph_core_set_load(ph_core* core, unsigned per_mille, uint32_t queued);
 /* Returns a ticket like ph_core_request(). The data of the answer are an array of ph_provider. */
 uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now);
+/* See ph_tenant_of(). Returns a ticket, too. The data of the answer are the name, without a NUL. */
+uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t now);
+/* See ph_agent_missed(). */
+uint64_t ph_core_missed(const ph_core* core);
 /* Bytes of acknowledged messages, requests and answers that have not arrived yet. */
 size_t ph_core_unreported(const ph_core* core);
 /* The first error of an acknowledged message since the last call. */
@@ -492,8 +515,90 @@ ph_error ph_core_failure(ph_core* core);
 /* Deregisters. The event PH_ENDED follows. */
 void ph_core_end(ph_core* core, uint64_t now);
 
-#include "posthaste_missed.h"
-#include "posthaste_tenant.h"
+/* --- keys, with which a program proves its id to other agents --- */
+enum { PH_KEY_BYTES = 32 };
+
+/* An Ed25519 key in the encoding of RFC 8032. */
+typedef struct ph_key {
+    uint8_t private_key[PH_KEY_BYTES];
+    uint8_t public_key[PH_KEY_BYTES];
+} ph_key;
+
+/* Reads the identity's key file, and creates it if it is missing. Without a file, makes a new key.
+ * False: failed, and `notify` has got the cause. */
+bool ph_key_open(const ph_identity* identity, ph_key* key);
+/* The id that only the holder of this key can register. */
+ph_id ph_key_id(const uint8_t public_key[PH_KEY_BYTES]);
+
+/* --- sockets without a thread; one thread at a time may use them --- */
+/* A ph_core with the sockets of a ph_agent, for programs with an event loop of their own. */
+typedef struct ph_sockets ph_sockets;
+
+/* Like ph_open_as(), but it does not wait: the core's event PH_STATE has the result. The state is
+ * PH_REFUSED with PH_INVALID if no router has an address. `key` may be NULL; else it is used
+ * instead of the key file, and the agent has its id. NULL: failed, see errno. */
+ph_sockets* ph_sockets_open(const char* routers,
+                            const ph_options* options,
+                            const ph_identity* identity,
+                            const ph_key* key);
+/* Deletes the core too. To deregister, call ph_core_end() first and await PH_ENDED. */
+void ph_sockets_close(ph_sockets* sockets);
+/* Its times are those of CLOCK_MONOTONIC. Leave its input, output and ph_core_due() to the two
+ * functions below. */
+ph_core* ph_sockets_core(ph_sockets* sockets);
+/* When this descriptor is readable, call ph_sockets_read() and then ph_sockets_work(). */
+int ph_sockets_fd(const ph_sockets* sockets);
+/* Gives the datagrams that have come to the core. Never waits. */
+void ph_sockets_read(ph_sockets* sockets);
+/* Does what is due, and sends what the core has. Call it after each use of the core, and at the
+ * time that it returns. Then take the core's events. Never waits. */
+uint64_t ph_sockets_work(ph_sockets* sockets);
+
+/* --- datagrams, for programs with a transport of their own, such as posthaste-link --- */
+/* A single frame, which the library never packs, divides or repeats. */
+typedef struct ph_datagram {
+    ph_id peer; /* where it goes, or where it has come from */
+    uint64_t conversation;
+    /* It is from the agent that did not begin. Access rules let it pass like an answer, so a
+     * receiver must not take such a one for a caller's. */
+    bool answers;
+    const uint8_t* data;
+    size_t bytes;
+} ph_datagram;
+
+typedef enum ph_refusal_kind {
+    PH_REFUSAL_OTHER,
+    PH_REFUSAL_GONE,  /* the destination has ended, or has never existed */
+    PH_REFUSAL_AWAY,  /* a router is unreachable or has just started; the way may return */
+    PH_REFUSAL_BARRED /* by an access rule or a content policy */
+} ph_refusal_kind;
+
+/* A router's error for a frame that nobody repeats. */
+typedef struct ph_refusal {
+    uint64_t conversation;
+    ph_error error;
+    ph_refusal_kind kind;
+    size_t bytes_max; /* of PH_TOO_LARGE: the longest datagram that would have passed; else 0 */
+} ph_refusal;
+
+/* The core calls these while it takes input. They may send datagrams. */
+typedef struct ph_datagram_receiver {
+    void (*datagram)(void* context, const ph_datagram* datagram);
+    /* Also for conversations that the program does not know. */
+    void (*refusal)(void* context, const ph_refusal* refusal);
+    void* context;
+} ph_datagram_receiver;
+
+/* Without a receiver, answers are dropped, and other datagrams are messages. */
+void ph_core_receive_datagrams(ph_core* core, const ph_datagram_receiver* receiver);
+/* Sends one frame once. PH_TOO_LARGE: it exceeds the MTU of ph_options. The path may take less. */
+ph_error ph_core_send_datagram(ph_core* core, const ph_datagram* datagram, uint64_t now);
+/* The longest datagram that the path to an agent is known to take. While long datagrams are sent,
+ * the core probes the path, so the value may rise and fall. */
+size_t ph_core_datagram_bytes(ph_core* core, ph_id to);
+/* Before this time datagrams should wait: a rate limit holds, or the socket is full. */
+uint64_t ph_core_datagrams_wait_until(const ph_core* core, uint64_t now);
+
 #pragma GCC visibility pop
 #ifdef __cplusplus
 }

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <posthaste.h>
-#include <posthaste_loop.h>
 
 #include <cstdint>
 #include <functional>

@@ -4,7 +4,7 @@
 
 #include <gnutls/gnutls.h>
 #include <ngtcp2/ngtcp2.h>
-#include <posthaste_loop.h>
+#include <posthaste.h>
 
 #include <array>
 #include <cstdint>

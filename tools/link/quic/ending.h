@@ -2,7 +2,7 @@
 // Ending: why a connection has ended, for programs and for people.
 #pragma once
 
-#include <posthaste_loop.h>
+#include <posthaste.h>
 
 #include <cstdint>
 #include <optional>

@@ -3,7 +3,7 @@
 // clock.
 #pragma once
 
-#include <posthaste_loop.h>
+#include <posthaste.h>
 
 #include <algorithm>
 #include <optional>
