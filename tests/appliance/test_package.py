@@ -24,6 +24,7 @@ from lab.namespaces import link, run, wait_until
 from lab.page import code_blocks
 from lab.tshark import read_fields
 from link_services import FOLDER, Instance, LinkServices, call_echo
+from make_package import RELEASE
 from messages import await_forwarding
 from testing import npm
 
@@ -103,6 +104,17 @@ def replace(file: pathlib.Path, old: str, new: str) -> None:
 def test_lintian_finds_no_error(packages: pathlib.Path) -> None:
     checked = run("lintian", "--fail-on", "error", *packages.glob("*.deb"), check=False)
     assert checked.returncode == 0, checked.stdout + checked.stderr
+
+
+def test_all_that_is_installed_has_one_version(debian: Container) -> None:
+    names = [path.name.split("_")[0] for path in debian.root.glob("packages/*.deb")]
+    shown = debian.output(f"dpkg-query --show {' '.join(names)}")
+    version, = {line.split()[1] for line in shown.splitlines()}
+    assert version.startswith(f"{RELEASE}+")
+    assert debian.output("python3 -c 'import posthaste; print(posthaste.__version__)'") == RELEASE
+    libraries = debian.root / "usr/lib/x86_64-linux-gnu"
+    assert (libraries / "libposthaste.so.1").readlink().name == f"libposthaste.so.{RELEASE}"
+    assert f"\nVersion: {RELEASE}\n" in (libraries / "pkgconfig/posthaste.pc").read_text()
 
 
 def test_the_service_runs_without_root(debian: Container) -> None:

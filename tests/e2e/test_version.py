@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Releases can be told apart: by their programs, in a cluster, and as packages."""
+import json
 import pathlib
 import re
 import shutil
 import sys
+import zipfile
 
 import pytest
 from lab.cluster import Cluster
@@ -11,7 +13,11 @@ from lab.laboratory import ROOT, Laboratory, program
 from lab.namespaces import run
 
 sys.path.append(str(ROOT / "tools/packaging"))
-from make_package import package_version  # noqa: E402
+from make_package import TARGETS, package_version  # noqa: E402
+
+MESON = (ROOT / "meson.build").read_text()
+RELEASE, = re.findall(r"^  version: '(.*)'", MESON, flags=re.M)
+OTHER = "7.8.9"
 
 
 def version_of(path: pathlib.Path) -> str:
@@ -44,12 +50,96 @@ def small_repository(tmp_path: pathlib.Path) -> pathlib.Path:
     return tree
 
 
-@pytest.mark.parametrize("path", ["controlplane/posthaste", "tools/posthastectl",
-                                  "tools/benchmark/posthaste-bench"])
+def checkout_of(release: str, folder: pathlib.Path) -> pathlib.Path:
+    """The sources of the clients, beside a meson.build with another version."""
+    shutil.copytree(ROOT / "tools/client", folder / "tools/client",
+                    ignore=shutil.ignore_patterns("__pycache__"))
+    for file in ROOT.glob("meson*"):
+        shutil.copy(file, folder)
+    (folder / "meson.build").write_text(MESON.replace(f"'{RELEASE}'", f"'{release}'", 1))
+    return folder
+
+
+def python_version(folder: pathlib.Path) -> str:
+    source = ("import sys; sys.path.insert(0, sys.argv[1]); import posthaste; "
+              "print(posthaste.__version__)")
+    return run(sys.executable, "-ISBc", source, folder).stdout.strip()
+
+
+def wheel_of(client: pathlib.Path, folder: pathlib.Path) -> pathlib.Path:
+    return folder / run(sys.executable, "-B", client / "wheel_builder.py", folder).stdout.strip()
+
+
+@pytest.mark.parametrize("path", [
+    "controlplane/posthaste", "tools/posthastectl", "tools/link/posthaste-link",
+    pytest.param("tools/benchmark/posthaste-bench", marks=pytest.mark.slow)])
 def test_a_program_names_its_release_and_commit(build: pathlib.Path, path: str) -> None:
-    release, = re.findall(r"^  version: '(.*)'", (ROOT / "meson.build").read_text(), flags=re.M)
-    assert re.fullmatch(re.escape(release) + r"\+([0-9a-f]{12}(\.dirty)?|unknown)",
+    assert re.fullmatch(re.escape(RELEASE) + r"\+([0-9a-f]{12}(\.dirty)?|unknown)",
                         version_of(build / path))
+
+
+def test_the_built_library_has_the_release_and_keeps_its_soname(build: pathlib.Path) -> None:
+    library = (build / "tools/client/c/libposthaste.so").resolve()
+    assert library.name == f"libposthaste.so.{RELEASE}"
+    assert f"tools/client/c/{library.name}" in TARGETS
+    assert "[libposthaste.so.1]" in run("readelf", "-d", library).stdout
+    assert run("pkg-config", "--modversion",
+               build / "meson-private/posthaste.pc").stdout.strip() == RELEASE
+
+
+def test_a_subproject_follows_meson_build(tmp_path: pathlib.Path) -> None:
+    checkout_of(OTHER, tmp_path / "subprojects/posthaste")
+    (tmp_path / "meson.build").write_text(
+        "project('user', 'c', version: '3.0.0')\nsubproject('posthaste')\n"
+        f"dependency('posthaste', version: '=={OTHER}')\n")
+    build = tmp_path / "build"
+    run("meson", "setup", build, tmp_path)
+    installed = json.loads((build / "meson-info/intro-installed.json").read_text())
+    assert {pathlib.Path(path).name for path in installed.values()} == {
+        "libposthaste.so", "libposthaste.so.1", f"libposthaste.so.{OTHER}", "posthaste.pc",
+        "posthaste.h", "posthaste_loop.h", "posthaste_missed.h", "posthaste_tenant.h"}
+    assert f"\nVersion: {OTHER}\n" in (build / "meson-private/posthaste.pc").read_text()
+
+
+def test_the_python_package_follows_meson_build(tmp_path: pathlib.Path) -> None:
+    assert python_version(ROOT / "tools/client") == RELEASE
+    client = checkout_of(OTHER, tmp_path / "checkout") / "tools/client"
+    assert python_version(client) == OTHER
+    wheel = wheel_of(client, tmp_path)
+    assert wheel.name == f"posthaste-{OTHER}-py3-none-any.whl"
+    metadata = zipfile.Path(wheel, f"posthaste-{OTHER}.dist-info/METADATA").read_text()
+    assert f"\nVersion: {OTHER}\n" in metadata
+    assert python_version(wheel) == OTHER
+
+
+def test_a_copy_of_the_python_package_takes_no_foreign_version(tmp_path: pathlib.Path) -> None:
+    client = checkout_of(OTHER, tmp_path) / "tools/client"
+    (tmp_path / "meson.build").write_text("project('user', 'c', version: '3.0.0')\n")
+    assert python_version(client) == "0+unknown"
+    (tmp_path / "meson.build").unlink()
+    assert python_version(wheel_of(client, tmp_path)) == "0+unknown"
+
+
+def test_pip_upgrades_the_package_of_the_earlier_releases(tmp_path: pathlib.Path) -> None:
+    """Their Python packages were numbered 1.0.0."""
+    run(sys.executable, "-m", "venv", "--without-pip", "--system-site-packages", tmp_path / "venv")
+    site, = tmp_path.glob("venv/lib/python*/site-packages")
+    earlier = checkout_of("1.0.0", tmp_path / "earlier") / "tools/client"
+    shutil.unpack_archive(wheel_of(earlier, tmp_path), site, "zip")
+    wheel_of(ROOT / "tools/client", tmp_path)
+    run(tmp_path / "venv/bin/python", "-I", "-m", "pip", "install", "--no-index", "--no-compile",
+        "--find-links", tmp_path, "--upgrade", "posthaste")
+    assert python_version(site) == RELEASE
+
+
+@pytest.mark.slow
+def test_pip_finds_the_version_in_a_git_repository(tmp_path: pathlib.Path) -> None:
+    checkout = checkout_of(OTHER, tmp_path / "checkout")
+    for words in (["init"], ["add", "."], ["commit", "-m", "First"]):
+        git(checkout, *words)
+    run(sys.executable, "-m", "pip", "install", "--no-index", "--no-cache-dir", "--no-compile",
+        "--target", tmp_path / "site", f"git+{checkout.as_uri()}#subdirectory=tools/client")
+    assert python_version(tmp_path / "site") == OTHER
 
 
 def test_routers_tell_their_version_to_operators_and_to_each_other(lab: Laboratory) -> None:
@@ -86,8 +176,9 @@ def test_later_packages_sort_higher_whatever_their_commits() -> None:
     versions = ["0.1.0+20991231.235959",
                 package_version("0.2.0+ffffffffffff.dirty", 1_800_000_000),
                 package_version("0.2.0+unknown", 1_800_000_001),
-                package_version("0.2.0+000000000000", 1_800_000_002)]
-    assert versions[-1] == "0.2.0+20270115.080002.000000000000"
+                package_version("0.2.0+000000000000", 1_800_000_002),
+                package_version(f"{RELEASE}+000000000000", 1_700_000_000)]
+    assert versions[-2] == "0.2.0+20270115.080002.000000000000"
     for lower, higher in zip(versions, versions[1:]):
         run("dpkg", "--validate-version", higher)
         run("dpkg", "--compare-versions", lower, "lt", higher)

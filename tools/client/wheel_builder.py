@@ -8,12 +8,15 @@ import hashlib
 import os
 import pathlib
 import re
+import runpy
 import sys
 import zipfile
 from typing import Any
 
 HERE = pathlib.Path(__file__).resolve().parent
 SOURCES = ("posthaste/*.py", "posthaste/py.typed", "posthaste_client.py")
+VERSION_FILE = "posthaste/version.py"
+VERSION: str = runpy.run_path(str(HERE / VERSION_FILE))["VERSION"]
 TIME = (2026, 1, 1, 0, 0, 0)  # so that equal sources make equal wheels
 
 
@@ -27,8 +30,10 @@ def read_table(name: str) -> dict[str, str]:
 
 def build_wheel(folder: str, config_settings: Any = None, metadata_directory: Any = None) -> str:
     """Writes the wheel into a folder, and returns its name."""
-    return write_wheel(folder, {path.relative_to(HERE).as_posix(): path.read_bytes()
-                                for pattern in SOURCES for path in sorted(HERE.glob(pattern))})
+    files = {path.relative_to(HERE).as_posix(): path.read_bytes()
+             for pattern in SOURCES for path in sorted(HERE.glob(pattern))}
+    files[VERSION_FILE] = f'VERSION = "{VERSION}"\n'.encode()
+    return write_wheel(folder, files)
 
 
 def build_editable(folder: str, config_settings: Any = None, metadata_directory: Any = None) -> str:
@@ -38,9 +43,9 @@ def build_editable(folder: str, config_settings: Any = None, metadata_directory:
 
 def write_wheel(folder: str, files: dict[str, bytes]) -> str:
     project = read_table("project")
-    stem = f"{project['name']}-{project['version']}"
+    stem = f"{project['name']}-{VERSION}"
     scripts = "".join(f"{name} = {to}\n" for name, to in read_table("project.scripts").items())
-    metadata = (f"Metadata-Version: 2.1\nName: {project['name']}\nVersion: {project['version']}\n"
+    metadata = (f"Metadata-Version: 2.1\nName: {project['name']}\nVersion: {VERSION}\n"
                 f"Summary: {project['description']}\nLicense: {project['license']}\n"
                 f"Classifier: Typing :: Typed\nRequires-Python: {project['requires-python']}\n")
     files[f"{stem}.dist-info/LICENSE"] = (HERE / "LICENSE").read_bytes()

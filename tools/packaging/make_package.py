@@ -9,6 +9,7 @@ import os
 import pathlib
 import platform
 import re
+import runpy
 import shutil
 import sys
 import tempfile
@@ -18,8 +19,9 @@ from build_steps import HERE, ROOT, Failed, exit_status, run, step
 from debian_system import machine_suite
 
 OUTPUT = ROOT / "build-packages"
+RELEASE: str = runpy.run_path(str(ROOT / "tools/client/posthaste/version.py"))["VERSION"]
 TARGETS = ("controlplane/posthaste", "tools/posthastectl", "tools/link/posthaste-link",
-           "tools/client/c/libposthaste.so.1.0.0")
+           f"tools/client/c/libposthaste.so.{RELEASE}")
 
 
 def source_time() -> int:

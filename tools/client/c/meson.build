@@ -82,19 +82,20 @@ client_lib = library(
   # Threads and the handlers for fork() may outlast dlclose().
   link_args: ['-Wl,-z,nodelete'],
   override_options: ['c_std=c11', 'optimization=3', 'unity=off'],
-  version: '1.0.0',
+  soversion: '1',  # of the ABI; it does not follow the version
+  version: meson.project_version(),
   install: true,
 )
 install_headers('posthaste.h', 'posthaste_loop.h', 'posthaste_missed.h', 'posthaste_tenant.h')
 client = declare_dependency(
   link_with: client_lib,
   include_directories: client_folder,
-  version: '1.0.0',
+  version: meson.project_version(),
 )
 meson.override_dependency('posthaste', client)
 import('pkgconfig').generate(
   client_lib,
   name: 'posthaste',
-  version: '1.0.0',
+  version: meson.project_version(),
   description: 'Agents for the Posthaste message router',
 )

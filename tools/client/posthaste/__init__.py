@@ -5,7 +5,7 @@
         answer = await agent.request("vision/ocr", image, timeout=2)
 
 posthaste.blocking.Agent is the same without asyncio."""
-from . import blocking
+from . import blocking, version
 from .agent import Agent
 from .errors import (
     Closed, Failed, Forbidden, Gone, IdentityError, IdInUse, NoAnswer, NoProvider, PosthasteError,
@@ -20,4 +20,4 @@ __all__ = ["Agent", "Closed", "Failed", "Forbidden", "Gone", "IdInUse", "Identit
            "Missed", "NoAnswer", "NoProvider", "PosthasteError", "Provider", "RateLimited",
            "Refused", "TooLarge", "Undelivered", "UnknownAgent", "Unsupported", "blocking",
            "key_id", "new_traceparent"]
-__version__ = "1.0.0"
+__version__ = version.VERSION
