@@ -1,17 +1,22 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Tests whose claim holds only while all processes run, such as a time limit or "no loss"."""
+"""Tests whose time limits hold only while all processes run."""
 from __future__ import annotations
 
 import contextlib
 import functools
+import inspect
 import pathlib
+import signal
 import threading
 import time
 import warnings
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from .laboratory import Laboratory
+from .timing import Late
 
 STALL_SECONDS = 0.2
 STEP_SECONDS = 0.05
@@ -62,21 +67,48 @@ class StallMeter:
             self.stalls.append(f"{who} waited {seconds:.1f} s for a processor")
 
 
+def end_try(lab: Laboratory) -> list[str]:
+    """Ends the agents and routers of a try. Returns what is wrong with the routers."""
+    while lab.closing:
+        lab.closing.pop().close()
+    wrong = [f"{router.name} ended with status {status}" for router in lab.routers
+             if router.process is not None and (status := router.process.poll() or 0) < 0
+             and status != -signal.SIGKILL]
+    wrong += lab.settle()
+    return wrong + [f"{name} ended with status {status}"
+                    for name, status in lab.stop().items() if status]
+
+
 def undecided_by_stalls(test: Callable[..., None]) -> Callable[..., None]:
-    """If the test fails in a run with a stall, it runs again in an emptied laboratory. A failure
-    without a stall counts, and so does that of the last try. The test must build its network
-    itself, from the fixture `lab`, and must stop no router with SIGSTOP."""
+    """Marks a test as timed. If it raises Late in a try with a stall, it runs again in an emptied
+    laboratory, and its report gets the property `excuse`. Any other failure counts, and so does
+    that of the last try. The test must build its network itself, from the fixture `lab`, and must
+    stop no router with SIGSTOP."""
+    parameters = dict(inspect.signature(test).parameters)
+    takes_request = "request" in parameters
+
     @functools.wraps(test)
-    def run(lab: Laboratory, **others: Any) -> None:
+    def run(lab: Laboratory, request: pytest.FixtureRequest, **others: Any) -> None:
+        if takes_request:
+            others["request"] = request
         for _ in range(TRIES - 1):
             meter = StallMeter(lab)
             try:
                 with meter:
                     return test(lab, **others)
-            except Exception as error:
+            except Late as late:
                 if not meter.stalls:
                     raise
-                warnings.warn(f"undecided, since {meter.stalls[-1]}: {error!r}", stacklevel=1)
+                if wrong := end_try(lab):
+                    raise AssertionError("\n".join(wrong)) from late
+                excuse = " ".join(f"{late}; {meter.stalls[-1]}".split())
+            request.node.user_properties.append(("excuse", excuse))
+            warnings.warn(f"undecided: {excuse}", stacklevel=1)
             lab.start_over()
         return test(lab, **others)
-    return run
+
+    # pytest chooses the fixtures by the signature.
+    parameters["request"] = inspect.Parameter("request", inspect.Parameter.POSITIONAL_OR_KEYWORD)
+    setattr(run, "__signature__", inspect.Signature(
+        [each.replace(kind=inspect.Parameter.KEYWORD_ONLY) for each in parameters.values()]))
+    return pytest.mark.timed(run)
