@@ -1,19 +1,26 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The status page of a router in headless Chromium, which runs in the router's namespace."""
+from __future__ import annotations
+
 import contextlib
 import os
 import shutil
 from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 from lab.router import Router
-from selenium import webdriver
-from selenium.webdriver.chrome.service import Service
+
+if TYPE_CHECKING:
+    from selenium import webdriver
 
 URL = "http://127.0.0.1:9747/"
 
 
 @contextlib.contextmanager
 def page_of(router: Router) -> Iterator[webdriver.Chrome]:
+    # pytest also collects the tests of the page where selenium is not installed.
+    from selenium import webdriver
+    from selenium.webdriver.chrome.service import Service
     options = webdriver.ChromeOptions()
     for flag in ("headless", "disable-gpu", "disable-dev-shm-usage", "no-proxy-server",
                  "disable-background-networking", "window-size=1400,1500",

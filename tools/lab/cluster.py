@@ -23,13 +23,9 @@ class Cluster:
         self.fabrics = {"fabric": "10.0.0"} | ({"fabric2": "10.0.1"} if second_fabric else {})
         self.between = lab.namespace("between")
         self.between.disable_ipv6()
-        for side in range(SIDES):
-            for kind in ("mgmt", "fabric"):
-                self.between.ip("link", "add", f"{kind}{side}", "type", "bridge")
-                self.between.ip("link", "set", f"{kind}{side}", "up")
-        if second_fabric:
-            self.between.ip("link", "add", "second", "type", "bridge")
-            self.between.ip("link", "set", "second", "up")
+        bridges = [f"{kind}{side}" for side in range(SIDES) for kind in ("mgmt", "fabric")]
+        self.between.ip_batch(f"link add {name} up type bridge"
+                              for name in bridges + (["second"] if second_fabric else []))
         self.spaces, self.hosts, self.routers = {}, {}, {}
         for number in range(1, count + 1):
             self._make(number, dict(cluster or {}), extra)

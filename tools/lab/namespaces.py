@@ -2,9 +2,11 @@
 """Network namespaces and the veth pairs between them."""
 import contextlib
 import ctypes
+import errno
 import fcntl
 import os
 import select
+import shutil
 import socket
 import struct
 import subprocess
@@ -17,6 +19,7 @@ from lab.timing import HANG_SECONDS, assert_in_time, require_limits_allowed
 CLONE_NEWNET = 0x40000000
 SIOCGIFFLAGS, SIOCSIFFLAGS = 0x8913, 0x8914
 IFF_UP = 1
+UNPRIVILEGED = "network namespaces need a root with CAP_SYS_ADMIN and CAP_NET_ADMIN"
 libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -74,15 +77,31 @@ class Namespace:
     def __init__(self, name):
         if os.geteuid() != 0:
             raise NeedsRoot("network namespaces need root")
+        if shutil.which("ip") is None:
+            raise NeedsRoot("network namespaces need the program ip, of iproute2")
         self.name = name
-        run("ip", "netns", "add", name)
-        self.set_up("lo")
+        try:
+            run("ip", "netns", "add", name)
+        except CommandFailed as error:
+            said = str(error).splitlines()[-1]
+            if said.endswith(tuple(map(os.strerror, (errno.EPERM, errno.EACCES, errno.EROFS)))):
+                raise NeedsRoot(f"{UNPRIVILEGED} ({said})") from None
+            raise
+        try:
+            self.set_up("lo")
+        except PermissionError as error:
+            self.delete()
+            raise NeedsRoot(f"{UNPRIVILEGED} ({error.strerror})") from None
 
     def delete(self):
         delete([self])
 
     def ip(self, *arguments):
         return run("ip", "-n", self.name, *arguments)
+
+    def ip_batch(self, lines: Iterable[str]) -> None:
+        """Several commands of `ip` in one process."""
+        run("ip", "-n", self.name, "-batch", "-", input="".join(f"{line}\n" for line in lines))
 
     def command(self, *command):
         """The command line that runs a command in here."""
@@ -147,9 +166,8 @@ class Namespace:
         self.sysctl(net__ipv6__conf__all__disable_ipv6=1, net__ipv6__conf__default__disable_ipv6=1)
 
     def address(self, interface, *prefixes):
-        lines = [f"addr add {prefix} dev {interface}{' nodad' if ':' in prefix else ''}\n"
-                 for prefix in prefixes]
-        run("ip", "-n", self.name, "-batch", "-", input="".join(lines))
+        self.ip_batch(f"addr add {prefix} dev {interface}{' nodad' if ':' in prefix else ''}"
+                      for prefix in prefixes)
 
     def set_up(self, interface: str) -> None:
         """As `ip link set INTERFACE up`, without a process of its own."""

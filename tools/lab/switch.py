@@ -17,8 +17,8 @@ class Switch:
         self.space.disable_ipv6()
         self.space.sysctl(**{"net__bridge__bridge-nf-call-iptables": 0})
         self._numbers = itertools.count()
-        for network in networks:
-            self.space.ip("link", "add", network, "up", "type", "bridge", "mcast_snooping", 0)
+        self.space.ip_batch(f"link add {network} up type bridge mcast_snooping 0"
+                            for network in networks)
 
     def plug(self, space: Namespace, interface: str, network: str, port: str) -> None:
         """Gives a namespace an interface whose cable ends at a new bridge port."""
