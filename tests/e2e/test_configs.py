@@ -2,23 +2,29 @@
 """Every example in configs/ is started as it stands; only its run_dir is the test's own."""
 import configparser
 import ipaddress
+import os
 import pathlib
+import re
+import shutil
 import socket
 import uuid
 
 import pytest
 from scapy.layers.inet import IP, UDP
-from scapy.layers.l2 import Ether
-from scapy.utils import rdpcap, wrpcap
+from scapy.utils import rdpcap
 
-from lab.laboratory import client, program
-from lab.namespaces import link, wait_until
+from lab import quickstart_pcap
+from lab.laboratory import ROOT, program
+from lab.namespaces import link, run, wait_until
 from lab.router import Router
+from lab.timing import HANG_SECONDS
 
 CONFIGS = pathlib.Path(__file__).resolve().parents[2] / "configs"
 EXAMPLES = sorted(path.stem for path in CONFIGS.glob("*.ini"))
 RUN_DIR = "/run/posthaste"
 AF_XDP = 44  # Linux
+PLAIN_USER = {"user": 65534, "group": 65534, "extra_groups": []} if os.geteuid() == 0 else {}
+ENVIRONMENT = {"PATH": os.defpath}
 
 
 class Example(Router):
@@ -28,7 +34,7 @@ class Example(Router):
         super().__init__(program(lab.build, "posthaste"), name, lab.folder, [], namespace,
                          lends=name in ("af_xdp", "tap", "virtio_user"))
         text = (CONFIGS / f"{name}.ini").read_text(encoding="utf-8")
-        assert f"run_dir = {RUN_DIR}\n" in text
+        assert f"run_dir = {RUN_DIR}\n" in text or name == "pcap"
         self.ini.write_text(text.replace(RUN_DIR, str(lab.folder)), encoding="utf-8")
         lab.routers.append(self)
 
@@ -55,7 +61,7 @@ def exchange(lab, ends):
         agents[-1].register()
     for sender, receiver in (agents, agents[::-1]):
         sender.send(receiver.id, b"as it stands")
-        message = receiver.receive(2.0)
+        message = receiver.receive(HANG_SECONDS)
         assert message and message.payload == b"as it stands"
 
 
@@ -91,8 +97,8 @@ def test_a_shared_address(lab):
     space = quiet(lab.namespace("box"))
     host = edge(lab, space, "edge0", "host", "10.1.0.50/24")
     router = Example(lab, "shared-address", space).start()
-    wait_until(lambda: router.command("show", "shared-addresses")[0]["state"] == "master", 20,
-               "the address is served")
+    wait_until(lambda: router.command("show", "shared-addresses")[0]["state"] == "master",
+               what="the address is served")
     exchange(lab, [(host, "10.1.0.50", "10.1.0.1", uuid.uuid4()) for _ in range(2)])
 
 
@@ -110,20 +116,58 @@ def test_tap(lab):
     exchange(lab, [(space, "10.1.0.2", "10.1.0.1", uuid.uuid4()) for _ in range(2)])
 
 
+def test_the_input_of_the_pcap_example_is_current():
+    shipped = ROOT / quickstart_pcap.EXAMPLE_INPUT
+    if os.environ.get("POSTHASTE_WRITE_GOLDEN"):
+        shipped.write_bytes(quickstart_pcap.example_capture())
+    assert shipped.read_bytes() == quickstart_pcap.example_capture(), (
+        "write it again with POSTHASTE_WRITE_GOLDEN=1")
+
+
+@pytest.fixture(name="clone")
+def clone_of_a_plain_user(lab):
+    """What the pcap example needs of a checkout after the quickstart."""
+    clone = lab.folder / "clone"
+    shutil.copytree(CONFIGS, clone / "configs")
+    shutil.copy(ROOT / ".gitignore", clone)
+    (clone / "build-release/controlplane").mkdir(parents=True)
+    shutil.copy(program(lab.build, "posthaste"), clone / "build-release/controlplane")
+    if PLAIN_USER:
+        run("chown", "-R", "{user}:{group}".format(**PLAIN_USER), lab.folder)
+    for command in ("init", "add ."):
+        run("git", *command.split(), cwd=clone, env=ENVIRONMENT, **PLAIN_USER)
+    return clone
+
+
+def run_the_pcap_command(clone, user):
+    text = (CONFIGS / "pcap.ini").read_text(encoding="utf-8")
+    command, = re.findall(r"^#   (.*)", text, re.MULTILINE)
+    run("sh", "-c", command, cwd=clone, env=ENVIRONMENT, timeout=HANG_SECONDS, **user)
+
+
+@pytest.mark.parametrize("user", [pytest.param(PLAIN_USER, id="plain user"),
+                                  pytest.param({}, id="root", marks=pytest.mark.root)])
+def test_the_pcap_command_runs_twice_and_git_shows_no_file(clone, user):
+    for _ in range(2):
+        run_the_pcap_command(clone, user)
+    assert (clone / "out.pcap").exists()
+    assert not run("git", "ls-files", "--others", "--modified", "--exclude-standard", cwd=clone,
+                   env=ENVIRONMENT, **PLAIN_USER).stdout
+
+
+@pytest.mark.timed  # the router ends if its worker does not run for 200 ms
+def test_the_pcap_command_forwards_every_message(clone):
+    run_the_pcap_command(clone, PLAIN_USER)
+    assert not quickstart_pcap.judge_example(clone / "out.pcap")
+
+
 def test_pcap(lab):
-    receiver = uuid.UUID("11111111-1111-4111-8111-111111111111")
-    frame = client.Message(receiver, uuid.uuid4(), b"from a file").encode()
-    wrpcap(str(lab.folder / "in.pcap"),
-           [Ether(src="02:00:00:00:00:03", dst="02:00:00:00:00:01") /
-            IP(src="10.1.0.3", dst="10.1.0.1") / UDP(sport=50000, dport=4747) / frame] * 3)
-    ended = Example(lab, "pcap").run("--exit-when-idle", "2000")
-    lab.routers.clear()
-    assert ended.returncode == 0, ended.stderr
-    sent = [packet for packet in rdpcap(str(lab.folder / "out.pcap"))
-            if UDP in packet and packet[IP].dst == "10.1.0.2"]
-    assert len(sent) == 3
-    assert all(packet.dst == "02:00:00:00:00:02" for packet in sent)
-    assert all(bytes(packet[UDP].payload).endswith(b"from a file") for packet in sent)
+    assert not quickstart_pcap.forward_example(lab)
+    folder = lab.routers[0].folder
+    sent = [packet for packet in rdpcap(str(folder / "out.pcap")) if UDP in packet]
+    assert [(packet.dst, packet[IP].dst) for packet in sent] == 16 * [
+        ("02:00:00:00:00:02", "10.1.0.2"), ("02:00:00:00:00:04", "10.1.0.4")]
+    assert bytes(sent[0][UDP].payload).endswith(b"message 0 ")
 
 
 def test_ring(lab):
@@ -133,7 +177,7 @@ def test_ring(lab):
 
 def test_null(lab):
     router = Example(lab, "null").start()
-    wait_until(lambda: router.ports()["flood"]["dropped"] > 10_000, 10, "frames are dropped")
+    wait_until(lambda: router.ports()["flood"]["dropped"] > 10_000, what="frames are dropped")
     assert router.stop() == 0
 
 
@@ -149,8 +193,8 @@ def test_a_port_with_a_peer_starts_without_it(lab, name, port):
 def test_vhost_and_virtio_user_find_each_other_in_either_order(lab, first, second):
     routers = [Example(lab, name).start() for name in (first, second)]
     for router in routers:
-        wait_until(lambda ports=router.ports: all(port["up"] for port in ports().values()), 10,
-                   f"{router.name} has its peer")
+        wait_until(lambda ports=router.ports: all(port["up"] for port in ports().values()),
+                   what=f"{router.name} has its peer")
     for router in routers:
         assert router.stop() == 0
     lab.routers.clear()
@@ -169,6 +213,7 @@ def test_two_routers(lab):
     exchange(lab, ends)
 
 
+@pytest.mark.timed
 def test_two_routers_of_a_cluster(lab):
     spaces = {name: quiet(lab.namespace(name)) for name in ("a", "b")}
     link(spaces["a"], "fabric", spaces["b"], "fabric")

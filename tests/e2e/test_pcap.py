@@ -138,6 +138,7 @@ def replaying_router(lab):
         wrpcap(str(files["in"]), frames)
         wrpcap(str(files["nothing"]), to_box(RECEIVER) / UDP(sport=9, dport=9))  # may not be empty
         router = lab.router("box", [
+            ("http", {"listen": "off"}),
             ("port in", {"device": f"net_pcap0,rx_pcap={files['in']},tx_pcap={files['answers']}",
                          "addresses": ["10.1.0.1/24", "fd00:1::1/64"], "mac": BOX,
                          "source_check": "port"}),  # Alice sends over both address families
@@ -148,7 +149,8 @@ def replaying_router(lab):
             agent("out", BOB6, RECEIVER6, "fd00:2::3", 6002),
         ])
         router.start()
-        wait_until(lambda: router.ports()["in"]["received"] == len(frames), 20, "all are read")
+        wait_until(lambda: router.ports()["in"]["received"] == len(frames), what="all are read")
+        assert not router.settle()
         assert router.stop() == 0
         return said(files["out"]), said(files["answers"])
     return replay

@@ -1,16 +1,74 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What `tools/quickstart --keep` leaves running, and that --stop takes it away."""
+"""What tools/quickstart builds and shows, what --keep leaves running, and that --stop ends it."""
+import os
 import pathlib
 import re
+import shutil
 
 import pytest
 
+from lab import quickstart_lab, quickstart_pcap, replay
 from lab.namespaces import run
 
 TOOL = pathlib.Path(__file__).resolve().parents[2] / "tools/lab/quickstart_lab.py"
 STATE = pathlib.Path("/run/posthaste-quickstart.json")
+BRIEFLY = ("--seconds", 0.1)
+PLAIN_USER = {"user": 65534, "group": 65534, "extra_groups": []} if os.geteuid() == 0 else {}
+ROUTER, CTL, LINK = "controlplane/posthaste", "tools/posthastectl", "tools/link/posthaste-link"
 
 
+def assert_shows_the_appliance(output):
+    assert "the output has all 32 messages" in output, output
+    assert re.search(r"One worker forwards [\d.]+ million frames a second", output), output
+    assert "leaves out a network card" in output, output
+
+
+@pytest.mark.parametrize("has_sudo, words, programs, script", [
+    (False, [], {ROUTER}, "quickstart_listen.py"),
+    (True, [], {ROUTER}, "quickstart_lab.py"),
+    (False, ["--keep"], {ROUTER, CTL}, "quickstart_listen.py"),
+    (True, ["--keep"], {ROUTER, CTL}, "quickstart_lab.py"),
+    (False, ["--listen"], {ROUTER, CTL, LINK}, "quickstart_listen.py"),
+    (True, ["--listen"], {ROUTER, CTL, LINK}, "quickstart_listen.py")])
+def test_each_mode_builds_only_its_programs(lab, has_sudo, words, programs, script):
+    tools = lab.folder / "tools"
+    (tools / "lab").mkdir(parents=True)
+    shutil.copy(TOOL.parents[1] / "quickstart", tools)
+    for name, line in [("bootstrap", "true"), ("build_release", 'echo "$@"'),
+                       ("sudo", 'shift; exec "$@"' if has_sudo else "false")]:
+        (tools / name).write_text(f"#!/bin/sh\n{line}\n")
+        (tools / name).chmod(0o755)
+    (tools / "lab" / script).touch()
+    if PLAIN_USER:
+        run("chown", "-R", PLAIN_USER["user"], lab.folder)
+    run(tools / "quickstart", *words, cwd=lab.folder, env={"PATH": f"{tools}:{os.defpath}"},
+        **PLAIN_USER)
+    assert set((lab.folder / "build-release/log/quickstart.txt").read_text().split()) == programs
+
+
+def test_without_namespaces_it_shows_the_appliance_and_the_flows(build):
+    shown = run("/usr/bin/python3", TOOL.with_name("quickstart_listen.py"), "--build", build,
+                "--count", 20, *BRIEFLY).stdout
+    assert_shows_the_appliance(shown)
+    assert re.search(r"library: request and reply +20 +20 +0 ", shown), shown
+
+
+@pytest.mark.parametrize("spoil", [
+    pytest.param(lambda frames: frames[:-1], id="lost"),
+    pytest.param(lambda frames: frames + frames[-1:], id="doubled"),
+    pytest.param(lambda frames: frames[::-1], id="out of order"),
+    pytest.param(lambda frames: [frames[0][:-1] + b"?", *frames[1:]], id="payload"),
+    pytest.param(lambda frames: [bytes(6) + frames[0][6:], *frames[1:]], id="address")])
+def test_a_wrong_output_capture_fails_it(build, monkeypatch, capsys, spoil):
+    frames_of = replay.frames_of
+    monkeypatch.setattr(replay, "frames_of", lambda capture: spoil(
+        [frame for frame in frames_of(capture) if frame[12:14] == b"\x08\x00"]))
+    assert not quickstart_lab.show_appliance(build, 0.1)
+    shown = capsys.readouterr().out
+    assert f"WRONG: {quickstart_pcap.EXAMPLE_OUTPUT} has" in shown and "forwards" not in shown
+
+
+@pytest.mark.root
 def test_what_is_kept_can_be_looked_at_and_stopped(build):
     if STATE.exists():
         pytest.skip("a quickstart of this machine's user is running")
@@ -18,8 +76,9 @@ def test_what_is_kept_can_be_looked_at_and_stopped(build):
     def quickstart(*words):
         return run("/usr/bin/python3", TOOL, "--build", build, *words, check=False)
     try:
-        kept = quickstart("--keep", "--count", 20)
+        kept = quickstart("--keep", "--count", 20, *BRIEFLY)
         assert kept.returncode == 0, kept.stdout + kept.stderr
+        assert_shows_the_appliance(kept.stdout)
         socket = re.search(r"--socket (\S+) show agents", kept.stdout).group(1)
         shown = run(build / "tools/posthastectl", "--socket", socket, "show", "agents").stdout
         assert all(name in shown for name in ("a1", "a2")), shown
@@ -29,9 +88,11 @@ def test_what_is_kept_can_be_looked_at_and_stopped(build):
     assert not pathlib.Path(socket).exists() and not STATE.exists()
 
 
+@pytest.mark.root
+@pytest.mark.timed  # a late answer makes the library repeat the first frames
 def test_requests_of_the_client_library_get_their_replies(build: pathlib.Path) -> None:
     # So many that the first frames do not count: they wait for a name or a next hop.
-    done = run("/usr/bin/python3", TOOL, "--build", build, "--count", 500)
+    done = run("/usr/bin/python3", TOOL, "--build", build, "--count", 500, *BRIEFLY)
     assert re.search(r"library: request and reply +500 +500 +0 ", done.stdout), done.stdout
     share = re.search(r"the fast path took ([\d.]+)%", done.stdout)
     assert share and float(share.group(1)) >= 90, done.stdout

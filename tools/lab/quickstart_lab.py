@@ -5,30 +5,33 @@ import argparse
 import collections
 import contextlib
 import json
+import math
 import os
 import pathlib
 import shutil
 import signal
+import statistics
 import struct
 import sys
+import textwrap
 import threading
 import time
 import uuid
 from collections.abc import Iterator
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from lab import quickstart_pcap  # noqa: E402
 from lab.laboratory import ROOT, Laboratory, TwoRouters, client, program  # noqa: E402
 from lab.namespaces import run, wait_until  # noqa: E402
+from lab.timing import HANG_SECONDS  # noqa: E402
 import posthaste.blocking  # noqa: E402  (lab.laboratory has put its folder on the path)
 
 KEPT = "posthaste"  # names of what --keep leaves begin so
 STATE = pathlib.Path("/run/posthaste-quickstart.json")
-ANSWER_SECONDS = 1.0
 ERRORS_MAX = 200  # a port sends no more than 1000 errors a second
 STAMP = struct.Struct("!IQ")  # sequence number, time of sending in ns
 PAYLOAD_BYTES = 256
 CAPABILITY = "demo/reverse"
-REQUEST_SECONDS = 10.0
 
 Flow = collections.namedtuple("Flow", "title sender receiver window want_error")
 
@@ -60,7 +63,7 @@ class Measured:
 
 
 def measure(flow: Flow, count: int) -> Measured:
-    """Sends `count` messages with at most `window` unanswered; a lost one costs its timeout."""
+    """Sends `count` messages with at most `window` unanswered; a timeout ends the flow."""
     result = Measured(flow.title)
     listener = flow.sender if flow.want_error else flow.receiver
     target = uuid.uuid4() if flow.want_error else flow.receiver.id
@@ -76,12 +79,9 @@ def measure(flow: Flow, count: int) -> Measured:
             result.sent += 1
         if not sent_ns:
             break
-        message = listener.receive(timeout=ANSWER_SECONDS)
+        message = listener.receive(timeout=HANG_SECONDS)
         if message is None:
-            if result.sent == count:
-                break
-            sent_ns.clear()
-            continue
+            break
         stamp = sent_ns.pop(message.message, None)
         if stamp is None:
             continue
@@ -132,7 +132,7 @@ def measure_requests(provider: posthaste.blocking.Agent, asker: posthaste.blocki
         data = STAMP.pack(result.sent, now).ljust(PAYLOAD_BYTES)
         result.sent += 1
         try:
-            reply = asker.request(CAPABILITY, data, timeout=REQUEST_SECONDS)
+            reply = asker.request(CAPABILITY, data, timeout=HANG_SECONDS)
         except posthaste.PosthasteError as error:  # the library has tried again already
             say(f"{result.title}: {error}")
             result.errors += 1
@@ -148,6 +148,28 @@ def say_fast_path_share(network: TwoRouters) -> None:
     taken, messages = (sum(port[key] for port in ports) for key in ("taken", "messages"))
     say(f"the fast path took {taken / max(messages, 1):.1%} of the library's {messages} frames "
         "(posthastectl show fast-path)")
+
+
+def show_appliance(build: pathlib.Path, seconds: float) -> bool:
+    """True where every frame was forwarded. Call it before other routers take processor time."""
+    say("starting posthaste configs/pcap.ini: a capture in, a capture out ...")
+    with Laboratory(build) as lab:
+        complaints = quickstart_pcap.forward_example(lab)
+    if not complaints:
+        say(f"the output has all {quickstart_pcap.EXAMPLE_MESSAGES} messages, each addressed to "
+            "its agent")
+        say(f"measuring one worker for {seconds:g} s on a repeated capture: "
+            f"{quickstart_pcap.AGENTS} agents, payloads of 0 to {quickstart_pcap.PAYLOAD_MAX} "
+            "bytes ...")
+        with Laboratory(build) as lab:
+            rates, complaints = quickstart_pcap.measure_worker(lab, seconds)
+    for complaint in complaints:
+        say(f"WRONG: {complaint}")
+    if not complaints:
+        print(f"\n  One worker forwards {statistics.median(rates) / 1e6:.2f} million frames a "
+              f"second on this machine ({min(rates) / 1e6:.2f} to {max(rates) / 1e6:.2f}).\n"
+              f"{textwrap.indent(quickstart_pcap.LEFT_OUT, '  ')}\n", flush=True)
+    return not complaints
 
 
 def print_table(rows: list[list[str]]) -> None:
@@ -229,8 +251,8 @@ def leave_running(network: TwoRouters, build: pathlib.Path) -> None:
             listeners.append(lab.spawn(command, stream))
     for router in lab.routers:
         wait_until(lambda router=router: sum(agent["state"] == "running" for agent in
-                                             router.agents().values()) == 2, 10,
-                   f"agents of {router.name}")
+                                             router.agents().values()) == 2,
+                   what=f"agents of {router.name}")
     state = {"pids": [[pid, start_of(pid)] for pid in
                       [router.process.pid for router in lab.routers] +
                       [listener.pid for listener in listeners]],
@@ -295,17 +317,24 @@ def interrupted(number: int, _: object) -> None:
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="tools/quickstart",
-        description="Builds Posthaste, joins two routers in network namespaces, sends messages "
-        "between four agents on kernel sockets, prints a table, leaves nothing behind. Without "
-        "root it starts one router with posthaste --listen instead.",
+        description="Builds the router, forwards a capture with configs/pcap.ini, and measures the "
+        "rate of one worker. Then it joins two routers in network namespaces, sends messages "
+        "between four agents on kernel sockets, prints a table, and leaves nothing behind. Without "
+        "root it starts one router with posthaste --listen in place of the two.",
         epilog="status: 0 all arrived, 1 something did not, 3 root must install packages")
     parser.add_argument("--build", type=pathlib.Path, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--count", type=int, default=1000, help="messages a flow (%(default)s)")
-    parser.add_argument("--listen", action="store_true", help="run as without root")
+    parser.add_argument("--seconds", type=float, default=2.0,
+                        help="time to measure the rate of one worker (%(default)s)")
+    parser.add_argument("--listen", action="store_true",
+                        help="run as without root; also build posthastectl and posthaste-link")
     parser.add_argument("--keep", action="store_true",
                         help="leave it running and print how to look at it")
     parser.add_argument("--stop", action="store_true", help="stop what --keep left running")
-    return parser.parse_args()
+    options = parser.parse_args()
+    if not 0 < options.seconds < math.inf:
+        parser.error("--seconds must be a number above 0")
+    return options
 
 
 def main() -> int:
@@ -318,6 +347,7 @@ def main() -> int:
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, interrupted)
     began = time.monotonic()
+    good = show_appliance(options.build, options.seconds)
     lab = Laboratory(options.build, prefix=KEPT if options.keep else None)
     kept = False
     try:
@@ -326,7 +356,7 @@ def main() -> int:
         started = time.monotonic()
         network.start()
         say(f"both routers ready after {time.monotonic() - started:.2f} s")
-        good = send_and_judge(network, options.count)
+        good &= send_and_judge(network, options.count)
         if options.keep:
             leave_running(network, options.build)
             kept = True

@@ -76,6 +76,7 @@ def main() -> int:
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, quickstart.interrupted)
     began = time.monotonic()
+    good = quickstart.show_appliance(options.build, options.seconds)
     lab = Laboratory(options.build)
     binary = program(lab.build, "posthaste")
     router = ListeningRouter(binary, "router", lab.folder)
@@ -84,9 +85,10 @@ def main() -> int:
     try:
         address = f"localhost:{client.PORT if options.keep and is_free(client.PORT) else 0}"
         say(f"starting posthaste --listen {address} ...")
+        started = time.monotonic()
         router.start("--listen", address)
-        say(f"ready on port {router.port} after {time.monotonic() - began:.2f} s")
-        good = send_and_judge(lab, router, options.count)
+        say(f"ready on port {router.port} after {time.monotonic() - started:.2f} s")
+        good &= send_and_judge(lab, router, options.count)
         if options.keep:
             leave_running(lab, router, state)
             kept = True

@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The quickstart's routers on captures: configs/pcap.ini, and the rate of one worker."""
+import dataclasses
+import pathlib
+import random
+import socket
+import time
+import uuid
+
+from lab import replay
+from lab.laboratory import ROOT, Laboratory, client, program
+from lab.namespaces import wait_until
+from lab.router import Router
+from lab.testpmd import let_pass
+
+EXAMPLE = pathlib.Path("configs/pcap.ini")
+EXAMPLE_INPUT = pathlib.Path("configs/pcap-input.pcap")
+EXAMPLE_OUTPUT = pathlib.Path("out.pcap")
+EXAMPLE_MESSAGES = 32
+EXAMPLE_AGENTS = {  # the MAC and IP address of each
+    uuid.UUID("11111111-1111-4111-8111-111111111111"): ("02:00:00:00:00:02", "10.1.0.2"),
+    uuid.UUID("22222222-2222-4222-8222-222222222222"): ("02:00:00:00:00:04", "10.1.0.4")}
+
+AGENTS = 2_000  # half of them send, and the others receive
+FRAMES = 4_096
+SPARE_MBUFS = 4_096  # the port keeps each frame of the capture in an mbuf
+PAYLOAD_MAX = 1_400
+SAMPLES = 5
+LEFT_OUT = """\
+The frames come from memory and are discarded, so this leaves out a network card, its driver and
+PCIe. They are plain messages without a UDP checksum, and no policy applies. These few routes fit
+the processor's cache; a million do not. The rate is lowered by the pcap port's copy of each frame,
+by pages of 4 KiB, and by other programs on the worker's core. See tools/performance.md."""
+
+Delivery = tuple[str, str, int, bytes]  # MAC address, IP address, UDP port, message
+
+
+def example_messages() -> list[client.Message]:
+    receivers = list(EXAMPLE_AGENTS)
+    return [client.Message(receivers[number % len(receivers)],
+                           uuid.uuid5(client.NAMESPACE, f"sender/{number % 3}"),
+                           f"message {number} ".encode() * (1 + number % 7),
+                           conversation=1 + number % 6, message=1 + number)
+            for number in range(EXAMPLE_MESSAGES)]
+
+
+def example_capture() -> bytes:
+    """The content of EXAMPLE_INPUT."""
+    return replay.capture_of(replay.frame(message.encode(), site=1)
+                             for message in example_messages())
+
+
+def deliveries(capture: bytes) -> list[Delivery]:
+    """The frames with UDP in IPv4. The router also announces its address by ARP."""
+    return [(frame[:6].hex(":"), socket.inet_ntoa(frame[30:34]),
+             int.from_bytes(frame[36:38], "big"), frame[42:])
+            for frame in replay.frames_of(capture)
+            if frame[12:14] == b"\x08\x00" and frame[23] == socket.IPPROTO_UDP]
+
+
+def judge_example(output: pathlib.Path) -> list[str]:
+    """Complaints, unless the capture has each message once and in order, with one hop less."""
+    expected = [(*EXAMPLE_AGENTS[message.destination], client.PORT,
+                 dataclasses.replace(message, hop_limit=message.hop_limit - 1).encode())
+                for message in example_messages()]
+    found = deliveries(output.read_bytes())
+    if found == expected:
+        return []
+    right = sum(one == other for one, other in zip(found, expected))
+    return [f"{output.name} has {len(found)} messages; {right} of {len(expected)} are as expected"]
+
+
+class ExampleRouter(Router):
+    """Runs the unchanged example in a folder of the laboratory, so the checkout gets no files."""
+
+    def __init__(self, lab: Laboratory) -> None:
+        super().__init__(program(lab.build, "posthaste"), "pcap", lab.folder / "pcap", [])
+        (self.folder / "configs").symlink_to(ROOT / "configs")
+        self.ini = EXAMPLE
+        self.socket = self.folder / "build-pcap/pcap.sock"
+        lab.routers.append(self)
+
+    def configure(self, sections: object) -> None:
+        """The file exists already."""
+
+
+def stop(router: Router) -> list[str]:
+    status = router.stop()
+    return [f"the router ended with {status}:\n{router.log_text()}"] if status else []
+
+
+def forward_example(lab: Laboratory) -> list[str]:
+    """Returns complaints. It waits for the router's counter, since --exit-when-idle could end the
+    router too early on a busy machine."""
+    router = ExampleRouter(lab).start()
+    wait_until(lambda: router.ports()["edge"]["received"] >= EXAMPLE_MESSAGES,
+               what=f"the router reads {EXAMPLE_INPUT}")
+    return [*router.settle(), *stop(router), *judge_example(router.folder / EXAMPLE_OUTPUT)]
+
+
+def mixed_sections(folder: pathlib.Path) -> list[replay.Section]:
+    """Ports and agents for a capture with random senders, receivers and lengths."""
+    draw = random.Random(1)
+    agents = [uuid.UUID(int=draw.getrandbits(128), version=4) for _ in range(AGENTS)]
+    senders, receivers = agents[::2], agents[1::2]
+    capture = folder / "mixed.pcap"
+    capture.write_bytes(replay.capture_of(
+        replay.frame(client.Message(draw.choice(receivers), draw.choice(senders),
+                                    bytes(draw.randint(0, PAYLOAD_MAX)),
+                                    conversation=draw.getrandbits(64), message=number).encode())
+        for number in range(FRAMES)))
+    sender = {"port": "edge", "address": "10.2.0.9", "mac": replay.SENDER_MAC}
+    receiver = {"port": "out", "address": "10.3.0.2", "mac": replay.AGENT_MAC}
+    return [*replay.replay_ports(capture, "strict"),
+            *((f"agent {agent}", sender) for agent in senders),
+            *((f"agent {agent}", {**receiver, "udp_port": str(10_000 + number)})
+              for number, agent in enumerate(receivers))]
+
+
+def measure_worker(lab: Laboratory, seconds: float) -> tuple[list[float], list[str]]:
+    """Frames a second in each of SAMPLES parts of that time, and complaints."""
+    router = lab.router("rate", [("dataplane", {"mbufs": FRAMES + SPARE_MBUFS}),
+                                 ("agents", {"agents_max": 2 * AGENTS}),
+                                 ("http", {"listen": "off"}), ("system", {"drain_ms": 0}),
+                                 *mixed_sections(lab.folder)]).start()
+
+    def transmitted() -> tuple[int, float]:
+        return router.ports()["out"]["transmitted"], time.monotonic()
+
+    wait_until(lambda: router.ports()["edge"]["received"] > 2 * FRAMES,
+               what="the router repeats the capture")
+    counts = [transmitted()]
+    for _ in range(SAMPLES):
+        let_pass(seconds / SAMPLES)
+        counts.append(transmitted())
+    rates = [(last - first) / (ended - began)
+             for (first, began), (last, ended) in zip(counts, counts[1:])]
+    complaints = [f"the router dropped {frames} frames: {reason}"
+                  for reason, frames in router.drops().items() if frames]
+    return rates, [*complaints, *stop(router)]
