@@ -8,6 +8,7 @@ shellcheck checks all bash scripts, and ESLint all JavaScript.
 """
 import argparse
 import concurrent.futures
+import contextlib
 import functools
 import hashlib
 import json
@@ -15,10 +16,12 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
 import time
+import zlib
 from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
@@ -34,6 +37,7 @@ ESLINT = ROOT / "tools/testing/eslint"
 # A file takes about ten seconds of a processor. These limits bound the time of tools/test.
 CHANGED_MAX = 150
 INCLUDERS_MAX = 20
+PASSED_MAX = 4000  # entries of the cache, of about 8 KB each
 INCLUDE = re.compile(r'^\s*#\s*include\s*[<"]([^>"]+)[>"]', flags=re.M)
 # Flags of a compile command that name outputs; the second group takes an argument.
 OUTPUT_FLAGS, OUTPUT_FLAGS_WITH_VALUE = {"-MD"}, {"-MQ", "-MF", "-o", "-c"}
@@ -46,15 +50,19 @@ Which C and C++ files are checked:
   without arguments   all that differ from the commit in {RECORD}, committed or not;
                       with more than {CHANGED_MAX} the check fails and asks for --record
   --since REV         all that differ from REV
+  --verify-record     all that differ from the commit in {RECORD} before its last move, and
+                      no scripts. Moves with no C or C++ change between them count as one.
+                      The first record covers all files.
   FILE...             these files and the files of these folders, in any language
 
 Where a header has lost an #include, unchanged files that include the header must still compile.
 If the history lacks the recorded commit, the check begins at the commit that wrote the record, or
 at the oldest one of a shallow clone. What is left out is named in a line that begins "skipped:".
 
-A C++ file without findings is checked again when it, a header it includes, its compile flags,
-.clang-tidy or an installed package changes. Settings: .clang-tidy, .flake8, .mypy.ini,
-tools/testing/eslint/.
+A C++ file without findings is checked again when its text, a header that it includes (also one of
+the system), its compile flags, .clang-tidy or clang-tidy changes. All clones share this cache, in
+$XDG_CACHE_HOME/posthaste/lint (default: ~/.cache/posthaste/lint).
+Settings: .clang-tidy, .flake8, .mypy.ini, tools/testing/eslint/.
 To accept a finding, append NOLINT(CHECK): REASON (C++) or noqa: CODE (Python) to the line.
 
 status: 0 nothing found, 1 findings, 2 a tool could not run"""
@@ -130,9 +138,44 @@ def base_commit(since: str | None, strict: bool) -> str:
         raise ToolFailure(f"git: no commit is named {name}")
     # To git, the oldest commit of a shallow clone has written every file.
     later = run(["git", "log", "--max-count=1", "--format=%H", "--", RECORD]).strip() or "HEAD"
-    print(f"skipped: clang-tidy on the changes up to {later[:8]}: the history has no commit "
-          f"{name[:8]} (in a shallow clone, run: git fetch --unshallow)")
+    skip_up_to(later, f"the history has no commit {name[:8]}")
     return later
+
+
+def skip_up_to(commit: str, reason: str) -> None:
+    print(f"skipped: clang-tidy on the changes up to {commit[:8]}: {reason} "
+          "(in a shallow clone, run: git fetch --unshallow)")
+
+
+def covers_cpp(before: str, after: str) -> bool:
+    """True if a move of the record between these commits covers a C or C++ file of the tree."""
+    moved_over = git("diff", "--name-only", "-z", before, after, "--")
+    return any(path.endswith(CPP) for path in set(moved_over).intersection(differing(before)))
+
+
+def base_before_last_move() -> str | None:
+    """The commit that the record named before its last move over a C or C++ file; None if there
+    was no earlier record. The move need not be committed."""
+    current = recorded_commit()
+    writers = git("log", "--first-parent", "--diff-filter=AM", "-z", "--format=%H", "--", RECORD)
+    moved_to = revision(current) or (writers[0] if writers else "HEAD")
+    for writer in writers:
+        name = run(["git", "show", f"{writer}:{RECORD}"]).strip()
+        # A name such as HEAD or main no longer tells which commit it stood for.
+        if name == current or not re.fullmatch(r"[0-9a-f]{4,}", name):
+            continue
+        found = revision(name)
+        # --record names the parent of the commit that writes the record.
+        before = found or revision(f"{writer}^") or writer
+        if covers_cpp(before, moved_to):
+            if not found:
+                skip_up_to(before, f"the history has no commit {name[:8]}")
+            return before
+    if run(["git", "rev-parse", "--is-shallow-repository"]).strip() == "true":
+        oldest = run(["git", "rev-list", "--first-parent", "--max-parents=0", "HEAD"]).strip()
+        skip_up_to(oldest, "the history has no earlier record")
+        return oldest
+    return None
 
 
 def record_head() -> None:
@@ -242,32 +285,62 @@ def digest_of(path: str) -> bytes:
     return hashlib.sha256((ROOT / path).read_bytes()).digest()
 
 
-class PassedFiles:
-    """Fingerprints of the files in which clang-tidy found nothing, kept between runs."""
+def digest_of_all(paths: Iterable[str], *words: str) -> str:
+    """Of the names and contents of files, and of these words."""
+    digest = hashlib.sha256("\0".join(words).encode())
+    for path in paths:
+        digest.update(os.fsencode(f"\0{path}\0") + digest_of(path))
+    return digest.hexdigest()
 
-    def __init__(self, store: pathlib.Path) -> None:
-        self.store = store
-        self.settings = digest_of(".clang-tidy")
-        packages = pathlib.Path("/var/lib/dpkg/status")  # written with every change of a package
-        if packages.exists():
-            self.settings += str(packages.stat().st_mtime_ns).encode()
-        try:
-            self.fingerprints: dict[str, str] = json.loads(store.read_text(encoding="utf-8"))
-        except (OSError, ValueError):
-            self.fingerprints = {}
+
+class PassedFiles:
+    """The files in which clang-tidy found nothing, kept for all clones. An entry is named by a
+    fingerprint. It lists every header that clang-tidy read, and holds while their contents stay.
+    An entry that cannot be read or written only costs another check."""
+
+    def __init__(self) -> None:
+        cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
+        self.folder = pathlib.Path(cache, "posthaste/lint")
+        self.began_ns = time.time_ns()
+        about = run(["clang-tidy", "--version"]).splitlines()  # also names the machine's CPU
+        self.settings = digest_of_all([".clang-tidy", shutil.which("clang-tidy") or os.devnull],
+                                      *(line for line in about if "version" in line))
 
     def fingerprint(self, path: str, command: Sequence[str]) -> str:
-        """Of everything that the findings in a file depend on."""
-        digest = hashlib.sha256(self.settings + "\0".join(command).encode())
-        for name in with_headers(path):
-            digest.update(digest_of(name))
-        return digest.hexdigest()
+        return digest_of_all(with_headers(path), self.settings,
+                             *(word.replace(str(ROOT), ".") for word in command))
 
-    def add(self, path: str, fingerprint: str) -> None:
-        self.fingerprints[path] = fingerprint
-        written = self.store.with_suffix(f".{os.getpid()}")
-        written.write_text(json.dumps(self.fingerprints, indent=0), encoding="utf-8")
-        written.replace(self.store)
+    def has(self, fingerprint: str) -> bool:
+        entry = self.folder / fingerprint
+        try:
+            digest, *read = os.fsdecode(zlib.decompress(entry.read_bytes())).split("\0")
+            if digest != digest_of_all(read):
+                return False
+        except (OSError, zlib.error):
+            return False
+        with contextlib.suppress(OSError):
+            os.utime(entry)  # trim() keeps the entries that were used last
+        return True
+
+    def add(self, fingerprint: str, path: str, header_list: pathlib.Path) -> None:
+        with contextlib.suppress(OSError):
+            files = {(DEVELOPMENT.folder / os.fsdecode(name)).resolve()
+                     for name in header_list.read_bytes().splitlines()} | {ROOT / path}
+            read = sorted(str(file).removeprefix(f"{ROOT}/") for file in files)
+            text = "\0".join([digest_of_all(read), *read])
+            # clang-tidy may have read another text of a file that changed during this run.
+            if all(file.stat().st_ctime_ns < self.began_ns for file in files):
+                self.folder.mkdir(parents=True, exist_ok=True)
+                with tempfile.NamedTemporaryFile(dir=self.folder, delete=False) as written:
+                    written.write(zlib.compress(os.fsencode(text)))
+                os.replace(written.name, self.folder / fingerprint)
+
+    def trim(self) -> None:
+        with contextlib.suppress(OSError):  # another run may be trimming, too
+            entries = sorted(self.folder.iterdir(), key=lambda entry: entry.lstat().st_mtime_ns)
+            for entry in entries[:-PASSED_MAX]:
+                with contextlib.suppress(OSError):
+                    entry.unlink()
 
 
 def units_of(files: Sequence[str]) -> dict[str, list[str]]:
@@ -298,11 +371,11 @@ def clang_tidy(files: Sequence[str]) -> set[Finding]:
         return set()
     configure_dev_build()
     flags = CompileFlags(DEVELOPMENT.folder)
-    passed = PassedFiles(DEVELOPMENT.folder / "lint-passed.json")
+    passed = PassedFiles()
     commands = {path: ["clang", *flags.of(path), "-c", str(ROOT / path)] for path in units}
     fingerprints = {path: passed.fingerprint(path, [*commands[path], *headers])
                     for path, headers in units.items()}
-    pending = [path for path in units if passed.fingerprints.get(path) != fingerprints[path]]
+    pending = [path for path in units if not passed.has(fingerprints[path])]
 
     findings: set[Finding] = set()
     with tempfile.TemporaryDirectory(prefix="lint-", dir=DEVELOPMENT.folder) as database, \
@@ -311,14 +384,16 @@ def clang_tidy(files: Sequence[str]) -> set[Finding]:
         pathlib.Path(database, "compile_commands.json").write_text(json.dumps(
             [{"directory": str(DEVELOPMENT.folder), "file": str(ROOT / path),
               "arguments": commands[path]} for path in pending]), encoding="utf-8")
+        lists = {path: pathlib.Path(database, fingerprints[path]) for path in pending}
         try:
             for path, found in zip(pending, pool.map(
-                    lambda path: check_file(path, units[path], database), pending)):
+                    lambda path: check_file(path, units[path], database, lists[path]), pending)):
                 findings |= found
                 if not found:
-                    passed.add(path, fingerprints[path])
+                    passed.add(fingerprints[path], path, lists[path])
         finally:
             pool.shutdown(cancel_futures=True)
+            passed.trim()
     return findings
 
 
@@ -326,10 +401,15 @@ def compile_errors(files: Sequence[str]) -> set[Finding]:
     return {found for found in clang_tidy(files) if found.check == "clang-diagnostic-error"}
 
 
-def check_file(path: str, headers: Sequence[str], database: str) -> set[Finding]:
-    """What clang-tidy finds in a file and in these headers of it."""
+def check_file(path: str, headers: Sequence[str], database: str,
+               header_list: pathlib.Path) -> set[Finding]:
+    """What clang-tidy finds in a file and in these headers of it. It writes the names of all
+    headers that it reads to `header_list`."""
     reported = "|".join(map(re.escape, headers)) or "$^"  # the latter matches nothing
-    output = run(["clang-tidy", "--quiet", "-p", database,
+    listing = [f"--extra-arg={word}"
+               for option in ("-sys-header-deps", "-header-include-file", header_list)
+               for word in ("-Xclang", option)]
+    output = run(["clang-tidy", "--quiet", "-p", database, *listing,
                   f"--header-filter=(^|/)({reported})$", str(ROOT / path)], good=(0, 1))
     found = parse_findings(output)
     if output.strip() and not found:
@@ -339,15 +419,21 @@ def check_file(path: str, headers: Sequence[str], database: str) -> set[Finding]
 
 # Scripts.
 
+def run_module(module: str, files: Sequence[str]) -> str:
+    """The output of a checker in Python. Without the garbage collector it takes a tenth less."""
+    code = f"import gc, runpy; gc.disable(); runpy.run_module('{module}', run_name='__main__')"
+    return run([sys.executable, "-c", code, *files], good=(0, 1)) if files else ""
+
+
 def flake8(files: Sequence[str]) -> set[Finding]:
-    output = run(["flake8", *files], good=(0, 1)) if files else ""
+    output = run_module("flake8", files)
     return {Finding(match["path"].removeprefix("./"), int(match["line"]), match["check"],
                     match["what"])
             for match in map(FLAKE8_FINDING.match, output.splitlines()) if match}
 
 
 def mypy(files: Sequence[str]) -> set[Finding]:
-    return parse_findings(run(["mypy", *files], good=(0, 1))) if files else set()
+    return parse_findings(run_module("mypy", files))
 
 
 def shellcheck(files: Sequence[str]) -> set[Finding]:
@@ -376,15 +462,30 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--since", metavar="REV", help="compare with this commit")
     parser.add_argument("--record", action="store_true",
                         help=f"if nothing is found, write HEAD to {RECORD}")
+    parser.add_argument("--verify-record", action="store_true",
+                        help=f"check the files that the last move of {RECORD} covered")
     parser.add_argument("--includers", metavar="N", type=int, default=INCLUDERS_MAX,
                         help="compile at most this many unchanged files (%(default)s)")
     parser.add_argument("files", nargs="*", metavar="FILE", help="check these files or folders")
     options = parser.parse_args()
     if options.record and options.files:
         parser.error("--record needs all changed files, not named ones")
+    if options.verify_record and (options.record or options.since or options.files):
+        parser.error("--verify-record goes without --record, --since and named files")
     if options.includers < 0:
         parser.error("--includers cannot be negative")
     return options
+
+
+def verify_record(includers_max: int) -> int:
+    earlier = base_before_last_move()
+    base = earlier or run(["git", "hash-object", "-t", "tree", os.devnull]).strip()  # no file
+    cpp = [path for path in differing(base) if path.endswith(CPP)]
+    compared = f"since {base[:8]}" if earlier else "under the first record"
+    print(f"lint: {len(cpp)} C and C++ files {compared}", flush=True)
+    unchanged = includers(cpp, base, git("ls-files", "-z"), includers_max)
+    return max(report("clang-tidy", clang_tidy, cpp),
+               report("includers", compile_errors, unchanged))
 
 
 def lint(options: argparse.Namespace) -> int:
@@ -418,7 +519,8 @@ def lint(options: argparse.Namespace) -> int:
 
 def main() -> int:
     try:
-        return lint(parse_arguments())
+        options = parse_arguments()
+        return verify_record(options.includers) if options.verify_record else lint(options)
     except ToolFailure as failure:
         print(f"lint: {failure}", file=sys.stderr)
         return 2
