@@ -11,18 +11,18 @@ import uuid
 import pytest
 
 from client_peers import Caller, Provider, earlier_programs_of, padded, programs_of
-from lab.cluster import Cluster
 from lab.hosts import CLIENT
 from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import Laboratory, client, program
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
+from steady_cluster import steady_cluster
 
 PACKED, ACKNOWLEDGE, REPORT, EXTENDED, PROBE, PART, FINAL = 32, 64, 128, 256, 1024, 32768, 32768
 LIBRARY, UNSETTLED = ACKNOWLEDGE | EXTENDED, 1024
 INFORM, REQUEST = 0x08, 0x13
 UNAUTHORISED, FORBIDDEN = 7, 16
 RULES = {"vault": {"accept_from": "vault"}, "billing": {"accept_from": "vault"}, "shop": {}}
-PATIENCE = 20.0
 NAMES = (f"job{number}/work" for number in itertools.count())
 
 
@@ -36,7 +36,7 @@ class Teams:
     def __init__(self, lab, build, programs):
         self.lab, self.build, self.programs, self.started = lab, build, programs, []
         self.files = {name: write_secrets(lab.folder / name, secret_of(name)) for name in RULES}
-        self.cluster = Cluster(lab, 2, extra=[("dataplane", {"workers": 2}), *(
+        self.cluster = steady_cluster(lab, 2, extra=[("dataplane", {"workers": 2}), *(
             (f"tenant {name}", {"secret_file": self.files[name], **keys})
             for name, keys in RULES.items())]).start()
         self.routers = self.cluster.routers
@@ -48,13 +48,19 @@ class Teams:
         """Until then a router may lack providers, and refuses none of their messages for good."""
         def settled():
             agent.call("mistyped", want_error=True, flags=EXTENDED)
-            return not agent.receive(PATIENCE).flags & UNSETTLED
-        wait_until(settled, PATIENCE, "the router is settled")
+            return not agent.receive(HANG_SECONDS).flags & UNSETTLED
+        wait_until(settled, what="the router is settled")
 
-    def raw(self, tenant, number, *offers):
+    def new_agent(self, tenant, number, *offers):
         agent = self.cluster.unregistered(number)
         agent = keyed(agent, Prover(secret_of(tenant))) if tenant else agent
         agent.register(capabilities=offers, lease_ms=600_000)
+        return agent
+
+    def raw(self, tenant, number, *offers):
+        """An agent that both routers know."""
+        agent = self.new_agent(tenant, number, *offers)
+        self.cluster.await_route(agent.id, number)
         return agent
 
     def start(self, kind, tenant, number, role, *words):
@@ -81,7 +87,7 @@ class Teams:
             return shown["waiting"] == 0 and any(
                 (row["capability"], row["providers"]) == (name, count)
                 for row in shown["capabilities"])
-        wait_until(lambda: all(map(known, self.routers.values())), PATIENCE, f"{name} is offered")
+        wait_until(lambda: all(map(known, self.routers.values())), what=f"{name} is offered")
 
     def end_programs(self):
         while self.started:
@@ -101,18 +107,24 @@ class Teams:
 
 
 @pytest.fixture(name="shared", scope="module")
-def routers_of_the_file(build, earlier_clients, tmp_path_factory):
-    programs = programs_of(build, tmp_path_factory.mktemp("programs")) | \
-        earlier_programs_of(earlier_clients)
+def routers_of_the_file(build, tmp_path_factory):
+    programs = programs_of(build, tmp_path_factory.mktemp("programs"))
     with Laboratory(build, idle_sleep_us=1_000) as lab:
         yield Teams(lab, build, programs)
         assert lab.stop() == {"r1": 0, "r2": 0}
 
 
 @pytest.fixture(name="teams")
-def teams_of_one_test(shared):
+def teams_of_one_test(shared, request):
+    if "earlier-" in request.node.name and "earlier-c" not in shared.programs:
+        shared.programs |= earlier_programs_of(request.getfixturevalue("earlier_clients"))
     yield shared
     shared.end_programs()
+
+
+def slow(*values):
+    """A case with a client of the earlier release."""
+    return pytest.param(*values, marks=pytest.mark.slow)
 
 
 def passes(sender, receiver, to=None, **fields):
@@ -128,13 +140,13 @@ def passes(sender, receiver, to=None, **fields):
                     outcomes.append(frame.performative if frame.type == client.ERROR else 0)
         return outcomes
 
-    wait_until(decided, PATIENCE, "the frame or its error arrives")
+    wait_until(decided, what="the frame or its error arrives")
     return outcomes[0]
 
 
 @pytest.mark.parametrize("calling, providing, there", [
-    ("blocking", "c", 2), ("c", "asyncio", 1), ("earlier-blocking", "c", 2),
-    ("blocking", "earlier-c", 2), ("earlier-c", "earlier-blocking", 2)])
+    ("blocking", "c", 2), ("c", "asyncio", 1), slow("earlier-blocking", "c", 2),
+    slow("blocking", "earlier-c", 2), slow("earlier-c", "earlier-blocking", 2)])
 def test_answers_come_back_to_a_tenant_that_accepts_nobody(teams, calling, providing, there):
     provider = teams.provider(providing, "billing", there, name := next(NAMES))
     caller = teams.caller(calling, "vault", 1)
@@ -153,7 +165,8 @@ def test_answers_come_back_to_a_tenant_that_accepts_nobody(teams, calling, provi
     assert teams.counted("vault", "refused_to") == before
 
 
-@pytest.mark.parametrize("calling, there", [("asyncio", 1), ("c", 2), ("earlier-blocking", 2)])
+@pytest.mark.parametrize("calling, there", [
+    ("asyncio", 1), ("c", 2), slow("earlier-blocking", 2)])
 def test_a_refused_sender_gets_a_final_error(teams, calling, there):
     provider = teams.raw("billing", there, name := next(NAMES))
     teams.await_providers(name, 1)
@@ -216,11 +229,11 @@ def test_a_capability_goes_only_to_providers_that_accept_the_sender(teams):
     for round_, strategy in enumerate(client.STRATEGIES, 1):
         for conversation in (*range(100 * round_, 100 * round_ + 30),) * 2:
             sender.call(name, b"x", strategy=strategy, conversation=conversation)
-        wait_until(lambda count=60 * round_: have_got(count), PATIENCE, f"{strategy} has delivered")
+        wait_until(lambda count=60 * round_: have_got(count), what=f"{strategy} has delivered")
     first, second = map(set, got.values())
     assert first and second and not first & second
     sender.call(name, b"x", to_all=True)
-    wait_until(lambda: have_got(242), PATIENCE, "each shop has its copy")
+    wait_until(lambda: have_got(242), what="each shop has its copy")
     assert [each.receive(0.0) for each in closed] == [None] * 4
 
 
@@ -250,11 +263,11 @@ def test_a_receiver_learns_the_tenant_of_a_sender(teams, kind):
     assert tenant_of(uuid.uuid4()) == "UnknownAgent"
 
 
+@pytest.mark.timed
 def test_the_first_message_of_a_new_agent_passes(teams):
     receiver = teams.raw("billing", 2)
-    teams.cluster.await_route(receiver.id, 2)
     for _ in range(10):
-        assert passes(teams.raw("vault", 1), receiver) == 0
+        assert passes(teams.new_agent("vault", 1), receiver) == 0
 
 
 def test_a_static_agent_has_no_tenant_and_is_open(teams):
@@ -271,14 +284,14 @@ def test_a_rule_is_tried_and_changed_by_reloads(teams):
     refused, counted = (teams.counted("shop", key) for key in ("refused_from", "would_refuse_from"))
     try:
         teams.reload("billing", enforce=False)
-        wait_until(lambda: passes(sender, receiver) == 0, PATIENCE, "the rule only counts")
+        wait_until(lambda: passes(sender, receiver) == 0, what="the rule only counts")
         assert teams.counted("shop", "would_refuse_from") == counted + 1
         teams.reload("billing", enforce=True, accept_from="shop")
-        wait_until(lambda: passes(teams.raw("vault", 1), receiver) == FORBIDDEN, PATIENCE)
+        wait_until(lambda: passes(teams.raw("vault", 1), receiver) == FORBIDDEN)
         assert passes(sender, receiver) == 0
     finally:
         teams.reload("billing", enforce=True, accept_from="vault")
-    wait_until(lambda: passes(sender, receiver) == FORBIDDEN, PATIENCE, "the rule holds again")
+    wait_until(lambda: passes(sender, receiver) == FORBIDDEN, what="the rule holds again")
     assert teams.counted("shop", "refused_from") > refused
     assert 'posthaste_access_would_refuse_to_frames_total{tenant="billing"} 1' in \
         subprocess.run([program(teams.build, "posthastectl"), "--socket", teams.routers[1].socket,
@@ -299,7 +312,7 @@ def test_the_target_of_a_redirect_answers_whatever_the_rules_say(teams):
         router.command("reload")
         assert caller.request(scan, "hello").name == "Forbidden"
         receiver = caller.request(first, "hello").source
-        wait_until(lambda: caller.request(first, "count 1 5").source != receiver, PATIENCE)
+        wait_until(lambda: caller.request(first, "count 1 5").source != receiver)
         answer = caller.request(first, "count 1 5", 60_000)
         assert (answer.name, answer.data) == ("ok", b"0....") and answer.source != receiver
         assert caller.request(str(closed.id), "count 1 5").name == "Forbidden"
@@ -315,7 +328,7 @@ def test_a_trace_names_the_rule(teams):
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as trace:
         teams.lab.processes.append(trace)
         assert "Ctrl-C" in trace.stderr.readline()
-        wait_until(lambda: passes(sender, receiver) and trace.poll() is not None, PATIENCE)
+        wait_until(lambda: passes(sender, receiver) and trace.poll() is not None)
         stages = json.loads(trace.stdout.readline())["hops"][0]["stages"]
     lines = router.ini.read_text().splitlines()
     line = lines.index("accept_from = vault", lines.index("[tenant billing]")) + 1
@@ -323,11 +336,12 @@ def test_a_trace_names_the_rule(teams):
     assert stages["access"].endswith(f"r1.ini:{line}")
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("number", [1, 2])
 def test_a_request_in_hand_is_answered_after_a_router_has_restarted(teams, number):
     provider = teams.provider("c", "billing", 2, name := next(NAMES))
     caller = teams.caller("blocking", "vault", 1)
-    caller.begin("request", name, "pause", timeout=2 * PATIENCE)
+    caller.begin("request", name, "pause", timeout=HANG_SECONDS)
     assert provider.got().word == "pause"
     teams.routers[number].stop()
     teams.routers[number].start()

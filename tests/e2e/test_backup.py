@@ -12,11 +12,13 @@ import uuid
 
 import pytest
 
-from lab.cluster import Cluster, exchange
+from lab.cluster import exchange
 from lab.hosts import TwoHosts
 from lab.laboratory import program
 from lab.namespaces import wait_until
 from lab.router import AdminError
+from lab.timing import HANG_SECONDS
+from steady_cluster import steady_cluster
 
 KEYS = [base64.b64encode(bytes([number]) * 32).decode() for number in (1, 2)]
 
@@ -32,7 +34,7 @@ def backup_command(lab, build):
 
 
 def finished(process, status=0):
-    output, errors = process.communicate(timeout=60)
+    output, errors = process.communicate(timeout=HANG_SECONDS)
     assert process.returncode == status, errors
     return output if status == 0 else errors.decode()
 
@@ -52,7 +54,7 @@ def with_store(hosts, folder, agents):
 
 
 def test_a_router_that_is_restored_has_its_agents_and_rejoins(lab, backup, tmp_path):
-    cluster = Cluster(lab, 2)
+    cluster = steady_cluster(lab, 2)
     for number, router in cluster.routers.items():
         (folder := tmp_path / f"r{number}").mkdir()
         (folder / "keyring").touch(0o600)
@@ -119,8 +121,8 @@ def test_agents_register_while_a_backup_waits_for_its_reader(lab, build, backup,
     given_up = backup(router)
     given_up.stdout.peek()
     given_up.stdout.close()
-    assert given_up.wait(10) == 1
-    wait_until(lambda: backup(router, tmp_path / "next.tar").wait(60) == 0, 20.0)
+    assert given_up.wait(HANG_SECONDS) == 1
+    wait_until(lambda: backup(router, tmp_path / "next.tar").wait(HANG_SECONDS) == 0)
 
 
 def test_a_backup_replaces_no_file_and_the_router_writes_none(lab, build, backup, tmp_path):

@@ -9,6 +9,8 @@ import pytest
 
 from testing import earlier_release
 
+pytestmark = pytest.mark.slow
+
 BENCH = pathlib.Path(__file__).resolve().parents[2] / "tools/benchmark/bench_clients.py"
 
 

@@ -6,6 +6,10 @@ import shutil
 import subprocess
 import sys
 
+import pytest
+
+pytestmark = pytest.mark.slow
+
 SCRIPT = pathlib.Path(__file__).resolve().parents[2] / "tools/benchmark/bench_forward.py"
 TINY = ("--agents", "2000", "--capabilities", "10", "--replay-frames", "2048", "--repeat", "1",
         "--seconds", "0.05")

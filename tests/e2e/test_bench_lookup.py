@@ -8,6 +8,8 @@ import subprocess
 import pytest
 from lab.namespaces import run
 
+pytestmark = pytest.mark.slow
+
 CORE = min(os.sched_getaffinity(0))
 QUICK = ("--agents", 1000, "--seconds", 0.001, "--repeat", 1, "--core", CORE)
 CONTENDERS = ["resolver", "resolver-uncached", "resolver-single", "fib-rte-hash", "rte-hash-bulk",

@@ -45,6 +45,7 @@ def bench_in_a_namespace(lab, build):
     return bench
 
 
+@pytest.mark.slow
 def test_each_row_counts_every_message_of_both_sides(bench):
     done = bench("--quick", "--json")
     assert done.returncode == 0, done.stderr
@@ -62,6 +63,7 @@ def test_each_row_counts_every_message_of_both_sides(bench):
                 assert side["median"] > 0 and not any(side[name] for name in table.FAULTS), line
 
 
+@pytest.mark.slow
 def test_the_clients_are_measured(bench):
     done = bench("--alone", "--repeat", "1", "--messages", "5000", "--requests", "50", "--json",
                  "--only", "agent,asyncio", "--buffers", "default")
@@ -71,6 +73,7 @@ def test_the_clients_are_measured(bench):
     assert [line["posthaste"]["expected"] for line in figures["tables"][0]["lines"]] == [5000, 50]
 
 
+@pytest.mark.slow
 def test_a_lost_a_repeated_and_a_damaged_message_are_in_the_table(bench, tmp_path):
     faulty = tmp_path / "faulty.so"
     run("gcc", "-shared", "-fPIC", "-I", TOOLS / "client/c", "-o", faulty, "-x", "c", "-",

@@ -5,6 +5,10 @@ import pathlib
 import subprocess
 import sys
 
+import pytest
+
+pytestmark = pytest.mark.slow
+
 PROGRAM = pathlib.Path(__file__).resolve().parents[2] / "tools/benchmark/bench_requests.py"
 
 

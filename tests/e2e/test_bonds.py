@@ -8,11 +8,15 @@ import socket
 import pytest
 from scapy.layers.l2 import ARP, Dot1Q, Ether
 
-from lab.bonded import ENDS, BondedRouter, add_host, await_progress, open_agent, traffic
+from access_port import AccessPort
+from lab import cluster
+from lab.bonded import ENDS, VLANS, BondedRouter, add_host, await_progress, open_agent, traffic
 from lab.laboratory import program
 from lab.namespaces import link, wait_until
 from lab.open_vswitch import OpenVSwitch
 from lab.router import Router, af_packet
+from lab.switch import Switch
+from lab.timing import HANG_SECONDS
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 ALL_FRAMES = 3  # ETH_P_ALL
@@ -31,6 +35,55 @@ def exchange(net):
     blue.reaches(red.id)
 
 
+def await_states(router, *states):
+    def shown():
+        return [row["state"] for row in router.command("show", "bonds")]
+    wait_until(lambda: shown() == list(states), what=lambda: f"{states}, not {shown()}")
+
+
+def test_a_bond_carries_two_vlans_before_and_after_a_failover(lab):
+    switch, space = Switch(lab, ["lan"]), lab.namespace("r")
+    space.disable_ipv6()
+    for member, end in ENDS.items():
+        switch.plug(space, member, "lan", end)
+    router = lab.router("r", BondedRouter.sections(
+        {"bond": "active-backup", "members": [af_packet(member) for member in ENDS]}), space)
+    await_states(router.start(), "active", "standby")
+    switch.plug(switch.space, "trunk", "lan", "to-trunk")
+    agents = []
+    for name, number in VLANS.items():
+        host = lab.namespace(name)
+        link(host, "eth0", switch.space, name)
+        host.address("eth0", f"10.{number}.0.2/24")
+        lab.closing.append(AccessPort(switch.space, "trunk", name, 100 + number))
+        agents.append(lab.agent(host, f"10.{number}.0.2", f"10.{number}.0.1"))
+        agents[-1].register()
+    assert [router.agents()[str(agent.id)]["port"] for agent in agents] == list(VLANS)
+    cluster.exchange(*agents)
+    switch.set_port("s0", "down")
+    await_states(router, "no_link", "active")
+    cluster.exchange(*agents)
+    assert "member e0 has no link" in router.findings()["bond_member_down"]
+
+
+def test_two_routers_agree_on_an_lacp_bond(lab):
+    spaces = [lab.namespace(name) for name in ("r1", "r2")]
+    for space in spaces:
+        space.disable_ipv6()
+    for member in ENDS:
+        link(spaces[0], member, spaces[1], member)
+    routers = [lab.router(f"r{number}", [
+        ("port fabric", {"bond": "lacp", "members": [af_packet(member) for member in ENDS],
+                         "role": "fabric", "addresses": f"10.0.0.{number}/24"}),
+        ("router other", {"address": f"10.0.0.{3 - number}"})], space).start()
+        for number, space in enumerate(spaces, 1)]
+    for router in routers:
+        await_states(router, "active", "active")
+    wait_until(lambda: routers[0].command("show", "routers")[0]["path"] == "up",
+               what="path tests pass over the bond")
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["lacp", "active-backup"])
 def test_each_member_loses_its_link_and_no_acknowledged_message_is_lost(lab, mode):
     net = BondedRouter(lab, mode)
@@ -59,6 +112,7 @@ def test_each_member_loses_its_link_and_no_acknowledged_message_is_lost(lab, mod
         assert port["share_percent"] > 90
 
 
+@pytest.mark.slow
 def test_a_switch_that_misses_the_first_announcement_of_a_failover_finds_the_router(lab):
     net = BondedRouter(lab, "active-backup")
     net.router.start()
@@ -84,6 +138,7 @@ def test_a_switch_that_misses_the_first_announcement_of_a_failover_finds_the_rou
     red.reaches(blue.id)
 
 
+@pytest.mark.slow
 def test_an_lacp_bond_is_up_only_while_the_switch_speaks_lacp(lab):
     net = BondedRouter(lab, "lacp", switch_speaks_lacp=False)
     for end in ENDS.values():
@@ -107,6 +162,7 @@ def test_an_lacp_bond_is_up_only_while_the_switch_speaks_lacp(lab):
     exchange(net)
 
 
+@pytest.mark.slow
 def test_members_in_different_lacp_groups_are_reported(lab):
     net = BondedRouter(lab, "lacp", switch_speaks_lacp=False)
     for end in ENDS.values():
@@ -116,6 +172,7 @@ def test_members_in_different_lacp_groups_are_reported(lab):
     assert "e0 and e1 lead to different switches or LACP groups" in router.findings()["bond_split"]
 
 
+@pytest.mark.slow
 def test_an_idle_bond_in_the_notation_of_dpdk_keeps_talking(lab):
     net = BondedRouter(lab, "lacp")
     net.router.configure([
@@ -133,6 +190,7 @@ def test_an_idle_bond_in_the_notation_of_dpdk_keeps_talking(lab):
     exchange(net)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["lacp", "active-backup"])
 def test_a_bond_returns_after_all_its_interfaces_were_made_again(lab, mode):
     net = BondedRouter(lab, mode)
@@ -164,18 +222,18 @@ def test_what_a_backup_member_receives_is_not_forwarded_after_a_failover(lab):
     router = lab.router("r", [("port edge", {
         "bond": "active-backup", "members": [af_packet(member) for member in ENDS],
         "addresses": "10.1.0.1/24"})], space).start()
-    wait_until(lambda: [row["state"] for row in router.command("show", "bonds")] ==
-               ["active", "standby"], 10, "both members have a link")
+    await_states(router, "active", "standby")
     sockets["e1"].send(bytes(Ether(src="02:00:00:00:00:09", dst="ff:ff:ff:ff:ff:ff") /
                              ARP(hwsrc="02:00:00:00:00:09", psrc="10.1.0.9", pdst="10.1.0.1")))
-    wait_until(lambda: router.command("show", "bonds")[1]["received"] == 1, 10, "it is read")
+    wait_until(lambda: router.command("show", "bonds")[1]["received"] == 1, what="it is read")
     wires.ip("link", "set", "dev", "s0", "down")
-    sockets["e1"].settimeout(10)
+    sockets["e1"].settimeout(HANG_SECONDS)
     announcement = Ether(sockets["e1"].recv(2000))[ARP]
     assert (announcement.psrc, announcement.pdst) == ("10.1.0.1", "10.1.0.1")
     assert router.ports()["edge"]["received"] == 0
 
 
+@pytest.mark.slow
 def test_vlans_of_one_card_are_ports_of_their_own(lab):
     """Two workers share one transmit queue, so each port needs its handoff ring."""
     switch = OpenVSwitch(lab)
@@ -210,6 +268,7 @@ def test_vlans_of_one_card_are_ports_of_their_own(lab):
     wait_until(lambda: not any(port["up"] for port in router.ports().values()), 10, "ports down")
 
 
+@pytest.mark.slow
 def test_the_example_of_a_bonded_rack(lab):
     switch = OpenVSwitch(lab)
     spaces = {number: lab.namespace(f"r{number}") for number in (11, 12)}

@@ -14,6 +14,8 @@ from lab.keyed import keyed_at
 from lab.laboratory import client
 from lab.namespaces import wait_until
 
+pytestmark = pytest.mark.timed
+
 SECONDS = float(os.environ.get("POSTHASTE_BUSY_SECONDS", "15"))
 AGENTS = 30
 OUT_OF_REACH_MAX = 2.0  # seconds

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Messages to what an agent can do: who gets them, and who is told what of whom."""
 import collections
+import random
 import statistics
 import time
 import uuid
@@ -12,11 +13,19 @@ from lab.namespaces import wait_until
 from lab.router import AdminError
 
 OCR = "vision/ocr"
+IDS = random.Random()
+
+
+@pytest.fixture(autouse=True)
+def same_ids_in_each_run(request):
+    """The ids of providers decide which of them gets a conversation."""
+    IDS.seed(request.function.__name__)
 
 
 def agents(network, host, count, **options):
     """More agents on one host, each with a UUID of its own."""
-    made = [network.agent(host, agent=uuid.uuid4()) for _ in range(count)]
+    made = [network.agent(host, agent=uuid.UUID(bytes=IDS.randbytes(16), version=4))
+            for _ in range(count)]
     for number, agent in enumerate(made):
         agent.register(name=f"{host}-{number}", **options)
     published(network)
@@ -27,11 +36,11 @@ def published(network):
     """Waits until lcores see what agents offer: changes that come close together wait for each
     other."""
     for router in (network.west, network.east):
-        wait_until(lambda: router.command("show", "capabilities")["waiting"] == 0, 10,
-                   "what agents offer is published")
+        wait_until(lambda: router.command("show", "capabilities")["waiting"] == 0,
+                   what="what agents offer is published")
 
 
-def receiver_of(providers, timeout=10.0):
+def receiver_of(providers):
     """Who of them gets the next message."""
     found = []
 
@@ -39,7 +48,7 @@ def receiver_of(providers, timeout=10.0):
         found.extend(agent for agent in providers if agent.receive(0) is not None)
         return found
 
-    wait_until(came, timeout, "somebody gets it")
+    wait_until(came, what="somebody gets it")
     return found[0]
 
 
@@ -135,6 +144,7 @@ def test_weighted_shares_go_by_weight(network):
     assert 120 <= hits[heavy.id] <= 180, "three quarters, but for chance"
 
 
+@pytest.mark.timed
 def test_who_joins_is_found_within_ten_milliseconds(network):
     """From the acknowledgement on, messages are sent until one finds the newcomer: the changes come
     closer together than they are published. The median, as the machine may be busy."""
@@ -254,6 +264,7 @@ def test_patterns_answer_for_names_nobody_has(network):
     assert client.error_name(sender.receive(2.0).error[0]) == "unknown-capability"
 
 
+@pytest.mark.timed
 def test_a_name_is_found_though_frames_to_it_came_before_its_agent(network):
     """Such a frame is on its way to the patterns when the name is registered."""
     sender = network.registered("a1")
@@ -276,7 +287,7 @@ def wait_for_patterns(network, names):
                 return network.west.command("show", "capability", name)["by"] == "pattern"
             except AdminError:
                 return False
-        wait_until(found, 30.0, f"{name} is matched")
+        wait_until(found, what=f"{name} is matched")
 
 
 def test_regular_expressions_only_where_the_port_takes_them(network):
@@ -341,6 +352,7 @@ def test_what_an_agent_says_last_holds_though_a_regex_was_tried_meanwhile(networ
         assert str(agent.id) not in network.west.agents()
 
 
+@pytest.mark.timed
 def test_control_traffic_and_leases_go_on_while_regexes_are_tried(network, regexes):
     """Builder and control thread are two: what is asked meanwhile is answered first."""
     steady = network.registered("a1", lease_ms=4000)
@@ -380,7 +392,7 @@ def test_a_name_that_too_many_patterns_match_is_cut_and_counted(network):
     def all_ready():
         rows = network.west.command("show", "capabilities", "--limit", "400")["capabilities"]
         return len(rows) == 300 and all(row["matching"] == "ready" for row in rows)
-    wait_until(all_ready, 60.0, "all patterns are compiled")
+    wait_until(all_ready, what="all patterns are compiled")
     before = network.west.command("show", "capabilities")["matching"]
     network.west.command("show", "capability", "abcdefghiz")
     after = network.west.command("show", "capabilities")["matching"]

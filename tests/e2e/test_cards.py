@@ -33,8 +33,8 @@ def router_with_agents(lab, card):
 
 
 def await_port(router, key, value):
-    wait_until(lambda: router.ports()["eth0"][key] == value, 20.0,
-               lambda: f"{key} is {value}: {router.ports()}")
+    wait_until(lambda: router.ports()["eth0"][key] == value,
+               what=lambda: f"{key} is {value}: {router.ports()}")
 
 
 @pytest.mark.parametrize("card", ["bnxt", "ena", "i40e", "iavf_untrusted", "ice", "ixgbe", "mlx5"])
@@ -44,17 +44,18 @@ def test_a_card_carries_messages_and_its_losses_are_seen(lab, card):
     assert router.command("check")["status"] == "ok"
     router.order_card("lose 3")
     await_port(router, "missed", 3)
-    wait_until(lambda: "frames_missed" in str(router.command("check")), 20.0, "check warns")
+    wait_until(lambda: "frames_missed" in str(router.command("check")), what="check warns")
 
 
 @pytest.mark.parametrize("card", ["i40e", "ixgbe"])
 def test_a_card_that_is_never_empty_makes_the_worker_shed(lab, card):
     router = lab.router("r", replay_sections(lab.folder), quiet_namespace(lab, "r"), card=card)
     router.start()
-    wait_until(lambda: router.drops("shed") > 0, 20.0, "frames are shed")
+    wait_until(lambda: router.drops("shed") > 0, what="frames are shed")
     assert router.stop() == 0
 
 
+@pytest.mark.timed
 def test_of_two_routers_on_x710_one_serves_the_shared_address(lab):
     switch = Switch(lab, ["lan"])
     routers = []
@@ -86,9 +87,10 @@ def test_broadcom_carries_a_vlan(lab):
         ("router other", {"address": f"10.0.0.{3 - number}"})], space, card="bnxt").start()
         for number, space in enumerate(spaces, 1))
     mac = second.ports()["eth0"]["mac"]
-    wait_until(lambda: mac in str(first.command("show", "neighbours")), 20.0, "ARP is answered")
+    wait_until(lambda: mac in str(first.command("show", "neighbours")), what="ARP is answered")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("card", ["bnxt", "i40e", "mlx5"])
 def test_a_bond_of_cards_carries_its_vlans_after_a_failover(lab, card):
     net = BondedRouter(lab, "active-backup")
@@ -119,7 +121,7 @@ def test_a_virtual_function_is_reset_and_served_while_its_host_hangs(lab):
     router.order_card("lose 5")
     await_port(router, "missed", 5)
     router.order_card("reset")
-    router.await_logged("the device was reset", seconds=20.0)
+    router.await_logged("the device was reset")
     await_port(router, "up", True)
     router.order_card("host-hangs")
     for agent in agents:

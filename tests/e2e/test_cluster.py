@@ -11,6 +11,8 @@ from lab.cluster import Cluster, Outcome, exchange
 from lab.keyed import keyed_at
 from lab.namespaces import wait_until
 from lab.router import AdminError
+from lab.timing import HANG_SECONDS, unless_quick
+from steady_cluster import steady_cluster
 
 ROUTERS = 5
 
@@ -20,6 +22,42 @@ def five_routers(lab):
     return Cluster(lab, ROUTERS).start()
 
 
+def test_two_routers_learn_of_agents_and_capabilities_by_gossip(lab):
+    two = steady_cluster(lab, 2).start()
+    caller, worker = two.agent(1), two.agent(2, capabilities=["mail/sort"])
+    two.await_route(caller.id, 1)
+    two.await_route(worker.id, 2)
+    exchange(caller, worker, 5)
+    exchange(worker, caller, 5)
+
+    def published(router):
+        shown = router.command("show", "capabilities")
+        return (shown["providers"], shown["waiting"]) == (1, 0)
+    wait_until(lambda: all(map(published, two.routers.values())), what="both know who sorts")
+    caller.call("mail/sort", b"sort this")
+    assert worker.receive(HANG_SECONDS).payload == b"sort this"
+    assert_in_order(two)
+
+
+def test_a_router_fails_joins_again_and_leaves(lab):
+    two = steady_cluster(lab, 2).start()
+    watcher, victim = two.routers.values()
+    near, far = (two.agent(number, lease_ms=600_000) for number in (1, 2))
+    two.await_route(far.id, 2)
+    victim.kill()
+    two.await_status(2, "failed", [1])
+    watcher.await_logged("router r2 (10.9.0.2) has failed")
+    two.await_route(far.id, None, by=[1])
+    victim.start()
+    two.await_peers()
+    far.register()
+    two.await_route(far.id, 2)
+    exchange(near, far)
+    assert victim.stop() == 0
+    two.await_status(2, "left", [1])
+
+
+@pytest.mark.timed
 def test_agents_of_all_routers_reach_each_other_without_static_routes(five):
     agents = {number: five.agent(number) for number in five.routers}
     for number, agent in agents.items():
@@ -28,6 +66,7 @@ def test_agents_of_all_routers_reach_each_other_without_static_routes(five):
         exchange(agents[one], agents[other])
 
 
+@pytest.mark.timed
 def test_a_capability_is_found_wherever_it_is_offered(five):
     caller = five.agent(1)
     worker = five.agent(4, capabilities=["mail/sort"])
@@ -38,6 +77,7 @@ def test_a_capability_is_found_wherever_it_is_offered(five):
     assert wait_until(answered, 10, "r1 knows who sorts").payload == b"sort this"
 
 
+@pytest.mark.timed
 def test_the_agents_of_a_killed_router_are_unknown_until_it_is_back(five):
     near, far, victim = five.agent(1), five.agent(2), five.agent(5)
     for agent, number in ((near, 1), (far, 2), (victim, 5)):
@@ -58,6 +98,7 @@ def test_the_agents_of_a_killed_router_are_unknown_until_it_is_back(five):
     assert_in_order(five)
 
 
+@pytest.mark.timed
 def test_both_sides_of_a_partition_go_on_and_agree_when_it_heals(five):
     here, there = [1, 2, 3], [4, 5]
     agents = {number: five.agent(number) for number in five.routers}
@@ -87,6 +128,7 @@ def test_both_sides_of_a_partition_go_on_and_agree_when_it_heals(five):
     assert_in_order(five)
 
 
+@pytest.mark.timed
 def test_every_message_is_accounted_for_while_an_agent_moves(five):
     sender = five.agent(1)
     roamer = keyed_at(five, 2)
@@ -106,6 +148,7 @@ def test_every_message_is_accounted_for_while_an_agent_moves(five):
     assert len(outcome.delivered) + len(outcome.errors) == len(outcome.sent)
 
 
+@pytest.mark.timed
 def test_all_routers_are_restarted_one_by_one_while_messages_flow(five):
     agents = {number: five.agent(number, lease_ms=60_000) for number in five.routers}
     for number, agent in agents.items():
@@ -131,7 +174,7 @@ def test_all_routers_are_restarted_one_by_one_while_messages_flow(five):
 
 
 def test_seeds_of_a_reload_are_joined_and_what_others_know_a_router_by_is_refused(lab):
-    two = Cluster(lab, 2, {"seeds": ["10.9.0.99"]})
+    two = steady_cluster(lab, 2, {"seeds": ["10.9.0.99"]})
     for router in two.routers.values():
         router.start()
 
@@ -147,7 +190,7 @@ def test_seeds_of_a_reload_are_joined_and_what_others_know_a_router_by_is_refuse
     agent = two.agent(2)
     two.await_route(agent.id, 2)
     with pytest.raises(AdminError, match="need a restart"):
-        reload(2, profile="lan", push_ms=10)
+        reload(2, profile="fast", push_ms=10)
 
 
 def settle(cluster, outcome, receivers):
@@ -168,4 +211,4 @@ def assert_in_order(cluster):
     def equal():
         return all(not router.command("cluster", "check")["differences"]
                    for router in cluster.routers.values())
-    wait_until(equal, 10, "the routers agree")
+    wait_until(equal, unless_quick(10.0), "the routers agree")

@@ -3,8 +3,12 @@
 import base64
 import os
 
+import pytest
+
 from lab.cluster import Cluster
 from lab.namespaces import wait_until
+from lab.timing import unless_quick
+from steady_cluster import steady_cluster
 
 
 def await_line(router, *words):
@@ -12,7 +16,7 @@ def await_line(router, *words):
     def found():
         return next((line for line in router.log_text().splitlines()
                      if all(word in line for word in words)), None)
-    return wait_until(found, 20.0, f"{words} in the log of {router.name}")
+    return wait_until(found, unless_quick(20.0), f"{words} in the log of {router.name}")
 
 
 def change_cluster(router, **keys):
@@ -27,7 +31,7 @@ def refusals(router):
 
 
 def test_a_cloned_router_is_told_that_its_name_is_taken(lab):
-    three = Cluster(lab, 3)
+    three = steady_cluster(lab, 3)
     for number in (1, 2):
         three.routers[number].launch()
     for number in (1, 2):
@@ -55,10 +59,11 @@ def test_routers_with_different_keys_say_so_once(lab, tmp_path):
         other = two.management(3 - number)
         cause = f"cluster messages from {other} are refused: it encrypts with a key"
         await_line(router, " warning ", cause)
-        wait_until(lambda router=router: refusals(router) > 3, 20.0, "further messages are refused")
+        wait_until(lambda router=router: refusals(router) > 3, what="further messages are refused")
         assert router.log_text().count(cause) == 1
 
 
+@pytest.mark.timed
 def test_a_crash_is_a_warning_and_an_orderly_end_is_not(lab):
     three = Cluster(lab, 3).start()
     watcher = three.routers[1]

@@ -2,11 +2,14 @@
 """Agents of a cluster are reached wherever they register, without a route in any ini."""
 import uuid
 
+import pytest
+
 from lab.cluster import Cluster, exchange
 from lab.keyed import keyed_at
 from lab.laboratory import client
 from lab.namespaces import wait_until
 from lab.router import AdminError
+from steady_cluster import steady_cluster
 
 
 def feed(cluster, number):
@@ -22,8 +25,8 @@ def matches(cluster, number, name):
 
 
 def test_agents_are_followed_to_where_they_are(lab):
-    cluster = Cluster(lab, 3).start()
-    one, two = cluster.agent(1), cluster.agent(2)
+    cluster = steady_cluster(lab, 3).start()
+    one, two = cluster.agent(1), cluster.agent(2, lease_ms=600_000)
     cluster.await_route(one.id, 1)
     cluster.await_route(two.id, 2)
     exchange(one, two, 5)
@@ -34,11 +37,12 @@ def test_agents_are_followed_to_where_they_are(lab):
     moved = cluster.agent(3, agent=two.id)
     cluster.await_route(two.id, 3, by=[1, 2])
     exchange(one, moved, 5)
-    wait_until(lambda: str(two.id) not in cluster.routers[2].agents(), 5.0,
-               "its old session is closed")
+    wait_until(lambda: str(two.id) not in cluster.routers[2].agents(),
+               what="its old session is closed")
     exchange(one, moved, 5)
 
 
+@pytest.mark.timed
 def test_a_multi_homed_agent_is_served_on_each_side_and_by_the_other_when_one_dies(lab):
     cluster = Cluster(lab, 3).start()
     home = {"epoch": 7, "multi": True, "capabilities": ["demo/echo"]}
@@ -75,7 +79,7 @@ def test_a_multi_homed_agent_is_served_on_each_side_and_by_the_other_when_one_di
 
 
 def test_agents_of_the_ini_file_are_known_to_all_and_listed_after_static_routes(lab):
-    cluster = Cluster(lab, 2)
+    cluster = steady_cluster(lab, 2)
     first, second = (str(uuid.UUID(int=0xa0 + number)) for number in (1, 2))
     fixed = [(f"agent {agent}", {"port": "edge1", "address": "10.1.1.2", "udp_port": 5000 + number})
              for number, agent in enumerate((first, second))]
@@ -100,7 +104,7 @@ def test_agents_of_the_ini_file_are_known_to_all_and_listed_after_static_routes(
 
 
 def test_messages_follow_an_agent_that_drains_here_and_runs_elsewhere(lab):
-    cluster = Cluster(lab, 2).start()
+    cluster = steady_cluster(lab, 2).start()
     here = cluster.agent(1, multi=True)
     there = cluster.agent(2, agent=here.id, multi=True)
     near = cluster.agent(1)
@@ -111,13 +115,14 @@ def test_messages_follow_an_agent_that_drains_here_and_runs_elsewhere(lab):
                 for step in cluster.routers[1].command("lookup", here.id)["steps"]}
 
     cluster.routers[1].command("agent", "drain", here.id)
-    wait_until(lambda: steps().get("router") == "r2", 5.0, "r1 knows where it runs")
+    wait_until(lambda: steps().get("router") == "r2", what="r1 knows where it runs")
     exchange(near, there)
     cluster.routers[1].command("agent", "undrain", here.id)
     assert "router" not in steps()
     exchange(near, here)
 
 
+@pytest.mark.timed
 def test_nobody_is_sent_to_a_router_that_is_dead(lab):
     cluster = Cluster(lab, 3).start()
     one, three = cluster.agent(1), cluster.agent(3, capabilities=["only/three"])
@@ -153,6 +158,7 @@ def test_nobody_is_sent_to_a_router_that_is_dead(lab):
     exchange(one, new, 5)
 
 
+@pytest.mark.timed
 def test_a_router_with_an_old_view_is_told_by_the_one_it_sends_to(lab):
     # Digests would tell r1 in the end, too.
     cluster = Cluster(lab, 3, {"digest_ms": 60_000}).start()
@@ -177,6 +183,7 @@ def test_a_router_with_an_old_view_is_told_by_the_one_it_sends_to(lab):
     assert misrouted() == 1, "they go straight"
 
 
+@pytest.mark.timed
 def test_a_capability_is_found_where_it_is_before_anybody_was_told_of_it(lab):
     cluster = Cluster(lab, 3, {"digest_ms": 60_000, "push_ms": 1_000}).start()
     sender = cluster.agent(1)
@@ -202,14 +209,14 @@ def test_a_capability_is_found_where_it_is_before_anybody_was_told_of_it(lab):
 
 
 def test_a_router_that_has_not_heard_a_name_asks_for_it(lab):
-    cluster = Cluster(lab, 2).start()
+    cluster = steady_cluster(lab, 2).start()
     sender = cluster.agent(1)
     provider = cluster.agent(2, patterns=[("glob", "vision/*")])
     cluster.await_route(provider.id, 2)
 
     # r2 is not asked about the name itself: it would know it from then on.
-    wait_until(lambda: matches(cluster, 2, "vision/other"), 5.0, "the pattern is compiled at r2")
-    wait_until(lambda: matches(cluster, 1, "vision/faces"), 5.0, "r1 knows the name")
+    wait_until(lambda: matches(cluster, 2, "vision/other"), what="the pattern is compiled at r2")
+    wait_until(lambda: matches(cluster, 1, "vision/faces"), what="r1 knows the name")
 
     def nameless():
         matching = cluster.routers[2].command("show", "capabilities")["matching"]
@@ -226,6 +233,7 @@ def test_a_router_that_has_not_heard_a_name_asks_for_it(lab):
     assert nameless() == 1
 
 
+@pytest.mark.timed
 def test_who_asks_for_a_capability_nobody_has_here_has_it_looked_for(lab):
     cluster = Cluster(lab, 3, {"digest_ms": 60_000, "push_ms": 1_000}).start()
     asker = cluster.agent(1)
@@ -258,7 +266,7 @@ def test_who_asks_for_a_capability_nobody_has_here_has_it_looked_for(lab):
 
 
 def test_a_query_names_the_router_of_who_offers_a_pattern_elsewhere(lab):
-    cluster = Cluster(lab, 2).start()
+    cluster = steady_cluster(lab, 2).start()
     sender = cluster.agent(1)
     provider = cluster.agent(2, patterns=[("glob", "vision/*")], capabilities=["exact"])
 
@@ -268,8 +276,8 @@ def test_a_query_names_the_router_of_who_offers_a_pattern_elsewhere(lab):
         except client.Refused:
             return None
     for name in ("exact", "vision/ocr"):
-        wait_until(lambda: told(name) == [(provider.id, "r2")], 5.0, f"r1 tells who has {name}")
+        wait_until(lambda: told(name) == [(provider.id, "r2")], what=f"r1 tells who has {name}")
     # The claim may be at r1 before the pattern is compiled at r2.
-    wait_until(lambda: matches(cluster, 2, "vision/other"), 5.0, "the pattern is compiled at r2")
+    wait_until(lambda: matches(cluster, 2, "vision/other"), what="the pattern is compiled at r2")
     sender.call("vision/ocr", b"page", named=True)
     assert provider.receive(2.0).payload == b"page"

@@ -123,6 +123,7 @@ def test_the_examples_mount_what_their_files_name():
         assert f"{line}\n" in ini_of("kubernetes")
 
 
+@pytest.mark.timed
 def test_routers_meet_when_their_names_resolve_and_again_at_a_new_address(lab):
     site = Boxes(lab)
     one, two = site.router("router1", "10.89.0.11"), site.router("router2", "10.89.0.12")

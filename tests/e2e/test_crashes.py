@@ -9,6 +9,8 @@ import pytest
 from benchmark.bench_requests import NUMBER, digits
 from lab.laboratory import TwoRouters, client
 
+pytestmark = [pytest.mark.timed, pytest.mark.slow]
+
 PROVIDERS, KILLED = 10, 5
 REQUESTS_PER_SECOND = 1_000
 REQUESTS_PER_KILL = 50

@@ -9,6 +9,8 @@ from benchmark.crowd.plan import Plan
 from benchmark.crowd.scene import Kind, Scene
 from lab.router import next_cpus
 
+pytestmark = pytest.mark.slow
+
 PATIENCE = 120.0
 
 

@@ -12,6 +12,8 @@ from lab.laboratory import client
 from lab.namespaces import wait_until
 from test_client_identity import PATIENCE, Agent
 
+pytestmark = pytest.mark.timed
+
 LANGUAGES = ("python", "c")
 LEASE_MS = 30_000  # the default
 OVERLOADED, EXTENDED, TLV_RETRY = 10, 256, 51

@@ -7,6 +7,7 @@ import pytest
 from lab.namespaces import wait_until
 from lab.site import R1, R2, SHARED
 from site_echoes import ALL, NEW, PATIENCE
+from steady_cluster import steady_cluster
 
 
 def readiness(site):
@@ -17,6 +18,16 @@ def codes(router):
     return {finding["code"] for finding in router.command("check")["findings"]}
 
 
+def test_only_the_router_whose_fabric_is_cut_is_not_ready(lab):
+    cluster = steady_cluster(lab, 3).start()
+    wait_until(lambda: readiness(cluster) == [200] * 3, what="all are ready")
+    cluster.cut_fabric(1)
+    wait_until(lambda: readiness(cluster) == [503, 200, 200], what="r1 is not ready", pause=0.1)
+    cluster.mend_fabric(1)
+    wait_until(lambda: readiness(cluster) == [200] * 3, what="r1 is ready again", pause=0.1)
+
+
+@pytest.mark.timed
 @pytest.mark.parametrize("networks", [["fabric"], ["fabric", "mgmt"]], ids=" and ".join)
 def test_agents_leave_a_router_without_a_fabric_and_return(echoes, networks):
     site = echoes.site
@@ -35,6 +46,7 @@ def test_agents_leave_a_router_without_a_fabric_and_return(echoes, networks):
     assert readiness(site) == [200] * 3 and staying.states == [("registered", "")]
 
 
+@pytest.mark.timed
 def test_routers_that_are_all_cut_off_keep_their_agents(echoes):
     site = echoes.site
     agents = echoes.start(ALL, SHARED) + echoes.start(ALL, R1, R2)
@@ -51,6 +63,7 @@ def test_routers_that_are_all_cut_off_keep_their_agents(echoes):
         echoes.all_answer(agents)
 
 
+@pytest.mark.timed
 def test_a_router_outside_its_cluster_takes_neither_the_address_nor_agents(echoes):
     site = echoes.site
     shared = echoes.start(ALL, SHARED)
@@ -64,6 +77,7 @@ def test_a_router_outside_its_cluster_takes_neither_the_address_nor_agents(echoe
     echoes.all_answer(shared + listed)
 
 
+@pytest.mark.timed
 def test_a_router_outside_its_cluster_does_not_deny_the_agents_of_others(echoes):
     site = echoes.site
     listed = echoes.start(["earlier-c"], R1, R2)  # it closes its socket when it moves
@@ -79,6 +93,7 @@ def test_a_router_outside_its_cluster_does_not_deny_the_agents_of_others(echoes)
     assert [call.result().data for call in calls] == [b"x"] * len(calls)
 
 
+@pytest.mark.timed
 def test_a_master_that_cannot_hear_gives_the_address_up(echoes):
     site = echoes.site
     agents = echoes.start(ALL, SHARED)
@@ -91,6 +106,7 @@ def test_a_master_that_cannot_hear_gives_the_address_up(echoes):
     assert "port_deaf" not in codes(site.routers[1])
 
 
+@pytest.mark.timed
 def test_a_foreign_group_with_the_same_id_takes_no_message(echoes):
     site = echoes.site
     agents = echoes.start(ALL, SHARED)

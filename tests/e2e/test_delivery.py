@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What becomes of messages between agents on two routers."""
-import os
+import random
 import uuid
 
 import pytest
 
 from lab.laboratory import client
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
 
 QUIET_SECONDS = 0.2  # a message that is not to come has had its time
 
@@ -59,7 +60,7 @@ def test_header_tlvs_travel_unchanged(network):
 @pytest.mark.parametrize("size", [0, 1, 2, 3, 1000, 1380])
 def test_payloads_of_every_size_arrive_unchanged(network, v6, size):
     sender, receiver = network.registered("b1", v6), network.registered("a2", v6)
-    payload = os.urandom(size)
+    payload = random.Random(size).randbytes(size)
     sender.send(receiver.id, payload)
     assert receiver.receive(2.0).payload == payload
 
@@ -92,7 +93,7 @@ def test_an_unknown_agent_is_an_error_for_who_asks_for_errors(network, v6):
     assert (answer.conversation, answer.message) == (asked.conversation, asked.message)
     sender.send(uuid.uuid4(), b"never mind", want_error=False)
     assert sender.receive(QUIET_SECONDS) is None
-    wait_until(lambda: network.west.drops("unknown_agent") == before + 2, 10, "two drops")
+    wait_until(lambda: network.west.drops("unknown_agent") == before + 2, what="two drops")
 
 
 def test_an_error_of_the_other_router_comes_back(network, v6):
@@ -171,7 +172,7 @@ def test_the_hop_limit_ends_a_message(network):
     assert client.error_name(sender.receive(2.0).error[0]) == "hop-limit"
     assert network.west.drops("hop_limit") == west + 1
     sender.send(receiver.id, b"one router is enough", hop_limit=1)
-    wait_until(lambda: network.east.drops("hop_limit") == east + 1, 10, "the drop at east")
+    wait_until(lambda: network.east.drops("hop_limit") == east + 1, what="the drop at east")
     assert receiver.receive(QUIET_SECONDS) is None
     sender.send(receiver.id, hop_limit=2)
     assert receiver.receive(2.0).hop_limit == 0
@@ -202,7 +203,7 @@ def test_a_malformed_message_is_dropped_and_counted(network, reason, spoil):
     good = client.Message(receiver.id, sender.id, b"payload").encode()
     before = network.west.drops(reason)
     sender.send_datagram(spoil(good))
-    wait_until(lambda: network.west.drops(reason) == before + 1, 10, f"a drop {reason}")
+    wait_until(lambda: network.west.drops(reason) == before + 1, what=f"a drop {reason}")
     assert sender.receive(0) is None and receiver.receive(0) is None
     sender.send_datagram(good)
     assert receiver.receive(2.0).payload == b"payload"
@@ -212,8 +213,8 @@ def test_ping_is_answered_on_every_port(network, v6):
     for host in network.HOSTS:
         for _ in range(3):  # by itself: after its first answer, ping waits for others 2 RTT only
             ping = network.spaces[host].run(
-                "ping", "-6" if v6 else "-4", "-n", "-c", "1", "-W", "5", "-s", "1000",
-                network.gateway(host, v6), check=False)
+                "ping", "-6" if v6 else "-4", "-n", "-c", "1", "-W", int(HANG_SECONDS),
+                "-s", "1000", network.gateway(host, v6), check=False)
             assert " 0% packet loss" in ping.stdout, ping.stdout
 
 

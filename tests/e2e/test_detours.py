@@ -9,6 +9,8 @@ from lab.cluster import Cluster, exchange
 from lab.laboratory import client, port, program
 from lab.namespaces import link, wait_until
 from lab.stalls import undecided_by_stalls
+from lab.timing import assert_in_time, unless_quick
+from steady_cluster import steady_cluster
 from test_trace import Recorder
 
 GAP_SECONDS = 1.0
@@ -35,7 +37,7 @@ def row(router, name):
 
 
 def await_row(router, name, **wanted):
-    wait_until(lambda: wanted.items() <= row(router, name).items(), 10.0,
+    wait_until(lambda: wanted.items() <= row(router, name).items(), unless_quick(10.0),
                lambda: f"{wanted}: {row(router, name)}")
 
 
@@ -63,6 +65,22 @@ def stream(sender, receiver, change, until):
     return len(times), numbers, max(later - earlier for earlier, later in zip(came, came[1:]))
 
 
+def test_a_dead_link_gets_a_detour_until_it_is_mended(lab):
+    cluster = steady_cluster(lab, 3).start()
+    first, _, last = cluster.routers.values()
+    near, far = (cluster.agent(number, lease_ms=600_000) for number in (1, 3))
+    cluster.await_route(near.id, 1)
+    cluster.await_route(far.id, 3)
+    cut(cluster, 1, 3)
+    await_row(first, "r3", detour="r2", reached=True)
+    await_row(last, "r1", detour="r2", reached=True)
+    exchange(near, far, 5)
+    exchange(far, near, 5)
+    mend(cluster)
+    await_row(first, "r3", detour=None, path="up")
+    exchange(near, far, 5)
+
+
 @pytest.mark.parametrize("both_ways", [True, False], ids=["both-ways", "one-way"])
 @undecided_by_stalls
 def test_messages_go_round_a_dead_link_and_return(lab, both_ways):
@@ -75,7 +93,6 @@ def test_messages_go_round_a_dead_link_and_return(lab, both_ways):
 
     _, _, gap = stream(sender, receiver, lambda: cut(cluster, 1, 3, both_ways),
                        lambda: row(first, "r3")["path"] == "down")
-    assert gap < GAP_SECONDS
     await_row(first, "r3", detour="r2", reached=True)
     await_row(last, "r1", detour="r2", reached=True)
     exchange(receiver, sender, 10)
@@ -89,9 +106,10 @@ def test_messages_go_round_a_dead_link_and_return(lab, both_ways):
     assert sorted(numbers) == list(range(count)), "the return loses nothing"
     first.await_logged("the detour to router r3 has ended: messages take the direct path again")
     assert not middle.drops("not_here")
+    assert_in_time(gap, GAP_SECONDS, "the change to the detour")
 
 
-@undecided_by_stalls
+@pytest.mark.timed
 def test_capabilities_errors_and_sizes_on_a_detour(lab):
     cluster = Cluster(lab, 3).start()
     sender = cluster.agent(1)
@@ -128,7 +146,7 @@ def test_capabilities_errors_and_sizes_on_a_detour(lab):
     assert len(far.receive(2.0).payload) == 1208
 
 
-@undecided_by_stalls
+@pytest.mark.timed
 def test_a_trace_follows_a_detour(lab, build):
     cluster = Cluster(lab, 3).start()
     sender, receiver = cluster.agent(1), cluster.agent(3)
@@ -144,7 +162,7 @@ def test_a_trace_follows_a_detour(lab, build):
     assert hops[1]["stages"] == {"parse": "forwarded to port fabric, on a detour to router r3"}
 
 
-@undecided_by_stalls
+@pytest.mark.timed
 def test_a_detour_moves_to_another_router_and_has_only_one_between(lab):
     cluster = Cluster(lab, 4).start()
     first = cluster.routers[1]
@@ -164,8 +182,8 @@ def test_a_detour_moves_to_another_router_and_has_only_one_between(lab):
     assert client.error_name(sender.receive(2.0).error[0]) == "unknown-agent"
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("v6", [False, True], ids=["ipv4", "ipv6"])
-@undecided_by_stalls
 def test_routers_of_the_ini_file_go_round_a_link_that_never_worked(lab, v6):
     """A triangle of cables. The router in between has no route to any agent."""
     spaces = {number: lab.namespace(f"r{number}") for number in (1, 2, 3)}
@@ -213,6 +231,7 @@ def test_routers_of_the_ini_file_go_round_a_link_that_never_worked(lab, v6):
     await_row(routers[1], "r3", detour=None, reached=False)
 
 
+@pytest.mark.timed
 def test_routers_of_the_earlier_release_take_no_part(lab, earlier_build):
     cluster = Cluster(lab, 4)
     earlier = cluster.routers[4]

@@ -2,9 +2,13 @@
 """The laboratory's emulated path delays, limits and loses as its shape says."""
 import time
 
+import pytest
+
 from lab.emulated_path import Counters, EmulatedPath, Shape
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
+
+pytestmark = [pytest.mark.timed, pytest.mark.slow]
 
 PACKET_BYTES = 1_000  # with the headers of IP and UDP
 

@@ -9,6 +9,7 @@ from lab.cluster import Cluster
 from lab.hosts import TwoHosts
 from lab.laboratory import client
 from lab.namespaces import wait_until
+from steady_cluster import steady_cluster
 
 EXTENDED, UNREACHABLE, UNSETTLED, TAKEN, FINAL = 256, 512, 1024, 2048, 32768
 ATTEMPT = 0x3000
@@ -60,6 +61,7 @@ def await_settled(*senders):
         await_error(sender, "mistyped", (UNKNOWN_CAPABILITY, 0))
 
 
+@pytest.mark.timed
 def test_a_router_is_unsettled_after_its_start(lab, build):
     hosts = TwoHosts(lab, build)
     agent = lab.agent(hosts.hosts["a"], "10.61.0.2", "10.61.0.1")
@@ -76,6 +78,7 @@ def test_a_router_is_unsettled_after_its_start(lab, build):
     assert ask(agent, client.QUERY, query).flags == EXTENDED
 
 
+@pytest.mark.timed
 def test_a_router_whose_seeds_do_not_answer_is_unsettled_for_ten_seconds(lab):
     cluster = Cluster(lab, 2)
     began = time.monotonic()
@@ -96,7 +99,7 @@ def test_an_id_of_another_host_is_taken(lab, build):
 
 
 def test_extended_frames_pass_unchanged_on_the_fast_path(lab):
-    cluster = Cluster(lab, 2).start()
+    cluster = steady_cluster(lab, 2).start()
     sender, receiver = cluster.agent(1), cluster.agent(2, capabilities=["ocr"])
     cluster.await_route(receiver.id, 2)
     name = (client.TLV_CAPABILITY, b"ocr")
@@ -109,7 +112,11 @@ def test_extended_frames_pass_unchanged_on_the_fast_path(lab):
             got = receiver.receive(2.0)
             assert (got.flags & ~client.RELAYED, got.tlvs) == (0xff00, fields["tlvs"])
             yield got.lifetime_ms
-    wait_until(lambda: "ocr" in str(cluster.routers[1].command("show", "capabilities")), 5.0, "ocr")
+
+    def published(router):
+        shown = router.command("show", "capabilities")
+        return "ocr" in str(shown) and shown["waiting"] == 0
+    wait_until(lambda: all(map(published, cluster.routers.values())), what="ocr")
     list(exchange())  # the routers resolve addresses, and learn the name
     for router in cluster.routers.values():
         router.command("clear", "counters")
@@ -121,6 +128,7 @@ def test_extended_frames_pass_unchanged_on_the_fast_path(lab):
         assert [row["share_percent"] for row in shown["ports"] if row["port"] == port] == [100]
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("end", ["kill", "stop"])
 def test_agents_of_a_router_that_restarts_never_get_a_plain_error(lab, end):
     cluster = Cluster(lab, 3).start()
@@ -155,6 +163,7 @@ def test_agents_of_a_router_that_restarts_never_get_a_plain_error(lab, end):
     await_settled(sender)
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("first", [1, 2])
 def test_a_provider_that_moves_to_a_router_out_of_use_is_listed_as_just_lost(lab, first):
     cluster = Cluster(lab, 3).start()
@@ -172,6 +181,7 @@ def test_a_provider_that_moves_to_a_router_out_of_use_is_listed_as_just_lost(lab
     assert is_listed_since(sender, "ocr", int((time.monotonic() - moved_at + 1) * 1_000))
 
 
+@pytest.mark.timed
 def test_agents_that_are_gone_get_a_plain_error_beside_a_dead_router(lab):
     cluster = Cluster(lab, 3).start()
     sender = cluster.agent(1, lease_ms=LEASE_MS)
@@ -205,6 +215,18 @@ def test_agents_that_are_gone_get_a_plain_error_beside_a_dead_router(lab):
     assert not listed(sender, "mistyped", ALL_STATES | UNAVAILABLE_ONLY)
 
 
+def test_an_agent_behind_a_dead_path_is_unreachable_and_an_unknown_one_is_not(lab):
+    cluster = steady_cluster(lab, 2).start()
+    sender, receiver = (cluster.agent(number, lease_ms=LEASE_MS) for number in (1, 2))
+    cluster.await_route(receiver.id, 2)
+    cluster.cut_fabric(2)
+    cluster.await_route(receiver.id, None, by=(1,))
+    wait_until(lambda: error_for(sender, "mistyped") == (UNKNOWN_CAPABILITY, 0), what="settled")
+    assert error_for(sender, receiver.id) == (UNKNOWN_AGENT, UNREACHABLE)
+    assert error_for(sender, uuid.uuid4()) == (UNKNOWN_AGENT, 0)
+
+
+@pytest.mark.timed
 def test_a_path_that_fails_makes_agents_unreachable_and_its_return_unsettles(lab):
     cluster = Cluster(lab, 2).start()
     sender, receiver = (cluster.agent(number, lease_ms=LEASE_MS) for number in (1, 2))

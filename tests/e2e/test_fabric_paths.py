@@ -8,6 +8,8 @@ import pytest
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client
 from lab.stalls import undecided_by_stalls
+from lab.timing import assert_in_time
+from steady_cluster import steady_cluster
 
 NOTICED_SECONDS = 1.0  # a dead path is left within this time
 
@@ -25,6 +27,18 @@ def received(agent, timeout=0.2, awaited=0):
     return numbers
 
 
+def test_messages_take_the_second_path_when_the_first_is_dead(lab):
+    cluster = steady_cluster(lab, 2, second_fabric=True).start()
+    sender, receiver = (cluster.agent(number, lease_ms=600_000) for number in (1, 2))
+    cluster.await_route(receiver.id, 2)
+    cluster.await_path(1, 2, ("up", "up", False))
+    cluster.cut_fabric(2)
+    cluster.await_path(1, 2, ("down", "up", True))
+    exchange(sender, receiver, 5)
+    cluster.mend_fabric(2)
+    cluster.await_path(1, 2, ("up", "up", True))
+
+
 @undecided_by_stalls
 def test_a_dead_path_gets_no_messages_and_another_provider_does(lab):
     cluster = Cluster(lab, 3).start()
@@ -38,7 +52,7 @@ def test_a_dead_path_gets_no_messages_and_another_provider_does(lab):
     cluster.cut_fabric(2)
     cut = time.monotonic()
     cluster.await_path(1, 2, DOWN)
-    assert time.monotonic() - cut < NOTICED_SECONDS
+    noticed = time.monotonic() - cut
     watcher.await_logged("router r2 has not answered at 10.0.0.2 on port fabric")
     assert cluster.peers(1)["r2"] == "linked"
 
@@ -52,9 +66,10 @@ def test_a_dead_path_gets_no_messages_and_another_provider_does(lab):
     cluster.await_path(1, 2, UP)
     watcher.await_logged("router r2 answers at 10.0.0.2 on port fabric")
     exchange(sender, dead, 10)
+    assert_in_time(noticed, NOTICED_SECONDS, "noticing the dead path")
 
 
-@undecided_by_stalls
+@pytest.mark.timed
 def test_messages_go_on_without_the_management_network(lab):
     cluster = Cluster(lab, 2).start()
     sender, receiver = cluster.agent(1), cluster.agent(2)
@@ -93,7 +108,6 @@ def test_the_second_fabric_port_takes_over_and_order_is_kept(lab):
         sender.send(receiver.id, (len(times) - 1).to_bytes(4, "big"))
         numbers += received(receiver, 0.002)
     numbers += received(receiver)
-    assert times[numbers[0]] - times[0] < NOTICED_SECONDS
     assert numbers == list(range(numbers[0], len(times))), "all arrive once the path has changed"
     assert cluster.path_to(1, 2) == ("down", "up", True)
 
@@ -102,8 +116,10 @@ def test_the_second_fabric_port_takes_over_and_order_is_kept(lab):
     cluster.cut_fabric(2, "fabric2")
     cluster.await_path(1, 2, ("up", "down", False))
     exchange(sender, receiver, 10)
+    assert_in_time(times[numbers[0]] - times[0], NOTICED_SECONDS, "the change of the path")
 
 
+@pytest.mark.timed
 def test_a_smaller_mtu_between_two_routers_is_told(lab):
     cluster = Cluster(lab, 2).start()
     cluster.await_path(1, 2, UP)
@@ -127,10 +143,13 @@ def test_the_timeout_can_be_changed_and_tests_switched_off(lab, timeout_ms):
             keys["path_timeout_ms"] = timeout_ms
     router.configure(sections)
     router.command("reload")
+    before_cut = time.monotonic()
     cluster.cut_fabric(2)
     cut = time.monotonic()
     if timeout_ms == 0:
         cluster.await_path(1, 2, ("untested", None, False))
     else:
         cluster.await_path(1, 2, DOWN)
-        assert 1.4 < time.monotonic() - cut < 3.0
+        noticed = time.monotonic()
+        assert noticed - before_cut > 1.4
+        assert_in_time(noticed - cut, 3.0, "noticing the dead path")

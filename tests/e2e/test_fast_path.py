@@ -6,6 +6,8 @@ import subprocess
 import sys
 import uuid
 
+import pytest
+
 from lab.hosts import CLIENT, TwoHosts
 from lab.laboratory import client, port
 from lab.namespaces import link, wait_until
@@ -26,8 +28,8 @@ import posthaste.blocking, sys
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00"
 with posthaste.blocking.Agent(sys.argv[1]) as agent:
     for size in 50 * [0, 100, 1400, 4096] + [200_000]:
-        agent.request("greet/hello", bytes(size), timeout=30)
-        agent.request("greet/hello", bytes(size), traceparent=TRACE, timeout=30)
+        agent.request("greet/hello", bytes(size), timeout=60)
+        agent.request("greet/hello", bytes(size), traceparent=TRACE, timeout=60)
 """
 
 
@@ -48,7 +50,10 @@ def test_frames_of_both_client_libraries_take_it_with_default_settings(lab, buil
     hosts.run("a", sys.executable, "-c", ASK, "ROUTER")
     assert_fast(hosts.router, ["edge0", "edge1"])
 
-    hosts.router.command("clear", "counters")
+
+@pytest.mark.slow
+def test_a_stream_of_the_c_library_takes_it_with_default_settings(lab, build):
+    hosts = TwoHosts(lab, build)
     load = [build / "tools/benchmark/messages/message-load", "posthaste"]
     stream = ["to=agent", "bytes=3000", "count=2000", "patience_ms=20000"]
     receiver = hosts.start("b", *load, "receive", f"host={hosts.addresses['b']}", *stream,
@@ -71,7 +76,7 @@ def test_it_has_ipv6_and_tags_on_the_last_of_32_ports_beside_a_policy(lab, build
     router = lab.router("r", [*idle, last, policy], space).start()
     python = ["env", f"PYTHONPATH={CLIENT}", sys.executable, "-c"]
     lab.spawn(host.command(*python, ECHO, "fd62::1"), subprocess.DEVNULL)
-    wait_until(lambda: "greet/hello" in str(router.command("show", "capabilities")), 30.0, "offer")
+    wait_until(lambda: "greet/hello" in str(router.command("show", "capabilities")), what="offer")
     host.run(*python, ASK, "10.62.0.1")
     assert_fast(router, ["last"])
 
@@ -120,11 +125,12 @@ class Flood:
             receiver.register(capabilities=["flood/all"])
         for agent in (self.urgent, self.receivers[0]):
             agent.socket.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 16 << 20)
-        wait_until(lambda: self.router.command("show", "capabilities")["waiting"] == 0, 10.0, "all")
+        wait_until(lambda: self.router.command("show", "capabilities")["waiting"] == 0, what="all")
         self.frame = client.Message(uuid.uuid5(client.NAMESPACE, "flood/all"), self.sender.id, b"x",
                                     addressing=2).encode()
 
 
+@pytest.mark.timed
 def test_nothing_is_shed_from_a_ring_that_is_never_empty_but_at_most_half_full(lab):
     flood = Flood(lab)
     in_flight = flood.RING // 2 - 8  # the kernel sends a few frames of its own
@@ -135,6 +141,7 @@ def test_nothing_is_shed_from_a_ring_that_is_never_empty_but_at_most_half_full(l
     assert flood.router.drops("shed") == 0
 
 
+@pytest.mark.timed
 def test_high_priority_gets_through_a_flood_of_normal_messages(lab):
     flood = Flood(lab)
     before = flood.router.ports()["edge0"]["received"]

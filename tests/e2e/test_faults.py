@@ -18,6 +18,8 @@ from lab.laboratory import TwoRouters, client
 from lab.namespaces import link, wait_until
 from loop_disk import LoopDisk
 
+pytestmark = [pytest.mark.timed, pytest.mark.slow]
+
 SECONDS = float(os.environ.get("POSTHASTE_FAULT_SECONDS", "1"))  # one round takes longer
 HOLD_SECONDS = 2.0  # of a fault
 LEASE_MS = 4_000

@@ -15,6 +15,8 @@ from lab.keyed import write_secrets
 from lab.laboratory import ROOT, TwoRouters, port, program
 from lab.namespaces import link, run, wait_until
 from lab.router import AdminError
+from lab.timing import HANG_SECONDS, unless_quick
+from steady_cluster import steady_cluster
 
 ALERTS = ROOT / "configs/monitoring/alerts.yml"
 PACKAGING = ROOT / "tools/packaging"
@@ -36,7 +38,7 @@ def await_findings(router, *codes):
         seen["metric"] = {code for code, _, count in FINDING.findall(router.http("/metrics")[1])
                           if int(count)}
         return set(seen["check"]) == seen["metric"] == set(codes)
-    wait_until(found, 20.0, lambda: f"{router.name} finds {codes}: {seen}", pause=0.1)
+    wait_until(found, unless_quick(20.0), lambda: f"{router.name} finds {codes}: {seen}", pause=0.1)
     return seen["check"]
 
 
@@ -46,7 +48,8 @@ def ctl(lab, router, *words):
 
 
 def assert_healthy(lab, cluster):
-    done = ctl(lab, cluster.routers[1], "cluster", "check", "--expect", cluster.count, "--wait", 20)
+    done = ctl(lab, cluster.routers[1], "cluster", "check", "--expect", cluster.count,
+               "--wait", int(unless_quick(20.0)))
     assert done.returncode == 0, done.stdout + done.stderr
     for router in cluster.routers.values():
         await_findings(router)
@@ -78,12 +81,21 @@ def firing(folder, samples):
     return alerts
 
 
-def test_every_finding_has_an_alert_and_a_row_in_the_manual(network, tmp_path):
-    await_findings(network.west)
-    metrics = network.west.http("/metrics")[1]
-    kinds = {code: severity for code, severity, _ in FINDING.findall(metrics)}
+def severities(metrics):
+    return {code: severity for code, severity, _ in FINDING.findall(metrics)}
+
+
+def test_every_finding_has_a_row_in_the_manual(network):
+    kinds = severities(network.west.http("/metrics")[1])
     manual = (ROOT / "configs/monitoring.md").read_text()
     assert dict(re.findall(r"^\| `(\w+)` \| (critical|warning) \|", manual, re.M)) == kinds
+
+
+@pytest.mark.slow
+def test_every_finding_has_an_alert(network, tmp_path):
+    await_findings(network.west)
+    metrics = network.west.http("/metrics")[1]
+    kinds = severities(metrics)
     # The rules of these findings read the metric of their cause, which has more labels.
     causes = {"worker_hangs": [("worker_stalled", "", 1)], "port_down": [("port_up", "", 0)],
               "no_port_up": [("port_up", "", 0)], "store_fails": [("store_failing", "", 1)],
@@ -102,6 +114,7 @@ def test_every_finding_has_an_alert_and_a_row_in_the_manual(network, tmp_path):
                              for name, labels, value in rows]) == set(kinds.items())
 
 
+@pytest.mark.timed
 def test_a_fabric_address_in_another_subnet_is_found_and_the_gate_waits_for_its_cure(lab):
     cluster = Cluster(lab, 3)
     first, third = cluster.routers[1], cluster.routers[3]
@@ -124,6 +137,7 @@ def test_a_fabric_address_in_another_subnet_is_found_and_the_gate_waits_for_its_
     assert_healthy(lab, cluster)
 
 
+@pytest.mark.timed
 def test_a_dead_fabric_is_critical_and_fails_the_gate_of_every_router(lab):
     cluster = Cluster(lab, 3).start()
     assert_healthy(lab, cluster)
@@ -143,13 +157,14 @@ def test_a_dead_fabric_is_critical_and_fails_the_gate_of_every_router(lab):
 
 
 def test_the_loss_of_one_of_two_paths_is_a_warning(lab):
-    cluster = Cluster(lab, 2, second_fabric=True).start()
+    cluster = steady_cluster(lab, 2, second_fabric=True).start()
     cluster.await_path(1, 2, ("up", "up", False))
     cluster.cut_fabric(2)
     await_findings(cluster.routers[1], "path_down")
     assert ctl(lab, cluster.routers[1], "check").returncode == 1
 
 
+@pytest.mark.timed
 def test_a_detour_is_a_warning_that_fails_the_gate_of_a_third_router(lab):
     cluster = Cluster(lab, 3).start()
     assert_healthy(lab, cluster)
@@ -172,6 +187,7 @@ def test_a_configured_router_that_never_answered_or_is_withdrawn_is_found(lab):
     await_findings(network.west, "router_withdrawn")
 
 
+@pytest.mark.timed
 def test_a_router_that_cannot_join_or_has_left_is_alone(lab):
     cluster = Cluster(lab, 2)
     first, second = cluster.routers[1], cluster.routers[2]
@@ -187,19 +203,19 @@ def test_a_router_that_cannot_join_or_has_left_is_alone(lab):
 
 
 def test_a_closed_route_port_is_found(lab):
-    cluster = Cluster(lab, 2)
+    cluster = steady_cluster(lab, 2)
     rule = ("ipproto", "tcp", "dport", "7947", "prohibit")
     for number, router in cluster.routers.items():
         cluster.spaces[number].ip("rule", "add", *rule)
         router.start()
-    wait_until(lambda: "no_route_session" in findings(cluster.routers[1]), 20.0)
+    wait_until(lambda: "no_route_session" in findings(cluster.routers[1]))
     for space in cluster.spaces.values():
         space.ip("rule", "del", *rule)
     assert_healthy(lab, cluster)
 
 
 def test_tenants_and_secrets_that_differ_are_found_and_no_secret_is_shown(lab):
-    cluster = Cluster(lab, 2)
+    cluster = steady_cluster(lab, 2)
     first, second = cluster.routers[1], cluster.routers[2]
     for router, secrets, agents_max in ((first, SECRETS, 10), (second, SECRETS[::-1], 20)):
         change(router, "tenant billing", agents_max=agents_max,
@@ -236,6 +252,7 @@ def test_a_router_of_the_earlier_release_is_no_finding_but_its_fabric_is_judged(
     assert ("r1", "router_unreachable") in failing(lab, new)
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("clustered", [True, False], ids=["by the cluster", "by advertisements"])
 def test_two_masters_are_found(lab, clustered):
     cluster = Cluster(lab, 2)
@@ -283,7 +300,7 @@ def reload_as_the_service_does(lab, router):
 
 
 def test_a_refused_reload_is_found_by_every_way(lab):
-    cluster = Cluster(lab, 2).start()
+    cluster = steady_cluster(lab, 2).start()
     router = cluster.routers[2]
     good = router.ini.read_text()
 
@@ -304,7 +321,7 @@ def test_a_refused_reload_is_found_by_every_way(lab):
     with pytest.raises(AdminError, match="need a restart"):
         router.command("reload")
     await_findings(router, "reload_refused")
-    answer = cluster.routers[1].command("cluster", "check", wait=20)
+    answer = cluster.routers[1].command("cluster", "check", wait=int(HANG_SECONDS))
     assert (answer["result"], answer["peers"][0]["health"]) == ("equal", "warning")
 
 
@@ -322,6 +339,7 @@ def test_frames_that_a_port_missed_are_found(lab):
     wait_until(lambda: "port edge1 has lost" in findings(network.west).get("frames_missed", ""))
 
 
+@pytest.mark.root
 def test_check_is_unknown_and_the_gate_does_not_wait_without_permission(build, tmp_path):
     path = tmp_path / "router.sock"
     with socket.socket(socket.AF_UNIX) as listener:
@@ -331,7 +349,7 @@ def test_check_is_unknown_and_the_gate_does_not_wait_without_permission(build, t
         as_user = ("setpriv", "--bounding-set=-all", program(build, "posthastectl"), "-s", path)
         done = run(*as_user, "check", check=False)
         assert (done.returncode, done.stdout[:17]) == (3, "POSTHASTE UNKNOWN")
-        done = run(*as_user, "cluster", "check", "--wait=600", check=False, timeout=20)
+        done = run(*as_user, "cluster", "check", "--wait=600", check=False, timeout=HANG_SECONDS)
         assert done.returncode == 3 and "permission denied" in done.stderr
 
 
@@ -339,5 +357,5 @@ def test_check_is_unknown_and_the_gate_does_not_wait_without_permission(build, t
                                            ("--wait 1", 3)])
 def test_the_gate_ends_without_a_router(build, tmp_path, words, status):
     done = run(program(build, "posthastectl"), "-s", tmp_path / "none.sock", "cluster", "check",
-               *words.split(), check=False, timeout=20)
+               *words.split(), check=False, timeout=HANG_SECONDS)
     assert done.returncode == status, done.stderr

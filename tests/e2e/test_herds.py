@@ -9,10 +9,10 @@ import pytest
 from lab.keyed import COOKIE, HELLO, Prover, keyed, write_secrets
 from lab.laboratory import client
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
 from test_identity import NEXT_SECRET, SECRET, site
 
 EXTENDED, SESSION, HEARTBEAT_MS, RETRY_MS = 0x100, 41, 50, 51
-PATIENCE = 20.0
 
 
 def new_agent(network, host, secret=""):
@@ -30,7 +30,7 @@ def change(router, *sections):
 
 def await_asked_to_register(agent):
     with pytest.raises(client.Refused, match="register again"):
-        wait_until(lambda: not agent.heartbeat(), PATIENCE)
+        wait_until(lambda: not agent.heartbeat())
 
 
 def test_a_change_of_rules_touches_only_the_agents_that_it_concerns(lab):
@@ -97,7 +97,7 @@ def test_signatures_of_a_burst_are_judged_rightly_by_other_threads(lab):
         given = dict(client.decode_tlvs(cookie.payload))[44]
         agent.send_datagram(agent.prover.prove(agent.control(client.REGISTER, b""), given))
     west.signal(signal.SIGCONT)
-    wait_until(lambda: metric(west, "signatures_total") == len(agents), PATIENCE)
+    wait_until(lambda: metric(west, "signatures_total") == len(agents))
     assert set(west.agents()) == {str(agent.id) for agent in agents if agent not in agents[::4]}
     assert [(row["cause"], row["count"]) for row in west.command("show", "refusals")["causes"]] == [
         ("wrong_signature", 15)]
@@ -111,7 +111,7 @@ def test_a_full_router_says_when_to_come_back(lab):
     request = client.Message(client.ROUTER_ID, agent.id, bytes(200), client.REGISTER)
     told = []
     for flags in (0, EXTENDED):
-        agent.socket.settimeout(PATIENCE)
+        agent.socket.settimeout(HANG_SECONDS)
         agent.send_datagram(dataclasses.replace(request, flags=flags).encode())
         told.append(dict(client.decode_tlvs(agent.socket.recv(2000)[64:])).get(RETRY_MS))
     assert told[0] is None

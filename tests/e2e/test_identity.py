@@ -84,13 +84,20 @@ def test_replays_change_nothing(lab, check):
     for sender in (agent, keyed(network.agent("a2"), Prover())):
         assert sender.ask(recorded[client.REGISTER]).type == COOKIE
     assert not network.west.agents()
-    agent.register(name="new", lease_ms=3000)
+    agent.register(name="new")
     assert agent.ask(recorded[client.REGISTER]).type == COOKIE
     assert agent.ask(recorded[client.DEREGISTER]).type == COOKIE
     with pytest.raises(client.Refused):
         agent.ask(recorded[client.HEARTBEAT])
     shown = network.west.command("show", "agent", agent.id)
     assert (shown["name"], shown["load_per_mille"]) == ("new", 0)
+
+
+@pytest.mark.timed
+@pytest.mark.parametrize("check", ["strict", "tag"])
+def test_a_replayed_heartbeat_renews_no_lease(lab, check):
+    agent = keyed(site(lab, source_check=check).agent("a1"), Prover())
+    agent.register(lease_ms=3000)
     agent.heartbeat()
     with pytest.raises(client.Refused, match="the lease has ended"):
         wait_until(lambda: not agent.ask(agent.recorded[client.HEARTBEAT]), 20.0, pause=0.1)

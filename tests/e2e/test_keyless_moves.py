@@ -4,11 +4,12 @@ import uuid
 from typing import Any
 
 import pytest
-from lab.cluster import Cluster, exchange
+from lab.cluster import exchange
 from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import Laboratory, TwoRouters, client
 from lab.namespaces import link, wait_until
 from lab.router import Router
+from steady_cluster import steady_cluster
 
 ALLOWED = ("port edge1", {"keyless_moves": True})
 SECRET = "first-secret-" * 3
@@ -67,7 +68,7 @@ def test_it_moves_between_two_hosts_of_one_port(lab: Laboratory) -> None:
 
 
 def test_it_moves_between_routers_and_a_key_still_holds(lab: Laboratory) -> None:
-    cluster = Cluster(lab, 2).start()
+    cluster = steady_cluster(lab, 2).start()
     reload_with(cluster.routers[2], ALLOWED)
     old, with_key = cluster.agent(1), keyed(cluster.unregistered(1), Prover())
     with_key.register()

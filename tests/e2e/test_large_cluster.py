@@ -5,9 +5,11 @@ import socket
 import struct
 import uuid
 
-from lab.cluster import Cluster
+import pytest
+
 from lab.laboratory import client, port
 from lab.namespaces import wait_until
+from steady_cluster import steady_cluster
 from test_health import findings
 
 PUSH_PULL = b"\x06"
@@ -37,6 +39,7 @@ def member(number):
                    "Vsn": bytes([1, 5, 2, 2, 5, 4])})
 
 
+@pytest.mark.timed
 def test_a_router_takes_999_routers_from_one_exchange(lab):
     space = lab.namespace("r")
     space.address("lo", "10.9.0.1/16")
@@ -64,22 +67,22 @@ def test_a_router_takes_999_routers_from_one_exchange(lab):
 
 
 def test_what_has_no_room_is_a_finding_that_names_the_key(lab):
-    cluster = Cluster(lab, 2)
+    cluster = steady_cluster(lab, 2)
     small = cluster.routers[2]
     sections = [(header, {**keys, "claims_max": 1024} if header == "cluster" else keys)
                 for header, keys in small.sections]
     small.configure([*sections, ("capabilities", {"names_max": 8})])
     cluster.start()
     agent = cluster.agent(1, capabilities=[f"tool/v{number}" for number in range(9)], **LEASE)
-    wait_until(lambda: "capabilities_left_out" in findings(small), 20.0)
+    wait_until(lambda: "capabilities_left_out" in findings(small))
     assert "[capabilities] names_max" in findings(small)["capabilities_left_out"]
-    wait_until(lambda: "[capabilities] names_max allows" in small.log_text(), 20.0)
+    wait_until(lambda: "[capabilities] names_max allows" in small.log_text())
     agent.deregister()
-    wait_until(lambda: "capabilities_left_out" not in findings(small), 20.0)
+    wait_until(lambda: "capabilities_left_out" not in findings(small))
 
     for number in range(700):  # each has a claim and a list
         with cluster.agent(1, capabilities=[f"tool/v{number}"], **LEASE).socket:
             pass
-    wait_until(lambda: "claims_refused" in findings(small), 20.0)
+    wait_until(lambda: "claims_refused" in findings(small))
     assert "[cluster] claims_max" in findings(small)["claims_refused"]
-    wait_until(lambda: "claims of other routers are refused" in small.log_text(), 20.0)
+    wait_until(lambda: "claims of other routers are refused" in small.log_text())

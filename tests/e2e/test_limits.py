@@ -68,8 +68,7 @@ def test_a_path_without_room_is_logged_and_comes_with_a_larger_table(start):
     routers = [(f"router r{number}", {"address": address(2, number)}) for number in range(16)]
     routers[-1][1]["second_address"] = address(2, 99)
     router = start(("neighbours", {"neighbours_max": 16}), *routers)
-    router.await_logged('the limit "next hops" is reached: 16 ([neighbours] neighbours_max)',
-                        seconds=30.0)
+    router.await_logged('the limit "next hops" is reached: 16 ([neighbours] neighbours_max)')
     assert "table_full" in router.findings()
     router.configure([*router.sections, ("neighbours", {"neighbours_max": 32})])
     router.command("reload")
@@ -105,8 +104,8 @@ def test_a_reload_changes_only_the_sections_that_differ(start):
 
     def version():
         return router.command("show", "version")["routing_table_version"]
-    wait_until(lambda: router.command("show", "memory")["routes"]["used"] == 1600, 30.0,
-               "all agents have a route")
+    wait_until(lambda: router.command("show", "memory")["routes"]["used"] == 1600,
+               what="all agents have a route")
     before = version()
     assert router.command("reload")["changes"] == []
     assert version() == before

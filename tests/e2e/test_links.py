@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Tagged links, jumbo frames, gateways, and next hops that are not known yet."""
-import os
+import random
 import uuid
 
 import pytest
@@ -8,12 +8,14 @@ import pytest
 from access_port import AccessPort
 from lab.laboratory import TwoRouters, client, port
 from lab.namespaces import link, wait_until
+from lab.timing import HANG_SECONDS
 
 STATIC = uuid.uuid5(client.NAMESPACE, "laboratory/static")
 
 
 def ping(space, address, *options):
-    done = space.run("ping", "-n", "-c", "1", "-W", "2", *options, address, check=False)
+    done = space.run("ping", "-n", "-c", "1", "-W", int(HANG_SECONDS), *options, address,
+                     check=False)
     return done.returncode == 0
 
 
@@ -27,7 +29,7 @@ def static_agent(address, udp_port, interface="edge1", **keys):
 def test_jumbo_frames_pass_end_to_end(lab, v6):
     network = TwoRouters(lab, mtu=9000).start()
     sender, receiver = network.registered("a1", v6), network.registered("b1", v6)
-    largest = os.urandom(9000 - (40 if v6 else 20) - 8 - client.HEADER_BYTES)
+    largest = random.Random(1).randbytes(9000 - (40 if v6 else 20) - 8 - client.HEADER_BYTES)
     sender.send(receiver.id, largest)
     assert receiver.receive(2.0).payload == largest
     assert ping(network.spaces["a1"], network.gateway("a1", v6), "-s", "8900")
@@ -86,7 +88,7 @@ def test_a_tagged_port_sends_and_takes_tagged_frames_only(tagged, v6):
     before = west.drops("wrong_vlan")
     switch.vlan = 200
     ends[1].send(ends[2].id, b"of another VLAN")
-    wait_until(lambda: west.drops("wrong_vlan") > before, 10, "a drop wrong_vlan")
+    wait_until(lambda: west.drops("wrong_vlan") > before, what="a drop wrong_vlan")
     assert ends[2].receive(0.1) is None
 
 
@@ -101,7 +103,7 @@ def test_an_untagged_port_refuses_tagged_frames(lab):
     frame = bytes.fromhex((router_mac + space.mac("eth0")).replace(":", "")) + \
         b"\x81\x00\x00\x07\x08\x00" + bytes(60)
     raw.send(frame)
-    wait_until(lambda: network.west.drops("wrong_vlan") == 1, 10, "a drop wrong_vlan")
+    wait_until(lambda: network.west.drops("wrong_vlan") == 1, what="a drop wrong_vlan")
 
 
 # Next hops.
@@ -127,19 +129,20 @@ def test_frames_wait_until_an_agent_is_found(lab, v6):
     west = network.west
     west.configure(network.sections("west", extra=[
         static_agent(address, udp.getsockname()[1]),
-        ("neighbours", {"hold_ms": 10_000, "retries": 20, "retry_ms": 100})]))
+        ("neighbours", {"hold_ms": 60_000, "retries": 20, "retry_ms": 1_000})]))
     network.start()
     sender = network.registered("a2", v6)
     for number in range(5):
         sender.send(STATIC, bytes([number]))
     wait_until(lambda: sum(row["held"] for row in west.command("show", "neighbours")["neighbours"])
-               == 5, 8, "five frames held")
+               == 5, what="five frames held")
     assert target.receive(0.1) is None
     host.address("eth0", prefix)
     assert [target.receive(5.0).payload for _ in range(5)] == [bytes([n]) for n in range(5)]
     assert west.ports()["edge2"]["resubmitted"] == 5
 
 
+@pytest.mark.timed
 def test_frames_for_a_host_that_never_answers_are_dropped_by_reason(lab):
     network = TwoRouters(lab)
     network.west.configure(network.sections("west", extra=[
@@ -198,7 +201,7 @@ def test_messages_too_large_for_a_lowered_mtu_are_refused_until_it_is_raised(lab
     def mtu_in_use():
         return west.ports()["edge2"]["mtu"]
     space.ip("link", "set", "edge2", "mtu", "1000")
-    wait_until(lambda: mtu_in_use() == 1000, 5, "the lower MTU in use")
+    wait_until(lambda: mtu_in_use() == 1000, what="the lower MTU in use")
     west.await_logged("has an MTU of 1000")
     sender.send(receiver.id, bytes(1300), want_error=True)
     assert client.error_name(sender.receive(2.0).error[0]) == "too-large"
@@ -207,7 +210,7 @@ def test_messages_too_large_for_a_lowered_mtu_are_refused_until_it_is_raised(lab
     assert receiver.receive(2.0).payload == fits
     for mtu in (1500, 2000):  # never more than the port is configured for
         space.ip("link", "set", "edge2", "mtu", mtu)
-        wait_until(lambda: mtu_in_use() == 1500, 5, "the configured MTU in use")
+        wait_until(lambda: mtu_in_use() == 1500, what="the configured MTU in use")
     sender.send(receiver.id, bytes(1300))
     assert receiver.receive(2.0).payload == bytes(1300)
 
@@ -225,10 +228,10 @@ def test_an_interface_that_was_deleted_and_made_again_is_opened_again(lab):
     for pause in (True, False):
         host.ip("link", "del", "eth0")
         if pause:
-            wait_until(lambda: not west.ports()["edge2"]["up"], 5, "the port down")
+            wait_until(lambda: not west.ports()["edge2"]["up"], what="the port down")
         link(host, "eth0", network.spaces["west"], "edge2")
         host.address("eth0", f"{network.address('a2')}/24")
-        wait_until(is_open, 5, "the new interface open")
+        wait_until(is_open, what="the new interface open")
         agent.register(lease_ms=600_000)  # the new interface has another MAC address
         for payload in (b"first", b"second"):
             sender.send(agent.id, payload)

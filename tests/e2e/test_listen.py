@@ -16,6 +16,7 @@ import pytest
 from lab.laboratory import ROOT, program
 from lab.listening import ListeningRouter
 from lab.namespaces import run, wait_until
+from lab.timing import HANG_SECONDS
 
 CLIENT = ROOT / "tools/client"
 NOBODY = 65534
@@ -69,11 +70,11 @@ class Laptop:
         serve, request, look = router.printed_commands()
         provider = self.background(serve)
         offers = look.removesuffix("agents") + "capabilities"
-        wait_until(lambda: "text/upper" in self.run("sh", "-c", offers).stdout, 60, "the offer")
+        wait_until(lambda: "text/upper" in self.run("sh", "-c", offers).stdout, what="the offer")
         assert self.run("sh", "-c", request).stdout == "HELLO"
         assert "running" in self.run("sh", "-c", look).stdout
         provider.terminate()
-        assert provider.wait(30) == 0
+        assert provider.wait(HANG_SECONDS) == 0
 
 
 @pytest.fixture(name="laptop")
@@ -154,13 +155,15 @@ def test_two_routers_run_side_by_side_and_one_starts_again_after_a_kill(laptop):
 
 
 def test_a_check_that_waits_finds_a_router_that_starts_later(laptop):
-    command = [*laptop.prefix, laptop.posthastectl, "cluster", "check", "--wait=40"]
+    command = [*laptop.prefix, laptop.posthastectl, "cluster", "check",
+               f"--wait={HANG_SECONDS:.0f}"]
     with subprocess.Popen(list(map(str, command)), env=laptop.environment, text=True,
                           stderr=subprocess.PIPE) as waiting:
         laptop.start("--listen", "127.0.0.1:4747")
         assert "not in a cluster" in waiting.stderr.read()
 
 
+@pytest.mark.timed
 def test_all_clients_take_an_address_with_a_port(laptop, build):
     def greets(*command):
         """The examples wait for two seconds only."""
@@ -223,12 +226,13 @@ def test_a_reload_changes_nothing_and_a_file_takes_over(laptop):
     file.write_text(laptop.ctl("show", "config").stdout)
     with open(laptop.lab.folder / "next.log", "wb") as log:
         successor = laptop.lab.spawn([*laptop.prefix, laptop.posthaste, "--replace", file], log)
-    assert router.wait(60) == 0
+    assert router.wait(HANG_SECONDS) == 0
     router.process = successor
-    wait_until(router._answers, 60, "the successor")
+    wait_until(router._answers, what="the successor")
     assert router.command("reload")["changes"] == []
 
 
+@pytest.mark.timed
 def test_an_idle_router_wakes_seldom_and_still_ends_leases(laptop):
     router = laptop.start("--listen", "127.0.0.1")
     status = pathlib.Path(f"/proc/{router.process.pid}/status")
@@ -258,7 +262,7 @@ def test_it_ends_with_its_terminal(laptop):
     while b"show agents" not in shown:
         shown += os.read(ours, 4096)
     os.close(ours)
-    assert process.wait(60) == 0
+    assert process.wait(HANG_SECONDS) == 0
 
 
 def test_a_file_with_only_sockets_has_the_same_defaults_and_its_own_keys_win(laptop):
@@ -275,14 +279,16 @@ def test_a_file_with_only_sockets_has_the_same_defaults_and_its_own_keys_win(lap
     assert "hugepages" not in laptop.ctl("doctor", "--config", file).stdout
     with open(laptop.lab.folder / "short.log", "wb") as log:
         process = laptop.lab.spawn([*laptop.prefix, laptop.posthaste, file], log)
-    wait_until(lambda: laptop.ctl("show", "version", check=False).returncode == 0, 60, "ready", 0.1)
+    wait_until(lambda: laptop.ctl("show", "version", check=False).returncode == 0,
+               what="ready", pause=0.1)
     assert settings(laptop.ctl("show", "config").stdout) == wanted | {
         "system.name": "posthaste", "system.run_dir": "/run/posthaste",
         "agents.agents_max": "100000"}
     process.terminate()
-    assert process.wait(60) == 0
+    assert process.wait(HANG_SECONDS) == 0
 
 
+@pytest.mark.slow
 def test_the_quickstart_runs_and_keeps_a_router_without_namespaces(laptop, build):
     with tempfile.TemporaryDirectory() as folder:  # for its state
         for name in ("controlplane", "tools"):
@@ -298,6 +304,7 @@ def test_the_quickstart_runs_and_keeps_a_router_without_namespaces(laptop, build
     assert not list((laptop.lab.folder / "posthaste").glob("*.sock"))
 
 
+@pytest.mark.slow
 def test_the_benchmark_prints_its_figures(laptop, build):
     done = laptop.run("python3", ROOT / "tools/benchmark/bench_listen.py", "--build",
                       build.resolve(), "--repeat", 2, "--seconds", 0.2, "--agents", 2, check=False)

@@ -122,7 +122,7 @@ def test_records_of_many_agents_are_planned_as_they_are_taken(lab, space):
         return [row for row in shown if row["table"] in ("records", "providers")
                 and row["error_percent"] is not None and abs(row["error_percent"]) <= 5]
 
-    wait_until(lambda: len(all_in()) == 2, 20.0, "records and providers that are as planned")
+    wait_until(lambda: len(all_in()) == 2, what="records and providers that are as planned")
 
 
 def test_what_does_not_fit_the_machine_is_refused_by_the_check_and_the_start(lab, space):

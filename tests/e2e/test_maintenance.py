@@ -12,6 +12,8 @@ from lab.hosts import CLIENT
 from lab.laboratory import client, port
 from lab.namespaces import link, wait_until
 from lab.stalls import undecided_by_stalls
+from lab.timing import assert_in_time
+from steady_cluster import steady_cluster
 
 sys.path.insert(0, str(CLIENT))
 import posthaste  # noqa: E402
@@ -117,7 +119,7 @@ class Stream:
         return max(later - earlier for earlier, later in zip(times, times[1:]))
 
 
-@undecided_by_stalls
+@pytest.mark.timed
 def test_agents_at_both_routers_lose_nothing_while_these_restart(lab):
     cluster = two_routers(lab)
     sender, receiver = AtBoth(cluster), AtBoth(cluster)
@@ -149,7 +151,7 @@ def client_at(cluster, routers, states):
     return agent
 
 
-@undecided_by_stalls
+@pytest.mark.timed
 def test_a_client_with_two_routers_moves_before_its_router_ends(lab):
     cluster = two_routers(lab)
     states = []
@@ -190,8 +192,9 @@ def test_an_agent_at_one_router_is_away_only_while_that_starts(lab):
     cluster.routers[1].start()
     took = time.monotonic() - ended
     stream.flows()
-    assert stream.stop().longest_gap() < took + BEYOND_SECONDS
+    gap = stream.stop().longest_gap()
     agent.heartbeat()
+    assert_in_time(gap, took + BEYOND_SECONDS, "the gap between two messages")
 
 
 @undecided_by_stalls
@@ -203,12 +206,14 @@ def test_a_new_process_takes_over_from_the_running_one(lab):
     router.start("--replace")
     assert before.wait(10) == 0
     stream.flows()
-    assert stream.stop().longest_gap() < BEYOND_SECONDS
+    gap = stream.stop().longest_gap()
     agent.heartbeat()
+    assert_in_time(gap, BEYOND_SECONDS, "the gap between two messages")
 
 
 def test_an_agent_that_registered_elsewhere_is_told_so_at_its_old_router(lab):
-    cluster = two_routers(lab)
+    # Without the setting, r2 would refuse the agent once it has heard of it at r1.
+    cluster = steady_cluster(lab, 2, extra=[("port edge1", {"keyless_moves": True})]).start()
     here = cluster.agent(1)
     cluster.agent(2, agent=here.id, epoch=1)
     cluster.await_route(here.id, 2, by=[1])

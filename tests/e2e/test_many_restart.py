@@ -4,6 +4,8 @@ import pytest
 
 from lab.crowd import Crowd, crowd_port
 
+pytestmark = pytest.mark.slow
+
 AGENTS = 10_500  # above kKeptAsStoreMax and SavedAgents::kHerdMin
 PATIENCE = 180.0
 

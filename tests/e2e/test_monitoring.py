@@ -7,11 +7,12 @@ import uuid
 
 import pytest
 import yaml
-from lab.cluster import Cluster, exchange
+from lab.cluster import exchange
 from lab.keyed import write_secrets
 from lab.laboratory import ROOT, TwoRouters, program
 from lab.namespaces import run, wait_until
 from lab.router import HTTP, AdminError
+from steady_cluster import steady_cluster
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 QUIET_PORT = ("port edge", {"device": "net_null0,no-rx=1", "role": "edge",
@@ -41,18 +42,22 @@ def test_names_and_labels_of_metrics_stay(table):
         ROOT / "tests/golden/metrics.txt").read_text().splitlines()
 
 
+@pytest.mark.slow
 def test_promtool_accepts_the_text_format_of_prometheus(lab):
     router = lab.router("r", [QUIET_PORT], lab.namespace("r")).start()
     run("promtool", "check", "metrics", input=router.http("/metrics", Accept="text/plain")[1])
+
+
+def test_a_scraper_that_accepts_both_formats_gets_openmetrics(network):
     both = "application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5"
-    assert router.http("/metrics", Accept=both)[1].endswith("# EOF\n")
+    assert network.west.http("/metrics", Accept=both)[1].endswith("# EOF\n")
 
 
 def test_a_router_with_everything_has_every_metric_and_agents_add_none(lab, table):
     secrets = write_secrets(lab.folder / "secrets", "s" * 32)
-    cluster = Cluster(lab, 2, extra=[("policy words", {"expression": "secret"}),
-                                     ("tenant billing", {"secret_file": secrets,
-                                                         "bytes_per_second": 1})])
+    cluster = steady_cluster(lab, 2, extra=[
+        ("policy words", {"expression": "secret"}),
+        ("tenant billing", {"secret_file": secrets, "bytes_per_second": 1})])
     router = cluster.routers[1]
     site = ("port site", {"device": "net_null0,no-rx=1", "addresses": "10.77.0.2/24",
                           "shared_address": "10.77.0.1", "kernel_interface": "bgp0",
@@ -70,7 +75,8 @@ def test_a_router_with_everything_has_every_metric_and_agents_add_none(lab, tabl
     assert metric(router, "cluster_members", status="alive") == 2
 
 
-def test_alerts_and_dashboard_are_valid_queries_of_metrics_that_exist(table, tmp_path):
+@pytest.fixture(name="rule_files")
+def alerts_and_dashboard_as_rules(tmp_path):
     alerts = ROOT / "configs/monitoring/alerts.yml"
     panels = json.loads((ROOT / "configs/monitoring/grafana.json").read_text())["panels"]
     rules = [{"record": "panel", "labels": {"n": f"{panel['id']}{target['refId']}"},
@@ -78,8 +84,16 @@ def test_alerts_and_dashboard_are_valid_queries_of_metrics_that_exist(table, tmp
              for panel in panels for target in panel["targets"]]
     dashboard = tmp_path / "dashboard.yml"
     dashboard.write_text(yaml.safe_dump({"groups": [{"name": "panels", "rules": rules}]}))
-    run("promtool", "check", "rules", alerts, dashboard)
-    used = re.findall(r"posthaste_\w+", alerts.read_text() + dashboard.read_text())
+    return alerts, dashboard
+
+
+@pytest.mark.slow
+def test_alerts_and_dashboard_are_valid_queries(rule_files):
+    run("promtool", "check", "rules", *rule_files)
+
+
+def test_alerts_and_dashboard_use_metrics_that_exist(table, rule_files):
+    used = re.findall(r"posthaste_\w+", "".join(file.read_text() for file in rule_files))
     assert {name.removesuffix("_bucket") for name in used} <= {row["name"] for row in table}
 
 
@@ -93,7 +107,7 @@ def test_lookups_are_timed_by_their_answer(network):
         def seconds():
             return metric(network.west, "lookup_duration_seconds_sum", answer=answer)
         before = seconds()
-        wait_until(lambda: send() and seconds() > before, 10.0, f"a time for {answer}")
+        wait_until(lambda: send() and seconds() > before, what=f"a time for {answer}")
 
 
 def test_clear_counters_clears_show_but_not_metrics(network):
@@ -115,11 +129,18 @@ def test_clear_counters_clears_show_but_not_metrics(network):
     assert west.command("show", "log", limit=1)[0]["message"].endswith("clear counters")
 
 
+def top_with_a_sender(router, send):
+    def shown():
+        send()
+        top = router.command("top")
+        return top["senders"] and top
+    return wait_until(shown, what="a sender in top")
+
+
 def test_top_names_a_slow_sender_and_its_receiver(lab):
     network = TwoRouters(lab).start()
     sender, receiver = network.registered("a1"), network.registered("b1")
-    wait_until(lambda: sender.send(receiver.id) and network.west.command("top")["senders"])
-    top = network.west.command("top")
+    top = top_with_a_sender(network.west, lambda: sender.send(receiver.id))
     assert [(row["name"], row["port"]) for row in top["senders"]] == [("a1", "edge1")]
     assert [(row["agent"], row["port"]) for row in top["receivers"]] == [(str(receiver.id), None)]
 
@@ -132,8 +153,7 @@ def test_top_has_a_sender_whose_frames_are_all_dropped(lab, reason):
 
     def send():
         return sender.call("idle") if reason == "no_provider" else sender.send(uuid.uuid4())
-    wait_until(lambda: send() and network.west.command("top")["senders"])
-    top = network.west.command("top")
+    top = top_with_a_sender(network.west, send)
     assert ([row["name"] for row in top["senders"]], top["receivers"]) == (["a1"], [])
     wait_until(lambda: network.west.drops(reason))
 

@@ -5,20 +5,21 @@ import pytest
 from lab.cluster import Cluster, exchange
 from lab.keyed import keyed_at
 from lab.namespaces import wait_until
+from steady_cluster import steady_cluster
 
 AGENTS = 5
 
 
-@pytest.fixture(name="three")
-def three_routers_with_stores(lab):
-    three = Cluster(lab, 3)
+def started_with_stores(three):
     for router in three.routers.values():
         sections = [(header, keys) for header, keys in router.sections if header != "system"]
         router.configure([*sections, ("store", {"path": str(router.folder / "store.db")})])
     return three.start()
 
 
-def test_who_moved_is_not_taken_back_by_a_router_that_returns(three):
+@pytest.mark.timed
+def test_who_moved_is_not_taken_back_by_a_router_that_returns(lab):
+    three = started_with_stores(Cluster(lab, 3))
     probe = three.agent(3)
     old = [three.agent(1, lease_ms=600_000) for _ in range(AGENTS)]
     for agent in old:
@@ -41,10 +42,11 @@ def test_who_moved_is_not_taken_back_by_a_router_that_returns(three):
         exchange(probe, agent)
 
 
-def test_who_moved_and_deregistered_is_gone(three):
-    old = keyed_at(three, 1)
+def test_who_moved_and_deregistered_is_gone(lab):
+    three = started_with_stores(steady_cluster(lab, 3))
+    old = keyed_at(three, 1, lease_ms=600_000)
     three.await_route(old.id, 1)
-    moved = keyed_at(three, 2, old)
+    moved = keyed_at(three, 2, old, lease_ms=600_000)
     three.await_route(old.id, 2)
     moved.deregister()
     three.await_route(old.id, None)
