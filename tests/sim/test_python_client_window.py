@@ -17,3 +17,10 @@ def test_a_loss_never_widens_it_whatever_timeouts_have_left_of_the_least_trip(le
     trip.least = least
     window.lost(1, 2, trip)
     assert window.size == pytest.approx(WINDOW_FIRST * factor)
+
+
+def test_a_loss_shrinks_the_window_while_the_least_round_trip_is_forgotten():
+    trip, window = RoundTrip(), Window()
+    trip.queued, trip.recent = True, 0.01
+    window.lost(0, 1, trip)
+    assert window.size == pytest.approx(0.7 * 32)

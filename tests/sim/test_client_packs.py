@@ -5,7 +5,7 @@ import collections
 import pytest
 
 from test_client_simulation import (  # noqa: F401  (fixtures)
-    FIRST_SEED, HISTORIES, History, cores_by_language, maker_of_scenes)
+    HISTORIES, History, cores_by_language, maker_of_scenes, seeds_in_two_parts)
 
 PACKED = 32
 
@@ -162,8 +162,9 @@ def test_a_stream_to_a_mistyped_name_fails_soon(scenes):
     assert not any(call.outcome == "ok" for call in calls) and not scene.caller.core.leftovers()
 
 
-def test_histories_with_streams_keep_the_contract(cores):
-    for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 6):
+@seeds_in_two_parts(HISTORIES // 6)
+def test_histories_with_streams_keep_the_contract(cores, seeds):
+    for seed in seeds:
         try:
             History(seed, cores).stream().run()
         except AssertionError as error:

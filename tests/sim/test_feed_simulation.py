@@ -271,6 +271,7 @@ def test_a_large_audience_spreads_its_reports(world):
     assert world.sender.overflows == 0 and world.cluster.frames["report"] < 200 * 6
 
 
+@pytest.mark.slow
 def test_wireshark_shows_the_fields_of_a_feed(cores):
     world, frames = Audience(1, cores, "c", ["python"]).begin(1), []
     world.cluster.lose = lambda frame: frames.append(frame) or len(frames) == 2

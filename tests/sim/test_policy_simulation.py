@@ -7,7 +7,7 @@ import pytest
 
 from test_client_packs import flags_of, frames_to
 from test_client_simulation import (  # noqa: F401  (fixtures)
-    FIRST_SEED, HISTORIES, LANGUAGES, MIB, cores_by_language, maker_of_scenes)
+    HISTORIES, LANGUAGES, MIB, cores_by_language, maker_of_scenes, seeds_in_two_parts)
 
 from clients.damage import run_damaged
 from clients.feeds import NAME, Audience, Malformed
@@ -30,9 +30,10 @@ def address(scene, by):
 
 
 @pytest.mark.parametrize("faults", [False, True])
-def test_seeded_histories_with_policies_keep_the_contract(cores, faults):
+@seeds_in_two_parts(HISTORIES // 10)
+def test_seeded_histories_with_policies_keep_the_contract(cores, seeds, faults):
     outcomes = set()
-    for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 10):
+    for seed in seeds:
         try:
             history = PolicedHistory(seed, cores, faults=faults).run()
             outcomes.update(call.outcome for call in history.matched)
@@ -41,8 +42,9 @@ def test_seeded_histories_with_policies_keep_the_contract(cores, faults):
     assert {"ok", "Refused"} <= outcomes
 
 
-def test_damaged_verdicts_break_no_core(cores):
-    for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 20):
+@seeds_in_two_parts(HISTORIES // 20)
+def test_damaged_verdicts_break_no_core(cores, seeds):
+    for seed in seeds:
         assert any(call.text and call.outcome for call in run_damaged(seed, cores, PolicedHistory))
 
 

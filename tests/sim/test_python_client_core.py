@@ -2,16 +2,18 @@
 """The Python client's protocol without sockets, in virtual time, and its errors."""
 import itertools
 import pickle
+import random
 import time
 from collections.abc import Callable
 
 import pytest
 
-import python_programs  # noqa: F401  (puts the package on the path)
+import lab.laboratory  # noqa: F401  (it puts the package on the search path)
 import posthaste
 from posthaste import receiving, transfer
 from posthaste.core import Core, Destination
-from posthaste.frame import ACKNOWLEDGE, EXTENDED, Frame
+from posthaste.frame import ACKNOWLEDGE, EXTENDED, PROBE, Frame
+from posthaste.trains import form_trains
 
 RECEIVER = bytes(15) + b"r"
 STEP = 0.01
@@ -23,6 +25,7 @@ class World:
 
     def __init__(self) -> None:
         self.now = 1.0
+        self.numbers = random.Random(1)
         self.cores: dict[bytes, Core] = {}
         self.silent: set[Core] = set()  # stand still, and lose what is sent to them
         self.arrived: list[receiving.Arrival] = []
@@ -31,7 +34,8 @@ class World:
 
     def add(self, agent: bytes) -> Core:
         self.cores[agent] = Core(agent, 1_472, 1, lambda *_: None, lambda _: None,
-                                 self.arrived.append, lambda *_: 0)
+                                 self.arrived.append, lambda *_: 0,
+                                 lambda: self.numbers.getrandbits(64))
         return self.cores[agent]
 
     def send(self, data: bytes, timeout: float = 30.0) -> Core:
@@ -98,6 +102,7 @@ def test_shorter_messages_do_not_starve_a_long_one(world: World) -> None:
     world.run(longest_arrived, 3)
 
 
+@pytest.mark.timed
 def test_a_message_costs_the_same_after_many_others() -> None:
     core = Core(RECEIVER, 1_472, 1, lambda *_: None, lambda _: None, lambda _: None, lambda *_: 0)
     numbers = itertools.count()
@@ -111,6 +116,68 @@ def test_a_message_costs_the_same_after_many_others() -> None:
             core.outbox.clear()
         costs.append(time.thread_time() - start)
     assert sorted(costs[7:])[3] < 2 * sorted(costs[:6])[3], costs
+
+
+def test_a_train_has_one_length_and_its_limits():
+    def lengths(*sizes, flags=EXTENDED):
+        frames = [Frame(bytes(16), bytes(16), bytes(size - 64), flags=flags).encode()
+                  for size in sizes]
+        trains = form_trains(frames)
+        assert [frame for train in trains for frame in train] == frames
+        return [len(train) for train in trains]
+    assert lengths(100, 100, 90, 90, 100) == [3, 1, 1]
+    assert lengths(*[100] * 65) == [64, 1]
+    assert lengths(*[1_472] * 45) == [44, 1]
+    assert lengths(100, 100, flags=EXTENDED | PROBE) == [1, 1]
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_a_batch_of_datagrams_has_the_effect_of_each_alone(seed):
+    chance = random.Random(seed)
+    world, twin = World(), World()
+    data = [chance.randbytes(200_000), chance.randbytes(90_000)]
+    senders = [world.send(each) for each in data]
+    while len(world.results) < len(data):
+        assert world.now < 30
+        world.now += 0.002
+        batch = []
+        for sender in senders:
+            sender.due(world.now)
+            for datagram in sender.outbox:
+                batch += chance.choices(([datagram], [], [datagram] * 2, [datagram[:-1]]),
+                                        (96, 2, 1, 1))[0]
+            sender.outbox.clear()
+        assert world.receiver.datagrams(batch, world.now) == \
+            sum(twin.receiver.datagrams([each], world.now) for each in batch)
+        for each in (world, twin):
+            each.receiver.due(world.now)
+        assert world.receiver.outbox == twin.receiver.outbox
+        for report in world.receiver.outbox:
+            world.cores[Frame.decode(report).destination].datagram(report, world.now)
+        for each in (world, twin):
+            each.receiver.outbox.clear()
+    assert world.results == [None, None]
+    assert sorted(arrival.data for arrival in world.arrived) == sorted(data)
+
+
+def test_a_burst_fits_a_socket_and_is_shorter_after_a_loss():
+    world = World()
+    sender = world.send(bytes(5_000_000))
+    sender.deliveries.transmitter.bursts.frames = 200
+
+    def burst(lost=None):
+        """The frames of one round trip."""
+        world.now += 0.000_1
+        sender.due(world.now)
+        frames, sender.outbox[:] = sender.outbox.copy(), []
+        world.receiver.datagrams([each for at, each in enumerate(frames) if at != lost], world.now)
+        world.receiver.due(world.now)
+        sender.datagrams(world.receiver.outbox, world.now)
+        world.receiver.outbox.clear()
+        return len(frames)
+    assert max(burst() for _ in range(8)) == 200
+    burst(lost=5)
+    assert max(burst() for _ in range(5)) == 100
 
 
 def error_classes() -> list[type[posthaste.PosthasteError]]:

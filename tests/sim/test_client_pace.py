@@ -1,15 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """When the cores of both clients ask a crowded or full router, in virtual time."""
 import collections
-import pathlib
 import sys
 
 import pytest
 
 from lab.hosts import CLIENT
 
-sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance"),
-                str(pathlib.Path(__file__).resolve().parents[1] / "sim")]
+sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance")]
 from clients.c_core import core_of  # noqa: E402
 from clients.calls import Call  # noqa: E402
 from clients.processes import World  # noqa: E402

@@ -4,15 +4,13 @@ histories, and POSTHASTE_FIRST_SEED others."""
 import itertools
 import math
 import os
-import pathlib
 import sys
 
 import pytest
 
 from lab.hosts import CLIENT
 
-sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance"),
-                str(pathlib.Path(__file__).resolve().parents[1] / "sim")]
+sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance")]
 from clients.c_core import core_of  # noqa: E402
 from clients.calls import INBOX_BYTES, Call, data_of  # noqa: E402
 from clients.damage import run_damaged  # noqa: E402
@@ -24,6 +22,14 @@ HISTORIES = int(os.environ.get("POSTHASTE_HISTORIES", "60"))
 FIRST_SEED = int(os.environ.get("POSTHASTE_FIRST_SEED", "0"))
 LANGUAGES = ("python", "c")
 MIB = 2**20
+
+
+def seeds_in_two_parts(count):
+    """Gives a test the argument `seeds`. The first third of them is quick, and the rest slow."""
+    seeds = range(FIRST_SEED, FIRST_SEED + count)
+    return pytest.mark.parametrize("seeds", [
+        pytest.param(seeds[:count // 3], id="first"),
+        pytest.param(seeds[count // 3:], id="others", marks=pytest.mark.slow)])
 
 
 @pytest.fixture(name="cores", scope="module")
@@ -75,7 +81,8 @@ def maker_of_scenes(cores, request):
         scene.close()
 
 
-@pytest.mark.parametrize("share", range(3))
+@pytest.mark.parametrize("share", [0, pytest.param(1, marks=pytest.mark.slow),
+                                   pytest.param(2, marks=pytest.mark.slow)])
 def test_seeded_histories_keep_the_contract(cores, share):
     outcomes = set()
     for seed in range(FIRST_SEED + share, FIRST_SEED + HISTORIES, 3):
@@ -86,16 +93,18 @@ def test_seeded_histories_keep_the_contract(cores, share):
     assert {"ok", "NoAnswer", "cancelled"} <= outcomes
 
 
-def test_histories_at_crowded_routers_keep_the_contract(cores):
-    for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 6):
+@seeds_in_two_parts(HISTORIES // 6)
+def test_histories_at_crowded_routers_keep_the_contract(cores, seeds):
+    for seed in seeds:
         try:
             History(seed, cores, lease=6).crowd().run()
         except AssertionError as error:
             raise AssertionError(f"seed {seed}: {error}") from error
 
 
-def test_damaged_frames_break_no_core(cores):
-    for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 3):
+@seeds_in_two_parts(HISTORIES // 3)
+def test_damaged_frames_break_no_core(cores, seeds):
+    for seed in seeds:
         assert any(call.ended_at < math.inf for call in run_damaged(seed, cores))
 
 

@@ -102,7 +102,8 @@ def test_messages_that_are_sent_once_to_a_capability_follow_a_router_s_error(sce
     assert scene.providers[0].received == [last]
 
 
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", [*range(4), *(pytest.param(seed, marks=pytest.mark.slow)
+                                               for seed in range(4, 12))])
 def test_histories_keep_the_contract_while_paths_become_narrow(cores, seed):
     history = History(seed, cores)
     random = history.random
