@@ -10,12 +10,14 @@ import sys
 import threading
 
 from lab.hosts import CLIENT
+from lab.timing import HANG_SECONDS
 
 sys.path.insert(0, str(CLIENT / "conformance"))
 import suite  # noqa: E402  (its folder is no package)
 
 SOURCES = pathlib.Path(__file__).parent / "c_client"
 COMPILER = shlex.split(os.environ.get("CC", "cc"))  # with a sanitizer, if the library has one
+COMPILED = {}  # the path of each program, by its name and build folder
 
 
 def compile_c(program, *inputs, headers=CLIENT / "c"):
@@ -34,8 +36,28 @@ def output_of(*command):
 
 
 def program_of(name, build, folder):
-    return compile_c(folder / name, SOURCES / f"{name}.c",
-                     *linked_with(build.resolve() / "tools/client/c"))
+    """Compiles into the folder, unless this process has the program in another one already."""
+    key = name, build
+    if key not in COMPILED or not COMPILED[key].exists():
+        COMPILED[key] = compile_c(folder / name, SOURCES / f"{name}.c",
+                                  *linked_with(build.resolve() / "tools/client/c"))
+    return COMPILED[key]
+
+
+class PatientBench(suite.Bench):
+    """The bench of the conformance suite without its time limits. It has one router, which
+    acknowledges each register, since a client takes no late answer to an earlier one."""
+
+    def __init__(self, command):
+        super().__init__(command, routers=1)
+        self.port = self.sockets[0].getsockname()[1]
+
+    def expect(self, what, wanted, timeout=HANG_SECONDS):
+        def is_wanted(frame):
+            if frame.type == suite.REGISTER:
+                self.acknowledge(frame)
+            return wanted(frame)
+        return super().expect(what, is_wanted, max(timeout, HANG_SECONDS))
 
 
 class MockRouter(suite.Bench):
@@ -77,7 +99,7 @@ class MockRouter(suite.Bench):
 class Scenario:
     """A program that runs one of its scenarios. It is killed after `seconds`."""
 
-    def __init__(self, *command, seconds=30):
+    def __init__(self, *command, seconds=HANG_SECONDS):
         self.process = subprocess.Popen([*map(str, command)], text=True, stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, start_new_session=True)
         self.timer = threading.Timer(seconds, self.kill)

@@ -27,6 +27,8 @@ from collections.abc import Iterator
 from subprocess import PIPE, Popen
 from typing import NamedTuple
 
+import pytest
+
 from c_programs import SOURCES, compile_c, program_of
 from lab.hosts import TwoHosts
 from lab.namespaces import wait_until
@@ -34,6 +36,8 @@ from python_programs import PATIENCE
 
 KINDS = ["asyncio", "blocking", "c"]
 PAIRS = [("asyncio", "blocking"), ("blocking", "c"), ("c", "asyncio")]  # each kind in each role
+EACH_PAIR = pytest.mark.parametrize(  # the pair without C costs twice as much as another
+    "calling, providing", [pytest.param(*PAIRS[0], marks=pytest.mark.slow), *PAIRS[1:]])
 PYTHON_PEER = pathlib.Path(__file__).with_name("python_peer.py")
 NUMBERS = itertools.count()
 # The errors of the C library, by the names of Python's exceptions.
@@ -97,7 +101,7 @@ class Peer:
 
         self.process.send_signal(signal.SIGSTOP)
         try:
-            wait_until(lambda: states() == {"T"}, PATIENCE, "all threads have stopped")
+            wait_until(lambda: states() == {"T"}, what="all threads have stopped")
             yield
         finally:
             self.process.send_signal(signal.SIGCONT)
@@ -192,13 +196,13 @@ class Peers:
 
     def await_workers(self) -> None:
         wait_until(lambda: self.hosts.router.command("show", "capabilities")["waiting"] == 0,
-                   PATIENCE, "workers know the offers")
+                   what="workers know the offers")
 
     @contextlib.contextmanager
     def losing(self, percent: int) -> Iterator[None]:
         """Within it, both hosts lose this share of the packets that come."""
         with contextlib.ExitStack() as stack:
-            for host in self.hosts.hosts.values():
+            for host in self.hosts.hosts.values() if percent else ():
                 host.run("nft", "table ip lab { chain in { type filter hook input priority 0; "
                          f"numgen random mod 100 < {percent} drop; }}; }}")
                 stack.callback(host.run, "nft", "delete table ip lab")

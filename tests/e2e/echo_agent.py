@@ -10,6 +10,7 @@ import ctypes
 import errno
 import json
 import os
+import random
 import sys
 import threading
 import uuid
@@ -18,7 +19,7 @@ from typing import Any
 
 import posthaste
 
-TIMEOUT = 30
+TIMEOUT = 60  # seconds; it only catches a hang
 PH_CONFLICT = 14
 Notify = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_char_p)
 
@@ -136,8 +137,9 @@ def main() -> None:
             say("taken")
 
     threading.Thread(target=serve, daemon=True).start()
+    numbers = random.Random(1)
     for to, size in map(str.split, sys.stdin):
-        data = os.urandom(int(size))
+        data = numbers.randbytes(int(size))
         say(f"answer {'same' if agent.request(to, data) == data else 'differs'}")
     if forever:
         threading.Event().wait()

@@ -9,10 +9,12 @@ import subprocess
 
 import pytest
 
-from lab.link import PATIENCE_SECONDS, Link, await_offers
+from lab.link import Link, await_offers
 from lab.link_site import listening_router
+from lab.timing import HANG_SECONDS
 
 NAME = "a/stream"
+DICE = random.Random(1)
 
 
 class Host:
@@ -47,11 +49,11 @@ class Host:
     def call(self, *words, data=b""):
         """Runs `connect` to its end. Returns its status, its output and its last line."""
         link = self.stdio(*words)
-        output, _ = link.process.communicate(data, timeout=2 * PATIENCE_SECONDS)
+        output, _ = link.process.communicate(data, timeout=HANG_SECONDS)
         return link.wait(), output, link.lines()[-1]
 
     def keep(self, sock):
-        sock.settimeout(PATIENCE_SECONDS)
+        sock.settimeout(HANG_SECONDS)
         self.lab.closing.append(sock)
         return sock
 
@@ -96,7 +98,7 @@ class Caller:
     def reach(self, *servers):
         """A new connection: the server that gets it, the client's end and the server's end."""
         near = self.dial(b"first")
-        ready = select.select([*servers, near], [], [], PATIENCE_SECONDS)[0]
+        ready = select.select([*servers, near], [], [], HANG_SECONDS)[0]
         assert len(ready) == 1 and near not in ready, self.link.text()
         far = ready[0].accept()
         assert receive(far, 5) == b"first"
@@ -123,7 +125,7 @@ def receive(sock, count=-1):
 
 def transfer(sender, receiver, count=100, meanwhile=None):
     """Random bytes must arrive unchanged. `meanwhile` is called after a tenth of them."""
-    data = random.randbytes(count)
+    data = DICE.randbytes(count)
     with concurrent.futures.ThreadPoolExecutor(1) as thread:
         sent = thread.submit(sender.sendall, data)
         first = receive(receiver, count // 10)

@@ -9,13 +9,14 @@ import textwrap
 from typing import Any
 
 from lab.hosts import CLIENT, TwoHosts
+from lab.timing import HANG_SECONDS
 
 sys.path.insert(0, str(CLIENT))
 
-PATIENCE = 30.0  # seconds for what must happen
-HEAD = """
+PATIENCE = HANG_SECONDS  # seconds for what must happen
+HEAD = f"""
 import asyncio, os, signal, sys, threading, time, posthaste
-ROUTER, MIB = sys.argv[1], 2**20
+ROUTER, MIB, PATIENCE = sys.argv[1], 2**20, {PATIENCE}
 def say(*words):
     os.write(1, (" ".join(map(str, words)) + "\\n").encode())
 def outcome(call, *arguments, **options):
@@ -41,12 +42,12 @@ class Program:
         self.process = hosts.start(host, sys.executable, "-Bc", HEAD + textwrap.dedent(source),
                                    "ROUTER", *words, stdin=subprocess.PIPE, **options)
 
-    def line(self) -> str:
+    def line(self, seconds: float = PATIENCE) -> str:
         """The next line that it says."""
         assert self.process.stdout is not None
         said = b""
         while not said.endswith(b"\n"):
-            assert select.select([self.process.stdout], [], [], PATIENCE)[0], "it says nothing"
+            assert select.select([self.process.stdout], [], [], seconds)[0], "it says nothing"
             byte = self.process.stdout.buffer.raw.read(1)  # type: ignore[attr-defined]
             assert byte, "it has ended"
             said += byte

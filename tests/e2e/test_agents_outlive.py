@@ -6,9 +6,10 @@ import pytest
 
 import posthaste
 from lab.namespaces import wait_until
-from lab.site import R1, R2, R3, SHARED, Site, new_id
-from lab.stalls import undecided_by_stalls
-from site_echoes import ALL, NEW, PATIENCE, Echoes
+from lab.site import R1, R2, R3, SHARED, new_id
+from site_echoes import ALL, NEW, PATIENCE
+
+pytestmark = pytest.mark.timed
 
 
 def test_agents_at_the_shared_address_outlive_a_pause_of_the_master(echoes):
@@ -41,10 +42,8 @@ def test_agents_follow_a_new_address_of_their_host(echoes):
 
 
 @pytest.mark.parametrize("router", [R1, R2], ids=["same router", "other router"])
-@undecided_by_stalls
-def test_a_successor_ends_a_process_only_while_it_lives(lab, build, earlier_clients, router):
+def test_a_successor_ends_a_process_only_while_it_lives(echoes, router):
     """If a router stalls, the first process registers again, and so takes the id back."""
-    echoes = Echoes(Site(lab).start(), build, earlier_clients)
     keys = [echoes.site.lab.folder / f"{client}.pem" for client in ALL]
     first = [echoes.launch(client, R1, key_file=key) for client, key in zip(ALL, keys)]
 

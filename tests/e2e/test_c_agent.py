@@ -8,6 +8,7 @@ import time
 import pytest
 
 from lab.hosts import CLIENT
+from lab.timing import HANG_SECONDS
 
 sys.path.insert(0, str(CLIENT / "conformance"))
 import suite  # noqa: E402
@@ -31,7 +32,7 @@ class Silence(suite.Bench):
         self.thread.start()
 
     def serve(self):
-        while (frame := self.receive(20)) is not None:
+        while (frame := self.receive(HANG_SECONDS)) is not None:
             if frame.type in (suite.REGISTER, suite.DEREGISTER):
                 self.acknowledge(frame, 30_000)
             if frame.type == suite.DEREGISTER:
@@ -60,7 +61,7 @@ def agent_at_a_silent_router(library):
     assert agent
     yield agent
     library.ph_close(agent)
-    router.thread.join(20)
+    router.thread.join(HANG_SECONDS)
     router.close()
 
 
@@ -84,6 +85,7 @@ def test_what_cannot_be_sent_is_refused_at_once(library, agent):
     assert request(library, agent, library.ph_to(b"a"), bytes(11 << 20)) == TOO_LARGE
 
 
+@pytest.mark.timed
 def test_calls_return_in_time_while_nothing_arrives(library, agent):
     peer = library.ph_to(b"10000000-0000-4000-8000-000000000002")
     results = []

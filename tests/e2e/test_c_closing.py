@@ -21,6 +21,7 @@ def messages_before_the_end(router):
             if frame.type == suite.MESSAGE]
 
 
+@pytest.mark.timed
 def test_closing_waits_while_a_message_makes_progress(program):
     """The receiver grants 30 fragments a second, so the message takes longer than the silence after
     which the agent gives up."""
@@ -45,6 +46,7 @@ def test_closing_waits_while_a_message_makes_progress(program):
     assert counts == {len(arrived)}
 
 
+@pytest.mark.timed
 def test_messages_that_wait_for_others_leave_first(program):
     with MockRouter(MockRouter.report) as router:
         run_scenario(program, "small_messages", router)

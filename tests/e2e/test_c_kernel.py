@@ -92,7 +92,7 @@ def compiled_program(build, tmp_path_factory):
 
 
 def started(program, name, relay, *prefix):
-    return Scenario(*prefix, program, name, "127.0.0.1", relay.port, seconds=2 * PATIENCE)
+    return Scenario(*prefix, program, name, "127.0.0.1", relay.port)
 
 
 def ask_until(scenario, condition):
@@ -114,6 +114,7 @@ def test_long_messages_leave_and_arrive_in_trains(program):
         end(scenario)
 
 
+@pytest.mark.timed
 def test_packs_of_messages_of_mixed_lengths_form_trains(program):
     with Relay() as relay, started(program, "mixed_lengths", relay) as scenario:
         ask_until(scenario, lambda: relay.longest_train > 30_000)
@@ -140,6 +141,7 @@ def test_requests_outlast_a_change_to_a_router_that_loses_trains(program):
         end(scenario)
 
 
+@pytest.mark.timed
 def test_messages_that_are_sent_once_outlast_such_a_change(program):
     with Relay() as relay, started(program, "bursts_sent_once", relay):
         wait_until(lambda: relay.trains[suite.MESSAGE], PATIENCE, "a train")
@@ -166,6 +168,7 @@ def test_a_device_with_a_small_mtu_takes_the_datagrams_singly(program, lab):
         end(scenario)
 
 
+@pytest.mark.timed
 def test_long_messages_fit_the_buffers_of_a_default_linux(program):
     """Copies after a stall may overflow a buffer, so ten requests in a row must have no loss."""
     setting = "env", f"POSTHASTE_SOCKET_BUFFER={DEFAULT_BUFFER}"
@@ -181,10 +184,11 @@ def test_long_messages_fit_the_buffers_of_a_default_linux(program):
         end(scenario)
 
 
-@pytest.mark.parametrize("name", ["the_thread_sleeps_on", "the_thread_takes_over",
-                                  "threads_share_agents", "cancelled_readers",
-                                  "handlers_of_both_kinds", "answers_do_not_wait_for_a_handler",
-                                  "a_signal_handler_holds_the_reader_up"])
+@pytest.mark.parametrize("name", [
+    pytest.param("the_thread_sleeps_on", marks=pytest.mark.timed), "the_thread_takes_over",
+    "threads_share_agents", "cancelled_readers", "handlers_of_both_kinds",
+    "answers_do_not_wait_for_a_handler",
+    pytest.param("a_signal_handler_holds_the_reader_up", marks=pytest.mark.timed)])
 def test_callers_read_the_socket(program, name):
     if name == "cancelled_readers" and "sanitize=thread" in os.environ.get("CC", ""):
         pytest.skip("ThreadSanitizer sees no locks in a thread that is cancelled in ppoll()")
@@ -192,6 +196,7 @@ def test_callers_read_the_socket(program, name):
         run_scenario(program, name, relay)
 
 
+@pytest.mark.slow
 def test_an_agent_is_small(program):
     def resident_kb():
         status = pathlib.Path(f"/proc/{scenario.process.pid}/status").read_text()

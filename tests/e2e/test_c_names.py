@@ -4,7 +4,8 @@ import socket
 
 import pytest
 
-from c_programs import Scenario, program_of, suite
+from c_programs import MockRouter, Scenario, program_of, suite
+from lab.namespaces import wait_until
 
 
 @pytest.fixture(name="program", scope="module")
@@ -40,6 +41,15 @@ def end(bench, scenario):
     assert scenario.process.wait() == 0
 
 
+def test_a_router_is_found_by_its_name(program):
+    with MockRouter() as router, \
+            Scenario(program, "stays_until_told", "box.test", router.port) as scenario:
+        scenario.expect("box.test")
+        scenario.go_on("127.0.0.1")
+        assert wait_until(lambda: router.frames, what="a register")[0].type == suite.REGISTER
+
+
+@pytest.mark.timed
 def test_all_addresses_of_a_name_are_tried(program, bench):
     with start(program, bench, "box.test") as scenario:
         scenario.expect("box.test")
@@ -48,6 +58,7 @@ def test_all_addresses_of_a_name_are_tried(program, bench):
         end(bench, scenario)
 
 
+@pytest.mark.timed
 def test_the_name_of_a_lost_router_is_looked_up_again(program, bench):
     with start(program, bench, "box.test") as scenario:
         scenario.expect("box.test")
@@ -62,6 +73,7 @@ def test_the_name_of_a_lost_router_is_looked_up_again(program, bench):
                      frame.type == suite.DEREGISTER and bench.router is bench.sockets[1])
 
 
+@pytest.mark.timed
 def test_a_lookup_without_an_answer_stops_neither_start_nor_heartbeats_nor_end(program, bench):
     with start(program, bench, "slow.test,127.0.0.2") as scenario:
         scenario.expect("slow.test")

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What a C agent offers, how its callers choose a provider, and how it learns of its state."""
+import contextlib
 import struct
 
 import pytest
 
-from c_programs import Scenario, program_of, suite
+from c_programs import PatientBench, Scenario, program_of, suite
 from lab.hosts import TwoHosts
 from lab.namespaces import wait_until
 
@@ -26,15 +27,15 @@ def routers_on_the_loopback_interface():
                                   "strategies_conversations_and_drain"])
 def test_through_a_router(program, lab, build, name):
     hosts = TwoHosts(lab, build)
-    with Scenario(*hosts.hosts["a"].command(program, name, hosts.addresses["a"], 0),
-                  seconds=60) as scenario:
+    with Scenario(*hosts.hosts["a"].command(program, name, hosts.addresses["a"], 0)) as scenario:
         while (line := scenario.process.stdout.readline()) == "offered\n":
-            wait_until(lambda: hosts.router.command("show", "capabilities")["waiting"] == 0, 10.0,
-                       "workers know the offers")
+            wait_until(lambda: hosts.router.command("show", "capabilities")["waiting"] == 0,
+                       what="workers know the offers")
             scenario.go_on()
         assert line == "done\n" and scenario.process.wait() == 0
 
 
+@pytest.mark.timed
 def test_the_program_is_told_of_each_state(program, bench):
     with Scenario(program, "states", "127.0.0.1", bench.port) as scenario:
         bench.register().quiet = True
@@ -48,13 +49,14 @@ def test_the_program_is_told_of_each_state(program, bench):
         scenario.finish()
 
 
-def test_a_message_keeps_its_capability_if_its_last_fragment_comes_first(program, bench):
+def test_a_message_keeps_its_capability_if_its_last_fragment_comes_first(program):
     def fragment(index, addressing, destination):
         return suite.Frame(suite.MESSAGE, suite.REQUEST, addressing,
                            suite.FRAGMENT | suite.ACKNOWLEDGE, destination, suite.PEER, 5, 6,
                            ((2, struct.pack("!HH", index, 2)),), b"data")
 
-    with Scenario(program, "tell_names", "127.0.0.1", bench.port):
+    with contextlib.closing(PatientBench(["true"])) as bench, \
+            Scenario(program, "tell_names", "127.0.0.1", bench.port):
         bench.register().send(fragment(1, 1, suite.ECHO))
         bench.expect("a report", lambda frame: frame.flags & suite.REPORT)
         for index in (0, 1):

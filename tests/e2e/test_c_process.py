@@ -39,6 +39,7 @@ def test_a_child_does_not_keep_the_port_of_a_dead_parent_open(program):
         scenario.expect("done")
 
 
+@pytest.mark.timed
 def test_calls_end_by_their_timeout_while_the_socket_is_full(program, lab):
     host = lab.namespace("a")
     with host.entered():

@@ -6,15 +6,15 @@ import uuid
 
 import pytest
 
-from client_peers import KINDS, PAIRS, Peers, padded, programs_of
+from client_peers import EACH_PAIR, KINDS, PAIRS, Peers, padded, programs_of
 from lab.hosts import TwoHosts
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
 from python_programs import PATIENCE, Program
 
-EACH_PAIR = pytest.mark.parametrize("calling, providing", PAIRS)
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 GUARDED = "guarded/work"  # a policy drops its messages with the word "virus"
+SCAN = "scan/all"  # another policy redirects those with the word "suspect" to this capability
 
 
 @pytest.fixture(name="shared", scope="module")
@@ -25,10 +25,12 @@ def hosts_and_programs(build, tmp_path_factory):
         router, tags = hosts.router, {"source_check": "tag"}
         assert router.stop() == 0
         router.configure([*router.sections, ("port edge0", tags), ("port edge1", tags), (
-            "policy guard", {"expression": "virus", "capability": GUARDED, "action": "drop"})])
+            "policy guard", {"expression": "virus", "capability": GUARDED, "action": "drop"}), (
+            "policy scan", {"expression": "suspect", "capability": GUARDED, "action": "redirect",
+                            "redirect": SCAN})])
         router.start()
         programs = programs_of(build, tmp_path_factory.mktemp("programs"))
-        wait_until(lambda: router.command("show", "policies")["state"] != "compiling", PATIENCE)
+        wait_until(lambda: router.command("show", "policies")["state"] != "compiling")
         yield hosts, programs
         assert lab.stop() == {"r": 0}
 
@@ -41,10 +43,11 @@ def peers_of_one_test(shared):
 
 @EACH_PAIR
 @pytest.mark.parametrize("by_id", [False, True], ids=["conversation", "id"])
-def test_messages_of_mixed_sizes_keep_their_order_under_loss(peers, calling, providing, by_id):
+@pytest.mark.parametrize("loss", [0, pytest.param(3, marks=pytest.mark.slow)])
+def test_messages_of_mixed_sizes_keep_their_order(peers, calling, providing, by_id, loss):
     provider, caller = peers.provider(providing), peers.caller(calling)
     sizes = random.Random(1).choices([4, 100, 1_350, 3_000, 60_000], [20, 10, 5, 3, 1], k=300)
-    with peers.losing(3):
+    with peers.losing(loss):
         caller.post(provider.id if by_id else peers.name, sizes, conversation=0 if by_id else 7)
         assert caller.outcome().name == "ok"
     assert [provider.got()[:2] for _ in sizes] == [(str(n), size) for n, size in enumerate(sizes)]
@@ -52,6 +55,7 @@ def test_messages_of_mixed_sizes_keep_their_order_under_loss(peers, calling, pro
     assert provider.got().word == "last"
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("calling, providing, mode, ending", [
     *((*pair, "", "cancelled") for pair in PAIRS), ("c", "asyncio", "cancellable", "interrupted")])
 def test_a_handler_learns_of_the_deadline_and_of_a_caller_that_closes(peers, calling, providing,
@@ -70,6 +74,7 @@ def test_a_handler_learns_of_the_deadline_and_of_a_caller_that_closes(peers, cal
     provider.expect(ending)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("providing, mode, ending", [
     *((kind, "", "cancelled") for kind in KINDS), ("asyncio", "cancellable", "interrupted")])
 def test_a_handler_learns_that_the_task_of_its_caller_is_cancelled(peers, providing, mode, ending):
@@ -91,6 +96,7 @@ def test_a_handler_learns_that_the_task_of_its_caller_is_cancelled(peers, provid
     caller.lines()
 
 
+@pytest.mark.timed
 @EACH_PAIR
 def test_a_provider_that_was_stopped_does_not_begin_expired_requests(peers, calling, providing):
     provider, caller = peers.provider(providing), peers.caller(calling)
@@ -118,6 +124,7 @@ def test_the_request_of_a_killed_provider_is_repeated_if_allowed(peers, calling,
                                     ("ok", True, other.id))
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("calling", ["blocking", "c"])
 def test_the_request_of_a_silent_provider_is_repeated_if_allowed(peers, calling):
     provider, caller = peers.provider("c"), peers.caller(calling)
@@ -156,6 +163,16 @@ def test_a_policy_holds_for_a_conversation_that_has_its_provider(peers, calling)
     assert [provider.got().word for _ in range(2)] == ["first", "withdraw"]
 
 
+@pytest.mark.parametrize("calling", ["blocking", "c"])
+def test_a_redirected_request_of_any_size_is_answered_by_the_other_capability(peers, calling):
+    provider, scanner = (peers.provider("c", offer=name) for name in (GUARDED, SCAN))
+    caller = peers.caller(calling)
+    for text in ("suspect", "." * 5_000 + "suspect"):
+        assert caller.request(GUARDED, text)[:4] == ("ok", True, scanner.id, text.encode())
+    assert [caller.request(name, "withdraw").name for name in (GUARDED, SCAN)] == ["ok"] * 2
+    assert provider.got().word == "withdraw"
+
+
 @EACH_PAIR
 def test_a_pattern_covers_names_that_come_to_the_id(peers, calling, providing):
     provider = peers.provider(providing, offer=f"{peers.name}/[a-c]*")
@@ -166,18 +183,20 @@ def test_a_pattern_covers_names_that_come_to_the_id(peers, calling, providing):
     assert [provider.got().capability for _ in range(3)] == [name] * 3
 
 
+@pytest.mark.slow
 @EACH_PAIR
 def test_the_fullest_header_leaves_room_for_data_of_any_size(peers, calling, providing):
     name = peers.name.ljust(100, "x")
     provider, caller = peers.provider(providing, offer=name), peers.caller(calling)
     for size in (*range(1_180, 1_440, 3), 100_000):
-        answer = caller.request(name, "hello", size, conversation=7, trace=TRACE, timeout=10)
+        answer = caller.request(name, "hello", size, conversation=7, trace=TRACE)
         assert (answer.name, answer.data) == ("ok", padded("hello", size))
         assert provider.got() == ("hello", size, 7, name, TRACE)
     caller.begin("stream", name, "count 3 5000", conversation=7, trace=TRACE, headers={"a": "b"})
     assert [len(part.data) for part in caller.rest()[0]] == [5_000] * 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("calling", ["blocking", "c"])
 def test_a_slow_c_consumer_holds_its_sender_back_and_loses_nothing(peers, calling):
     provider, caller = peers.provider("c"), peers.caller(calling)
@@ -192,6 +211,7 @@ def test_a_slow_c_consumer_holds_its_sender_back_and_loses_nothing(peers, callin
     assert [provider.got()[:2] for _ in sizes] == [(str(n), size) for n, size in enumerate(sizes)]
 
 
+@pytest.mark.slow
 def test_a_wrong_argument_leaves_nothing_behind(peers):
     peers.provider("c")
     assert Program(peers.hosts, "a", """

@@ -17,7 +17,7 @@ import pytest
 from lab.hosts import CLIENT, TwoHosts
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
-from lab.stalls import undecided_by_stalls
+from lab.timing import HANG_SECONDS
 from lab.tshark import DISSECTOR, read_fields
 
 sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance")]
@@ -30,7 +30,7 @@ ECHO_AGENT = pathlib.Path(__file__).with_name("echo_agent.py")
 COMMAND = sys.executable, "-m", "posthaste"
 FIXED_ID = "10000000-0000-4000-8000-0000000000aa"
 OLD_SECRET, NEW_SECRET = b"old-" * 8, b"new#" * 64
-PATIENCE = 40.0
+PATIENCE = HANG_SECONDS
 
 
 class Agent:
@@ -103,8 +103,9 @@ def configure(hosts: TwoHosts, secrets: pathlib.Path | None = None, **keys: str)
     hosts.router.start()
 
 
-@pytest.mark.parametrize("tags", [{}, {"source_check": "tag"}], ids=["plain", "tags"])
-@pytest.mark.parametrize("identity", ["open", "token", "key"])
+@pytest.mark.parametrize("tags", [pytest.param({}, id="plain", marks=pytest.mark.slow),
+                                  pytest.param({"source_check": "tag"}, id="tags")])
+@pytest.mark.parametrize("identity", [pytest.param("open", marks=pytest.mark.slow), "token", "key"])
 def test_both_clients_exchange_messages_of_all_sizes_and_deregister(
         hosts: TwoHosts, tmp_path: pathlib.Path, identity: str, tags: dict[str, str]) -> None:
     secret = {"secret_file": write(tmp_path / "secret", OLD_SECRET)} if identity == "token" else {}
@@ -127,14 +128,13 @@ def test_both_clients_exchange_messages_of_all_sizes_and_deregister(
     assert hosts.router.agents() == {}
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("host", ["a", "b"], ids=["same host", "other host"])
 @pytest.mark.parametrize("options", [{}, {"id": FIXED_ID}], ids=["key id", "fixed id"])
-@undecided_by_stalls
 def test_the_key_moves_an_id_while_the_old_process_lives(
-        lab: Laboratory, build: pathlib.Path, tmp_path: pathlib.Path, language: str, host: str,
+        hosts: TwoHosts, tmp_path: pathlib.Path, language: str, host: str,
         options: dict[str, str]) -> None:
     """If the router stalls, the old process registers again, and so takes the id back."""
-    hosts = TwoHosts(lab, build)
     key = tmp_path / "key.pem"
     old = Agent(hosts, "a", language, key_file=key, **options).registered()
     assert [*tmp_path.iterdir()] == [key] and key.stat().st_mode & 0o777 == 0o600
@@ -147,12 +147,14 @@ def test_the_key_moves_an_id_while_the_old_process_lives(
     assert Agent(hosts, "a", language).registered().reaches(new.id)
 
 
+@pytest.mark.slow
 def test_a_default_id_can_be_kept_for_a_later_run(hosts: TwoHosts, language: str) -> None:
     first = Agent(hosts, "a", language).registered()
     first.close()
     assert Agent(hosts, "b", language, id=first.id).registered().id == first.id
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("host", ["a", "b"], ids=["same host", "other host"])
 def test_a_clone_without_the_key_is_refused_and_the_holder_is_told(
         hosts: TwoHosts, language: str, host: str) -> None:
@@ -162,6 +164,7 @@ def test_a_clone_without_the_key_is_refused_and_the_holder_is_told(
     assert Agent(hosts, "b", language).registered().reaches(FIXED_ID)
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("end", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "silent"])
 def test_a_fixed_id_passes_to_a_new_key_when_its_holder_is_gone(
         hosts: TwoHosts, language: str, end: int) -> None:
@@ -172,6 +175,7 @@ def test_a_fixed_id_passes_to_a_new_key_when_its_holder_is_gone(
     assert Agent(hosts, "b", language).registered().reaches(FIXED_ID)
 
 
+@pytest.mark.slow
 def test_a_port_refuses_an_agent_without_the_proof_that_it_asks_for(
         hosts: TwoHosts, tmp_path: pathlib.Path, language: str) -> None:
     configure(hosts, identity="key")
@@ -183,6 +187,7 @@ def test_a_port_refuses_an_agent_without_the_proof_that_it_asks_for(
     assert hosts.router.agents() == {}
 
 
+@pytest.mark.slow
 def test_running_agents_follow_a_new_secret_and_keep_it_without_the_file(
         hosts: TwoHosts, tmp_path: pathlib.Path) -> None:
     at_router, at_agents = (write(tmp_path / name, OLD_SECRET) for name in ("router", "agents"))
@@ -196,11 +201,12 @@ def test_running_agents_follow_a_new_secret_and_keep_it_without_the_file(
         assert one.reaches(two.id)
     for _ in range(2):  # only a new register gives a new router the key for the tags
         configure(hosts)
-        wait_until(lambda: len(hosts.router.agents()) == 2, PATIENCE, "both have registered")
+        wait_until(lambda: len(hosts.router.agents()) == 2, what="both have registered")
         assert one.reaches(two.id)
         at_agents.unlink(missing_ok=True)
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("store", [False, True], ids=["without a store", "with a store"])
 def test_a_request_survives_a_restart_of_a_router_with_tags(hosts: TwoHosts, language: str,
                                                             store: bool) -> None:
@@ -229,6 +235,7 @@ def test_a_key_of_openssl_has_the_same_id_everywhere(hosts: TwoHosts,
     assert Agent(hosts, "a", "c", key_file=key).registered().id == str(wanted)
 
 
+@pytest.mark.slow
 def test_processes_that_create_a_key_file_at_once_get_the_same_key(hosts: TwoHosts,
                                                                    tmp_path: pathlib.Path) -> None:
     processes = [hosts.start("a", *COMMAND, "id", "--key-file", tmp_path / "key") for _ in range(4)]
@@ -236,6 +243,7 @@ def test_processes_that_create_a_key_file_at_once_get_the_same_key(hosts: TwoHos
         f"{posthaste.key_id(tmp_path / 'key')}\n"}
 
 
+@pytest.mark.slow
 def test_a_key_file_gives_the_same_id_with_each_kind_of_line_end(
         hosts: TwoHosts, tmp_path: pathlib.Path, language: str) -> None:
     expected = posthaste.key_id(path := tmp_path / "key")
@@ -246,6 +254,7 @@ def test_a_key_file_gives_the_same_id_with_each_kind_of_line_end(
         agent.close()
 
 
+@pytest.mark.slow
 def test_an_unusable_file_or_id_is_refused_with_the_cause(
         hosts: TwoHosts, tmp_path: pathlib.Path, language: str) -> None:
     def cause(**options: Any) -> str:
@@ -269,6 +278,7 @@ def test_an_unusable_file_or_id_is_refused_with_the_cause(
     assert "needs its key file" in cause(id=uuid.UUID(bytes=key_id(bytes(32))))
 
 
+@pytest.mark.timed
 def test_the_command_tells_both_ends_of_a_conflict(hosts: TwoHosts, tmp_path: pathlib.Path) -> None:
     secret = write(tmp_path / "secret", OLD_SECRET)
     configure(hosts, secret, identity="token")
@@ -292,6 +302,7 @@ except posthaste.IdentityError as error:
 """
 
 
+@pytest.mark.slow
 def test_python_works_without_libcrypto_unless_a_file_is_named(hosts: TwoHosts,
                                                                tmp_path: pathlib.Path) -> None:
     echo = Agent(hosts, "b", "c").registered()
@@ -300,6 +311,7 @@ def test_python_works_without_libcrypto_unless_a_file_is_named(hosts: TwoHosts,
         "4 b'x'\nkeys and secrets need OpenSSL's libcrypto, version 3 or later\n"
 
 
+@pytest.mark.timed
 def test_python_tags_messages_for_the_old_router_until_the_new_one_acknowledges() -> None:
     adapter = [sys.executable, str(CLIENT / "conformance/adapter.py")]
     with contextlib.closing(harness.Bench(adapter)) as bench:
@@ -316,6 +328,7 @@ def test_python_tags_messages_for_the_old_router_until_the_new_one_acknowledges(
     assert not after.tlvs
 
 
+@pytest.mark.slow
 def test_the_dissector_shows_proofs_and_reasons(tmp_path: pathlib.Path) -> None:
     tlvs = (43, b"k" * 32), (44, b"c" * 24), (45, b"x" * 32), (46, b"i" * 8 + b"t" * 16), \
         (47, b"s" * 64), (5, b"\7id in use")

@@ -6,7 +6,7 @@ from client_peers import PAIRS, Peers, earlier_programs_of, programs_of
 from lab.hosts import TwoHosts
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
-from python_programs import PATIENCE, Program
+from python_programs import Program
 
 COUNT = 1_500
 GUARDED = "guarded/work"  # a policy drops its message number 1234, and sees 8 bytes of each
@@ -20,7 +20,7 @@ def guarded_hosts(lab, build, **more):
         "expression": "^1234", "depth": 8, "capability": GUARDED, "action": "drop"}),
         *more.items()])
     router.start()
-    wait_until(lambda: router.command("show", "policies")["state"] != "compiling", PATIENCE)
+    wait_until(lambda: router.command("show", "policies")["state"] != "compiling")
     return hosts
 
 
@@ -52,7 +52,7 @@ def got_by(providers, count):
             while not provider.said.empty():
                 own.append(provider.got())
         return sum(map(len, got)) >= count
-    wait_until(complete, PATIENCE, f"{count} messages have come")
+    wait_until(complete, what=f"{count} messages have come")
     return got
 
 
@@ -60,6 +60,7 @@ def numbers(*lists):
     return sorted(int(got.word) for each in lists for got in each)
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("calling, providing", PAIRS)
 def test_providers_of_a_pattern_share_a_stream_and_learn_the_name(peers, calling, providing):
     pattern = peers.name.replace("work", "*")
@@ -101,6 +102,7 @@ async def stream(caller, name, count, **options):
 """
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("strategy, least, most", [
     ("weighted", 0.6, 0.9), ("priority", 1, 1), ("least-loaded", 0, 0.4)])
 def test_a_packed_stream_follows_its_strategy(peers, strategy, least, most):
@@ -119,6 +121,7 @@ asyncio.run(main(*sys.argv[2:]))
     assert least <= float(share) <= most
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("conversation", [None, 7])
 def test_a_stream_leaves_a_provider_that_withdraws(peers, conversation):
     assert Program(peers.hosts, "b", STREAMING + f"""
@@ -135,6 +138,7 @@ asyncio.run(main(sys.argv[2]))
 """, peers.name).lines() == ["True"]
 
 
+@pytest.mark.timed
 def test_a_provider_that_reads_single_frames_gets_no_pack(peers):
     assert Program(peers.hosts, "b", STREAMING + """
 import posthaste_client
@@ -154,7 +158,7 @@ asyncio.run(main(sys.argv[2]))
 """, peers.name).lines() == ["True True"]
 
 
-@pytest.mark.parametrize("conversation", [0, 7])
+@pytest.mark.parametrize("conversation", [0, pytest.param(7, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("calling, providing", PAIRS[1:])
 def test_a_policy_stops_one_message_of_a_stream(peers, calling, providing, conversation):
     provider, caller = peers.provider(providing, offer=GUARDED), peers.caller(calling)

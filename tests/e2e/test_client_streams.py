@@ -2,12 +2,11 @@
 """Answers in parts, headers and gather, between clients of each kind and through a router."""
 import pytest
 
-from client_peers import KINDS, PAIRS, Peers, padded, programs_of
+from client_peers import EACH_PAIR, KINDS, PAIRS, Peers, padded, programs_of
 from lab.hosts import TwoHosts
 from lab.laboratory import Laboratory
 from python_programs import PATIENCE, Program
 
-EACH_PAIR = pytest.mark.parametrize("calling, providing", PAIRS)
 ENDLESS = 10**9
 PARTS_MAX, HEADERS_BYTES_MAX = 256, 16_384
 
@@ -26,10 +25,11 @@ def peers_of_one_test(shared):
 
 
 @pytest.mark.parametrize("calling, providing", [*PAIRS, ("c", "c")])
-def test_parts_come_in_order_under_loss(peers, calling, providing):
+@pytest.mark.parametrize("loss", [0, pytest.param(2, marks=pytest.mark.slow)])
+def test_parts_come_in_order(peers, calling, providing, loss):
     peers.provider(providing)
     caller = peers.caller(calling)
-    with peers.losing(2):
+    with peers.losing(loss):
         for count, size in ((0, 0), (600, 10), (7, 200_000)):
             caller.begin("stream", peers.name, f"count {count} {size}")
             parts, end = caller.rest()
@@ -59,6 +59,7 @@ def test_a_failure_follows_the_parts_before_it(peers, calling, providing):
     assert end.data.endswith(b"broken")
 
 
+@pytest.mark.timed
 @EACH_PAIR
 def test_a_provider_that_closes_delivers_its_parts_and_ends_the_stream(peers, calling, providing):
     provider, caller = peers.provider(providing), peers.caller(calling)
@@ -68,6 +69,7 @@ def test_a_provider_that_closes_delivers_its_parts_and_ends_the_stream(peers, ca
     assert provider.process.wait(PATIENCE) == 0
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("providing", ["blocking", "c"])
 def test_closing_in_another_thread_ends_a_stream_that_is_still_read(peers, providing, capfd):
     provider, caller = peers.provider(providing), peers.caller("c")
@@ -82,6 +84,7 @@ def test_closing_in_another_thread_ends_a_stream_that_is_still_read(peers, provi
     assert "Traceback" not in capfd.readouterr().err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("providing", KINDS)
 def test_a_provider_stops_when_its_caller_is_killed(peers, providing):
     provider, caller = peers.provider(providing), peers.caller("c")
@@ -92,6 +95,7 @@ def test_a_provider_stops_when_its_caller_is_killed(peers, providing):
     provider.expect("stopped")
 
 
+@pytest.mark.slow
 @EACH_PAIR
 def test_a_caller_that_closes_stops_its_provider(peers, calling, providing):
     provider, caller = peers.provider(providing), peers.caller(calling)
@@ -103,6 +107,7 @@ def test_a_caller_that_closes_stops_its_provider(peers, calling, providing):
     provider.expect("stopped")
 
 
+@pytest.mark.timed
 @EACH_PAIR
 def test_a_provider_waits_for_its_caller_until_the_timeout(peers, calling, providing):
     provider, caller = peers.provider(providing), peers.caller(calling)
@@ -114,6 +119,7 @@ def test_a_provider_waits_for_its_caller_until_the_timeout(peers, calling, provi
         assert caller.rest()[1][:2] == ("NoAnswer", True)
 
 
+@pytest.mark.slow
 @EACH_PAIR
 def test_a_stream_is_not_repeated_after_its_first_part(peers, calling, providing):
     provider, caller = peers.provider(providing), peers.caller(calling)
@@ -150,6 +156,7 @@ def test_headers_go_with_requests_and_answers(peers, calling, providing):
         assert caller.request(peers.name, headers=headers)[:2] == ("ValueError", False)
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("calling", KINDS)
 def test_gather_has_the_answer_or_the_error_of_each_provider(peers, calling):
     caller = peers.caller(calling)
@@ -169,6 +176,7 @@ def test_gather_without_providers_is_empty(peers, calling):
     assert peers.caller(calling).gather(peers.name) == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("blocking", [False, True], ids=["asyncio", "blocking"])
 def test_break_cancels_a_stream(peers, blocking):
     provider = peers.provider("c")
@@ -187,6 +195,7 @@ async def main():
     provider.expect("stopped")
 
 
+@pytest.mark.slow
 def test_several_tasks_may_send_parts_of_one_answer(peers):
     assert Program(peers.hosts, "a", """
         async def main():
@@ -194,6 +203,7 @@ def test_several_tasks_may_send_parts_of_one_answer(peers):
                 async def handle(message):
                     await asyncio.gather(*(agent.reply_part(message, bytes(MIB)) for _ in range(4)))
                 agent.serve(agent.id, handle)
-                say([len(part.data) // MIB async for part in caller.stream(agent.id, timeout=10)])
+                parts = caller.stream(agent.id, timeout=PATIENCE)
+                say([len(part.data) // MIB async for part in parts])
         asyncio.run(main())
         """).lines() == ["[1, 1, 1, 1]"]

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The client libraries through a real router, as users have them: in programs of their own."""
+import contextlib
 import json
 import os
 import re
@@ -10,12 +11,12 @@ import sys
 
 import pytest
 
+from c_programs import PatientBench, suite
 from lab.hosts import CLIENT, TwoHosts
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
 
 EXAMPLES = CLIENT / "examples"
-sys.path.insert(0, str(CLIENT / "conformance"))
-import suite  # noqa: E402  (its folder is no package)
 
 
 @pytest.fixture(name="hosts")
@@ -42,8 +43,8 @@ def example(name, hosts, folder):
 
 def needing(name: str, compiler: str):
     """An example whose compiler tools/bootstrap does not install."""
-    return pytest.param(name, marks=pytest.mark.skipif(not shutil.which(compiler),
-                                                       reason=f"{compiler} is not installed"))
+    return pytest.param(name, marks=[pytest.mark.slow, pytest.mark.skipif(
+        not shutil.which(compiler), reason=f"{compiler} is not installed")])
 
 
 def test_hello_takes_fifteen_lines_in_each_language():
@@ -52,19 +53,32 @@ def test_hello_takes_fifteen_lines_in_each_language():
         assert len(lines) <= 16, f"hello.{suffix}: 15 and the licence"
 
 
-@pytest.mark.parametrize("name", ["hello.py", "hello.c", "hello.cpp", needing("hello.rs", "rustc"),
-                                  needing("hello.go", "go")])
+@pytest.mark.parametrize("name", [
+    "hello.py", "hello.c", pytest.param("hello.cpp", marks=pytest.mark.slow),
+    needing("hello.rs", "rustc"), needing("hello.go", "go")])
 def test_hello_gets_its_answer(hosts, tmp_path, name):
     hosts.start("b", sys.executable, EXAMPLES / "greeter.py", "ROUTER")
     hosts.await_capability("greet/hello")
     assert hosts.run("a", *example(name, hosts, tmp_path), "ROUTER") == "hello Ada\n"
 
 
-@pytest.mark.parametrize("language", ["python", "c"])
-def test_clients_keep_to_the_protocol(language, build):
-    adapter = [sys.executable, CLIENT / "conformance/adapter.py"] if language == "python" else \
-        [build / "tools/client/conformance/client-adapter"]
-    results = suite.run([str(word) for word in adapter])
+@pytest.fixture(name="adapter", params=["python", "c"])
+def command_of_the_adapter(build, request):
+    if request.param == "python":
+        return [sys.executable, str(CLIENT / "conformance/adapter.py")]
+    return [str(build / "tools/client/conformance/client-adapter")]
+
+
+@pytest.mark.parametrize("scenario", [suite.garbage_is_ignored, suite.packed_messages_are_unpacked,
+                                      suite.fragments_are_put_together_and_asked_for])
+def test_clients_pass_the_scenarios_that_judge_no_time(adapter, scenario):
+    with contextlib.closing(PatientBench(adapter)) as bench:
+        scenario(bench)
+
+
+@pytest.mark.timed
+def test_clients_keep_to_the_protocol(adapter):
+    results = suite.run(adapter)
     assert not {name: reason for name, reason in results.items() if reason}
 
 
@@ -93,6 +107,7 @@ with posthaste.blocking.Agent(sys.argv[1], lease=1, on_state=lambda s, e: states
 """
 
 
+@pytest.mark.timed
 def test_an_agent_stays_registered_while_its_program_computes(hosts):
     assert hosts.script("a", BUSY).communicate(timeout=20)[0] == "['registered']\n"
     assert hosts.router.agents() == {}
@@ -108,6 +123,7 @@ asyncio.run(main())
 """
 
 
+@pytest.mark.timed
 def test_an_agent_is_back_two_seconds_after_its_router(hosts):
     agent = hosts.start("a", sys.executable, "-c", STATES, "ROUTER")
     assert agent.stdout.readline() == "registered\n"
@@ -116,6 +132,7 @@ def test_an_agent_is_back_two_seconds_after_its_router(hosts):
     wait_until(hosts.router.agents, 2.0, "the agent is registered again")
 
 
+@pytest.mark.timed
 def test_agents_follow_a_new_address_of_their_host(hosts):
     agent = hosts.start("a", sys.executable, "-c", STATES, "ROUTER")
     assert agent.stdout.readline() == "registered\n"
@@ -141,6 +158,7 @@ with agent:
 """
 
 
+@pytest.mark.slow
 def test_a_mebibyte_arrives_over_a_path_that_loses_frames(hosts):
     for host in hosts.hosts.values():
         host.run("nft", "table ip lab { chain in { type filter hook input priority 0; "
@@ -173,6 +191,7 @@ with posthaste.blocking.Agent(sys.argv[1]) as agent:
 """
 
 
+@pytest.mark.slow
 def test_no_job_is_lost_or_doubled_at_a_busy_worker(hosts):
     worker = hosts.script("b", WORKER)
     boss = hosts.script("a", BOSS, worker.stdout.readline().strip())
@@ -190,9 +209,9 @@ def test_the_command_serves_asks_sends_and_listens(hosts):
     agent = json.loads(listener.stdout.readline())["registered"]
     hosts.run("a", *command, "send", agent, "a word")
     assert json.loads(listener.stdout.readline())["data"] == "a word"
-    assert listener.wait(10) == 0
+    assert listener.wait(HANG_SECONDS) == 0
     server.terminate()
-    assert server.wait(10) == 0
+    assert server.wait(HANG_SECONDS) == 0
     assert hosts.router.agents() == {}
 
 
@@ -205,10 +224,12 @@ with posthaste_client.Agent(router=sys.argv[1]) as agent:
 """
 
 
+@pytest.mark.slow
 def test_the_single_file_client_works_beside_many_open_files(hosts):
     assert hosts.run("a", sys.executable, "-c", MANY_FILES, "ROUTER") == "True\n"
 
 
+@pytest.mark.slow
 def test_pip_installs_the_package_without_a_registry(tmp_path):
     subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-index", "--target",
                     tmp_path, CLIENT], check=True)

@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """posthaste-link with standard input and output, and the commands that `expose` starts."""
 import pathlib
-import random
 
 import pytest
 
 from lab.link import key_id
 from lab.namespaces import wait_until
-from link_ends import NAME, receive, reset
+from link_ends import DICE, NAME, receive, reset
 
 
 def runs(pid):
@@ -19,14 +18,14 @@ def runs(pid):
 
 def test_a_command_gets_all_input_and_then_its_end(laptop):
     laptop.expose("--", "sh", "-c", "cat; echo end")
-    for data in (b"", random.randbytes(5_000_000)):
+    for data in (b"", DICE.randbytes(5_000_000)):
         assert laptop.call(data=data)[:2] == (0, data + b"end\n")
 
 
 def test_standard_input_and_output_may_be_files(laptop, tmp_path):
     laptop.expose("--", "cat")
     original, copy = tmp_path / "original", tmp_path / "copy"
-    original.write_bytes(random.randbytes(1_000_000))
+    original.write_bytes(DICE.randbytes(1_000_000))
     with open(original, "rb") as stdin, open(copy, "wb") as stdout:
         assert laptop.link("connect", NAME, stdin=stdin, stdout=stdout).wait() == 0
     assert copy.read_bytes() == original.read_bytes()
@@ -63,7 +62,7 @@ def test_no_process_outlives_its_stream(laptop, how):
     assert runs(child)
     {"reset": lambda: reset(near), "connect is killed": caller.link.kill,
      "expose is stopped": provider.stop}[how]()
-    wait_until(lambda: not runs(child), 40, provider.text)
+    wait_until(lambda: not runs(child), what=provider.text)
 
 
 def test_connect_ends_when_its_client_has_died(laptop):

@@ -15,8 +15,9 @@ from lab.laboratory import ROOT
 from lab.link_site import LinkSite, Program
 from lab.namespaces import run
 from lab.sdk_programs import EVERYTHING_PORT, STDIO_STARTED, SdkPrograms, over_http
-from lab.stalls import undecided_by_stalls
 from testing import npm
+
+pytestmark = pytest.mark.slow
 
 A2A_PORT = 3003
 
@@ -60,8 +61,8 @@ def test_streamed_mcp_calls_outlive_the_crash_of_the_router(lab):
     assert calls.read() == ["ok"] * 10
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("dies", ["server", "host"])
-@undecided_by_stalls
 def test_no_new_mcp_client_fails_from_2_s_after_a_death(lab, dies):
     site, sdk = site_with_sdk(lab)
     (_, server), (_, hidden) = sdk.everything_over_http("mcp/http")

@@ -12,7 +12,8 @@ from link_ends import NAME, Server, await_reset, both_ways, receive
 @pytest.fixture(name="two")
 def two_providers(laptop):
     """A caller, the server that it has chosen, the other one, and the ends of a connection."""
-    servers, caller = {laptop.provider(), laptop.provider()}, laptop.caller()
+    endless = "--drain-timeout", 600  # so that no drain ends by its timeout during a test
+    servers, caller = {laptop.provider(*endless) for _ in range(2)}, laptop.caller(*endless)
     chosen, *ends = caller.reach(*servers)
     other, = servers - {chosen}
     return caller, chosen, other, ends
@@ -38,6 +39,7 @@ def test_spread_chooses_for_each_connection(laptop):
     assert len(caller.link.lines("^connected to")) == 2
 
 
+@pytest.mark.timed
 def test_a_stream_waits_for_its_provider_until_the_timeout(laptop):
     patient = laptop.caller("--timeout", 60).dial(b"early")
     status, _, line = laptop.call("--timeout", 0.5)
@@ -50,7 +52,7 @@ def test_a_name_is_offered_only_while_its_server_listens(laptop):
     def await_offer(wanted):
         wait_until(lambda: wanted == any(
             row["providers"] for row in laptop.router.command("show", "capabilities")[
-                "capabilities"]), 30)
+                "capabilities"]))
     server = Server(laptop)
     server.socket.close()
     provider = laptop.link("expose", NAME, "--allow-anyone", f"localhost:{server.port}")
@@ -85,6 +87,7 @@ def test_a_refused_opening_goes_to_another_provider_and_stays_there(two):
     assert caller.reach(chosen, other)[0] is other
 
 
+@pytest.mark.timed
 def test_bytes_that_a_server_has_got_go_to_no_other(laptop, two):
     """The caller never hears that the stream was accepted."""
     caller, chosen, other, ends = two
@@ -106,7 +109,9 @@ def test_bytes_that_a_server_has_got_go_to_no_other(laptop, two):
     assert got == b"pay" and not other.is_called()
 
 
-@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "silent"])
+@pytest.mark.parametrize("number", [
+    pytest.param(signal.SIGKILL, id="killed"),
+    pytest.param(signal.SIGSTOP, id="silent", marks=pytest.mark.timed)])
 def test_streams_of_a_lost_provider_are_reset_and_new_ones_go_to_another(two, number):
     caller, chosen, other, (near, _) = two
     chosen.link.signal(number)
@@ -115,6 +120,7 @@ def test_streams_of_a_lost_provider_are_reset_and_new_ones_go_to_another(two, nu
     both_ways(*caller.ends(other))
 
 
+@pytest.mark.timed
 def test_a_provider_that_restarts_with_its_key_is_kept(laptop, tmp_path):
     key = "--key-file", tmp_path / "key.pem"
     server, caller = laptop.provider(*key), laptop.caller()
@@ -137,7 +143,7 @@ def test_a_provider_that_drains_ends_after_its_last_stream(two):
     far.sendall(b"last")
     far.close()
     assert receive(near) == b"last"
-    assert chosen.link.wait(20) == 0 and not chosen.link.lines("^reset")
+    assert chosen.link.wait() == 0 and not chosen.link.lines("^reset")
 
 
 def test_a_caller_drains_until_a_second_signal(laptop, two):

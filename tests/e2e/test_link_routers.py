@@ -24,6 +24,7 @@ def across(site, tenant="a"):
             host_of(site, site.host(), SHARED, tenant=tenant).caller())
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("how", ["kill", "stop"])
 def test_a_stream_outlives_the_restart_of_its_only_router(laptop, how):
     server, caller = laptop.provider(), laptop.caller()
@@ -36,6 +37,7 @@ def test_a_stream_outlives_the_restart_of_its_only_router(laptop, how):
     assert receive(server.accept(), 5) == b"waits"
 
 
+@pytest.mark.timed
 def test_a_stream_outlives_the_moves_of_both_ends(lab):
     site = Site(lab).start()
     server, caller = across(site)
@@ -46,6 +48,7 @@ def test_a_stream_outlives_the_moves_of_both_ends(lab):
     assert [site.routers_of(uuid.UUID(end.link.id)) for end in (server, caller)] == [[3], [3]]
 
 
+@pytest.mark.timed
 def test_a_policy_cannot_read_a_stream_and_a_rate_limit_only_slows_it(lab):
     site = Site(lab, {"tenant a": {"agent_messages_per_second": 500}}, count=2).start()
     server, caller = across(site)
@@ -56,6 +59,7 @@ def test_a_policy_cannot_read_a_stream_and_a_rate_limit_only_slows_it(lab):
     assert site.routers[1].drops("rate_limited") > 0
 
 
+@pytest.mark.timed
 def test_an_access_rule_needs_to_admit_only_the_caller(lab):
     site = Site(lab, {"tenant a": {"accept_from": "b"}, "tenant b": {"accept_from": "b"}},
                 count=2).start()
@@ -77,6 +81,7 @@ def test_the_refusal_of_a_router_is_one_line(lab):
         assert line.startswith("the router refuses") and "--secret-file" in line
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("network", ["edge", "fabric"])
 def test_a_path_that_narrows_keeps_its_streams_but_allows_no_handshake(lab, network):
     site = Site(lab, count=2).start()

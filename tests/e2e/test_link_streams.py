@@ -63,6 +63,7 @@ def test_a_sender_learns_that_its_reader_has_closed(laptop, way):
             other.sendall(bytes(100_000))
 
 
+@pytest.mark.slow
 @EACH_WAY
 def test_a_stream_that_nobody_reads_stops_only_its_own_sender(laptop, way):
     server, caller = laptop.provider(), laptop.caller()
@@ -91,10 +92,11 @@ def test_many_streams_share_a_connection_and_leave_nothing_behind(laptop):
             assert receive(near) == b"%03d" % number
             (reset if number % 2 else socket.socket.close)(near)
         wait_until(lambda: all(link.descriptors() <= count for link, count in zip(links, before)),
-                   30, "the links close their sockets")
+                   what="the links close their sockets")
     assert len(caller.link.lines("^connected to")) == 1
 
 
+@pytest.mark.slow
 def test_streams_that_end_in_any_way_under_loss_keep_their_bytes_and_are_freed(laptop):
     provider, caller = laptop.expose("--max-streams", 300, "--", "cat"), laptop.caller()
     assert receive(first := caller.dial(b"x"), 1) == b"x"

@@ -49,6 +49,7 @@ def test_a_key_reaches_the_server_only_while_it_is_listed(lab, laptop):
     await_reset(*of_friend)
 
 
+@pytest.mark.timed
 def test_only_a_trusted_provider_gets_a_stream(lab, laptop):
     key = Key(lab, "trusted")
     stranger = laptop.provider(name=f"{NAME}@1000*1000")
@@ -71,6 +72,7 @@ def test_several_callers_share_a_key_file(lab, laptop):
         both_ways(*ends)
 
 
+@pytest.mark.timed
 def test_a_second_expose_with_one_key_replaces_the_first(lab, laptop):
     key = Key(lab, "shared")
     first, second = laptop.provider(*key.option), laptop.provider(*key.option)
@@ -78,8 +80,13 @@ def test_a_second_expose_with_one_key_replaces_the_first(lab, laptop):
     both_ways(*laptop.caller().ends(second))
 
 
+@pytest.fixture(name="between", scope="module")
+def compiled_program(build, tmp_path_factory):
+    return program_of("between", build, tmp_path_factory.mktemp("program"))
+
+
 @pytest.mark.parametrize("wrong", [None, "provider", "caller"])
-def test_each_end_checks_that_the_tls_key_yields_the_id_of_the_frames(lab, laptop, wrong):
+def test_each_end_checks_that_the_tls_key_yields_the_id_of_the_frames(lab, laptop, between, wrong):
     """An agent in between passes the packets on, under the id of their sender or under its own."""
     keys = {name: Key(lab, name) for name in ("provider", "caller")}
     shown = {**keys, wrong: Key(lab, "between")}
@@ -87,7 +94,7 @@ def test_each_end_checks_that_the_tls_key_yields_the_id_of_the_frames(lab, lapto
     far = Host(lab, laptop.space, "--router", second,
                router=listening_router(lab, laptop.space, second))
     server = far.provider(*keys["provider"].option, "--allow", shown["caller"].list)
-    Program(lab, laptop.space, program_of("between", lab.build, lab.folder), NAME, "127.0.0.1",
+    Program(lab, laptop.space, between, NAME, "127.0.0.1",
             shown["provider"].file, second, shown["caller"].file,
             keys["provider"].file).await_text("registered", 2)
     caller = laptop.caller(*keys["caller"].option, "--trust", shown["provider"].list)

@@ -99,6 +99,7 @@ def test_the_link_has_the_failure_lines_of_the_page() -> None:
     assert phrases and [phrase for phrase in phrases if phrase not in joined] == []
 
 
+@pytest.mark.slow
 def test_a_first_call(lab: Laboratory) -> None:
     install, start, call, entry, stop = code_blocks(PAGE, "A first call")
     laptop = Terminal(lab, "laptop")
@@ -108,6 +109,7 @@ def test_a_first_call(lab: Laboratory) -> None:
     laptop.type(stop + "wait")
 
 
+@pytest.mark.slow
 def test_two_machines_with_stdio_and_http(lab: Laboratory) -> None:
     make_key, serve, trust, entry = code_blocks(PAGE, "Two machines")
     server, client = Terminal(lab, "server"), Terminal(lab, "client")

@@ -7,6 +7,7 @@ import sys
 import pytest
 
 from lab.hosts import CLIENT, TwoHosts
+from lab.timing import HANG_SECONDS
 
 sys.path.insert(0, str(CLIENT))
 import posthaste  # noqa: E402
@@ -30,25 +31,27 @@ def serve_and_ask(hosts, server, capability, client, ends_itself=False):
         "ROUTER")
     if not ends_itself:
         other.terminate()
-    assert other.wait(10) == 0
+    assert other.wait(HANG_SECONDS) == 0
     return output
 
 
+@pytest.mark.slow
 def test_a_pattern_answers_every_request_with_its_name(hosts):
     assert serve_and_ask(hosts, """
 agent.serve("tool/*", lambda message: message.capability.encode())
 agent.serve("other/**/x", lambda message: b"deep")
 """, "tool/*", """
 for name in ("tool/a", "tool/a", "tool/b", "tool/a", "other/1/2/x"):
-    print((await agent.request(name, timeout=5)).data.decode())
-print(len((await agent.request("tool/long", bytes(100_000), timeout=5)).data))
+    print((await agent.request(name, timeout=60)).data.decode())
+print(len((await agent.request("tool/long", bytes(100_000), timeout=60)).data))
 try:
-    await agent.request("tool/a/b", timeout=5)
+    await agent.request("tool/a/b", timeout=60)
 except posthaste.NoProvider:
     print("none")
 """) == "tool/a\ntool/a\ntool/b\ntool/a\ndeep\n9\nnone\n"
 
 
+@pytest.mark.slow
 def test_wrong_answers_fail_alone(hosts):
     assert serve_and_ask(hosts, """
 def twice(message):
@@ -60,7 +63,7 @@ agent.serve("long", lambda message: bytes(11 * 2**20))
 """, "twice", """
 async def say(name, data=b""):
     try:
-        print((await agent.request(name, data, timeout=5)).data.decode())
+        print((await agent.request(name, data, timeout=60)).data.decode())
     except (TypeError, ValueError, posthaste.PosthasteError) as error:
         print(type(error).__name__, str(error).split(":")[0])
 for name in ("text", "twice", "twice", "long", "Bad"):
@@ -74,6 +77,7 @@ await say("twice")
         "TooLarge too-large", "once"]
 
 
+@pytest.mark.slow
 def test_a_closing_agent_answers_what_it_has_begun(hosts):
     assert serve_and_ask(hosts, """
 begun = asyncio.Event()
@@ -86,9 +90,9 @@ async def end(message):
 agent.serve("forever", wait)
 agent.serve("end", end)
 """, "end", """
-waiting = asyncio.ensure_future(agent.request("forever", timeout=20))
+waiting = asyncio.ensure_future(agent.request("forever", timeout=60))
 try:
-    await agent.request("end", timeout=5)
+    await agent.request("end", timeout=60)
 except posthaste.PosthasteError:
     pass
 try:
@@ -118,6 +122,7 @@ with posthaste.blocking.Agent(sys.argv[1], id=sys.argv[2], key_file=sys.argv[3])
 AGENT = "10000000-0000-4000-8000-0000000000ff"
 
 
+@pytest.mark.timed
 def test_messages_sent_just_before_the_end_arrive_and_an_id_can_be_taken(hosts, tmp_path):
     listener = hosts.script("b", LISTENER, AGENT, tmp_path / "key.pem")
     hosts.run("a", sys.executable, "-c", """
@@ -148,7 +153,7 @@ with posthaste.blocking.Agent(sys.argv[1]) as agent:
     def ask(number):
         for turn in range(100):
             data = b"%d %d" % (number, turn)
-            if agent.request("echo", data, timeout=10).data == data:
+            if agent.request("echo", data, timeout=60).data == data:
                 right.append(data)
     threads = [threading.Thread(target=ask, args=(number,)) for number in range(8)]
     for thread in threads:

@@ -19,6 +19,7 @@ def hosts_of_a_router(lab: Laboratory, build: pathlib.Path) -> TwoHosts:
     return TwoHosts(lab, build)
 
 
+@pytest.mark.slow
 @BOTH_AGENTS
 def test_the_caller_gets_an_answer_however_a_handler_ends(hosts: TwoHosts, blocking: bool) -> None:
     provider = Provider(hosts, f"""
@@ -40,7 +41,7 @@ def test_the_caller_gets_an_answer_however_a_handler_ends(hosts: TwoHosts, block
     assert Program(hosts, "a", """
         def ask(name, error):
             try:
-                agent.request(name, error, timeout=10)
+                agent.request(name, error, timeout=PATIENCE)
             except posthaste.Failed as failed:
                 say(str(failed).split(":")[0])
         with posthaste.blocking.Agent(ROUTER) as agent:
@@ -54,6 +55,7 @@ def test_the_caller_gets_an_answer_however_a_handler_ends(hosts: TwoHosts, block
     assert provider.process.wait(PATIENCE) == 7
 
 
+@pytest.mark.timed
 @BOTH_AGENTS
 def test_a_second_ctrl_c_interrupts_the_handler(hosts: TwoHosts, blocking: bool) -> None:
     provider = Provider(hosts, """
@@ -90,6 +92,7 @@ def test_a_second_ctrl_c_interrupts_the_handler(hosts: TwoHosts, blocking: bool)
     assert hosts.router.agents() == {}
 
 
+@pytest.mark.slow
 @BOTH_AGENTS
 def test_a_child_of_a_handler_takes_its_signals_alone(hosts: TwoHosts, blocking: bool) -> None:
     Provider(hosts, """
@@ -105,6 +108,7 @@ def test_a_child_of_a_handler_takes_its_signals_alone(hosts: TwoHosts, blocking:
         """).lines() == ["-15 -15 -15"]
 
 
+@pytest.mark.slow
 def test_run_gives_the_program_its_signal_handlers_back(hosts: TwoHosts) -> None:
     assert Program(hosts, "a", """
         signal.signal(signal.SIGINT, print)
@@ -141,6 +145,7 @@ def receiver_and_sender(hosts: TwoHosts, source: str) -> tuple[Provider, Program
     return receiver, sender
 
 
+@pytest.mark.timed
 def test_packed_messages_end_by_their_own_timeouts(hosts: TwoHosts) -> None:
     _, sender = receiver_and_sender(hosts, """
         start = time.monotonic()
@@ -152,6 +157,7 @@ def test_packed_messages_end_by_their_own_timeouts(hosts: TwoHosts) -> None:
     assert sender.lines() == ["NoAnswer NoAnswer", "True [False, False, True, False]"]
 
 
+@pytest.mark.timed
 def test_close_waits_for_a_slow_receiver(hosts: TwoHosts) -> None:
     receiver, sender = receiver_and_sender(hosts, """
         agent.post("job", bytes(100_000))
@@ -166,7 +172,7 @@ def test_close_waits_for_a_slow_receiver(hosts: TwoHosts) -> None:
 
 def test_close_says_what_did_not_arrive_and_ends_other_calls(hosts: TwoHosts) -> None:
     _, sender = receiver_and_sender(hosts, """
-        asking = threading.Thread(target=lambda: say(outcome(agent.request, other, timeout=50)))
+        asking = threading.Thread(target=lambda: say(outcome(agent.request, other, timeout=600)))
         asking.start()
         agent.post(other, b"short")
         agent.send(other, bytes(5000))
@@ -180,6 +186,7 @@ def test_close_says_what_did_not_arrive_and_ends_other_calls(hosts: TwoHosts) ->
     assert len(hosts.router.agents()) == 1
 
 
+@pytest.mark.timed
 def test_close_is_silent_about_a_message_of_one_frame_that_is_sent_once(hosts: TwoHosts) -> None:
     _, sender = receiver_and_sender(hosts, """
         agent.send(other, bytes(1400))  # in two frames, until probes have confirmed its size
@@ -189,6 +196,7 @@ def test_close_is_silent_about_a_message_of_one_frame_that_is_sent_once(hosts: T
     assert sender.lines() == ["closed"]
 
 
+@pytest.mark.slow
 def test_an_asyncio_agent_says_what_did_not_arrive_but_hides_no_exception(hosts: TwoHosts) -> None:
     assert Program(hosts, "a", """
         import uuid
@@ -203,6 +211,7 @@ def test_an_asyncio_agent_says_what_did_not_arrive_but_hides_no_exception(hosts:
         """, stderr=subprocess.DEVNULL).lines() == ["Undelivered Failed"]
 
 
+@pytest.mark.slow
 def test_a_caller_that_closes_at_once_reports_its_last_answer(hosts: TwoHosts) -> None:
     assert Program(hosts, "a", """
         import logging

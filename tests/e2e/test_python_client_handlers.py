@@ -52,6 +52,7 @@ def test_no_more_handlers_run_than_the_limit(hosts: TwoHosts) -> None:
     assert max(int(provider.line()) for _ in range(10)) == 3
 
 
+@pytest.mark.slow
 def test_running_handlers_count_against_the_memory_limit(hosts: TwoHosts) -> None:
     provider = Provider(hosts, "posthaste.offers.HELD_BYTES_MAX = 50_000" + HELD_BACK)
     sender = Program(hosts, "a", """
@@ -67,6 +68,7 @@ def test_running_handlers_count_against_the_memory_limit(hosts: TwoHosts) -> Non
     assert sender.lines() == ["None"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("handler, blocking", [
     ("async def handle(message): await asyncio.Event().wait()", False),
     ("def handle(message): input()", False), ("def handle(message): input()", True)],
@@ -76,13 +78,14 @@ def test_handlers_of_all_kinds_count_as_load(hosts: TwoHosts, handler: str, bloc
     assert with_agent(hosts, True, """
         for _ in range(5):
             agent.send("job", b"", acknowledge=True)
-        until = time.monotonic() + 10
+        until = time.monotonic() + PATIENCE
         while [each.load_per_mille for each in agent.providers("job")] != [5]:
             assert time.monotonic() < until
             agent.receive(0.05)
         """) == []
 
 
+@pytest.mark.slow
 @BOTH_AGENTS
 def test_a_handler_takes_the_requests_to_the_id(hosts: TwoHosts, blocking: bool) -> None:
     provider = Provider(hosts, """
@@ -94,6 +97,7 @@ def test_a_handler_takes_the_requests_to_the_id(hosts: TwoHosts, blocking: bool)
         """, provider.id) == ["b'id:' b'job'"]
 
 
+@pytest.mark.slow
 @BOTH_AGENTS
 def test_without_that_handler_they_fail_and_stop_nothing(hosts: TwoHosts, blocking: bool) -> None:
     provider = Provider(hosts, """
@@ -101,13 +105,14 @@ def test_without_that_handler_they_fail_and_stop_nothing(hosts: TwoHosts, blocki
         def handle(message): return b"job"
         """, blocking)
     assert with_agent(hosts, True, """
-        say(outcome(agent.request, sys.argv[2], timeout=10))
+        say(outcome(agent.request, sys.argv[2], timeout=PATIENCE))
         for _ in range(10):
             agent.send(sys.argv[2], b"note", acknowledge=True)
         say(agent.request("job").data)
         """, provider.id) == ["Failed", "b'job'"]
 
 
+@pytest.mark.timed
 def test_receive_beside_run_still_gets_requests_to_the_id(hosts: TwoHosts) -> None:
     provider = Provider(hosts, """
         def handle(message): pass
@@ -126,6 +131,7 @@ def test_receive_beside_run_still_gets_requests_to_the_id(hosts: TwoHosts) -> No
         """, provider.id) == ["b'received'"]
 
 
+@pytest.mark.slow
 @BOTH_AGENTS
 def test_a_withdrawal_changes_nothing_else(hosts: TwoHosts, blocking: bool) -> None:
     other = Provider(hosts, "def handle(message): return b'other'")
@@ -135,7 +141,7 @@ def test_a_withdrawal_changes_nothing_else(hosts: TwoHosts, blocking: bool) -> N
         await agent.drain()
         for name in ("job", "tool/*"):
             await agent.withdraw(name)
-        until = time.monotonic() + 10  # the router's lists follow a little later
+        until = time.monotonic() + PATIENCE  # the router's lists follow a little later
         while len(await agent.providers("job", unavailable=True)) > 1 or \\
                 await agent.providers("tool/a", unavailable=True):
             assert time.monotonic() < until
@@ -151,6 +157,7 @@ def test_a_withdrawal_changes_nothing_else(hosts: TwoHosts, blocking: bool) -> N
         "[(True, 'running')]", "[(False, 'draining')]", "[]", "[]", "'job' is not offered"]
 
 
+@pytest.mark.slow
 def test_no_request_is_lost_while_an_offer_is_withdrawn(hosts: TwoHosts) -> None:
     Provider(hosts, "def handle(message): return b'stays'")
     assert Program(hosts, "a", """
@@ -173,7 +180,7 @@ def test_providers_are_listed_over_several_pages(hosts: TwoHosts) -> None:
         for weight, other in enumerate(others, 1):
             other.serve(f"job@7*{weight}", print)
             await other.open()
-        until = time.monotonic() + 10
+        until = time.monotonic() + PATIENCE
         while len(listed := await agent.providers("job")) < 50:
             assert time.monotonic() < until
         say({(each.agent, each.priority, each.weight) for each in listed} ==
@@ -181,6 +188,7 @@ def test_providers_are_listed_over_several_pages(hosts: TwoHosts) -> None:
         """) == ["True"]
 
 
+@pytest.mark.slow
 @BOTH_AGENTS
 def test_questions_to_a_silent_router_end_by_their_timeout(hosts: TwoHosts, blocking: bool) -> None:
     assert with_agent(hosts, blocking, """
@@ -195,6 +203,7 @@ def test_questions_to_a_silent_router_end_by_their_timeout(hosts: TwoHosts, bloc
         """) == ["NoAnswer"] * 2
 
 
+@pytest.mark.timed
 def test_a_handler_that_holds_the_interpreter_beyond_its_lease_keeps_its_request(
         hosts: TwoHosts) -> None:
     """The simulation has the case in which the handler begins before the report has left."""

@@ -30,6 +30,7 @@ def test_an_agent_fails_in_a_child_and_works_on_in_the_parent(hosts: TwoHosts) -
         """).lines() == ["Closed Closed Closed Closed", "b'done'", "0 b'for the parent' b'done'"]
 
 
+@pytest.mark.slow
 def test_a_child_that_closes_an_asyncio_agent_does_not_harm_the_parent(hosts: TwoHosts) -> None:
     Provider(hosts, "def handle(message): return b'done'")
     assert Program(hosts, "a", """
@@ -68,6 +69,7 @@ socket.getaddrinfo = getaddrinfo
 """
 
 
+@pytest.mark.slow
 def test_all_addresses_of_a_name_are_tried(hosts: TwoHosts) -> None:
     Provider(hosts, "def handle(message): return message.data")
     assert Program(hosts, "a", NAME_SERVER + """
@@ -77,6 +79,7 @@ with posthaste.blocking.Agent("box.test") as agent:
 """).lines() == ["5000"]
 
 
+@pytest.mark.timed
 def test_a_name_is_looked_up_again_while_heartbeats_go_on(hosts: TwoHosts) -> None:
     program = Program(hosts, "a", NAME_SERVER + """
 addresses.append(ROUTER)
@@ -106,6 +109,7 @@ with posthaste.blocking.Agent("box.test", on_state=lambda state, _: say(state)) 
     assert [program.line(), program.line()] == ["lost", "registered"]
 
 
+@pytest.mark.timed
 def test_open_ends_by_its_timeout_if_the_name_server_is_silent(hosts: TwoHosts) -> None:
     assert Program(hosts, "a", NAME_SERVER + """
 answering.clear()
@@ -124,7 +128,7 @@ def test_datagrams_are_taken_from_routers_only(hosts: TwoHosts) -> None:
                 stray.sendto(Frame(agent.id.bytes, other.id.bytes, b"direct").encode(),
                              ("127.0.0.1", agent.line.socket.getsockname()[1]))
             other.send(agent.id, b"routed", acknowledge=True)
-            say(agent.receive(20).data, agent.receive(0))
+            say(agent.receive(PATIENCE).data, agent.receive(0))
         """).lines() == ["b'routed' None"]
 
 
@@ -137,6 +141,7 @@ with posthaste.blocking.Agent(ROUTER) as agent, posthaste.blocking.Agent(ROUTER)
 """
 
 
+@pytest.mark.timed
 def test_a_full_socket_loses_nothing_in_a_program_with_many_files(hosts: TwoHosts) -> None:
     with hosts.hosts["a"].throttled("eth0", "10mbit", "8k"):
         assert Program(hosts, "a", SMALL_SOCKET + """
@@ -147,6 +152,7 @@ def test_a_full_socket_loses_nothing_in_a_program_with_many_files(hosts: TwoHost
 """).lines() == ["True"]
 
 
+@pytest.mark.timed
 def test_calls_end_by_their_timeouts_while_the_socket_is_full(hosts: TwoHosts) -> None:
     program = Program(hosts, "a", SMALL_SOCKET + """
     say("open")
@@ -159,9 +165,10 @@ def test_calls_end_by_their_timeouts_while_the_socket_is_full(hosts: TwoHosts) -
     assert program.line() == "open"
     with hosts.hosts["a"].throttled("eth0", "1kbit"):
         program.go_on()
-        assert program.line() == "NoAnswer NoAnswer"
+        assert program.line(30) == "NoAnswer NoAnswer"
 
 
+@pytest.mark.slow
 def test_many_agents_share_threads_and_all_are_served(hosts: TwoHosts) -> None:
     assert Program(hosts, "a", """
         agents = [posthaste.blocking.Agent(ROUTER) for _ in range(20)]
@@ -173,11 +180,12 @@ def test_many_agents_share_threads_and_all_are_served(hosts: TwoHosts) -> None:
         for agent in agents:
             agent.close()
         for thread in threading.enumerate()[1:]:
-            thread.join(20)
+            thread.join(PATIENCE)
         say(threading.active_count())
         """).lines() == ["True", "1"]
 
 
+@pytest.mark.slow
 def test_a_hundred_senders_of_a_mebibyte_are_all_answered(hosts: TwoHosts) -> None:
     Provider(hosts, "def handle(message): return b'%d' % len(message.data)")
     assert Program(hosts, "a", """

@@ -12,7 +12,7 @@ import threading
 import pytest
 
 from c_programs import program_of
-from client_peers import PATIENCE, Peer
+from client_peers import PAIRS, PATIENCE, Peer
 from lab.cluster import Cluster
 from lab.hosts import CLIENT, TwoHosts
 from lab.laboratory import Laboratory
@@ -66,7 +66,7 @@ class Place:
             return shown()["waiting"] == 0 and any(
                 each["capability"] == self.name and each["available"] == count
                 for each in shown()["capabilities"])
-        wait_until(offered, PATIENCE, lambda: f"{count} providers, but {shown()}")
+        wait_until(offered, what=lambda: f"{count} providers, but {shown()}")
 
     def counted(self, key):
         return self.router.command("show", "capabilities")["frames"][key]
@@ -88,7 +88,7 @@ def send(sender, *bursts):
 
 
 def await_policies(router):
-    wait_until(lambda: router.command("show", "policies")["state"] != "compiling", PATIENCE)
+    wait_until(lambda: router.command("show", "policies")["state"] != "compiling")
 
 
 @pytest.fixture(name="programs", scope="module")
@@ -121,6 +121,16 @@ def place_of_one_test(loopback, programs):
     place.stop()
 
 
+@pytest.mark.parametrize("sending, listening", PAIRS)
+def test_a_few_messages_reach_all_listeners(place, sending, listening):
+    """They fit into the socket of a listener that does not run."""
+    listeners = [place.listener(each) for each in ("c", listening)]
+    place.await_providers(2)
+    said = send(place.sender(sending), (30, 100), (1, 5_000))
+    assert [each.words() for each in listeners] == [said] * 2
+
+
+@pytest.mark.timed
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_burst_of_any_sizes_arrives_whole_and_in_order(place, kind):
     listeners = [place.listener(each) for each in KINDS]
@@ -136,6 +146,7 @@ def test_a_burst_of_any_sizes_arrives_whole_and_in_order(place, kind):
         assert place.counted("to_all") - frames < 10 * 2**20 // 1_104 + 5_000
 
 
+@pytest.mark.timed
 def test_a_listener_with_a_pattern_is_paced_too(place):
     name, place.name = f"{place.name}/ticks", f"{place.name}/*"
     listener = place.listener("blocking")
@@ -145,6 +156,7 @@ def test_a_listener_with_a_pattern_is_paced_too(place):
     assert send(sender, (3_000, 1_000)) == listener.words()
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("kind", KINDS)
 def test_closing_waits_until_the_listeners_have_all(place, kind):
     listener = place.listener("c")
@@ -156,6 +168,7 @@ def test_closing_waits_until_the_listeners_have_all(place, kind):
     assert listener.words() == ["3000", "3000000", "0"]
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("kind", KINDS[:2])
 def test_a_policy_takes_one_message_out_of_a_burst(place, kind):
     place.name = f"{GUARDED}/{kind}"
@@ -165,6 +178,7 @@ def test_a_policy_takes_one_message_out_of_a_burst(place, kind):
     assert [each.words() for each in listeners] == [["1999", "199900", "1"]] * 2
 
 
+@pytest.mark.timed
 def test_a_stopped_listener_stalls_nobody_and_is_told_what_it_has_missed(place):
     command = place.start(*place.programs["python"], "-m", "posthaste", "--router", place.address,
                           "listen", place.name)
@@ -227,6 +241,7 @@ def test_a_router_of_the_earlier_release_carries_a_burst_and_keeps_its_policy(
         there.stop()
 
 
+@pytest.mark.timed
 def test_listeners_at_other_routers_get_all_under_loss_and_on_a_narrow_path(lab, programs):
     cluster = Cluster(lab, 2)
     put_on_sockets(cluster, 2)

@@ -54,6 +54,7 @@ def test_the_router_id_is_the_one_the_specification_names():
     assert str(layer.ROUTER) == "0defc982-00ec-5fb1-a4de-2d3136f46670"
 
 
+@pytest.mark.slow
 def test_tshark_finds_good_checksums_in_all_valid_frames():
     entries = expectations("valid")
     rows = tshark("valid", "ip.checksum.status", "udp.checksum.status", "udp.dstport",
@@ -66,6 +67,7 @@ def test_tshark_finds_good_checksums_in_all_valid_frames():
             good if entry["family"] == 4 else "", wanted, "4747", ""), entry["name"]
 
 
+@pytest.mark.slow
 def test_tshark_finds_the_tags_and_addresses_of_valid_frames():
     rows = tshark("valid", "vlan.id", "ip.src", "ipv6.src", "ip.dst", "ipv6.dst")
     for entry, row in zip(expectations("valid"), rows, strict=True):
@@ -76,6 +78,7 @@ def test_tshark_finds_the_tags_and_addresses_of_valid_frames():
                        "10.0.0.1" if v4 else "", "" if v4 else "fd00::1"), entry["name"]
 
 
+@pytest.mark.slow
 def test_malformed_messages_have_sound_outer_headers():
     """Their verdicts are about the message, so nothing before it may be at fault."""
     rows = tshark("malformed-message", "ip.checksum.status", "udp.checksum.status")
@@ -83,6 +86,7 @@ def test_malformed_messages_have_sound_outer_headers():
         assert udp == "1" and ip in ("", "1"), entry["name"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bad", ["bad_ip_header", "bad_checksum"])
 def test_tshark_calls_the_wrong_checksums_wrong(bad):
     rows = tshark("malformed-outer", "ip.checksum.status", "udp.checksum.status")
@@ -108,6 +112,7 @@ def test_the_layer_reads_what_it_wrote():
         assert bytes(packet) == frame, entry["name"]
 
 
+@pytest.mark.slow
 def test_the_dissector_reads_every_valid_frame():
     rows = tshark("valid", "posthaste.type", "posthaste.header_bytes", "posthaste.payload_bytes",
                   "posthaste.source", "_ws.expert.message", dissector=DISSECTOR)
@@ -119,6 +124,7 @@ def test_the_dissector_reads_every_valid_frame():
         assert (row[4] == "") == (entry["name"] != "v4-unverified")
 
 
+@pytest.mark.slow
 def test_the_dissector_names_tlvs_and_registrations():
     rows = tshark("valid", "posthaste.tlv.type", "posthaste.tlv.text", "posthaste.tlv.lease_ms",
                   "posthaste.tlv.state", "posthaste.tlv.epoch", "posthaste.tlv.multi_homed",
@@ -128,6 +134,7 @@ def test_the_dissector_names_tlvs_and_registrations():
     assert found["v4-tlvs"] == ("1,3,200", "vision/ocr", "", "", "", "")
 
 
+@pytest.mark.slow
 def test_the_dissector_marks_unsound_lengths_and_tlvs():
     rows = tshark("malformed-message", "_ws.expert.message", dissector=DISSECTOR)
     found = {entry["name"]: row[0] for entry, row in
@@ -137,6 +144,7 @@ def test_the_dissector_marks_unsound_lengths_and_tlvs():
     assert found["v4-hop-limit"] == ""
 
 
+@pytest.mark.slow
 def test_the_dissector_names_the_flags_and_tlvs_of_extended_frames(tmp_path):
     def frame(kind, flags, tlvs=b"", payload=b""):
         header = struct.pack("!HBB4xHH52x", 0x5048, 0x14 + len(tlvs) // 16, kind, flags,
