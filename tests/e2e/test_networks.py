@@ -52,6 +52,7 @@ def test_agents_behind_nat_get_messages_and_answers(lab):
         assert outside.receive(2.0).payload == b"answer"
 
 
+@pytest.mark.timed
 def test_a_crashed_agent_is_replaced_at_once(network):
     """Its host answers the next message with "port unreachable"; that one is lost."""
     caller = network.registered("a1")
@@ -79,7 +80,7 @@ def test_an_agent_that_is_heard_again_is_back(network):
     def is_out_of_use():  # hosts limit the rate of ICMP errors, so one may be missing
         caller.send(agent.id, b"refused")
         return network.west.agents()[str(agent.id)]["unreachable"]
-    wait_until(is_out_of_use, 5, "the agent is out of use")
+    wait_until(is_out_of_use, what="the agent is out of use")
     back = network.lab.agent(network.spaces["a2"], address[0], network.gateway("a2"), agent.id)
     back.socket.close()
     back.socket = network.spaces["a2"].udp(*address)
@@ -89,9 +90,10 @@ def test_an_agent_that_is_heard_again_is_back(network):
         back.heartbeat()
         caller.send(agent.id, b"again")
         return back.receive(0.1)
-    assert wait_until(delivered, 5, "the agent is back").payload == b"again"
+    assert wait_until(delivered, what="the agent is back").payload == b"again"
 
 
+@pytest.mark.timed
 def test_the_answer_to_a_first_message_is_not_lost(lab):
     """The other router has not heard of the sender yet: it asks, and the answer waits."""
     two = Cluster(lab, 2, {"push_ms": 1000}).start()
@@ -105,6 +107,7 @@ def test_the_answer_to_a_first_message_is_not_lost(lab):
         assert asker.receive(2.0).payload == b"answer", number
 
 
+@pytest.mark.timed
 def test_an_agent_nobody_has_is_unknown_at_once_in_a_cluster(lab):
     two = Cluster(lab, 2).start()
     caller = two.agent(1)
@@ -117,6 +120,7 @@ def test_an_agent_nobody_has_is_unknown_at_once_in_a_cluster(lab):
     assert sorted(times)[10] < 0.5, times
 
 
+@pytest.mark.timed
 def test_messages_to_an_agent_no_router_has_end_at_the_worker(lab):
     two = Cluster(lab, 2).start()
     caller, nobody, router = two.agent(1), uuid.uuid4(), two.routers[1]
@@ -171,6 +175,7 @@ def test_64_long_capabilities_are_registered(network):
     assert worker.lease_ms > 0
 
 
+@pytest.mark.slow
 def test_a_hundred_containers_behind_a_bridge_all_register_and_receive(lab):
     """With the offloads that the kernel gives them."""
     outside, bridge = lab.namespace("router"), lab.namespace("bridge")

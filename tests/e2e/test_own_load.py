@@ -4,8 +4,11 @@ import socket
 import struct
 import uuid
 
+import pytest
+
 from lab.laboratory import client, port
 from lab.namespaces import link, wait_until
+from lab.timing import HANG_SECONDS
 from test_watchdog import halted
 
 SMALL_RINGS = ("dataplane", {"punt_ring": 16, "inject_ring": 16})
@@ -26,11 +29,12 @@ def router_and_host(lab, sections):
 def await_worker(host, datagram):
     """Sends what the worker answers by itself. It has then served all earlier frames."""
     with host.udp("10.7.0.10") as asker:
-        asker.settimeout(20.0)
+        asker.settimeout(HANG_SECONDS)
         asker.sendto(datagram, ("10.7.0.1", client.PORT))
         asker.recv(2000)
 
 
+@pytest.mark.timed
 def test_path_replies_count_though_the_punt_ring_has_lost_them(lab):
     router, host = router_and_host(lab, [
         port("lan", "fabric", ["10.7.0.1/24"]),
@@ -74,4 +78,4 @@ def test_a_flood_of_arp_does_not_keep_out_an_advertisement(lab):
         wire.send(bytes.fromhex("01005e000012") + mac + b"\x08\x00" + header + vrrp)
         await_worker(host, stray)
     wait_until(lambda: router.command("show", "shared-addresses")[0]["advertisements_received"],
-               20.0, "the advertisement")
+               what="the advertisement")

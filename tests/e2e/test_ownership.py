@@ -25,6 +25,7 @@ def endpoint(agent):
     return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
 
 
+@pytest.mark.timed
 def test_a_clone_is_refused_and_everybody_is_told_both_endpoints(lab, v6):
     network = TwoRouters(lab).start()
     holder = network.registered("a1", v6)
@@ -38,6 +39,7 @@ def test_a_clone_is_refused_and_everybody_is_told_both_endpoints(lab, v6):
     exchange(network.registered("a2", v6), holder)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_key", [False, True])
 @pytest.mark.parametrize("end", ["process", "host"])
 def test_the_id_of_an_agent_that_has_ended_moves(lab, v6, end, has_key):
@@ -67,6 +69,7 @@ def test_only_the_same_key_moves_a_living_agent(network):
         old.heartbeat()
 
 
+@pytest.mark.timed
 def test_a_process_on_the_same_host_neither_takes_nor_ends_an_agent_with_a_key(network):
     holder = keyed(network.agent("a1", agent=uuid.uuid4()), Prover())
     holder.register()
@@ -81,6 +84,7 @@ def test_a_process_on_the_same_host_neither_takes_nor_ends_an_agent_with_a_key(n
     assert other.receive(1.0).error[1].startswith("id in use")
 
 
+@pytest.mark.timed
 def test_no_message_is_lost_while_a_host_claims_the_id_a_thousand_times_a_second(network):
     holder = network.agent("a1", agent=uuid.uuid4())
     holder.register()

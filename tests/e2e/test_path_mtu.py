@@ -88,6 +88,7 @@ def test_icmp_that_fits_no_frame_to_an_agent_is_ignored(lab):
     wait_until(lambda: mtu_to(network.west, agent.id) == 1400)
 
 
+@pytest.mark.timed
 def test_probes_find_the_mtu_of_the_fabric_and_its_return(lab):
     cluster = Cluster(lab, 2).start()
     sender, receiver = cluster.agent(1), cluster.agent(2)
@@ -109,6 +110,7 @@ def test_probes_find_the_mtu_of_the_fabric_and_its_return(lab):
     assert len(receiver.receive(2.0).payload) == 1408
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("kind, mtu", zip(KINDS, (1400, 1200, 700)))
 def test_clients_pass_a_link_that_drops_long_packets_in_silence(lab, build, kind, mtu):
     hosts = TwoHosts(lab, build)

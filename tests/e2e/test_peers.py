@@ -6,6 +6,7 @@ import pytest
 
 from lab.laboratory import client, port
 from lab.namespaces import link, wait_until
+from lab.timing import unless_quick
 
 KINDS = ["memif, west listens", "memif, east listens", "vhost and virtio-user"]
 
@@ -54,16 +55,18 @@ class Pair:
         other.start()
         listener.await_ready()
         self.await_link()
+        wait_until(lambda: all(router.command("show", "routers")[0]["path"] == "up"
+                               for router in self.routers.values()), what="both paths are up")
         return self
 
     def await_link(self):
         wait_until(lambda: all(router.ports()["fabric"]["up"] for router in self.routers.values()),
-                   10, "both ends are up")
+                   unless_quick(10), "both ends are up")
 
     def launch_listener(self, listener):
         listener.launch()
         sock = self.lab.folder / "peer.sock"
-        wait_until(sock.exists, 10, f"{listener.name} listens")
+        wait_until(sock.exists, what=f"{listener.name} listens")
 
     def agent(self, name):
         host, address, gateway = self.hosts[name]
@@ -87,6 +90,7 @@ def test_messages_pass_between_two_processes(lab, kind):
     pair.exchange(50)
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("victim", ["west", "east"])
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_peer_that_dies_and_returns_is_joined_again_without_a_leak(lab, kind, victim):
@@ -113,7 +117,7 @@ def test_frames_for_a_dead_peer_cost_the_other_ports_nothing(lab):
     pair = Pair(lab, "memif, west listens").start()
     pair.exchange(1)
     pair.east.kill()
-    wait_until(lambda: not pair.west.ports()["fabric"]["link"], 10, "the lost link is seen")
+    wait_until(lambda: not pair.west.ports()["fabric"]["link"], what="the lost link is seen")
     host, address, gateway = pair.hosts["west"]
     sender, near = pair.agent("west"), lab.agent(host, address, gateway, uuid.uuid4())
     near.register()

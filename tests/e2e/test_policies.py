@@ -14,6 +14,7 @@ import pytest
 from lab.laboratory import client, program
 from lab.namespaces import run, wait_until
 from lab.router import AdminError
+from lab.timing import HANG_SECONDS
 
 QUIET_SECONDS = 0.2  # a message that is not to come has had its time
 ETH_P_ALL = 0x0003
@@ -55,7 +56,7 @@ def sniffer(space):
     """A socket that sees every frame that comes to the host of a namespace."""
     raw = space.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETH_P_ALL))
     raw.bind(("eth0", 0))
-    raw.settimeout(2.0)
+    raw.settimeout(HANG_SECONDS)
     return raw
 
 
@@ -107,7 +108,7 @@ def test_a_trace_names_the_rule(network, policies, build, tmp_path, payloads, fl
                            "--json", "trace", "--drop", "policy", "--count", "1"],
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as trace:
         try:
-            wait_until(is_traced, 60.0, "a frame is traced", pause=0.1)
+            wait_until(is_traced, what="a frame is traced", pause=0.1)
         finally:
             trace.kill()
         stages = json.loads(trace.stdout.readline())["hops"][0]["stages"]
@@ -201,7 +202,7 @@ def test_a_redirected_message_finds_who_has_the_capability_by_pattern_alone(netw
         got = scanner.receive(0.1)
         return got is not None and got.destination == client.capability_id("scanner/virus")
     # Nobody asks for the name otherwise: the pattern is there when the message is.
-    wait_until(matched, 5.0, "a redirected message comes to the pattern's agent")
+    wait_until(matched, what="a redirected message comes to the pattern's agent")
 
 
 def test_a_policy_may_be_about_one_capability(network, policies):
@@ -235,6 +236,7 @@ def test_the_strongest_policy_decides(network, policies):
     assert matched == {"weak": 1, "strong": 1, "count": 2}
 
 
+@pytest.mark.slow
 def test_reloads_under_load_lose_nothing(network, policies, tmp_path):
     """Messages go on while policies come, change, and are compiled beside them."""
     sender, receiver = network.registered("a1"), network.registered("a2")
@@ -273,6 +275,7 @@ def test_reloads_under_load_lose_nothing(network, policies, tmp_path):
     policies()
 
 
+@pytest.mark.timed
 def test_control_traffic_goes_on_while_rules_are_compiled(network, policies, tmp_path):
     rules = tmp_path / "many.rules"
     rules.write_text("".join(f"(ab|c{rule}d).{{1,40}}[e-g]{{3,30}}h{rule}\n"
@@ -291,6 +294,7 @@ def test_control_traffic_goes_on_while_rules_are_compiled(network, policies, tmp
     assert network.west.command("show", "policies")["rules"] == 1500
 
 
+@pytest.mark.timed
 def test_a_reload_is_answered_when_the_rules_are_compiled(network, policies, tmp_path, build):
     """Whoever waits hears the truth: also that a later reload has replaced the own one."""
     rules = tmp_path / "many.rules"
@@ -331,6 +335,7 @@ BOMBS = (b"a" * 1300, b"abefgcd" * 180, b"a1" * 640 + b"%", b"ab" * 640)  # the 
 LEASE_MS = 4000  # a turn with all its questions is shorter, on a busy machine as well
 
 
+@pytest.mark.timed
 def test_bombs_leave_leases_and_operators_alone(network, policies, build, tmp_path):
     """Payloads that nearly match all the time, as fast as a host can send them, and patterns that
     are dear to try: whoever says that it lives goes on living, and everybody is answered."""
@@ -400,6 +405,7 @@ def test_what_cannot_be_compiled_leaves_what_runs(network, policies):
     network.west.await_logged("[policy bad] expression = ")
 
 
+@pytest.mark.slow
 def test_a_memory_limit_holds(network, policies, tmp_path):
     rules = tmp_path / "many.rules"
     rules.write_text("".join(f"word{rule}[a-z]{{3,50}}x\\d\n" for rule in range(1200)))

@@ -9,6 +9,7 @@ import pytest
 
 from lab.laboratory import client
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
 
 PORTS = (4801, 4802)  # each has a worker of its own
 
@@ -26,7 +27,7 @@ def two_workers(request, lab):
     with contextlib.ExitStack() as stack:
         wire, inbox = (stack.enter_context(space.socket(socket.AF_INET, socket.SOCK_DGRAM))
                        for _ in range(2))
-        inbox.settimeout(30)
+        inbox.settimeout(HANG_SECONDS)
         receiver, sender = uuid.uuid4(), uuid.uuid4()
         inbox.sendto(client.Message(client.ROUTER_ID, receiver, type=client.REGISTER).encode(),
                      ("127.0.0.1", PORTS[0]))
@@ -44,7 +45,7 @@ def test_one_worker_searches_all_fragments_of_a_message(rig):
     send(0, 1, 0, 2, b"pass")
     assert receive() == b"pass"
     send(1, 1, 1, 2, b"word")
-    wait_until(lambda: router.drops("policy") == 1, 30, "the second fragment is dropped")
+    wait_until(lambda: router.drops("policy") == 1, what="the second fragment is dropped")
     for worker, index, text in ((1, 2, b"port"), (0, 1, b"pass"), (1, 0, b"my ")):
         send(worker, 2, index, 3, text)
     assert sorted(receive() for _ in range(3)) == [b"my ", b"pass", b"port"]
@@ -57,9 +58,9 @@ def test_another_worker_takes_no_other_beginning(rig):
     assert receive() == b"pass"
     send(1, 1, 0, 2, b"key ")
     send(1, 1, 1, 2, b"word")
-    wait_until(lambda: (router.drops("policy_unexamined"), router.drops("policy")) == (1, 1), 30,
-               "both fragments are refused")
+    wait_until(lambda: (router.drops("policy_unexamined"), router.drops("policy")) == (1, 1),
+               what="both fragments are refused")
     send(1, 2, 0, 1, b"the next message")
     assert receive() == b"the next message"
-    wait_until(lambda: router.command("show", "policies")["long_messages"]["bytes"] > 0, 30,
-               "the message takes memory")
+    wait_until(lambda: router.command("show", "policies")["long_messages"]["bytes"] > 0,
+               what="the message takes memory")

@@ -14,6 +14,7 @@ import pytest
 
 from lab.laboratory import program
 from lab.namespaces import run, wait_until
+from lab.timing import HANG_SECONDS
 
 SHOWS = ["ports", "lcores", "stages", "fast-path", "drops", "agents", "routers", "routes",
          "neighbours", "paths", "lookup", "memory", "config", "policies", "version", "limits"]
@@ -88,7 +89,7 @@ def test_counters_of_ports_follow_the_traffic(network, ctl):
     for _ in range(10):
         sender.send(receiver.id, b"counted")
         assert receiver.receive(2.0) is not None
-    wait_until(lambda: ports()["edge1"]["sent"] == before["edge1"]["sent"] + 10, 10, "ten sent")
+    wait_until(lambda: ports()["edge1"]["sent"] == before["edge1"]["sent"] + 10, what="ten sent")
     assert ports()["edge2"]["transmitted"] >= before["edge2"]["transmitted"] + 10
     assert "edge1" in ctl("show", "ports").stdout
 
@@ -173,7 +174,7 @@ class Terminal:
     def type(self, text):
         os.write(self.master, text.encode())
 
-    def expect(self, text, timeout=5.0):
+    def expect(self, text, timeout=HANG_SECONDS):
         """Reads until `text` appears; what came before it is forgotten."""
         deadline = time.monotonic() + timeout
         while text not in self.seen:
@@ -196,7 +197,7 @@ class Terminal:
                     return True
             return False
         try:
-            wait_until(ended, 10, "end of the conversation")
+            wait_until(ended, what="end of the conversation")
         except TimeoutError:
             os.kill(self.pid, signal.SIGKILL)
         status = os.waitpid(self.pid, 0)[1]
@@ -222,6 +223,6 @@ def test_it_can_be_used_interactively_with_completion(network, build):
 def test_it_runs_commands_from_a_pipe(network, build):
     done = subprocess.run([program(build, "posthastectl"), "--socket", network.west.socket],
                           input="show version\nshow ports\n", capture_output=True, text=True,
-                          check=False, timeout=10)
+                          check=False, timeout=HANG_SECONDS)
     assert done.returncode == 0, done
     assert str(network.west.process.pid) in done.stdout and "edge1" in done.stdout

@@ -14,6 +14,7 @@ from lab.namespaces import link, run, wait_until
 from lab.router import AdminError
 
 EDGE = ["10.1.1.1/24", "fd00:1:1::1/64"]
+NO_HTTP = ("http", {"listen": "off"})  # without a namespace, it would take a port of the machine
 
 
 @pytest.fixture(name="space")
@@ -65,7 +66,7 @@ def test_check_and_start_name_the_same_problem(lab, space, section, problem):
     router = lab.router("west", [port("edge1", "edge", EDGE),
                                  port("fabric", "fabric", ["10.0.0.1/24"], device="net_null0"),
                                  section], space)
-    checked, started = router.run("--check"), router.run(timeout=30)
+    checked, started = router.run("--check"), router.run()
     assert (checked.returncode, started.returncode) == (2, 1), (checked, started)
     assert problem in checked.stderr and problem in started.stderr, (checked, started)
 
@@ -95,7 +96,7 @@ def test_the_printed_defaults_are_a_good_file_with_a_port(lab):
 def test_a_missing_interface_is_a_start_error_that_names_the_port(lab, space):
     router = lab.router("west", [port("edge1", "edge", EDGE),
                                  port("edge9", "edge", ["10.9.9.1/24"])], space)
-    done = router.run(timeout=30)
+    done = router.run()
     assert done.returncode not in (0, -signal.SIGSEGV, -signal.SIGABRT), done
     assert "edge9" in done.stderr, done.stderr
     assert not router.socket.exists()
@@ -108,19 +109,20 @@ def test_a_port_without_link_is_a_warning_and_joins_when_it_has_one(lab, space):
     assert re.search("warning port edge1 .*no link yet", router.log_text())
     assert not router.ports()["edge1"]["up"]
     space.ip("link", "set", "edge1", "up")
-    wait_until(lambda: router.ports()["edge1"]["up"], 5, "the port is used")
+    wait_until(lambda: router.ports()["edge1"]["up"], what="the port is used")
 
 
 def test_an_unknown_driver_is_a_start_error_that_names_the_port(lab):
-    router = lab.router("west", [("port odd", {"device": "net_no_such0", "addresses": EDGE})])
-    done = router.run(timeout=30)
+    router = lab.router("west", [("port odd", {"device": "net_no_such0", "addresses": EDGE}),
+                                 NO_HTTP])
+    done = router.run()
     assert done.returncode > 0 and "odd" in done.stderr, done
 
 
 def test_more_queues_than_a_device_has_is_a_start_error_that_says_how_many(lab, space):
     router = lab.router("west", [("port many", {"device": "net_ring0", "queues": 64,
                                                 "addresses": EDGE})], space)
-    done = router.run(timeout=30)
+    done = router.run()
     assert done.returncode > 0, done
     assert "many" in done.stderr and re.search(r"queues.*allowed.*16", done.stderr), done
 
@@ -129,7 +131,7 @@ def test_more_queues_than_a_device_has_is_a_start_error_that_says_how_many(lab, 
 
 def test_a_second_instance_is_refused_with_the_pid_of_the_first(lab, space):
     router = lab.router("west", [port("edge1", "edge", EDGE)], space).start()
-    done = router.run(timeout=30)
+    done = router.run()
     assert done.returncode > 0 and str(router.process.pid) in done.stderr, done
     assert router.command("show", "version")["pid"] == router.process.pid
 
@@ -158,6 +160,7 @@ def test_nothing_is_left_behind_by_a_router_that_ends(lab, space):
 
 # The end.
 
+@pytest.mark.timed
 def test_sigterm_drains_and_ends_with_status_0(lab):
     network = TwoRouters(lab).start()
     sender, receiver = network.registered("a1"), network.registered("a2")
@@ -179,6 +182,7 @@ def test_sigint_ends_with_status_0(lab, space):
     assert router.wait() == 0
 
 
+@pytest.mark.timed
 def test_a_router_without_traffic_does_not_use_up_its_drain_time(lab, space):
     router = lab.router("west", [port("edge1", "edge", EDGE), ("system", {"drain_ms": 10_000})],
                         space).start()
@@ -205,7 +209,8 @@ def test_a_log_that_nobody_reads_stops_nothing(lab, space):
 
 def test_a_reload_while_the_configuration_is_read_does_no_harm(lab):
     router = lab.router("west", [
-        ("port ring0", {"device": "net_ring0", "role": "edge", "addresses": "10.1.0.1/16"})])
+        ("port ring0", {"device": "net_ring0", "role": "edge", "addresses": "10.1.0.1/16"}),
+        NO_HTTP])
     text = router.ini.read_text(encoding="utf-8")
     router.ini.unlink()
     os.mkfifo(router.ini)
@@ -218,6 +223,7 @@ def test_a_reload_while_the_configuration_is_read_does_no_harm(lab):
     router.await_ready()
 
 
+@pytest.mark.timed
 def test_a_pause_of_the_router_is_not_the_silence_of_its_agents(lab, space):
     router = lab.router("west", [port("edge1", "edge", EDGE)], space).start()
     agent = lab.agent(lab.namespaces["a1"], "10.1.1.2", "10.1.1.1")
@@ -232,6 +238,7 @@ def test_a_pause_of_the_router_is_not_the_silence_of_its_agents(lab, space):
     wait_until(lambda: not router.agents(), 3 * lease, "the lease ends as ever")
 
 
+@pytest.mark.timed
 def test_the_start_is_quick(lab, space):
     router = lab.router("west", [port("edge1", "edge", EDGE)], space)
     began = time.monotonic()
@@ -255,7 +262,7 @@ def test_a_reload_applies_what_can_change_while_running(lab):
     network.west.signal(signal.SIGHUP)
     wait_until(lambda: str(guest) in {route["agent"] for route in
                                       network.west.command("show", "routes")["routes"]},
-               3, "the route")
+               what="the route")
     sender.send(guest, b"by reload")
     assert target.receive(2.0).payload == b"by reload"
     assert str(sender.id) in network.west.agents()

@@ -5,7 +5,7 @@ import socket
 
 import pytest
 
-from lab.laboratory import client, port
+from lab.laboratory import PatientAgent, client, port
 from lab.namespaces import link, wait_until
 
 QUEUES = 2
@@ -47,6 +47,7 @@ def numbers_received(agent):
     return found
 
 
+@pytest.mark.timed
 def test_a_full_queue_loses_frames_but_keeps_their_order(lab):
     network = TwoHosts(lab, rx_descriptors=256)
     router = network.router().start()
@@ -63,6 +64,7 @@ def test_a_full_queue_loses_frames_but_keeps_their_order(lab):
     assert got == sorted(set(got)), "one came twice, or overtook another"
 
 
+@pytest.mark.timed
 def test_frames_that_come_while_the_port_starts_are_not_forwarded_twice(lab):
     network = TwoHosts(lab)
     sender, receiver = network.agent(1), network.agent(2)
@@ -97,8 +99,8 @@ def test_a_process_that_ends_does_not_take_its_successor_along(lab, order):
     router = network.router().start()
     sockets = [network.hosts[1].udp("10.1.1.2") for _ in range(16)]
     for number in range(100):
-        old = client.Agent("10.1.1.1", sock=sockets[number % 16])
-        new = client.Agent("10.1.1.1", old.id, sock=sockets[(number + 1) % 16])
+        old = PatientAgent("10.1.1.1", sock=sockets[number % 16])
+        new = PatientAgent("10.1.1.1", old.id, sock=sockets[(number + 1) % 16])
         old.register()
         farewell = client.Message(client.ROUTER_ID, old.id, b"", client.DEREGISTER,
                                   conversation=1, message=1).encode()
@@ -108,7 +110,8 @@ def test_a_process_that_ends_does_not_take_its_successor_along(lab, order):
         else:
             new.register()
             old.deregister()
-        wait_until(lambda agent=str(old.id): agent in router.agents(), 10, "the successor is there")
+        wait_until(lambda agent=str(old.id): agent in router.agents(),
+                   what="the successor is there")
         new.deregister()
     for sock in sockets:
         sock.close()

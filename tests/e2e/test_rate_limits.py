@@ -13,6 +13,7 @@ from lab.hosts import TwoHosts
 from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import client
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
 from test_client_identity import PATIENCE, Agent
 from test_identity import NEXT_SECRET, SECRET
 from test_secrets import both_clients_of_both_releases, change  # noqa: F401
@@ -63,7 +64,7 @@ def passing(router, receiver, send, count):
     def is_settled():
         arrived.extend(iter(lambda: receiver.receive(0), None))
         return len(arrived) + router.drops("rate_limited") - before == count
-    wait_until(is_settled, PATIENCE, "each frame has arrived or is dropped")
+    wait_until(is_settled, what="each frame has arrived or is dropped")
     return len(arrived), 1 + time.monotonic() - began
 
 
@@ -96,17 +97,17 @@ def test_a_pack_counts_as_its_messages_and_fragments_as_one(hosts):
     sender.deregister()
     sender.register()
     sender.send(receiver.id, bytes(6), want_error=True)
-    error = sender.receive(PATIENCE)
+    error = sender.receive(HANG_SECONDS)
     assert error.performative == client.ERROR_NAMES.index("rate-limited")
     assert 400_000 < int.from_bytes(dict(client.decode_tlvs(error.payload))[51], "big") <= 500_000
     # In its debt, it may report what it gets, but no more.
     for _ in range(10):
         receiver.send(sender.id, flags=ACKNOWLEDGE)
-        assert sender.receive(PATIENCE).source == receiver.id
+        assert sender.receive(HANG_SECONDS).source == receiver.id
     assert passing(hosts.router, receiver,
                    lambda _: sender.send(receiver.id, bytes(22), flags=REPORT), 50)[0] == 20
     change(hosts.router, ("port edge0", {MESSAGES: 1_000}))
-    wait_until(lambda: sender.send(receiver.id) and receiver.receive(0.01), PATIENCE)
+    wait_until(lambda: sender.send(receiver.id) and receiver.receive(0.01))
 
 
 def test_a_tenant_is_limited_as_a_whole_and_shown_by_its_line(hosts, tmp_path, record):
@@ -139,6 +140,7 @@ def test_a_tenant_is_limited_as_a_whole_and_shown_by_its_line(hosts, tmp_path, r
     assert passes(second) == 5
 
 
+@pytest.mark.timed
 def test_a_flood_leaves_its_neighbour_the_errors_of_the_port(hosts):
     change(hosts.router, ("port edge0", {BYTES: 1, "error_rate": 2}))
     flooder, neighbour, receiver = plain(hosts, "a"), plain(hosts, "a"), plain(hosts, "b")
@@ -208,6 +210,7 @@ def test_a_limit_holds_beside_tags_access_rules_and_policies(hosts, tmp_path):
     assert time.monotonic() - began > 0.9 and receiver.has_got(40)
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("language", ["python", "c"])
 def test_a_call_that_times_out_says_that_it_was_limited(hosts, language):
     change(hosts.router, ("port edge0", {BYTES: 1}))
@@ -241,6 +244,7 @@ while True:
 """
 
 
+@pytest.mark.slow
 def test_a_wait_for_room_says_that_it_was_limited(hosts):
     change(hosts.router, ("port edge0", {BYTES: 1}))
     sender = hosts.script("a", WITHOUT_ROOM, LimitedAgent(hosts, "b", "c").registered().id)

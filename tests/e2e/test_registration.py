@@ -17,8 +17,8 @@ CLIENT = ROOT / "tools/client/posthaste_client.py"
 
 
 def test_what_an_agent_says_of_itself_is_shown(network, v6):
-    agent = network.registered("a1", v6, capabilities=["mail/sort", "mail/send"], lease_ms=5000)
-    assert agent.lease_ms == 5000
+    agent = network.registered("a1", v6, capabilities=["mail/sort", "mail/send"], lease_ms=90_000)
+    assert agent.lease_ms == 90_000
     shown = network.west.command("show", "agent", agent.id)
     assert shown["name"] == "a1" and shown["state"] == "running"
     assert shown["capabilities"] == ["mail/send", "mail/sort"]
@@ -26,7 +26,7 @@ def test_what_an_agent_says_of_itself_is_shown(network, v6):
     assert shown["address"] == network.address("a1", v6)
     assert shown["udp_port"] == agent.socket.getsockname()[1]
     assert shown["mac"] == network.spaces["a1"].mac("eth0")
-    assert 0 < shown["expires_in_ms"] <= 5000
+    assert 0 < shown["expires_in_ms"] <= 90_000
 
 
 def test_a_lease_is_kept_within_the_configured_range(network):
@@ -36,6 +36,24 @@ def test_a_lease_is_kept_within_the_configured_range(network):
     assert agent.register() == 30_000
 
 
+def test_an_agent_is_unknown_after_its_lease(network):
+    agent, other = network.registered("a1", lease_ms=1000), network.registered("a2")
+    wait_until(lambda: str(agent.id) not in network.west.agents(), what="end of the lease")
+    other.send(agent.id, want_error=True)
+    assert client.error_name(other.receive(2.0).error[0]) == "unknown-agent"
+
+
+def test_a_heartbeat_renews_the_lease(network):
+    agent = network.registered("a1", lease_ms=600_000)
+
+    def is_renewed():
+        before = network.west.command("show", "agent", agent.id)["expires_in_ms"]
+        agent.heartbeat()
+        return network.west.command("show", "agent", agent.id)["expires_in_ms"] > before
+    wait_until(is_renewed, what="a longer lease after a heartbeat", pause=0.1)
+
+
+@pytest.mark.timed
 def test_an_agent_without_heartbeats_is_forgotten(network):
     agent, other = network.registered("a1", lease_ms=3000), network.registered("a2")
     assert str(agent.id) in network.west.agents()
@@ -46,6 +64,7 @@ def test_an_agent_without_heartbeats_is_forgotten(network):
         agent.heartbeat()
 
 
+@pytest.mark.timed
 def test_heartbeats_keep_an_agent(network):
     beating = network.registered("a1", lease_ms=3000)
     silent = network.registered("a2", lease_ms=3000)
@@ -113,6 +132,7 @@ def test_a_register_beyond_the_capacity_is_refused_and_leaves_nothing(lab):
     assert str(first[2].id) in network.west.agents()
 
 
+@pytest.mark.timed
 def test_many_agents_register_from_one_host(network):
     agents = [network.agent("a1", agent=uuid.uuid4()) for _ in range(200)]
     for number, agent in enumerate(agents):
@@ -126,6 +146,7 @@ def test_many_agents_register_from_one_host(network):
     assert all(agent.receive(2.0).payload == agent.id.bytes for agent in agents)
 
 
+@pytest.mark.timed
 def test_the_clients_own_command_listens_and_answers(network):
     """Goal: the command line of the client works as an operator would use it."""
     space, listener_id = network.spaces["b1"], network.agent_ids["b1"]
@@ -147,6 +168,7 @@ def test_the_clients_own_command_listens_and_answers(network):
     assert str(listener_id) not in network.east.agents()
 
 
+@pytest.mark.timed
 def test_the_clients_own_command_registers_again_after_a_restart(network):
     space, listener_id = network.spaces["b1"], network.agent_ids["b1"]
     listener = subprocess.Popen(
@@ -169,6 +191,7 @@ def test_the_clients_own_command_registers_again_after_a_restart(network):
         listener.wait()
 
 
+@pytest.mark.timed
 def test_the_clients_own_command_reports_an_error(network):
     sender = network.spaces["a1"].run(CLIENT, "--router", network.gateway("a1"), "send",
                                       uuid.uuid4(), "hello", check=False)
@@ -176,6 +199,7 @@ def test_the_clients_own_command_reports_an_error(network):
     assert json.loads(sender.stdout.splitlines()[-1])["error"] == "unknown-agent"
 
 
+@pytest.mark.timed
 def test_the_client_is_a_command_when_it_is_copied_alone(network: TwoRouters,
                                                          tmp_path: pathlib.Path) -> None:
     copy = shutil.copy(CLIENT, tmp_path)

@@ -14,6 +14,7 @@ import pytest
 from lab.cluster import Cluster, exchange
 from lab.laboratory import port, program
 from lab.namespaces import link, wait_until
+from lab.timing import HANG_SECONDS
 
 LEASE_MS = 600_000
 PATIENCE = 30.0
@@ -49,7 +50,7 @@ class Box:
 
     def await_return(self, before):
         """The new process has failed."""
-        assert self.router.launched().wait(PATIENCE) != 0
+        assert self.router.launched().wait(HANG_SECONDS) != 0
         self.router.process = before
         self.router.await_ready()
 
@@ -70,7 +71,7 @@ class Relay:
         self.old.connect(str(path))
         path.unlink()
         self.listener = socket.create_server(str(path), family=socket.AF_UNIX)
-        self.listener.settimeout(PATIENCE)
+        self.listener.settimeout(HANG_SECONDS)
         threading.Thread(target=self.run, daemon=True).start()
 
     def run(self):
@@ -93,7 +94,7 @@ class Relay:
         return True
 
     def await_word(self):
-        assert self.held.wait(PATIENCE)
+        assert self.held.wait(HANG_SECONDS)
 
 
 @pytest.fixture(name="box", params=[False, True], ids=["alone", "store"])
@@ -126,7 +127,7 @@ def test_agents_that_change_during_the_load_arrive_as_they_are_at_the_end(box):
     sessions = box.sessions()
     relay.released.set()
     box.router.await_ready()
-    assert before.wait(PATIENCE) == 0
+    assert before.wait(HANG_SECONDS) == 0
     assert box.sessions() == sessions and len(sessions) == 3
     assert_serves(box, sender, changing)
     if box.store:
@@ -137,6 +138,7 @@ def test_agents_that_change_during_the_load_arrive_as_they_are_at_the_end(box):
         assert box.sessions() == sessions
 
 
+@pytest.mark.slow
 def test_a_change_that_the_old_process_has_not_written_reaches_the_store(stored):
     stored.router.configure([*stored.sections, ("store", {"commit_ms": 1_000})])
     stored.router.start()
@@ -163,7 +165,7 @@ def test_a_new_file_takes_agents_over_and_another_store_has_its_own(stored):
     stored.launch_next()
     origins = {agent: row["origin"] for agent, row in stored.router.await_ready().agents().items()}
     assert origins == {str(stays.id): "registered", str(static.id): "configured"}
-    wait_until(lambda: stored.router.command("show", "store")["awaited"] == 0, PATIENCE, "a commit")
+    wait_until(lambda: stored.router.command("show", "store")["awaited"] == 0, what="a commit")
     stored.router.configure([*stored.sections, ("store", {"path": stored.lab.folder / "other.db"})])
     stored.launch_next()
     assert stored.router.await_ready().agents() == {}
@@ -182,11 +184,12 @@ def test_the_old_process_serves_when_the_new_one_is_killed(box, word):
     relay.await_word()
     box.router.kill()
     box.await_return(before)
-    box.router.await_logged(FAILED, seconds=PATIENCE)
+    box.router.await_logged(FAILED)
     assert box.sessions() == sessions
     assert_serves(box, sender, provider)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("taken", ["store", "monitor socket", "cluster port"])
 def test_the_old_process_serves_with_its_own_settings_when_the_new_one_cannot_start(lab, taken):
     box = Box(lab, stored=False)
@@ -229,10 +232,10 @@ def test_a_router_of_a_cluster_returns_with_its_claims(lab):
     with socket.socket(socket.AF_UNIX) as successor:
         successor.connect(str(router.folder / "r1.next"))
         successor.sendall(TAKE_OVER)
-        wait_until(lambda: not router.socket.exists(), PATIENCE, "the handover")
+        wait_until(lambda: not router.socket.exists(), what="the handover")
     router.await_ready()
     cluster.await_peers()
-    cluster.await_equal(timeout=PATIENCE)
+    cluster.await_equal()
     cluster.await_route(here.id, 1, by=[2])
     cluster.await_route(there.id, 2, by=[1])
     exchange(there, here)
@@ -271,7 +274,7 @@ def test_a_router_that_stops_during_the_load_is_followed_as_at_a_restart(box):
     relay.await_word()
     leaving.deregister()
     before.send_signal(signal.SIGTERM)
-    assert before.wait(PATIENCE) == 0
+    assert before.wait(HANG_SECONDS) == 0
     assert {*box.router.await_ready().agents()} == {str(sender.id), str(provider.id)}
     assert_serves(box, sender, provider)
 
@@ -282,7 +285,7 @@ def test_a_router_without_the_handover_socket_is_asked_by_its_admin_socket(box):
     (box.router.folder / "box.next").unlink()
     before = box.launch_next()
     box.router.await_ready()
-    assert before.wait(PATIENCE) == 0
+    assert before.wait(HANG_SECONDS) == 0
     assert_serves(box, sender, provider)
 
 

@@ -9,7 +9,7 @@ from lab.cluster import exchange
 from lab.laboratory import client, port, program
 from lab.namespaces import link, wait_until
 from lab.routed import UPLINKS, RoutedRack, stream_through
-from lab.stalls import undecided_by_stalls
+from lab.timing import unless_quick
 from test_detours import await_row, numbers_at
 
 STRAIGHT = ((0, 0), (1, 1))
@@ -77,11 +77,12 @@ def await_spread(rack, sender, receiver):
         except AssertionError:  # one has moved between its two messages
             return False
         return set(seen[-1].values()) == {0, 1} and seen[-1] == seen[-2]
-    wait_until(is_settled, 20.0, lambda: f"both uplinks carry conversations: {seen[-1]}", 0.15)
+    wait_until(is_settled, unless_quick(20.0),
+               lambda: f"both uplinks carry conversations: {seen[-1]}", 0.15)
     return taps, seen[-1]
 
 
-@undecided_by_stalls
+@pytest.mark.timed
 def test_conversations_take_both_uplinks_and_outlive_the_loss_of_one(lab, v6):
     rack = RoutedRack(lab, v6=v6).start()
     first, second = rack.routers.values()
@@ -112,7 +113,7 @@ def test_conversations_take_both_uplinks_and_outlive_the_loss_of_one(lab, v6):
     await_findings(first)
 
 
-@undecided_by_stalls
+@pytest.mark.timed
 def test_static_routers_use_the_routes_of_a_reload_and_the_least_mtu(lab):
     rack = RoutedRack(lab, joined=True)
     ids = {1: uuid.uuid4(), 2: uuid.uuid4()}
@@ -150,7 +151,7 @@ def test_static_routers_use_the_routes_of_a_reload_and_the_least_mtu(lab):
     assert len(receiver.receive(2.0).payload) == 1408
 
 
-@undecided_by_stalls
+@pytest.mark.timed
 def test_tests_find_a_dead_member_of_a_group_and_messages_avoid_it(lab):
     rack = RoutedRack(lab).start()
     first = rack.routers[1]
@@ -178,7 +179,7 @@ def test_tests_find_a_dead_member_of_a_group_and_messages_avoid_it(lab):
     wait_until(lambda: rack.paths(1, 2)[0]["state"] == "up", 20.0, "a whole path")
 
 
-@undecided_by_stalls
+@pytest.mark.timed
 def test_a_detour_begins_only_when_all_paths_are_dead(lab):
     rack = RoutedRack(lab, 3).start()
     first = rack.routers[1]
@@ -216,7 +217,7 @@ def test_a_detour_begins_only_when_all_paths_are_dead(lab):
     assert not numbers_at(receiver, 0.0)
 
 
-@undecided_by_stalls
+@pytest.mark.timed
 def test_a_router_of_the_earlier_release_is_reached_through_both_uplinks(lab, earlier_build):
     rack = RoutedRack(lab, joined=True)
     earlier = rack.routers[2]
@@ -250,8 +251,8 @@ def test_routers_with_four_uplinks_and_a_route_with_two_gateways(lab):
     wait_until(lambda: {(row["address"], row["next_hop"]) for row in rack.paths(1, 2)
                         if row["in_use"]} == {
         ("10.100.2.1", "10.100.1.0"), ("10.101.2.1", "10.101.1.0"), ("10.102.2.1", "10.102.1.2"),
-        ("10.102.2.1", "10.102.1.3"), ("10.103.2.1", "10.103.1.0")}, 20.0,
-        lambda: f"{rack.paths(1, 2)}")
+        ("10.102.2.1", "10.102.1.3"), ("10.103.2.1", "10.103.1.0")},
+        what=lambda: f"{rack.paths(1, 2)}")
     await_spread(rack, *pair(rack))
 
 
@@ -283,8 +284,7 @@ def test_a_static_agent_behind_two_gateways_is_served_through_either(lab, dead):
         (f"agent {static.id}", {"port": "edge", "address": "192.168.7.7",
                                 "udp_port": static.socket.getsockname()[1]})], space).start()
     mac = gateways[min(gateways)].mac("edge")
-    wait_until(lambda: router.agents()[str(static.id)]["mac"] == mac,
-               20.0, "a gateway answers")
+    wait_until(lambda: router.agents()[str(static.id)]["mac"] == mac, what="a gateway answers")
     other = lab.agent(near, "10.1.0.9", "10.1.0.1")
     other.register()
     exchange(other, static, 3)

@@ -3,6 +3,8 @@
 import json
 import re
 
+import pytest
+
 from lab.namespaces import link, wait_until
 from lab.routed import stream_through
 from lab.routed_site import SERVICE, Bird
@@ -41,6 +43,7 @@ def start_router(lab, number, switch):
     return router.launch()
 
 
+@pytest.mark.slow
 def test_the_routed_rack_outlives_the_loss_of_a_switch_at_one_router(lab):
     switch, host = lab.namespace("switch"), lab.namespace("host")
     switch.sysctl(net__ipv4__ip_forward=1, net__ipv4__fib_multipath_hash_policy=1,

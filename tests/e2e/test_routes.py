@@ -24,8 +24,8 @@ def test_a_withdrawn_router_is_as_good_as_unknown_until_restored(network):
     asked = network.west.command("show", "discovery")["wanted"]
     sender.send(receiver.id, want_error=True)
     assert client.error_name(sender.receive(2.0).error[0]) == "unknown-agent"
-    wait_until(lambda: network.west.command("show", "discovery")["wanted"] == asked + 1, 5.0,
-               "it is asked for elsewhere")
+    wait_until(lambda: network.west.command("show", "discovery")["wanted"] == asked + 1,
+               what="it is asked for elsewhere")
     network.west.command("reload")
     assert network.west.command("show", "routers")[0]["withdrawn"], "a reload does not restore it"
     assert network.west.command("router", "restore", "east")["outcome"] == "restored"
@@ -35,6 +35,7 @@ def test_a_withdrawn_router_is_as_good_as_unknown_until_restored(network):
         network.west.command("router", "withdraw", "nowhere")
 
 
+@pytest.mark.timed
 def test_a_route_ends_when_it_is_told_to(network):
     agent = uuid.uuid4()
     added = network.west.command("route", "add", str(agent), "east", "--seconds", "1")
@@ -48,6 +49,14 @@ def test_a_route_ends_when_it_is_told_to(network):
                "the route is gone")
 
 
+def test_a_route_with_a_lifetime_is_removed(network):
+    agent = str(uuid.uuid4())
+    added = network.west.command("route", "add", agent, "east", "--seconds", "1")
+    assert added["outcome"] == "added"
+    wait_until(lambda: network.west.command("lookup", agent)["answer"] == "unknown",
+               what="the route is gone")
+
+
 def test_the_key_changes_while_messages_go_on(network):
     sender, receiver = network.registered("a1", False), network.registered("a2", False)
     before = network.west.command("show", "rekey")["rekeyed"]
@@ -55,8 +64,8 @@ def test_the_key_changes_while_messages_go_on(network):
     for number in range(20):
         sender.send(receiver.id, b"%d" % number)
         assert receiver.receive(2.0).payload == b"%d" % number
-    wait_until(lambda: network.west.command("show", "rekey")["state"] == "done", 5.0,
-               "the new key is in use")
+    wait_until(lambda: network.west.command("show", "rekey")["state"] == "done",
+               what="the new key is in use")
     assert network.west.command("show", "rekey")["rekeyed"] == before + 1
     sender.send(receiver.id, b"under the new key")
     assert receiver.receive(2.0).payload == b"under the new key"
@@ -74,8 +83,8 @@ def test_each_unknown_agent_is_wanted_once(network):
         now = network.west.command("show", "discovery")
         return {key: now[key] - before[key] for key in ("wanted", "requested", "unanswered")}
 
-    wait_until(lambda: wanted()["requested"] >= 1 and wanted()["unanswered"] >= 1, 5.0,
-               "the request was given up: there is nobody to ask")
+    wait_until(lambda: wanted()["requested"] >= 1 and wanted()["unanswered"] >= 1,
+               what="the request was given up: there is nobody to ask")
     assert wanted()["requested"] <= wanted()["wanted"] <= 3
 
 
@@ -94,7 +103,7 @@ def test_who_is_used_most_is_kept_for_the_next_run(lab):
             assert receiver.receive(2.0) is not None
         return router.command("show", "top")["agents"]
 
-    wait_until(used, 20.0, "one destination in about a thousand is noted")
+    wait_until(used, what="one destination in about a thousand is noted")
     top = router.command("show", "top", "--limit", "1")
     assert top["agents"][0]["agent"] == str(receiver.id) and top["samples"] >= 1
     shown = router.command("show", "agent", str(receiver.id))
@@ -123,8 +132,8 @@ def test_a_start_warms_caches_with_those_the_last_run_used_most(lab):
     router.start()
     assert router.command("show", "top")["warmed"] == 0, "nobody is there yet"
     receiver.register()
-    wait_until(lambda: router.command("show", "lookup")["all"]["cache_warmed"] == 1, 5.0,
-               "the worker took whom it was told to expect")
+    wait_until(lambda: router.command("show", "lookup")["all"]["cache_warmed"] == 1,
+               what="the worker took whom it was told to expect")
     assert router.command("show", "top")["still_to_warm"] == 0
     before = router.command("show", "lookup")["all"]["hit_positive"]
     sender.register()

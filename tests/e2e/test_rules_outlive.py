@@ -5,10 +5,13 @@ when their router gets a new process, and beside a router of the earlier release
 `vault` accepts nobody else and owns vault/*. Each agent of `shop` has a rate limit."""
 import time
 
+import pytest
+
 from lab.cluster import Cluster
 from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import client, program
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
 
 PATIENCE = 40.0
 LIMIT, FLOOD = 2, 100
@@ -47,9 +50,9 @@ class Teams:
 
     def check_rules(self, far_colleague):
         """far_colleague: what becomes of a message from the owner's tenant at router 2."""
-        self.cluster.await_peers(timeout=PATIENCE)
-        self.cluster.await_equal(timeout=PATIENCE)
-        self.cluster.await_route(self.far_colleague.id, 2, timeout=PATIENCE)
+        self.cluster.await_peers()
+        self.cluster.await_equal()
+        self.cluster.await_route(self.far_colleague.id, 2)
         await_fate(self.colleague, self.owner, "arrived")
         await_fate(self.far_colleague, self.owner, far_colleague)
         for stranger in (*self.strangers, *self.squatters):
@@ -65,10 +68,10 @@ class Teams:
             return {row["agent"] for row in self.router.command("show", "foreign-offers")["offers"]
                     if row["barred"]}
         wait_until(lambda: barred() == {str(each.id) for each in self.squatters}
-                   and not self.router.command("show", "capabilities")["waiting"], PATIENCE, barred)
+                   and not self.router.command("show", "capabilities")["waiting"], what=barred)
         for conversation in range(1, 21):
             self.colleague.call(OWNED, b"owned", conversation=conversation)
-            while self.owner.receive(PATIENCE).payload != b"owned":
+            while self.owner.receive(HANG_SECONDS).payload != b"owned":
                 pass  # a late frame of await_fate()
 
     def check_limit(self):
@@ -81,7 +84,7 @@ class Teams:
             arrived.extend(frame for frame in iter(lambda: self.squatters[0].receive(0), None)
                            if frame.payload == b"flood")
             return len(arrived) + self.router.drops("rate_limited") - before >= FLOOD
-        wait_until(is_settled, PATIENCE, "each frame has arrived or is dropped")
+        wait_until(is_settled, what="each frame has arrived or is dropped")
         assert 1 <= len(arrived) <= LIMIT * (1 + time.monotonic() - began) + 1
 
 
@@ -99,7 +102,7 @@ def await_fate(sender, receiver, wanted):
             return decided
         sent.add(sender.send(receiver.id, b"..", conversation=7, want_error=True).message)
         return None
-    assert wait_until(is_decided, PATIENCE, lambda: f"{wanted}: {fates}", 0.05) == {wanted}
+    assert wait_until(is_decided, what=lambda: f"{wanted}: {fates}", pause=0.05) == {wanted}
 
 
 def test_rules_hold_after_a_replacement_and_after_a_restart(lab):
@@ -107,7 +110,7 @@ def test_rules_hold_after_a_replacement_and_after_a_restart(lab):
     teams.add_rules()
     lab.processes.append(before := teams.router.process)
     teams.router.start("--replace")
-    assert before.wait(PATIENCE) == 0
+    assert before.wait(HANG_SECONDS) == 0
     teams.check_rules(far_colleague="arrived")
     assert teams.router.stop() == 0
     teams.router.start()
@@ -125,6 +128,7 @@ def test_rules_hold_from_the_first_upgraded_router_on(lab, earlier_build):
         teams.check_rules(far_colleague)
 
 
+@pytest.mark.timed
 def test_a_sender_whose_tenant_is_not_known_yet_is_not_refused_for_good(lab):
     """Router 1 starts while it cannot get the claims of router 2, which still relays to it."""
     teams = Teams(lab, [lab.build, lab.build])

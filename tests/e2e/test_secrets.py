@@ -14,21 +14,18 @@ from lab.hosts import TwoHosts
 from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import client
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
 from test_client_identity import PATIENCE, Agent
 from test_identity import NEXT_SECRET, SECRET, site
 from test_ownership import endpoint, refusal
-from testing import earlier_release
 
 TOKEN = [(f"port edge{number}", {"identity": "token"}) for number in (0, 1)]
 
 
 @pytest.fixture(name="clients", scope="module")
-def both_clients_of_both_releases(tmp_path_factory):
-    try:
-        checkout = earlier_release.clients_of(tmp_path_factory.mktemp("earlier"))
-    except earlier_release.MissingCommit as missing:
-        pytest.skip(str(missing))
-    return [(language, release) for release in (None, checkout) for language in ("python", "c")]
+def both_clients_of_both_releases(earlier_clients):
+    return [(language, release) for release in (None, earlier_clients)
+            for language in ("python", "c")]
 
 
 @pytest.fixture(name="hosts")
@@ -164,9 +161,9 @@ def test_the_counts_outlast_restarts_and_end_with_the_lease(lab, store):
     (west.kill if store else west.stop)()
     assert using(west.start()) == [2, 1]
     before = west.process
-    assert using(west.start("--replace")) == [2, 1] and before.wait(10) == 0
+    assert using(west.start("--replace")) == [2, 1] and before.wait(HANG_SECONDS) == 0
     agents[0].register(lease_ms=1_000)
-    wait_until(lambda: using(west) == [2, 0], 10.0)
+    wait_until(lambda: using(west) == [2, 0])
     assert west.stop() == 0
     write_secrets(lab.folder / "secrets", NEXT_SECRET)
     assert west.start().command("tenant")["tenants"][0]["stale_secret"] == 2
@@ -213,7 +210,7 @@ def test_router_and_agent_say_that_a_secret_was_removed(hosts, tmp_path):
     process = hosts.script("a", TOLD, write_secrets(tmp_path / "agent", SECRET))
     [(agent, row)] = router.agents().items()
     with socket.socket(socket.AF_UNIX) as admin, admin.makefile() as events:
-        admin.settimeout(PATIENCE)
+        admin.settimeout(HANG_SECONDS)
         admin.connect(str(router.socket))
         admin.sendall(b'{"command": ["events", "--topic", "agents"]}\n')
         write_secrets(ours, NEXT_SECRET)
@@ -230,7 +227,8 @@ def test_router_and_agent_say_that_a_secret_was_removed(hosts, tmp_path):
     router.await_logged(f"warning agent {agent} refused at {where} on port edge0: removed_secret")
 
 
-def test_each_refusal_has_its_cause_and_a_flood_leaves_one_line(lab):
+def refuse_for_each_cause(lab):
+    """Checks the cause of each refusal, and returns the network."""
     network = site(lab, {"ids": "b111*", "capabilities": "billing/*", "ports": "edge1",
                          "agents_max": 1}, identity="token")
     west = network.west
@@ -258,6 +256,18 @@ def test_each_refusal_has_its_cause_and_a_flood_leaves_one_line(lab):
     holder = agent("", "a2", "0002")
     west.command("agent", "add", holder.id, port="edge2", address=endpoint(holder))
     assert cause(network.agent("a2", agent=holder.id)) == "id_in_use"
+    return network
+
+
+def test_each_refusal_has_its_cause(lab):
+    west = refuse_for_each_cause(lab).west
+    assert 'posthaste_refusals_total{cause="no_token"} 1\n' in west.http("/metrics")[1]
+
+
+@pytest.mark.timed
+def test_a_flood_of_refusals_leaves_one_line_and_the_other_causes(lab):
+    network = refuse_for_each_cause(lab)
+    west = network.west
     flooder = network.agent("a1")
     for _ in range(299):
         flooder.id = uuid.uuid4()
@@ -270,6 +280,7 @@ def test_each_refusal_has_its_cause_and_a_flood_leaves_one_line(lab):
     assert wait_until(lambda: west.log_text().count("no_token")) <= 3
 
 
+@pytest.mark.slow
 def test_a_tenant_with_ids_admits_key_files_unless_it_lists_keys(hosts, tmp_path):
     secret = write_secrets(tmp_path / "secret", SECRET)
     change(hosts.router, ("tenant billing", {"secret_file": secret, "ids": "b111*"}), *TOKEN)

@@ -16,6 +16,7 @@ from lab.namespaces import link, run, wait_until
 from lab.open_vswitch import OpenVSwitch
 from lab.router import af_packet
 from lab.switch import Switch
+from lab.timing import HANG_SECONDS
 
 THERE, BACK = "left > right", "right > left"
 NO_LOAD = ("--seconds", 0)
@@ -63,7 +64,7 @@ class Bench:
         listener = self.switch.space.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)
         self.lab.closing.append(listener)
         listener.bind(("to-left", 3))  # ETH_P_ALL
-        listener.settimeout(60)
+        listener.settimeout(HANG_SECONDS)
         return listener
 
 
@@ -71,6 +72,7 @@ def rows(report, **wanted):
     return [row for row in report["results"] if wanted.items() <= row.items()]
 
 
+@pytest.mark.timed
 def test_a_cable_passes_every_check_in_both_directions(lab):
     bench = Bench(lab, {"queues": 2, "mtu": 9000, "addresses": ["10.1.0.1/24", "fd00::1/64"]},
                   {"queues": 2, "vlan": 100}, networks=None, workers=2)
@@ -93,6 +95,7 @@ def test_a_cable_passes_every_check_in_both_directions(lab):
     bench.router.start()
 
 
+@pytest.mark.slow
 def test_a_switch_with_a_smaller_mtu_is_named_with_that_mtu(lab):
     bench = Bench(lab, {"mtu": 9000}, {"mtu": 9000})
     for name in ("to-left", "to-right"):
@@ -104,6 +107,7 @@ def test_a_switch_with_a_smaller_mtu_is_named_with_that_mtu(lab):
                for text in failures.values())
 
 
+@pytest.mark.timed
 def test_a_missing_vlan_is_named_and_the_others_are_tried(lab):
     bench = Bench(lab, {"vlan": 7}, {"vlan": 8})
     bench.switch.add_filter("vlan id 8")
@@ -123,6 +127,7 @@ def test_ports_on_different_networks_are_named_and_get_no_load(lab):
     assert all(each["counters"]["sent"] < 500 for each in report["ports"])
 
 
+@pytest.mark.slow
 def test_a_port_without_link_is_named_in_the_text(lab):
     bench = Bench(lab)
     bench.switch.set_port("to-right", "down")
@@ -133,6 +138,7 @@ def test_a_port_without_link_is_named_in_the_text(lab):
     assert text.endswith("Selftest failed: 1 failed, 0 warnings, 1 skipped, 3 ok.")
 
 
+@pytest.mark.slow
 def test_a_dead_receive_queue_is_named(lab):
     bench = Bench(lab, right={"queues": 2}, workers=2)
     # Packet sockets choose their queue by this hash.
@@ -197,6 +203,7 @@ def test_the_members_of_the_only_bond_are_tried_against_each_other(lab):
         "VLAN 10: frames arrive", "VLAN 20: frames arrive"]
 
 
+@pytest.mark.slow
 def test_an_lacp_bond_is_tried_through_its_switch_and_a_dead_member_is_named(lab):
     bench, switch = Bench(lab, networks=None), OpenVSwitch(lab)
     for name in ("e0", "e1", "spare"):
@@ -225,6 +232,7 @@ def test_a_running_router_is_left_alone_also_under_another_name(lab):
     assert " mtu 1500 " in bench.space.ip("link", "show", "left").stdout and first.running
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("victim, number, status, text", [
     ("parent", signal.SIGINT, 3, "the test was interrupted here"),
     ("child", signal.SIGTERM, 3, "the test was interrupted here"),

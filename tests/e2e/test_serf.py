@@ -11,6 +11,8 @@ from lab.cluster import Cluster
 from lab.namespaces import wait_until
 from serf_agent import ASKED_EVERY, SerfAgent
 
+pytestmark = pytest.mark.slow
+
 # Of what we did to the network, not of what a router said.
 UNREACHABLE = (r"Failed fallback (ping|TCP ping)",
                r"failed to send.*(i/o timeout|invalid argument)",

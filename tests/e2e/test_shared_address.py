@@ -14,6 +14,7 @@ import pytest
 from lab.cluster import Cluster, exchange
 from lab.laboratory import client, port
 from lab.namespaces import link, wait_until
+from lab.timing import HANG_SECONDS, unless_quick
 
 SHARED = "10.7.0.100"
 SHARED6 = "fd00:7::64"
@@ -117,10 +118,11 @@ def shared(router):
 
 
 def await_state(router, state):
-    wait_until(lambda: shared(router)["state"] == state, 20.0,
+    wait_until(lambda: shared(router)["state"] == state, unless_quick(20.0),
                lambda: f"{router.name} is {state}: {shared(router)}")
 
 
+@pytest.mark.slow
 def test_a_router_and_keepalived_take_over_from_each_other(lab):
     lan = Lan(lab)
     host = lan.host(50)
@@ -165,10 +167,11 @@ def test_agents_hear_from_the_address_that_they_know(lab):
     assert host.ip("neigh", "show", SHARED).stdout.split()[4] == VIRTUAL_MAC
     for sender, receiver in ((late, early), (early, late), (late, at_own), (at_own, early)):
         exchange(sender, receiver, count=3)
-    host.run("ping", "-c", "1", "-W", "5", SHARED)
-    host.run("ping", "-c", "1", "-W", "5", "10.7.0.1")
+    host.run("ping", "-c", "1", "-W", int(HANG_SECONDS), SHARED)
+    host.run("ping", "-c", "1", "-W", int(HANG_SECONDS), "10.7.0.1")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("listed", [(), ("fe80::1/64",)], ids=["global", "link-local-first"])
 def test_a_router_and_keepalived_share_an_ipv6_address(lab, listed):
     lan = Lan(lab)
@@ -194,6 +197,7 @@ def test_a_router_and_keepalived_share_an_ipv6_address(lab, listed):
     assert shared(router)["advertisements_refused"] == 0
 
 
+@pytest.mark.timed
 def test_one_port_shares_an_address_of_each_family(lab):
     lan = Lan(lab)
     host = lan.host(50)
@@ -218,6 +222,7 @@ def test_one_port_shares_an_address_of_each_family(lab):
         assert master.stop() == 0
 
 
+@pytest.mark.timed
 def test_a_reload_moves_the_address(lab):
     lan = Lan(lab)
     first, second = lan.router(1, priority=200), lan.router(2, priority=100)
@@ -261,6 +266,7 @@ def away(sender, agent, fail):
     return longest
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("number, program", [
     (signal.SIGKILL, "package"), (signal.SIGTERM, "package"),
     (signal.SIGKILL, "posthaste_client")])

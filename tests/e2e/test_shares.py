@@ -98,6 +98,7 @@ def test_a_port_cannot_take_the_capability_names_of_another(lab):
     scene.router.await_logged("port edge1 has used its share of the table of capabilities")
 
 
+@pytest.mark.timed
 def test_an_agent_registers_while_another_port_sends_more_than_can_be_served(lab):
     scene = TwoPorts(lab, ("agents", {"agents_max": 100_000}))
     flood = scene.hosts[1].udp("10.1.1.2")
@@ -132,6 +133,7 @@ def test_agents_of_a_router_leave_room_for_those_of_the_others(lab):
         receiver = cluster.agent(3, **LEASE)
         cluster.await_route(receiver.id, 3)
         exchange(sender, receiver, 3)
+    cluster.await_equal()
     for options in ({"router": "r1"}, {"router": "r1", "port": "fabric"}):
         rows, total = pages(cluster.routers[2], "show", "routes", rows="routes", **options)
         assert len({row["agent"] for row in rows}) == len(rows) == total == 95

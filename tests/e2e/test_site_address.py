@@ -11,6 +11,7 @@ from lab.namespaces import link, wait_until
 from lab.routed_site import HOST, SECONDS, SERVICE, SERVICE6, RoutedSite, uplink_ends
 from lab.site import Site
 from lab.site_agent import SiteAgent
+from lab.timing import HANG_SECONDS
 
 LINKS = ["10.1.0.1/24", "10.2.0.1/24", "fd00:1::1/64", "fd00:2::1/64"]
 SERVICES = [f"{SERVICE}/32", f"{SERVICE6}/128"]
@@ -66,7 +67,7 @@ def test_an_agent_gets_messages_from_the_address_that_it_uses(lab, store):
     agents += agents_at(SERVICES)
     before = fast_frames(router)
     assert_all_are_reached(agents)
-    wait_until(lambda: fast_frames(router) == before + len(agents), 20, "all on the fast path")
+    wait_until(lambda: fast_frames(router) == before + len(agents), what="all on the fast path")
 
     if store:
         router.kill()
@@ -74,7 +75,7 @@ def test_an_agent_gets_messages_from_the_address_that_it_uses(lab, store):
     else:
         old = router.process
         router.start("--replace")
-        assert old.wait(20) == 0
+        assert old.wait(HANG_SECONDS) == 0
     assert_all_are_reached(agents)
     agents[0].send(client.capability_id("all/of-them"), b"to all", addressing=client.CAPABILITY_ALL)
     assert [agent.receive(2.0).payload for agent in agents[1:]] == [b"to all"] * (len(agents) - 1)
@@ -85,7 +86,7 @@ def test_routers_on_one_link_do_not_quarrel_about_a_service_address(lab):
     link(spaces[0], "edge", spaces[1], "edge")
     sections = [port("edge", "edge", ["10.1.0.1/24", *SERVICES])]
     routers = [lab.router(f"r{n}", sections, space).start() for n, space in enumerate(spaces)]
-    routers[1].await_logged("also has the address 10.1.0.1", seconds=20)
+    routers[1].await_logged("also has the address 10.1.0.1")
     assert all(SERVICE not in router.log_text() and SERVICE6 not in router.log_text()
                for router in routers)
 
@@ -102,28 +103,28 @@ def test_the_kernel_interface_follows_the_port_and_takes_only_bgp(lab):
         return [port("edge", "edge", ["10.1.0.1/24", *addresses], kernel_interface="bgp0",
                      mac="02:00:00:00:00:01")]
     router = lab.router("r", sections(f"{SERVICE}/32"), space).start()
-    wait_until(lambda: f"{SERVICE} dev bgp0" in routes_in(space), 20, "the route")
+    wait_until(lambda: f"{SERVICE} dev bgp0" in routes_in(space), what="the route")
     with space.entered():
         servers = [socket.create_server(("0.0.0.0", number)) for number in (179, 22)]
     lab.closing += servers
     with host.entered():
-        socket.create_connection(("10.1.0.1", 179), 20).close()
+        socket.create_connection(("10.1.0.1", 179), HANG_SECONDS).close()
         for closed in (("10.1.0.1", 22), (SERVICE, 179)):
             with pytest.raises(TimeoutError):
                 socket.create_connection(closed, 0.2)
-    wait_until(lambda: {"wrong_address", "wrong_protocol"} <= set(router.drops()), 20, "drops")
+    wait_until(lambda: {"wrong_address", "wrong_protocol"} <= set(router.drops()), what="drops")
 
     router.configure(sections("10.255.0.2/32"))
     router.command("reload")
-    wait_until(lambda: routes_in(space).split()[:1] == ["10.255.0.2"], 20, "the new route alone")
+    wait_until(lambda: routes_in(space).split()[:1] == ["10.255.0.2"], what="the new route alone")
     assert "fe80" not in space.ip("address", "show", "bgp0").stdout
     space.ip("link", "delete", "bgp0")
-    wait_until(lambda: "10.255.0.2" in routes_in(space), 20, "the interface is made again")
+    wait_until(lambda: "10.255.0.2" in routes_in(space), what="the interface is made again")
 
     space.sysctl(net__ipv6__conf__bgp0__disable_ipv6=1)
     router.configure(sections("fd00:1::1/64"))
     router.command("reload")
-    router.await_logged("interface bgp0: cannot add the address fd00:1::1/64", seconds=20)
+    router.await_logged("interface bgp0: cannot add the address fd00:1::1/64")
     assert "kernel_interface_fails" in [row["code"] for row in router.command("check")["findings"]]
 
     assert router.stop() == 0
@@ -132,6 +133,7 @@ def test_the_kernel_interface_follows_the_port_and_takes_only_bgp(lab):
     assert refused.returncode == 2 and "has an interface bgp0 already" in refused.stderr
 
 
+@pytest.mark.timed
 def test_a_router_that_is_cut_off_withdraws_its_route(lab):
     site = Site(lab)
     site.configure(1, {"port edge": {"addresses": ["10.7.0.1/24", f"{SERVICE}/32"],
@@ -144,6 +146,7 @@ def test_a_router_that_is_cut_off_withdraws_its_route(lab):
     wait_until(lambda: "metric 100 " in routes_in(space), SECONDS, "the route is back")
 
 
+@pytest.mark.slow
 def test_bird_leads_agents_to_the_routers_that_are_ready(lab):
     site = RoutedSite(lab, SLOW_BFD_MS).start()
     first, second = site.routers.values()
@@ -199,10 +202,10 @@ def test_an_idle_agent_is_told_at_once_that_its_router_stops(lab):
     router = lab.router("r", [port("edge", "edge", ["10.1.0.1/24", *SERVICES])], space).start()
     agent = SiteAgent(SERVICE)
     with host.entered():
-        agent.open(20)
+        agent.open(HANG_SECONDS)
     capture = host.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_UDP)
     lab.closing.append(capture)
-    capture.settimeout(20)
+    capture.settimeout(HANG_SECONDS)
     assert router.stop() == 0
     agent.abandon()
     while b"send a heartbeat" not in (packet := capture.recv(2_000)):

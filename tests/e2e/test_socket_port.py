@@ -15,6 +15,7 @@ from lab.laboratory import client, port
 from lab.namespaces import link, wait_until
 from lab.router import AdminError
 from lab.socket_routers import put_on_sockets, socket_port
+from lab.timing import HANG_SECONDS
 
 SOL_UDP, UDP_SEGMENT, UDP_GRO = 17, 103, 104
 LOOPBACK = ["127.0.0.1", "::1"]
@@ -68,6 +69,7 @@ def echo_between(lab, provider, provider_router, caller, caller_router, known_at
     caller.run(*PYTHON, ASK, caller_router)
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("addresses", [LOOPBACK, ["0.0.0.0", "::"]], ids=["loopback", "all"])
 def test_clients_of_both_families_take_the_fast_path(lab, addresses):
     space, router = on_loopback(lab, addresses)
@@ -88,7 +90,7 @@ def test_trains_arrive_in_order_and_leave_as_trains(lab, address):
     assert payloads_at(single, len(payloads)) == payloads
 
     merging.socket.setsockopt(SOL_UDP, UDP_GRO, 1)
-    merging.socket.settimeout(10.0)
+    merging.socket.settimeout(HANG_SECONDS)
     train = datagrams(sender, merging, payloads)
     send_train(sender, train)
     assert len(merging.socket.recv(65_536)) == sum(map(len, train))
@@ -135,7 +137,7 @@ def test_a_closed_socket_reveals_a_dead_agent_and_costs_no_other_frame(lab, addr
         sender.send(living.id, payload)
     router.signal(signal.SIGCONT)
     assert payloads_at(living, len(payloads)) == payloads
-    wait_until(lambda: router.agents()[str(dead.id)]["unreachable"], 10.0, "its death")
+    wait_until(lambda: router.agents()[str(dead.id)]["unreachable"], what="its death")
     assert not router.agents()[str(living.id)]["unreachable"]
 
 
@@ -148,6 +150,7 @@ def test_a_datagram_beyond_the_mtu_is_refused(lab, size):
     exchange(sender, receiver)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("own, far, length", [("10.7.0.1", "10.7.0.2", 24),
                                               ("fd07::1", "fd07::2", 64)])
 def test_it_learns_that_an_interface_has_a_smaller_mtu(lab, own, far, length):
@@ -171,7 +174,7 @@ def test_the_traffic_class_is_kept(lab, address, level, option, receives):
     sender, receiver = (registered(lab, space, address) for _ in range(2))
     sender.socket.setsockopt(level, option, 0xb8)
     receiver.socket.setsockopt(level, receives, 1)
-    receiver.socket.settimeout(10.0)
+    receiver.socket.settimeout(HANG_SECONDS)
     sender.send(receiver.id, b"x")
     [(_, _, value)] = receiver.socket.recvmsg(2_000, 64)[1]
     assert value[0] == 0xb8
@@ -212,7 +215,7 @@ def test_a_reload_refuses_other_addresses_and_a_replacement_keeps_the_agents(lab
     assert "addresses of a socket port: needs a restart" in str(refused.value.details)
     old = router.process
     router.start("--replace")
-    assert old.wait(30) == 0
+    assert old.wait(HANG_SECONDS) == 0
     exchange(sender, receiver)
     exchange(registered(lab, space, "::1"), receiver)
 
@@ -243,13 +246,13 @@ def test_routers_on_one_address_form_a_cluster(lab, address):
                      "seeds": seed})], space).start() for n in (1, 2, 3)]
     agents = [registered(lab, space, address, port=4_000 + n) for n in (1, 2, 3)]
     for router in routers:
-        wait_until(lambda router=router: router.command("show", "routes")["total"] == 2, 30.0,
-                   f"all routes at {router.name}")
+        wait_until(lambda router=router: router.command("show", "routes")["total"] == 2,
+                   what=f"all routes at {router.name}")
     for sender in agents:
         for receiver in set(agents) - {sender}:
             exchange(sender, receiver, 3)
-    wait_until(lambda: all(router.findings() == {} for router in routers), 30.0,
-               lambda: str([router.findings() for router in routers]))
+    wait_until(lambda: all(router.findings() == {} for router in routers),
+               what=lambda: str([router.findings() for router in routers]))
 
 
 def test_an_error_finds_a_router_with_another_udp_port(lab):
@@ -261,13 +264,16 @@ def test_an_error_finds_a_router_with_another_udp_port(lab):
             ("http", {"listen": "off"}),
             ("router other", {"address": "127.0.0.1", "udp_port": 5_000 + other}),
             *([(f"route {missing}", {"router": "other"})] if own == 1 else [])], space).start()
+    wait_until(lambda: all(router.command("show", "routers")[0]["path"] == "up"
+                           for router in lab.routers), what="both paths are up")
     sender = registered(lab, space, "127.0.0.1", port=4_001)
     sender.send(missing, want_error=True)
     assert client.error_name(sender.receive(10.0).error[0]) == "unknown-agent"
     assert [router.drops("unknown_agent") for router in lab.routers] == [0, 1]
 
 
-@pytest.mark.parametrize("appliance", ["of today", "of the earlier release"])
+@pytest.mark.parametrize("appliance", [
+    "of today", pytest.param("of the earlier release", marks=pytest.mark.slow)])
 def test_socket_routers_form_a_cluster_with_an_appliance(lab, appliance, request):
     cluster = Cluster(lab, 3, {"profile": "lan"})
     if appliance != "of today":

@@ -1,14 +1,23 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The status page in headless Chromium, which runs in the router's namespace."""
+import json
+import re
 import uuid
 
+import pytest
+
 from lab.bonded import BondedRouter
-from lab.browser import URL, page_of
 from lab.cluster import Cluster
 from lab.laboratory import TwoRouters
 from lab.namespaces import wait_until
+from test_monitoring import QUIET_PORT
 
 MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>'
+
+
+def page_of(router):
+    from lab import browser  # only the slow tests may need selenium
+    return browser.page_of(router)
 
 
 def await_text(page, part, text, meanwhile=lambda: True):
@@ -18,6 +27,19 @@ def await_text(page, part, text, meanwhile=lambda: True):
                lambda: f"{text!r} in {part}: {shown()!r}", pause=0.1)
 
 
+def test_the_router_serves_the_page_with_its_files_and_data(lab):
+    router = lab.router("r", [QUIET_PORT], lab.namespace("r")).start()
+    status, page = router.http("/")
+    assert status == 200 and 'id="ports"' in page
+    files = re.findall(r'(?:src|href)="([\w.-]+\.(?:js|css))"', page)
+    assert files
+    for name in files:
+        status, text = router.http(f"/{name}")
+        assert status == 200 and text, name
+    assert [row["name"] for row in json.loads(router.http("/show/ports")[1])] == ["edge"]
+
+
+@pytest.mark.slow
 def test_the_page_follows_the_router_and_shows_names_as_text(lab):
     network = TwoRouters(lab).start()
     with page_of(network.west) as page:
@@ -39,7 +61,7 @@ def test_the_page_follows_the_router_and_shows_names_as_text(lab):
         await_text(page, "agents", "vision/ocr")
         assert not page.find_elements("css selector", "img, b")
         loaded = page.execute_script("return performance.getEntriesByType('resource')")
-        assert loaded and all(entry["name"].startswith(URL) for entry in loaded)
+        assert loaded and all(entry["name"].startswith(page.current_url) for entry in loaded)
 
         network.spaces["west"].ip("link", "set", "edge2", "down")
         await_text(page, "findings", "port edge2 is down")
@@ -52,6 +74,7 @@ def texts(page, selector):
         "return [...document.querySelectorAll(arguments[0])].map((it) => it.textContent)", selector)
 
 
+@pytest.mark.slow
 def test_the_page_of_a_cluster_has_history_names_links_and_faults(lab):
     cluster = Cluster(lab, 2)
     for number, listen in ((1, "127.0.0.1"), (2, "0.0.0.0:9000")):
@@ -94,6 +117,7 @@ def test_the_page_of_a_cluster_has_history_names_links_and_faults(lab):
         assert not texts(page, "#map a"), "r1 listens on loopback only"
 
 
+@pytest.mark.slow
 def test_the_page_has_the_members_of_a_bond(lab):
     net = BondedRouter(lab, "active-backup")
     with page_of(net.router.start()) as page:

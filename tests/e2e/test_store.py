@@ -11,7 +11,10 @@ import pytest
 from lab.laboratory import TwoRouters, client
 from lab.namespaces import run, wait_until
 from lab.router import AdminError
+from lab.timing import HANG_SECONDS
 from loop_disk import LoopDisk, fill
+
+pytestmark = pytest.mark.root  # each test mounts a disk
 
 
 @pytest.fixture(name="folder")
@@ -50,7 +53,7 @@ def attached(router):
 
 
 def test_agents_are_reached_after_kill_9_though_they_say_nothing(network, folder, v6):
-    here = network.registered("a1", v6, capabilities=["mail/sort"], lease_ms=60_000)
+    here = network.registered("a1", v6, capabilities=["mail/sort"], lease_ms=600_000)
     before = network.west.command("show", "agent", here.id)
     network.west.kill()
     # The ports stand in another order now.
@@ -59,7 +62,7 @@ def test_agents_are_reached_after_kill_9_though_they_say_nothing(network, folder
     after = network.west.command("show", "agent", here.id)
     for key in ("port", "address", "udp_port", "mac", "state", "capabilities", "name", "origin"):
         assert after[key] == before[key], key
-    assert 50_000 < after["expires_in_ms"] <= 60_000
+    assert 600_000 - 1_000 * HANG_SECONDS < after["expires_in_ms"] <= 600_000
     sender = network.registered("a2", v6)
     sender.send(here.id, b"still there?")
     assert here.receive(5.0).payload == b"still there?"
@@ -68,6 +71,7 @@ def test_agents_are_reached_after_kill_9_though_they_say_nothing(network, folder
     here.heartbeat()
 
 
+@pytest.mark.timed
 def test_every_acknowledged_registration_survives_kill_9_at_any_moment(network):
     seed = random.randrange(2**32)
     print("seed", seed)
@@ -122,6 +126,7 @@ def test_what_operators_were_told_of_agents_survives_kill_9(network, folder):
     assert there[str(drained.id)]["state"] == "draining"
 
 
+@pytest.mark.slow
 def test_the_start_on_a_full_disk_costs_new_registrations_only(network, folder):
     here, sender = network.registered("a1", lease_ms=60_000), network.registered("a2")
     network.west.kill()
@@ -136,6 +141,7 @@ def test_the_start_on_a_full_disk_costs_new_registrations_only(network, folder):
     stranger.register_once_taken()
 
 
+@pytest.mark.slow
 def test_the_agent_that_finds_the_disk_full_is_told(network, folder):
     fill(folder / "filler")
     with pytest.raises(client.Refused, match="overloaded"):
@@ -155,7 +161,7 @@ def test_a_full_disk_refuses_registrations_and_nothing_else(network, folder):
         except (client.Refused, TimeoutError) as error:
             return error if isinstance(error, client.Refused) else None
         return None
-    refused = wait_until(disk_is_full, 20, "refusal of a registration")
+    refused = wait_until(disk_is_full, what="refusal of a registration")
     assert client.error_name(refused.code) == "overloaded" and "store" in refused.detail
     network.west.await_logged("registrations are refused")
     here.register(name="a1", lease_ms=60_000)  # as it is on the disk
@@ -170,7 +176,7 @@ def test_a_full_disk_refuses_registrations_and_nothing_else(network, folder):
             network.west.command("agent", word, here.id)
     assert attached(network.west)[str(here.id)]["state"] == "running"
     filler.unlink()
-    here.register_once_taken(20.0, name="another name", lease_ms=60_000)
+    here.register_once_taken(name="another name", lease_ms=60_000)
     network.west.kill()
     network.west.start()
     assert attached(network.west)[str(here.id)]["name"] == "another name"
@@ -191,7 +197,7 @@ def test_a_damaged_store_ends_the_start_with_its_name(network, folder):
     assert network.west.stop() == 0
     path = folder / "store.db"
     path.write_bytes(b"no database at all" * 100)
-    done = network.west.run(timeout=30)
+    done = network.west.run()
     assert done.returncode == 1, done
     assert str(path) in done.stderr and "move the file away" in done.stderr, done.stderr
     assert path.read_bytes() == b"no database at all" * 100
@@ -208,6 +214,7 @@ def told(agent):
     return None
 
 
+@pytest.mark.slow
 def test_the_start_on_a_read_only_disk_costs_new_registrations_only(network, folder):
     here, sender = network.registered("a1", lease_ms=60_000), network.registered("a2")
     network.west.kill()
@@ -241,8 +248,8 @@ def test_a_folder_that_appears_late_brings_its_agents(network, folder):
     other = network.agent("a2")
     assert told(other) == "overloaded"
     away.rename(data)
-    wait_until(lambda: str(here.id) in attached(network.west), 10, "the saved agent")
-    wait_until(lambda: told(other) is None, 10, "a registration that is taken")
+    wait_until(lambda: str(here.id) in attached(network.west), what="the saved agent")
+    wait_until(lambda: told(other) is None, what="a registration that is taken")
     other.send(here.id, b"found")
     assert here.receive(2.0).payload == b"found"
     network.west.kill()
@@ -255,6 +262,7 @@ def has_ended(pid):
     return ") Z " in pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="utf-8")
 
 
+@pytest.mark.timed
 def test_a_disk_that_hangs_keeps_neither_the_router_nor_its_successor(lab):
     """Goal: what the disk holds is the old process alone. The next one has its ports and agents."""
     disk = LoopDisk(lab.folder / "image", lab.folder / "disk")

@@ -14,6 +14,7 @@ from lab.keyed import write_secrets
 from lab.laboratory import client, program
 from lab.namespaces import run, wait_until
 from lab.router import AdminError
+from lab.timing import HANG_SECONDS
 
 sys.path[:0] = [str(CLIENT)]
 import posthaste  # noqa: E402
@@ -45,28 +46,28 @@ class Teams:
             self.loop.run_forever()
 
     def call(self, coroutine):
-        return asyncio.run_coroutine_threadsafe(coroutine, self.loop).result(2 * PATIENCE)
+        return asyncio.run_coroutine_threadsafe(coroutine, self.loop).result(2 * HANG_SECONDS)
 
     def agent(self, tenant, *offers):
         """An agent of the first router. It answers with the name of its tenant."""
         agent = posthaste.Agent("10.1.1.1", secret_file=self.secrets.get(tenant))
         for offer in offers:
             agent.serve(offer, lambda message: str(tenant).encode())
-        self.call(agent.open(PATIENCE))
+        self.call(agent.open(HANG_SECONDS))
         self.agents.append(agent)
         return agent
 
     def providers(self, agent, capability):
         return {provider.agent for provider in self.call(
-            agent.providers(capability, unavailable=True, timeout=PATIENCE))}
+            agent.providers(capability, unavailable=True, timeout=HANG_SECONDS))}
 
     def await_providers(self, agent, capability, *providers):
         wanted = {provider.id for provider in providers}
-        wait_until(lambda: self.providers(agent, capability) == wanted, PATIENCE,
-                   lambda: f"{capability}: {self.providers(agent, capability)}, not {wanted}")
+        wait_until(lambda: self.providers(agent, capability) == wanted,
+                   what=lambda: f"{capability}: {self.providers(agent, capability)}, not {wanted}")
 
     def answers(self, agent, capability):
-        return {self.call(agent.request(capability, timeout=PATIENCE)).data for _ in range(30)}
+        return {self.call(agent.request(capability, timeout=HANG_SECONDS)).data for _ in range(30)}
 
     def close(self):
         for agent in self.agents:
@@ -132,6 +133,7 @@ def test_no_other_agent_can_begin_to_offer_an_exclusive_capability(teams_of):
     assert foreign(router) == set()
 
 
+@pytest.mark.slow
 def test_offers_from_before_the_rule_get_nothing_and_hide_no_pattern(teams_of):
     teams = teams_of(2)
     router = teams.cluster.start().routers[1]
@@ -243,7 +245,7 @@ def test_explain_agrees_with_what_becomes_of_a_request(teams_of):
     for tenant, to in (("shop", "billing/pay"), (None, agents["billing"].id), ("billing", "free")):
         for data in (b"DELETE", b"DELETE a", bytes(5_000) + b"DELETE"):
             try:
-                teams.call(agents[tenant].request(to, data, timeout=PATIENCE))
+                teams.call(agents[tenant].request(to, data, timeout=HANG_SECONDS))
                 result = "allowed"
             except (posthaste.Refused, posthaste.Gone):  # Gone: a repetition was refused
                 result = "refused"

@@ -8,10 +8,12 @@ import sys
 import uuid
 
 import pytest
+from scapy.utils import rdpcap
 
 from lab.cluster import Cluster, exchange
 from lab.hosts import TwoHosts
 from lab.laboratory import client, program
+from lab.timing import HANG_SECONDS
 from lab.tshark import DISSECTOR, read_fields
 
 TRACE_ID, PARENT_ID = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
@@ -33,7 +35,7 @@ class Recorder:
             self.notes += line.decode()
 
     def output(self, status=0):
-        output, notes = self.process.communicate(timeout=30)
+        output, notes = self.process.communicate(timeout=HANG_SECONDS)
         self.notes += notes.decode()
         assert self.process.returncode == status, self.notes
         return output
@@ -90,7 +92,8 @@ def test_a_drop_by_the_control_thread_shows_the_request(hosts, agents, record):
     assert frame["hops"][0]["stages"] == {"control": "dropped: control_refused"}
 
 
-@pytest.mark.parametrize("third", ["build", "earlier_build"])
+@pytest.mark.timed
+@pytest.mark.parametrize("third", ["build", pytest.param("earlier_build", marks=pytest.mark.slow)])
 def test_a_flagged_frame_is_followed_over_routers_and_exported(lab, record, request, third):
     binary = program(request.getfixturevalue(third), "posthaste")
     cluster = Cluster(lab, 3)
@@ -114,6 +117,19 @@ def test_a_flagged_frame_is_followed_over_routers_and_exported(lab, record, requ
     assert cluster.peers(3) == {"r1": "linked", "r2": "linked"}
 
 
+def test_a_capture_has_the_frames_of_an_agent_and_their_fates(hosts, agents, record, tmp_path):
+    sender, receiver = agents
+    path = tmp_path / "frames.pcapng"
+    capture = record(hosts.router, "capture", "--agent", sender.id, "--count", 2, "--write", path)
+    sent = [sender.send(to, b"captured").encode() for to in (receiver.id, uuid.uuid4())]
+    assert capture.output() == b""
+    assert path.stat().st_mode & 0o077 == 0
+    assert [bytes(frame)[42:] for frame in rdpcap(str(path))] == sent
+    for comment in (b"forwarded to port edge1", b"dropped: unknown_agent"):
+        assert comment in path.read_bytes()
+
+
+@pytest.mark.slow
 def test_tshark_reads_a_capture_with_ports_directions_and_reasons(hosts, agents, record, tmp_path):
     sender, receiver = agents
     path = tmp_path / "frames.pcapng"
@@ -130,6 +146,8 @@ def test_tshark_reads_a_capture_with_ports_directions_and_reasons(hosts, agents,
         ["edge0", "0x00000001", "10.61.0.1", "1106", "201", "dropped: unknown_agent"]]
 
 
+@pytest.mark.timed
+@pytest.mark.slow
 def test_a_reader_that_pauses_stops_nothing_and_is_told_what_it_lost(hosts, agents, record):
     sender, receiver = agents
     capture = record(hosts.router, "capture", "--agent", sender.id, "--seconds", 5)
@@ -145,6 +163,7 @@ def test_a_reader_that_pauses_stops_nothing_and_is_told_what_it_lost(hosts, agen
     assert f"{len(rows):,} frames, {lost:,} not recorded" in capture.notes
 
 
+@pytest.mark.slow
 def test_a_signal_or_a_closed_pipe_ends_a_capture_and_frees_its_place(hosts, record):
     running = [record(hosts.router, "capture", "--flagged") for _ in range(4)]
     assert "run already" in record(hosts.router, "trace").notes
@@ -184,7 +203,7 @@ agent, answer = c.c_void_p(library.ph_open(sys.argv[1].encode(), None)), c.c_voi
 to, context, text = library.ph_to(b"context"), sys.argv[2].encode(), c.create_string_buffer(56)
 for given in (context[:-1], context + b"0", context):
     print(library.ph_send_traced(agent, to, b"x", c.c_size_t(1), given, 0))
-assert library.ph_request_traced(agent, to, bytes(5000), c.c_size_t(5000), context, 5000,
+assert library.ph_request_traced(agent, to, bytes(5000), c.c_size_t(5000), context, 60_000,
                                  c.byref(answer)) == 0
 library.ph_traceparent(answer, text)
 print(text.value.decode())
@@ -195,7 +214,8 @@ library.ph_close(agent)
 def test_the_clients_send_and_receive_trace_context(hosts, record):
     hosts.start("b", sys.executable, "-c", ECHO_CONTEXT, "ROUTER")
     hosts.await_capability("context")
-    command = [sys.executable, "-m", "posthaste", "--router", "ROUTER", "request", "context"]
+    command = [sys.executable, "-m", "posthaste", "--router", "ROUTER", "--timeout", HANG_SECONDS,
+               "request", "context"]
     unsampled = TRACEPARENT[:-1] + "0"
     for words, expected in [
             ([*command, "x" * 5_000, "--traceparent", TRACEPARENT], [TRACEPARENT, "5000"]),
@@ -231,6 +251,7 @@ with posthaste.blocking.Agent(sys.argv[1]) as agent:
 """
 
 
+@pytest.mark.slow
 def test_traces_and_the_dissector_name_capabilities_requests_and_answers(hosts, record):
     hosts.start("b", sys.executable, "-c", TAX, "ROUTER", stderr=subprocess.DEVNULL)
     hosts.await_capability("billing/tax")
@@ -257,6 +278,7 @@ def test_traces_and_the_dissector_name_capabilities_requests_and_answers(hosts, 
     assert first["answer for billing/tax"][2] == first["request to billing/tax"][1]
 
 
+@pytest.mark.slow
 def test_the_dissector_learns_names_from_registers_and_from_its_preference(tmp_path):
     names = ["a", "b" * 39, "c" * 40, "d" * 48, "e/" + "f" * 96 + ":2"]  # around SHA-1's blocks
     agent = uuid.uuid4()

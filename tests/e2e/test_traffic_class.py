@@ -8,6 +8,7 @@ import uuid
 import pytest
 
 from lab.laboratory import TwoRouters, client
+from lab.timing import HANG_SECONDS
 
 EXPEDITED, CONGESTED, NETWORK_CONTROL = 0xb8, 0x03, 0xc0
 PATH_TEST, PATH_REPLY = 25, 26
@@ -27,7 +28,7 @@ def marking(agent, traffic_class):
 
 def next_frame(agent):
     """Its type and its traffic class."""
-    agent.socket.settimeout(10)
+    agent.socket.settimeout(HANG_SECONDS)
     data, ((_, _, value),), _, _ = agent.socket.recvmsg(2000, 64)
     return data[3], int.from_bytes(value, sys.byteorder)
 
@@ -58,7 +59,7 @@ def test_path_tests_and_their_answers_are_network_control(lab):
     with network.spaces["west"].socket(socket.AF_PACKET, socket.SOCK_DGRAM,
                                        socket.htons(ETH_P_ALL)) as tap:
         tap.bind(("fabric", ETH_P_ALL))
-        tap.settimeout(10)
+        tap.settimeout(HANG_SECONDS)
         network.start()
         seen = {}
         while len(seen) < 2:

@@ -15,6 +15,7 @@ from scapy.layers.l2 import Dot1Q, Ether
 from lab.laboratory import behind_nat, client, port
 from lab.namespaces import link, wait_until
 from lab.router import af_packet
+from lab.timing import HANG_SECONDS
 
 AF_XDP, SOL_PACKET, PACKET_VNET_HDR, UDP_SEGMENT, SO_RCVBUFFORCE = 44, 263, 15, 103, 33  # Linux
 ETH_P_ALL = 3
@@ -77,7 +78,7 @@ class Network:
         for sizes in shapes:
             self.expect(self.send(sender, sizes))
         count = sum(len(sizes) for sizes in shapes)
-        wait_until(lambda: self.fast_frames() == count, 10.0, self.fast_frames)
+        wait_until(lambda: self.fast_frames() == count, what=self.fast_frames)
         assert self.router.ports()["edge0"]["missed"] == 0
 
     def fast_frames(self):
@@ -90,7 +91,7 @@ class Network:
         with self.space.socket(socket.AF_PACKET, socket.SOCK_RAW, 0) as witness:
             witness.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 16 << 20)
             witness.bind((interface, ETH_P_ALL))
-            witness.settimeout(10.0)
+            witness.settimeout(HANG_SECONDS)
             yield
             while len(witness.recv(70_000)) <= 1518:
                 pass
@@ -102,7 +103,7 @@ class Network:
             return {task.read_text().rpartition(") ")[2][0] for task in tasks}
         self.router.signal(signal.SIGSTOP)
         try:
-            wait_until(lambda: states() == {"T"}, 20.0, "the router stands still")
+            wait_until(lambda: states() == {"T"}, what="the router stands still")
             yield
         finally:
             self.router.signal(signal.SIGCONT)
@@ -178,11 +179,11 @@ def test_on_a_bond_before_and_after_a_failover(lab):
 
     def states():
         return [row["state"] for row in net.router.command("show", "bonds")]
-    wait_until(lambda: states() == ["active", "standby"], 30.0, states)
+    wait_until(lambda: states() == ["active", "standby"], what=states)
     with net.sees_a_train("e0"):
         net.carries_trains(sender)
     lab.namespaces["s"].ip("link", "set", "s1", "down")
-    wait_until(lambda: states() == ["no_link", "active"], 30.0, states)
+    wait_until(lambda: states() == ["no_link", "active"], what=states)
     sender.heartbeat()
     with net.sees_a_train("e1"):
         net.carries_trains(sender)
@@ -210,7 +211,7 @@ def test_with_a_vlan_tag(lab):
                 assert error.errno == errno.EINVAL
                 pytest.skip("this kernel's packet sockets send no trains")
             net.expect(messages)
-    wait_until(lambda: net.fast_frames() == net.number, 10.0, net.fast_frames)
+    wait_until(lambda: net.fast_frames() == net.number, what=net.fast_frames)
 
 
 def test_over_a_tap(lab):
@@ -233,7 +234,7 @@ def test_a_pcap_port_counts_a_train_as_one_dropped_frame(lab):
     sender = net.sender()
     net.send(sender, SMALL)
     net.expect(net.send(sender, [10]))
-    wait_until(lambda: net.router.drops("bad_length") == 1, 10.0, net.router.drops)
+    wait_until(lambda: net.router.drops("bad_length") == 1, what=net.router.drops)
     net.near.run("ethtool", "-K", "eth0", "tx-udp-segmentation", "off")
     net.expect(net.send(sender, LONG))
 
@@ -247,10 +248,11 @@ def test_what_is_no_message_is_dropped_and_the_rest_arrives(lab):
     send_train(sender, [first, bytes(len(first)), last])
     net.expect([client.Message.decode(first), client.Message.decode(last)])
     net.expect(net.send(sender, LONG))
-    wait_until(lambda: net.router.drops("bad_length") == net.router.drops("bad_magic") == 1, 10.0,
-               net.router.drops)
+    wait_until(lambda: net.router.drops("bad_length") == net.router.drops("bad_magic") == 1,
+               what=net.router.drops)
 
 
+@pytest.mark.timed
 def test_trains_that_wait_keep_their_order_and_are_not_shed(lab):
     net = Network(lab)
     sender = net.sender()
@@ -262,6 +264,7 @@ def test_trains_that_wait_keep_their_order_and_are_not_shed(lab):
     net.expect(sent)
 
 
+@pytest.mark.timed
 def test_segments_that_the_socket_has_no_room_for_are_counted(lab):
     slots = 256
 
@@ -286,6 +289,7 @@ def test_segments_that_the_socket_has_no_room_for_are_counted(lab):
     net.expect(net.send(sender, LONG))
 
 
+@pytest.mark.timed
 @pytest.mark.parametrize("sizes, calls", [([1000], RING - 16), (LONG, 360)])
 def test_the_window_of_one_sender_is_not_shed_after_a_stop(lab, sizes, calls):
     """The second is the largest window of the client libraries."""
@@ -297,6 +301,7 @@ def test_the_window_of_one_sender_is_not_shed_after_a_stop(lab, sizes, calls):
     net.expect(sent)
 
 
+@pytest.mark.timed
 def test_a_flood_of_trains_is_shed_and_high_priority_gets_through(lab):
     net = Network(lab)
     sender = net.sender()

@@ -9,6 +9,7 @@ import socket
 
 import pytest
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS, unless_quick
 from test_monitoring import QUIET_PORT
 
 PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
@@ -32,12 +33,13 @@ def halted(router, name):
 
 
 @pytest.fixture(name="systemd")
-def notify_socket(lab, monkeypatch):
+def notify_socket(lab, monkeypatch, request):
+    """Its parameter is the watchdog's interval, in microseconds."""
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as made:
         made.bind(str(lab.folder / "notify"))
-        made.settimeout(20.0)
+        made.settimeout(HANG_SECONDS)
         monkeypatch.setenv("NOTIFY_SOCKET", made.getsockname())
-        monkeypatch.setenv("WATCHDOG_USEC", "40000")
+        monkeypatch.setenv("WATCHDOG_USEC", str(getattr(request, "param", 40_000)))
         yield made
 
 
@@ -49,9 +51,11 @@ def service(lab, systemd):
 
 
 def await_state(systemd, state):
-    wait_until(lambda: state in systemd.recv(1000), 20.0, state, pause=0)
+    wait_until(lambda: state in systemd.recv(1000), unless_quick(20.0), state, pause=0)
 
 
+# With a short interval, the socket may be full when the router says that it stops.
+@pytest.mark.parametrize("systemd", [4_000_000], indirect=True)
 def test_ready_means_that_the_router_serves(router, systemd):
     assert router.http("/readyz")[0] == 200
     await_state(systemd, b"WATCHDOG=1")
@@ -60,6 +64,7 @@ def test_ready_means_that_the_router_serves(router, systemd):
     assert router.wait() == 0
 
 
+@pytest.mark.timed
 def test_a_worker_that_hangs_triggers_the_watchdog(router, systemd):
     with halted(router, "worker"):
         await_state(systemd, b"WATCHDOG=trigger")
@@ -72,6 +77,7 @@ def test_a_worker_that_hangs_triggers_the_watchdog(router, systemd):
     assert router.http("/livez")[0] == 200
 
 
+@pytest.mark.slow
 def test_sigterm_ends_a_router_whose_worker_hangs_though_systemd_reads_nothing(router):
     with halted(router, "worker") as thread:
         router.await_logged("error worker 0 hangs,", seconds=20.0)
