@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from scratch import Repository
+from testing.earlier_release import RELEASES
 
 BUILD = """
 echo compiling
@@ -58,3 +59,8 @@ def test_a_commit_that_the_history_lacks_is_named(tree: Repository) -> None:
     earlier = tree.git("rev-parse", "HEAD~")
     done = build(tree.clone("--depth=1"), earlier)
     assert done.returncode == 3 and f"the history has no commit {earlier[:12]}" in done.stderr
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_a_release_is_named_by_its_number(tree: Repository, release: str) -> None:
+    assert f"the history has no commit {RELEASES[release][:12]}" in build(tree, release).stderr

@@ -1,13 +1,17 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The names that the C library exports, and programs that were linked with its earlier release."""
+"""The names that the C library exports, and programs that were linked with its earlier releases."""
+import collections
 import re
 import subprocess
 
 import pytest
 
+import releases
 from c_programs import (
     CLIENT, SOURCES, MockRouter, compile_c, linked_with, output_of, run_scenario, suite)
-from testing import earlier_release
+
+Earlier = collections.namedtuple("Earlier", "release headers library")
+HEADERS = ("posthaste.h", "posthaste_loop.h", "posthaste_missed.h", "posthaste_tenant.h")
 
 
 @pytest.fixture(name="library", scope="module")
@@ -15,21 +19,12 @@ def folder_of_the_library(build):
     return build.resolve() / "tools/client/c"
 
 
-@pytest.fixture(name="earlier", scope="module")
-def earlier_library(tmp_path_factory):
-    """A folder with the sources and the shared library of the earlier release."""
-    try:
-        commit = earlier_release.full_name(earlier_release.RELEASE)
-    except earlier_release.MissingCommit as missing:
-        pytest.skip(str(missing))
-    tree = tmp_path_factory.mktemp("earlier")
-    output_of("git", "-C", earlier_release.ROOT, "archive", "-o", tree / "client.tar", commit,
-              "tools/client")
-    output_of("tar", "-C", tree, "-xf", tree / "client.tar")
-    folder = tree / "tools/client/c"
-    compile_c(folder / "libposthaste.so", "-shared", "-fPIC", "-Wl,-soname,libposthaste.so.1",
-              *folder.glob("*.c"), "-lcrypto", "-luuid", headers=folder)
-    return folder
+@pytest.fixture(name="earlier", scope="module",
+                params=[pytest.param(name, marks=pytest.mark.slow) for name in releases.RELEASES])
+def earlier_library(request):
+    checkout = releases.clients_of(request.param, request)
+    return Earlier(request.param, checkout / "tools/client/c",
+                   checkout / "build-release/tools/client/c")
 
 
 def names(*arguments):
@@ -39,21 +34,55 @@ def names(*arguments):
 
 def earlier_program(source, earlier, library, folder):
     """Compiled and linked with the earlier release. It runs with the present library."""
-    return compile_c(folder / source.stem, source, f"-L{earlier}", f"-Wl,-rpath,{library}",
-                     "-lposthaste", headers=earlier)
+    return compile_c(folder / source.stem, source, f"-L{earlier.library}", f"-Wl,-rpath,{library}",
+                     "-lposthaste", headers=earlier.headers)
+
+
+def declared_functions():
+    return set(re.findall(r"^(?!typedef)\w[\w *]* (ph_\w+)\(",
+                          (CLIENT / "c/posthaste.h").read_text(), flags=re.M))
+
+
+def declarations_of(earlier):
+    """The #include lines for all public headers of a release, and their text without comments."""
+    headers = sorted(earlier.headers.glob("posthaste*.h"))
+    return ([f"#include <{header.name}>" for header in headers],
+            re.sub(r"/\*.*?\*/", "", "".join(each.read_text() for each in headers), flags=re.S))
+
+
+def layout_program(earlier):
+    """The source of a program that prints each size, offset and constant of a release."""
+    includes, text = declarations_of(earlier)
+    values = sorted(set(re.findall(r"\bPH_\w+", text)) - {"PH_NO_INTERRUPTS"})
+    for name, body in re.findall(r"typedef struct (\w+) \{(.*?)\}", text, flags=re.S):
+        values.append(f"sizeof({name})")
+        for line in body.split(";")[:-1]:
+            member = (re.search(r"\(\*(\w+)\)", line) or re.search(r"(\w+)(\[\w+\])?$", line))[1]
+            values += [f"offsetof({name}, {member})", f"sizeof((({name}*)0)->{member})"]
+    return "\n".join([*includes, "#include <stdio.h>", "int main(void) {",
+                      *(f'printf("{value} %zu\\n", (size_t){value});' for value in values), "}"])
 
 
 def test_the_shared_library_exports_what_the_header_declares(library, tmp_path):
-    declared = set(re.findall(r"^(?!typedef)\w[\w *]* (ph_\w+)\(",
-                              "".join(each.read_text() for each in CLIENT.glob("c/posthaste*.h")),
-                              flags=re.M))
-    assert names("--dynamic", library / "libposthaste.so") == declared
+    assert names("--dynamic", library / "libposthaste.so") == declared_functions()
     output_of(compile_c(tmp_path / "program", SOURCES / "own_names.c", *linked_with(library)))
+
+
+@pytest.mark.parametrize("language", ["c11", "c++11"])
+@pytest.mark.parametrize("header", HEADERS)
+def test_each_released_header_gives_the_whole_api(library, tmp_path, header, language):
+    source = tmp_path / ("program.c" if language == "c11" else "program.cpp")
+    uses = ", ".join(f"(function){name}" for name in sorted(declared_functions()))
+    source.write_text(f"#include <{header}>\ntypedef void (*function)(void);\n"
+                      f"function all[] = {{{uses}}};\nint main(void) {{ return 0; }}\n")
+    compile_c(tmp_path / "program", f"-std={language}", "-Wall", "-Wextra", "-Wpedantic", "-Werror",
+              source, *linked_with(library))
 
 
 def test_the_static_library_has_ph_names_only(library, tmp_path):
     archive = tmp_path / "libposthaste.a"  # of the objects that Meson uses for both kinds
-    output_of("ar", "rcs", archive, *(library / f"libposthaste.so.1.0.0.p/{source.name}.o"
+    objects = f"{(library / 'libposthaste.so').resolve().name}.p"
+    output_of("ar", "rcs", archive, *(library / objects / f"{source.name}.o"
                                       for source in CLIENT.glob("c/*.c")))
     others = {name for name in names(archive) if not name.startswith(("ph_", "__"))}
     assert not others, "add them to private_names.h"
@@ -62,29 +91,32 @@ def test_the_static_library_has_ph_names_only(library, tmp_path):
 
 
 def test_names_types_and_layouts_of_the_earlier_release_are_kept(library, earlier, tmp_path):
-    public = {name for name in names("--dynamic", earlier / "libposthaste.so")
+    public = {name for name in names("--dynamic", earlier.library / "libposthaste.so")
               if name.startswith("ph_")}
     assert public <= names("--dynamic", library / "libposthaste.so")
     assert "[libposthaste.so.1]" in output_of("readelf", "-d", library / "libposthaste.so")
-    old, new = (output_of(compile_c(tmp_path / "layout", SOURCES / "layout.c", headers=headers))
-                for headers in (earlier, CLIENT / "c"))
-    assert old == new
+    (tmp_path / "all.c").write_text(layout_program(earlier))
+    for source in (SOURCES / "layout.c", tmp_path / "all.c"):
+        old, new = (output_of(compile_c(tmp_path / "layout", source, headers=headers))
+                    for headers in (earlier.headers, CLIENT / "c"))
+        assert old == new
     # The compiler refuses a second declaration of a function with other types.
-    prototypes = re.findall(r"^\w[\w *]* ph_\w+\([^;]*;", (earlier / "posthaste.h").read_text(),
-                            flags=re.M)
-    assert len(prototypes) == len(public)
+    prototypes = re.findall(r"^\w[\w *]* ph_\w+\([^;]*;", declarations_of(earlier)[1], flags=re.M)
+    assert len([each for each in prototypes if not each.startswith("typedef")]) == len(public)
     subprocess.run(["cc", "-fsyntax-only", "-xc", f"-I{CLIENT}/c", "-"], check=True, text=True,
                    input="\n".join(["#include <posthaste.h>", *prototypes]))
 
 
 def test_a_program_of_the_earlier_release_keeps_to_the_protocol(library, earlier, tmp_path):
-    adapter = earlier_program(earlier.parent / "conformance/adapter.c", earlier, library, tmp_path)
+    adapter = earlier_program(earlier.headers.parent / "conformance/adapter.c", earlier, library,
+                              tmp_path)
     for word in ("request_is_answered", "small_messages", "unknown_name", "end_deregisters",
                  "identity_is_proved"):
         assert set(suite.run([str(adapter)], only=word).values()) == {""}, word
 
 
-def test_signals_do_not_end_calls_of_a_program_of_the_earlier_release(library, earlier, tmp_path):
+def test_signals_act_on_a_program_of_the_earlier_release_as_they_did(library, earlier, tmp_path):
     program = earlier_program(SOURCES / "process.c", earlier, library, tmp_path)
     with MockRouter() as router:
-        run_scenario(program, "calls_go_on_without_restart", router)
+        run_scenario(program, "calls_go_on_without_restart" if earlier.release == releases.FIRST
+                     else "signals_end_calls", router)

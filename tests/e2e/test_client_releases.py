@@ -1,37 +1,62 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Clients of the earlier release and of this one work together, through the routers of both."""
+"""Clients of each earlier release and of this one work together, through the routers of both."""
 import contextlib
+import functools
 import itertools
 
 import pytest
 
+import releases
+from c_programs import SOURCES, compile_c
 from client_peers import Peers, earlier_programs_of, padded, programs_of
 from lab.hosts import TwoHosts
 from lab.laboratory import Laboratory
+
+pytestmark = pytest.mark.slow
 
 NEW, EARLIER = ["blocking", "c"], ["earlier-blocking", "earlier-c"]
 MIXED = [*itertools.product(NEW, EARLIER), *itertools.product(EARLIER, NEW)]
 
 
 @pytest.fixture(name="programs", scope="module")
-def programs_of_both_releases(build, earlier_clients, tmp_path_factory):
-    return programs_of(build, tmp_path_factory.mktemp("programs")) | \
-        earlier_programs_of(earlier_clients)
+def programs_of_this_and_each_release(build, tmp_path_factory, request):
+    """A function of the release."""
+    present = programs_of(build, tmp_path_factory.mktemp("programs"))
+
+    @functools.cache
+    def programs_with(release):
+        checkout = releases.clients_of(release, request)
+        earlier = earlier_programs_of(checkout)
+        if release != releases.FIRST:  # its peer has all commands
+            library = checkout / "build-release/tools/client/c/libposthaste.so.1"
+            earlier["earlier-c"][-1] = compile_c(checkout / "whole-peer", SOURCES / "peer.c",
+                                                 library, headers=checkout / "tools/client/c")
+        return present | earlier
+
+    return programs_with
 
 
-@pytest.fixture(name="shared", scope="module", params=["build", "earlier_build"])
+@pytest.fixture(name="shared", scope="module")
 def hosts_of_a_router(build, request):
-    with Laboratory(request.getfixturevalue(request.param)) as lab:
+    with Laboratory(releases.build_of(request.param, request) if request.param else build) as lab:
         yield TwoHosts(lab, build)
         assert lab.stop() == {"r": 0}
 
 
 @pytest.fixture(name="peers")
-def peers_of_one_test(shared, programs):
-    with Peers(shared, programs) as peers:
+def peers_of_one_test(shared, programs, release):
+    with Peers(shared, programs(release)) as peers:
         yield peers
 
 
+def with_clients_of(names):
+    """Cases for these releases, each with this build's router and with its own."""
+    return pytest.mark.parametrize("release, shared", [
+        pytest.param(name, router, id=f"{name}-{'earlier_build' if router else 'build'}")
+        for name in names for router in (None, name)], indirect=["shared"], scope="module")
+
+
+@with_clients_of(releases.RELEASES)
 @pytest.mark.parametrize("calling, providing", [*MIXED, ("blocking", "c")])
 def test_requests_and_messages_arrive_once(peers, calling, providing):
     provider, caller = peers.provider(providing, "receiving"), peers.caller(calling)
@@ -48,6 +73,7 @@ def test_requests_and_messages_arrive_once(peers, calling, providing):
                 [*enumerate(sizes)]
 
 
+@with_clients_of(releases.RELEASES)
 @pytest.mark.parametrize("calling, providing", [*zip(NEW, reversed(EARLIER)),
                                                 ("earlier-blocking", "c")])
 def test_a_named_conversation_has_one_provider(peers, calling, providing):
@@ -63,6 +89,7 @@ def test_a_named_conversation_has_one_provider(peers, calling, providing):
                 [(size, conversation, peers.name) for size in sizes]
 
 
+@with_clients_of([releases.FIRST])
 @pytest.mark.parametrize("calling, providing", zip(NEW, reversed(EARLIER)))
 def test_an_earlier_provider_answers_a_stream_and_gets_no_headers(peers, calling, providing):
     provider, caller = peers.provider(providing, "receiving"), peers.caller(calling)
@@ -73,9 +100,22 @@ def test_an_earlier_provider_answers_a_stream_and_gets_no_headers(peers, calling
     assert [provider.got()[:2] for _ in range(2)] == [("hello", 5), ("once", 4)]
 
 
+@with_clients_of([releases.FIRST])
 @pytest.mark.parametrize("calling, providing", zip(EARLIER, reversed(NEW)))
 def test_an_earlier_caller_gets_joined_parts(peers, calling, providing):
     peers.provider(providing)
     caller = peers.caller(calling)
     assert caller.request(peers.name, "count 3 2").data == b"0.1.2."
     assert caller.request(peers.name, "break 3 2").name == "Failed"
+
+
+@with_clients_of(releases.LATER)
+@pytest.mark.parametrize("calling, providing", MIXED)
+def test_parts_headers_and_gathering_pass_between_releases(peers, calling, providing):
+    provider, caller = peers.provider(providing), peers.caller(calling)
+    caller.begin("stream", peers.name, "count 3 2")
+    parts, end = caller.rest()
+    assert ([part.data for part in parts], end.name) == ([b"0.", b"1.", b"2."], "ok")
+    assert caller.request(peers.name, "hello", headers={"a": "b"})[3:] == (b"hello", {"a": "b"})
+    assert caller.request(peers.name, "once", repeat="never").data == b"once"
+    assert caller.gather(peers.name, "all")[provider.id].data == b"all"

@@ -129,6 +129,7 @@ def test_the_packaged_file_starts_and_bash_completes_its_port(
         assert completed(generated, lab.build, line) == {"edge0"}
 
 
+@pytest.mark.slow
 def test_systemd_accepts_the_unit(build: pathlib.Path, tmp_path: pathlib.Path) -> None:
     text = "".join((PACKAGING / name).read_text()
                    for name in ("debian/posthaste.service", "without-iommu.conf"))
@@ -138,6 +139,7 @@ def test_systemd_accepts_the_unit(build: pathlib.Path, tmp_path: pathlib.Path) -
     assert unit.name not in run("systemd-analyze", "verify", "--man=no", unit).stderr
 
 
+@pytest.mark.slow
 def test_systemd_accepts_the_template_of_the_link(tmp_path: pathlib.Path) -> None:
     unit = tmp_path / "posthaste-link@files.service"
     unit.write_text((PACKAGING / "debian/posthaste-link@.service").read_text()

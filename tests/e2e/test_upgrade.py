@@ -1,14 +1,20 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A cluster goes on delivering while its routers are replaced one after the other.
 
-The cluster begins with the release of tools/testing/earlier_release.py, or with the build folder in
-POSTHASTE_EARLIER_BUILD."""
+The cluster begins with each release of tools/testing/earlier_release.py. The build folder in
+POSTHASTE_EARLIER_BUILD takes the place of 0.1.0."""
 import filecmp
 
+import pytest
+
+import releases
 from lab.cluster import Cluster, exchange
 from lab.keyed import keyed_at
 from lab.laboratory import program
 from lab.namespaces import wait_until
+from lab.timing import HANG_SECONDS
+
+pytestmark = pytest.mark.slow
 
 ROUTERS = 3
 NAME = "vision/ocr"
@@ -49,7 +55,7 @@ class Upgrade:
     """A cluster whose routers run the earlier release, each with a store, and its agents."""
 
     def __init__(self, lab, earlier):
-        self.earlier = earlier
+        self.lab, self.earlier = lab, earlier
         self.cluster = Cluster(lab, ROUTERS)
         for number, router in self.cluster.routers.items():
             router.binary = program(self.earlier, "posthaste")
@@ -79,13 +85,29 @@ class Upgrade:
         self.check(without=number)
         router.binary = binary
         router.start()
+        self.check_return(number)
+
+    def hand_over(self, number, binary):
+        """The same with --replace, while the old process runs."""
+        router = self.cluster.routers[number]
+        before = router.process
+        self.lab.processes.append(before)
+        router.binary = binary
+        router.start("--replace")
+        assert before.wait(HANG_SECONDS) == 0
+        self.check_return(number)
+
+    def check_return(self, number):
+        router = self.cluster.routers[number]
         here = {str(agent.id) for agent in (self.senders[number], *self.providers[number])}
         assert here <= set(router.agents())
         self.cluster.await_peers()
         self.check()
 
 
-def test_a_cluster_delivers_while_it_is_upgraded_and_when_a_router_goes_back(lab, earlier_build):
+@pytest.mark.parametrize("release", releases.RELEASES)
+def test_a_cluster_delivers_while_it_is_upgraded_and_when_a_router_goes_back(lab, release, request):
+    earlier_build = releases.build_of(release, request)
     assert not filecmp.cmp(program(earlier_build, "posthaste"), program(lab.build, "posthaste"),
                            shallow=False), "the earlier release is this build"
     upgrade = Upgrade(lab, earlier_build)
@@ -97,3 +119,11 @@ def test_a_cluster_delivers_while_it_is_upgraded_and_when_a_router_goes_back(lab
         upgrade.check()
     upgrade.replace(ROUTERS, program(upgrade.earlier, "posthaste"))
     upgrade.replace(ROUTERS, program(lab.build, "posthaste"))
+
+
+@pytest.mark.parametrize("release", releases.LATER)  # test_replace.py has 0.1.0
+def test_a_running_router_hands_over_to_this_release_and_takes_over_again(lab, release, request):
+    upgrade = Upgrade(lab, releases.build_of(release, request))
+    upgrade.check()
+    for build in (lab.build, upgrade.earlier):
+        upgrade.hand_over(1, program(build, "posthaste"))

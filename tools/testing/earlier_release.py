@@ -17,13 +17,21 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-# The release that upgrades begin with, and that benchmarks compare with.
-RELEASE = "d627855319b224d4ead1dff276375c1114cd9ad7"
+# The releases that the tests of upgrades begin with.
+RELEASES = {"0.1.0": "d627855319b224d4ead1dff276375c1114cd9ad7",
+            "0.2.0": "04381509099bca9c9fd695521569dd39550a14ef"}
+# The release that benchmarks and the tests of single features compare with.
+RELEASE = RELEASES["0.1.0"]
 PROGRAMS = ("controlplane/posthaste", "tools/posthastectl")
-# The options that compile fastest. What lcores run is optimised all the same.
-QUICK = ("--buildtype=release", "-Doptimization=0", "--unity=on", "--unity-size=40")
+# The options that compile fastest. What lcores run is optimised all the same, except in QUICKEST.
+QUICK = ("--buildtype=release", "-Doptimization=0", "--unity=on")
+UNITY_SIZE = 40
+# These commits compile with one unit for each library. Their tests send few frames, so what lcores
+# run needs no optimisation either.
+QUICKEST = (RELEASES["0.2.0"],)
+WHOLE_LIBRARY = 200
 # As Meson compiles the client library in a release.
-LIBRARY_FLAGS = ("-std=c11", "-O3", "-DNDEBUG", "-D_GNU_SOURCE", "-pthread", "-fPIC", "-shared",
+LIBRARY_FLAGS = ("-std=c11", "-DNDEBUG", "-D_GNU_SOURCE", "-pthread", "-fPIC", "-shared",
                  "-Wl,-soname,libposthaste.so.1")
 # These would make a kept build depend on who asked for it first.
 COMPILER_VARIABLES = ("CC", "CXX", "CC_LD", "CXX_LD", "CFLAGS", "CXXFLAGS", "CPPFLAGS", "LDFLAGS")
@@ -97,8 +105,9 @@ def compile_into(folder: pathlib.Path, name: str, optimized: bool, jobs: int, lo
     tree.mkdir()
     env = {key: value for key, value in os.environ.items() if key not in COMPILER_VARIABLES}
     (tree / "first.h").write_text(FIRST_HEADER, encoding="utf-8")
-    env.update(CCACHE_BASEDIR=str(tree), CCACHE_NOHASHDIR="1",
-               CXXFLAGS=shlex.join(["-include", str(tree / "first.h")]))
+    quickest = not optimized and name in QUICKEST
+    flags = ["-include", str(tree / "first.h"), *(["-O0", "-w"] if quickest else [])]
+    env.update(CCACHE_BASEDIR=str(tree), CCACHE_NOHASHDIR="1", CXXFLAGS=shlex.join(flags))
 
     def run(*command: str | pathlib.Path, cwd: pathlib.Path = tree) -> None:
         # The command inherits the lock: if it outlives this process, the next build waits for it.
@@ -110,7 +119,8 @@ def compile_into(folder: pathlib.Path, name: str, optimized: bool, jobs: int, lo
         run("git", "archive", "--output", tree / "sources.tar", name, cwd=ROOT)
         run("tar", "--extract", "--file", "sources.tar")
         if not optimized:
-            run("meson", "setup", "build-release", *QUICK)
+            run("meson", "setup", "build-release", *QUICK,
+                f"--unity-size={WHOLE_LIBRARY if quickest else UNITY_SIZE}")
         run("bash", "tools/build_release", f"-j{jobs}", *PROGRAMS)
         for program in PROGRAMS:
             (tree / "finished" / program).parent.mkdir(parents=True, exist_ok=True)
@@ -123,9 +133,11 @@ def compile_into(folder: pathlib.Path, name: str, optimized: bool, jobs: int, lo
         shutil.rmtree(tree, ignore_errors=True)
 
 
-def clients_of(folder: pathlib.Path, commit: str = RELEASE) -> pathlib.Path:
+def clients_of(folder: pathlib.Path, commit: str = RELEASE, *,
+               optimized: bool = True) -> pathlib.Path:
     """Makes an empty folder look like a checkout of a commit with a release build, as far as the
-    client libraries go, and returns it. Compiles for a few seconds."""
+    client libraries go, and returns it. Compiles for some seconds, and for fewer without
+    `optimized`."""
     def run(*command: str | pathlib.Path) -> None:
         if subprocess.run(command, stdout=2, check=False).returncode != 0:
             raise BuildFailure(f"{commit[:12]}: failed: {' '.join(map(str, command))}")
@@ -135,8 +147,10 @@ def clients_of(folder: pathlib.Path, commit: str = RELEASE) -> pathlib.Path:
     library.mkdir(parents=True)
     run("git", "-C", ROOT, "archive", "--output", archive, full_name(commit), "tools/client")
     run("tar", "--directory", folder, "--extract", "--file", archive)
-    run("cc", *LIBRARY_FLAGS, "-I", sources, "-o", library / "libposthaste.so.1",
-        *sorted(sources.glob("*.c")), "-lcrypto", "-luuid")
+    hides = "gnu_symbol_visibility: 'hidden'" in (sources / "meson.build").read_text("utf-8")
+    run("cc", *LIBRARY_FLAGS, "-O3" if optimized else "-O0",
+        f"-fvisibility={'hidden' if hides else 'default'}", "-I", sources,
+        "-o", library / "libposthaste.so.1", *sorted(sources.glob("*.c")), "-lcrypto", "-luuid")
     return folder
 
 
@@ -144,7 +158,9 @@ def main() -> int:
     parser = argparse.ArgumentParser(
         prog="tools/testing/earlier_release.py", description=__doc__,
         epilog="status: 0 built or kept, 1 the build failed, 3 the history lacks the commit")
-    parser.add_argument("commit", nargs="?", default=RELEASE, help=f"default: {RELEASE[:7]}")
+    parser.add_argument("commit", nargs="?", default=RELEASE,
+                        type=lambda word: RELEASES.get(word, word),
+                        help=f"or a release: {', '.join(RELEASES)}; default: {RELEASE[:7]}")
     parser.add_argument("--quick", action="store_true",
                         help="compile without optimisation, unless an optimised build is kept")
     parser.add_argument("--jobs", type=int, default=0, help="default: one for each processor")
