@@ -1,14 +1,17 @@
 project(
   'posthaste',
   'cpp',
-  version: '0.2.0',
+  version: '1.1.0',
   license: 'BSD-3-Clause',
   meson_version: '>=1.0.0',
   default_options: [
     'cpp_std=c++20',
-    'buildtype=debugoptimized',
+    'buildtype=release',
     'warning_level=2',
     'b_ndebug=if-release',
+    # Many sources in one translation unit: their templates are instantiated once.
+    'unity=on',
+    'unity_size=80',
   ],
 )
 
@@ -41,43 +44,44 @@ if get_option('unity') != 'off'
     language: 'cpp',
   )
 endif
-if get_option('optimization') == '3'
-  # There g++ 12 suspects what it made itself of inlined strings and vectors, too.
-  add_project_arguments(
-    compiler.get_supported_arguments(
-      '-Wno-error=array-bounds',
-      '-Wno-error=maybe-uninitialized',
-      '-Wno-error=stringop-overread',
-    ),
-    language: 'cpp',
-  )
+if get_option('tests')
+  if not get_option('router')
+    error('the tests need the router; leave out -Dtests=true or -Drouter=false')
+  endif
+  add_project_arguments('-UNDEBUG', language: ['c', 'cpp'])
 endif
 root = include_directories('.')
 
 # What lcores run is compiled for speed whatever the build type, under a sanitizer for less.
 sanitized = get_option('b_sanitize') != 'none'
-lcore_optimization = 'optimization=' + (sanitized ? '1' : '3')
+# The size of a unit changes what g++ inlines. The published rates are those of this size.
+lcore_optimization = ['optimization=' + (sanitized ? '1' : '3'), 'unity_size=20']
 # DPDK's -march=corei7 tunes for a CPU on which unaligned vectors are best moved in halves.
 # Vectors of 512 bits lower the clock of some CPUs.
 lcore_tuning = ['-mtune=haswell', '-mprefer-vector-width=256']
 # What never has a frame in hand compiles in four fifths of the time with less of it.
 optimized = get_option('optimization') in ['2', '3']
 control_optimization = optimized ? ['optimization=1'] : []
+usual_optimization = optimized ? ['optimization=2'] : []
 fuzzing = compiler.get_id() == 'clang' and get_option('b_sanitize').contains('address')
 # libFuzzer steers by the code that an input reaches; that of the tests need not tell.
 steering = fuzzing ? ['-fsanitize=fuzzer-no-link'] : []
 
-# System headers: DPDK 22.11's own warn under C++20.
-dpdk = dependency('libdpdk', version: '>=22.11', include_type: 'system')
 threads = dependency('threads')
 crypto = dependency('libcrypto', version: '>=3.0', include_type: 'system')
-hyperscan = dependency('libhs', include_type: 'system')
 uuid = dependency('uuid', include_type: 'system')
 
 # Lowest layer first; a layer links only what stands above it here.
-subdir('routing')
-subdir('gossip')
-subdir('dataplane')
+if get_option('router')
+  # System headers: DPDK 22.11's own warn under C++20.
+  dpdk = dependency('libdpdk', version: '>=22.11', include_type: 'system')
+  hyperscan = dependency('libhs', include_type: 'system')
+  subdir('routing')
+  subdir('gossip')
+  subdir('dataplane')
+endif
 subdir('controlplane')
 subdir('tools')
-subdir('tests')
+if get_option('tests')
+  subdir('tests')
+endif

@@ -1,5 +1,32 @@
 # The composition root: everything is put together here.
 cli11 = dependency('CLI11', include_type: 'system')
+
+# A library of its own, so that a new commit compiles this one small file and no other.
+version_lib = static_library(
+  'version',
+  vcs_tag(
+    command: [find_program('../tools/source_commit').full_path()],
+    fallback: 'unknown',
+    input: 'process/version.cpp.in',
+    output: 'version.cpp',
+  ),
+  cpp_args: '-DPOSTHASTE_RELEASE="@0@"'.format(meson.project_version()),
+  include_directories: root,
+)
+version = declare_dependency(link_with: version_lib, include_directories: root)
+
+# A library of its own, so that posthastectl can use it without DPDK.
+files_lib = static_library(
+  'files',
+  ['files/user_folder.cpp', 'files/write.cpp'],
+  include_directories: root,
+  override_options: control_optimization,
+)
+
+if not get_option('router')
+  subdir_done()  # posthaste-link needs no more of this folder
+endif
+
 iniparser = compiler.find_library('iniparser', has_headers: 'iniparser/iniparser.h')
 mnl = dependency('libmnl', include_type: 'system')
 sqlite = dependency('sqlite3', version: '>=3.37', include_type: 'system')
@@ -24,28 +51,6 @@ worker_setup = declare_dependency(
     override_options: control_optimization,
   ),
   dependencies: worker_setup_needs,
-)
-
-# A library of its own, so that a new commit compiles this one small file and no other.
-version_lib = static_library(
-  'version',
-  vcs_tag(
-    command: [find_program('../tools/source_commit').full_path()],
-    fallback: 'unknown',
-    input: 'process/version.cpp.in',
-    output: 'version.cpp',
-  ),
-  cpp_args: '-DPOSTHASTE_RELEASE="@0@"'.format(meson.project_version()),
-  include_directories: root,
-)
-version = declare_dependency(link_with: version_lib, include_directories: root)
-
-# A library of its own, so that posthastectl can use it without DPDK.
-files_lib = static_library(
-  'files',
-  ['files/user_folder.cpp', 'files/write.cpp'],
-  include_directories: root,
-  override_options: control_optimization,
 )
 
 controlplane_lib = static_library(
@@ -235,11 +240,25 @@ controlplane = declare_dependency(
 
 subdir('cluster')
 subdir('monitoring')
+subdir('selftest')
 
 # The modules and the Router. Tests that run a router in their own process link it, too.
+router_needs = [
+  bonds,
+  controlplane,
+  dependency('jemalloc'),
+  dpdk,
+  gossip_membership,
+  microhttpd,
+  pipeline,
+]
 router_lib = static_library(
   'router',
   [
+    cluster_sources,
+    monitoring_sources,
+    page_files,
+    selftest_sources,
     'access/access_module.cpp',
     'access/access_text.cpp',
     'admin/admin_module.cpp',
@@ -322,18 +341,16 @@ router_lib = static_library(
     'listen/listen_config.cpp',
     'listen/next_steps.cpp',
   ],
-  dependencies: [bonds, cluster, controlplane, dependency('jemalloc'), dpdk, monitoring, pipeline],
-  override_options: control_optimization,
+  cpp_args: steering,
+  dependencies: router_needs,
+  override_options: control_optimization + 'unity_size=64',  # two units of the same size
 )
-router = declare_dependency(
-  link_with: router_lib,
-  dependencies: [bonds, cluster, controlplane, dependency('jemalloc'), dpdk, monitoring, pipeline],
-)
-subdir('selftest')
-executable(
+router = declare_dependency(link_with: [router_lib, selftest_load_lib], dependencies: router_needs)
+
+posthaste = executable(
   'posthaste',
   ['main.cpp', 'router_process.cpp', 'small_process.cpp'],
-  dependencies: [router, selftest],
+  dependencies: router,
   install: true,
   override_options: control_optimization,
 )

@@ -108,6 +108,7 @@ ports_lib = static_library(
     'trains/train.cpp',
   ],
   cpp_args: [dataplane_args, steering],
+  override_options: usual_optimization,
   include_directories: root,
   dependencies: [routing, dpdk],
 )
@@ -125,6 +126,7 @@ bonds = declare_dependency(
     ['bonds/bond.cpp', 'bonds/bond_device.cpp', 'bonds/queue_hooks.cpp'],
     cpp_args: [dataplane_args, '-DALLOW_EXPERIMENTAL_API'],  # rte_eth_dev_conf_get()
     dependencies: bonds_needs,
+    override_options: usual_optimization,
   ),
   dependencies: bonds_needs,
 )

@@ -1,22 +1,46 @@
 gtest = dependency('gtest', main: false)
-gtest_main = dependency('gtest', main: true)
 rapidcheck = compiler.find_library('rapidcheck')
 
+# The code of most tests runs once, so it compiles without optimisation. A program that computes
+# much in its own code adds this to its arguments.
+computes = optimized ? ['-O1'] : []
+unoptimized = ['optimization=0']
+seeded_getrandom = declare_dependency(
+  link_whole: static_library(
+    'seeded_getrandom',
+    'support/seeded_getrandom.cpp',
+    dependencies: gtest,
+    override_options: unoptimized,
+  ),
+  dependencies: gtest,
+)
+gtest_main = declare_dependency(
+  compile_args: '-O0',
+  dependencies: [dependency('gtest', main: true), seeded_getrandom],
+)
+
 # Under a sanitizer RapidCheck's cases take the longer the more there are: its fake stacks grow.
-property_runs = {
-  'RC_PARAMS': 'max_success=' + (get_option('b_sanitize') == 'none' ? '2000' : '300'),
-}
+property_runs = {'RC_PARAMS': 'seed=1 max_success=' + (sanitized ? '300' : '2000')}
+
+# A sanitizer aborts at its first report, so that a test cannot pass over it.
+here = meson.current_source_dir()
+add_test_setup(
+  'patient',
+  env: {
+    'ASAN_OPTIONS': 'abort_on_error=1:detect_stack_use_after_return=1:strict_string_checks=1',
+    'LSAN_OPTIONS': 'print_suppressions=0:suppressions=' + here / 'support/lsan.supp',
+    'TSAN_OPTIONS': 'halt_on_error=1:suppressions=' + here / 'tsan.supp',
+    'UBSAN_OPTIONS': 'halt_on_error=1:print_stacktrace=1',
+  },
+  is_default: true,
+  timeout_multiplier: 60,  # half an hour for each program, which only catches a hang
+)
 
 subdir('support')
 subdir('unit/routing')
 subdir('unit/dataplane')
-subdir('unit/gossip/seal')
-subdir('unit/gossip/membership')
-subdir('unit/gossip/claims')
+subdir('unit/gossip')
 subdir('unit/controlplane')
-subdir('unit/controlplane/cluster')
-subdir('unit/controlplane/selftest')
-subdir('unit/controlplane/store')
 subdir('unit/tools')
 subdir('property/routing')
 subdir('property/gossip')
@@ -34,3 +58,25 @@ subdir('sim')
 subdir('fuzz')
 subdir('e2e/c_client')
 subdir('history')
+
+# The Python tests that judge no real time. tools/test compiles what this test depends on.
+test(
+  'python',
+  find_program('/usr/bin/python3', 'python3'),
+  args: ['-m', 'pytest', '-q', '-p', 'no:cacheprovider', '--quick', 'e2e', 'scapy', 'sim'],
+  depends: [
+    c_client_programs,
+    client_adapter,
+    client_examples,
+    client_lib,
+    client_simulation,
+    posthaste,
+    posthaste_link,
+    posthastectl,
+    preloaded_card,
+  ],
+  env: {'POSTHASTE_BUILD': meson.project_build_root(), 'PYTHONHASHSEED': '0'},
+  workdir: here,
+  priority: 2,
+  suite: 'python',
+)

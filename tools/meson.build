@@ -1,4 +1,12 @@
 # Programs beside the router.
+subdir('client/c')
+subdir('client/conformance')
+subdir('client/examples')
+subdir('link')
+if not get_option('router')
+  subdir_done()
+endif
+
 libedit = dependency('libedit')
 
 ctl_lib = static_library(
@@ -46,8 +54,4 @@ posthastectl = executable(
   override_options: control_optimization,
   install: true,
 )
-subdir('client/c')
-subdir('client/conformance')
-subdir('client/examples')
-subdir('link')
 subdir('benchmark')

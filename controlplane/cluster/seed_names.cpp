@@ -18,7 +18,7 @@
 
 namespace posthaste::controlplane {
 
-NameAnswer look_up_name(const std::string& name, routing::Family family) {
+ResolvedName look_up_name(const std::string& name, routing::Family family) {
     addrinfo hints{};
     hints.ai_family = family == routing::Family::ipv6 ? AF_INET6 : AF_INET;
     hints.ai_socktype = SOCK_STREAM;
@@ -46,7 +46,7 @@ struct SeedNames::Shared {
     std::mutex mutex;
     std::condition_variable wake;
     bool is_stopped = false;  // under mutex
-    NameAnswer answer;        // under mutex
+    ResolvedName answer;      // under mutex
     std::atomic<bool> is_new = false;
 
     void stop() {
@@ -58,7 +58,7 @@ struct SeedNames::Shared {
     void run() {
         ::pthread_setname_np(::pthread_self(), "seed-name");
         for (auto pause = options.shortest;; pause = std::min(2 * pause, options.longest)) {
-            NameAnswer fresh = options.look_up(name, family);
+            ResolvedName fresh = options.look_up(name, family);
             if (fresh) {
                 std::ranges::sort(*fresh);  // name servers shuffle them
                 fresh->resize(std::min(fresh->size(), kAddressesMax));

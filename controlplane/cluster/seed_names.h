@@ -20,17 +20,17 @@
 
 namespace posthaste::controlplane {
 
-using NameAnswer = tl::expected<std::vector<routing::IpAddress>, std::string>;
+using ResolvedName = tl::expected<std::vector<routing::IpAddress>, std::string>;
 
 // Asks the resolver of the C library, and waits for it.
-[[nodiscard]] NameAnswer look_up_name(const std::string& name, routing::Family family);
+[[nodiscard]] ResolvedName look_up_name(const std::string& name, routing::Family family);
 
 class SeedNames {
   public:
     static constexpr std::size_t kAddressesMax = 64;  // of one name
 
     struct Options {
-        std::function<NameAnswer(const std::string&, routing::Family)> look_up = look_up_name;
+        std::function<ResolvedName(const std::string&, routing::Family)> look_up = look_up_name;
         // The pause between two lookups. It doubles up to the longest while the answer is the same.
         std::chrono::milliseconds shortest{250};
         std::chrono::milliseconds longest{5'000};

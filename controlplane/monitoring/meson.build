@@ -10,20 +10,10 @@ page_files = configure_file(
     'JS': fs.read('page/status.js'),
   },
 )
-monitoring_lib = static_library(
-  'monitoring',
-  [
-    'control_calls.cpp',
-    'health.cpp',
-    'http_routes.cpp',
-    'http_server.cpp',
-    'open_metrics.cpp',
-    page_files,
-  ],
-  dependencies: [cluster, controlplane, microhttpd],
-  override_options: control_optimization,
-)
-monitoring = declare_dependency(
-  link_with: monitoring_lib,
-  dependencies: [cluster, controlplane, microhttpd],
+monitoring_sources = files(
+  'control_calls.cpp',
+  'health.cpp',
+  'http_routes.cpp',
+  'http_server.cpp',
+  'open_metrics.cpp',
 )

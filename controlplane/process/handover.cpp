@@ -21,7 +21,7 @@ namespace posthaste::controlplane {
 
 namespace {
 
-constexpr std::string_view kRequest = "{\"command\":[\"handover\"]}\n";
+constexpr std::string_view kHandoverRequest = "{\"command\":[\"handover\"]}\n";
 constexpr int kLookForSignalsMs = 50;
 
 // One line; empty if the router has closed the connection, as it does when it ends.
@@ -84,8 +84,8 @@ tl::expected<void, std::string> ask_to_hand_over(const std::string& admin_socket
     std::ranges::copy(admin_socket, address.sun_path);
     const Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
     if (::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
-        ::send(socket.get(), kRequest.data(), kRequest.size(), MSG_NOSIGNAL) !=
-            static_cast<ssize_t>(kRequest.size())) {
+        ::send(socket.get(), kHandoverRequest.data(), kHandoverRequest.size(), MSG_NOSIGNAL) !=
+            static_cast<ssize_t>(kHandoverRequest.size())) {
         return failed(std::strerror(errno));
     }
     const std::string line = read_line(socket.get());

@@ -31,6 +31,7 @@ gossip_claims_lib = static_library(
   include_directories: root,
   dependencies: [routing, xxhash],
   cpp_args: steering,
+  override_options: usual_optimization,
 )
 gossip_claims = declare_dependency(
   link_with: gossip_claims_lib,

@@ -33,6 +33,7 @@ gossip_membership_lib = static_library(
   include_directories: root,
   dependencies: [gossip_seal, pcre2, zlib],
   cpp_args: steering,
+  override_options: usual_optimization,
 )
 gossip_membership = declare_dependency(
   link_with: gossip_membership_lib,

@@ -4,6 +4,7 @@ gossip_seal_lib = static_library(
   include_directories: root,
   dependencies: crypto,
   cpp_args: steering,
+  override_options: usual_optimization,
 )
 gossip_seal = declare_dependency(
   link_with: gossip_seal_lib,

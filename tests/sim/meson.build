@@ -4,9 +4,10 @@ claims_simulate = executable(
   'claims_simulate',
   ['claims_judge.cpp', 'claims_simulate.cpp', 'claims_world.cpp'],
   include_directories: root,
-  dependencies: [controlplane, gtest],
+  dependencies: [controlplane, seeded_getrandom],
+  override_options: control_optimization,
 )
-test('sim-claims', claims_simulate, args: ['--schedules', '2000'], suite: 'sim', timeout: 180)
+test('sim-claims', claims_simulate, args: ['--schedules', '2000'], suite: 'sim')
 
 # The goals of a large cluster, at a size that takes seconds; see claims_scale.cpp.
 claims_scale = executable(
@@ -14,15 +15,15 @@ claims_scale = executable(
   ['claims_cluster.cpp', 'claims_scale.cpp'],
   include_directories: root,
   dependencies: gossip_claims,
+  override_options: usual_optimization,
 )
-test('sim-claims-scale', claims_scale, suite: 'sim', timeout: 120)
+test('sim-claims-scale', claims_scale, suite: 'sim')
 # More than 128 peers get their pushes in turn.
 test(
   'sim-claims-in-turn',
   claims_scale,
   args: ['--routers', '135', '--agents', '2', '--heal-agents', '0', '--pushes', '5'],
   suite: 'sim',
-  timeout: 180,
 )
 
 # Members, whole, on a simulated network. By hand: an hour of the slow one (--scenario slow
@@ -40,6 +41,7 @@ membership_simulate = executable(
   ],
   include_directories: root,
   dependencies: [gossip_membership, member_world, routing],
+  override_options: control_optimization,
 )
 foreach name, arguments : {
   'update-100': ['--scenario', 'update', '--seeds', '3'],
@@ -57,7 +59,7 @@ foreach name, arguments : {
   'poison': ['--scenario', 'poison'],
   'chaos': ['--scenario', 'chaos'],
 }
-  test('sim-membership-' + name, membership_simulate, args: arguments, suite: 'sim', timeout: 180)
+  test('sim-membership-' + name, membership_simulate, args: arguments, suite: 'sim')
 endforeach
 
 # A card that asks for resets, under a whole router. It defines a function of DPDK itself.
@@ -70,16 +72,15 @@ test(
   ),
   suite: 'sim',
   protocol: 'gtest',
-  timeout: 60,
 )
 
-# The C client for the simulation in clients/, which tests in tests/e2e run.
-shared_module(
+# The C client for the simulation in clients/, which the Python tests of this folder run.
+client_simulation = shared_module(
   'client-simulation',
   [client_sources, 'clients/seeded_entropy.c'],
   c_args: ['-D_GNU_SOURCE', '-DPH_INBOX_MAX=200000', '-Dgetentropy=seeded_entropy'],
   dependencies: [client_crypto, client_uuid, client_threads],
   gnu_symbol_visibility: 'hidden',
   include_directories: client_folder,
-  override_options: ['c_std=c11', 'unity=off'],
+  override_options: control_optimization + ['c_std=c11', 'unity=off'],
 )

@@ -10,6 +10,7 @@ eal_fixture = declare_dependency(
     'eal_fixture.cpp',
     include_directories: root,
     dependencies: [dpdk, gtest],
+    override_options: unoptimized,
   ),
 )
 
@@ -20,6 +21,7 @@ test_frames = declare_dependency(
     ['frame_builder.cpp', 'pcap_file.cpp', 'small_world.cpp'],
     include_directories: root,
     dependencies: [routing, worker_setup],
+    override_options: control_optimization,
   ),
   dependencies: [routing, worker_setup],
 )
@@ -28,6 +30,7 @@ ring_router = declare_dependency(
     'ring_router',
     'ring_router.cpp',
     dependencies: [net_ring, pipeline, test_frames],
+    override_options: control_optimization,
   ),
   dependencies: [net_ring, pipeline, test_frames],
 )
@@ -38,6 +41,7 @@ crc_colliding_ids = declare_dependency(
     'crc_colliding_ids.cpp',
     include_directories: root,
     dependencies: routing,
+    override_options: control_optimization,
   ),
 )
 
@@ -47,6 +51,7 @@ live_router = declare_dependency(
     'live_router',
     ['admin_server.cpp', 'json_shape.cpp', 'live_router.cpp'],
     dependencies: [gtest, router, test_frames],
+    override_options: unoptimized,
   ),
   dependencies: [router, test_frames],
 )
@@ -57,6 +62,7 @@ member_world = declare_dependency(
     'member_world.cpp',
     include_directories: root,
     dependencies: gossip_membership,
+    override_options: control_optimization,
   ),
 )
 
@@ -67,6 +73,7 @@ programs = declare_dependency(
     'programs.cpp',
     include_directories: root,
     dependencies: gtest,
+    override_options: unoptimized,
   ),
   dependencies: compiler.find_library('util'),
 )
@@ -78,7 +85,8 @@ stand_in_card_lib = static_library(
   cpp_args: '-DALLOW_EXPERIMENTAL_API',  # rte_eth_dev_conf_get()
   include_directories: root,
   dependencies: dpdk,
+  override_options: control_optimization,
   pic: true,
 )
 stand_in_card = declare_dependency(link_whole: stand_in_card_lib, dependencies: [dpdk, threads])
-shared_module('preloaded_card', dependencies: stand_in_card)
+preloaded_card = shared_module('preloaded_card', dependencies: stand_in_card)

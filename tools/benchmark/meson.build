@@ -1,3 +1,4 @@
+# These are built only by name, as tools/bench does.
 benchmark_needs = [
   cli11,
   controlplane,
@@ -42,6 +43,7 @@ benchmark_lib = static_library(
   include_directories: root,
   dependencies: benchmark_needs,
   override_options: lcore_optimization,
+  build_by_default: false,
 )
 benchmark_parts = declare_dependency(
   link_with: benchmark_lib,
@@ -53,18 +55,27 @@ posthaste_bench = executable(
   'main.cpp',
   dependencies: [benchmark_parts, version],
   override_options: lcore_optimization,
+  build_by_default: false,
 )
 # On kernel sockets, without DPDK.
 request_timer = executable(
   'request-timer',
   'request_timer.cpp',
   override_options: control_optimization,
+  build_by_default: false,
 )
 executable(
   'client-agents',
   'client_agents.cpp',
   dependencies: [client, threads],
+  override_options: usual_optimization,
+  build_by_default: false,
 )
-executable('path-relay', 'path_relay.cpp')
+executable(
+  'path-relay',
+  'path_relay.cpp',
+  override_options: usual_optimization,
+  build_by_default: false,
+)
 subdir('crowd')
 subdir('messages')

@@ -45,6 +45,8 @@ link_parts = declare_dependency(
       ],
       include_directories: root,
       dependencies: link_needs,
+      # In one unit, g++ 12 falsely reports that a tl::expected frees what it did not allocate.
+      override_options: usual_optimization + 'unity_size=20',
     ),
     files_lib,
   ],

@@ -27,7 +27,7 @@ namespace {
 
 using test::LiveRouter;
 
-const bool kArguments =
+const bool kReloadArguments =
     support::eal_argument("-m256") && support::eal_argument("--lcores=(0-1)@(0,1)");
 
 #define AGENT_ID "00000000-0000-4000-8000-000000000002"

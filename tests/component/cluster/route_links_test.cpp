@@ -21,7 +21,7 @@ using support::numbered_id;
 using support::RouteNode;
 using support::RouteNodeOptions;
 
-const std::string kKey(32, 'k');
+const std::string kLinkKey(32, 'k');
 
 // Two routers that know of each other.
 struct Two {
@@ -88,7 +88,7 @@ class Stranger {
 };
 
 TEST(route_links, two_routers_link_up_and_tell_each_other_their_claims) {
-    for (const std::string& key : {std::string(), kKey}) {
+    for (const std::string& key : {std::string(), kLinkKey}) {
         Two two({.key = key}, {.key = key});
         attach(two.one, 1);
         ASSERT_TRUE(two.until([&] { return is_at(two.other, 1, two.one); }));
@@ -103,7 +103,7 @@ TEST(route_links, two_routers_link_up_and_tell_each_other_their_claims) {
 }
 
 TEST(route_links, a_wrong_key_is_refused_by_name_and_called_less_often) {
-    Two two({.key = kKey}, {.key = std::string(16, 'x')});
+    Two two({.key = kLinkKey}, {.key = std::string(16, 'x')});
     const auto wrong = [&two] { return two.called().refused(StreamRefusal::wrong_key); };
     ASSERT_TRUE(two.until([&] { return wrong() == 1; }));
     const std::uint64_t refused_ms = support::steady_ms();
@@ -114,7 +114,7 @@ TEST(route_links, a_wrong_key_is_refused_by_name_and_called_less_often) {
 }
 
 TEST(route_links, sealed_and_plain_refuse_each_other_by_name) {
-    Two two({.key = kKey}, {});
+    Two two({.key = kLinkKey}, {});
     EXPECT_TRUE(two.until([&] {
         return two.one.refused(StreamRefusal::plaintext) > 0 &&
                two.other.refused(StreamRefusal::sealed) > 0;
@@ -123,7 +123,7 @@ TEST(route_links, sealed_and_plain_refuse_each_other_by_name) {
 }
 
 TEST(route_links, another_clusters_messages_are_refused_by_name) {
-    Two two({.key = kKey}, {.key = kKey, .spoken = "elsewhere"});
+    Two two({.key = kLinkKey}, {.key = kLinkKey, .spoken = "elsewhere"});
     EXPECT_TRUE(two.until([&] {
         return two.one.refused(Refusal::wrong_cluster) + two.other.refused(Refusal::wrong_cluster) >
                0;
@@ -232,7 +232,7 @@ TEST(route_links, a_router_that_fails_is_hung_up_on_and_called_again_when_it_rec
 }
 
 TEST(route_links, many_claims_cross_a_sealed_link) {
-    Two two({.key = kKey}, {.key = kKey});
+    Two two({.key = kLinkKey}, {.key = kLinkKey});
     constexpr std::uint32_t kAgents = 50'000;
     for (std::uint32_t agent = 1; agent <= kAgents; ++agent) {
         attach(two.one, agent);
@@ -243,7 +243,7 @@ TEST(route_links, many_claims_cross_a_sealed_link) {
 }
 
 TEST(route_links, keys_rotate_under_a_link) {
-    Two two({.key = kKey}, {.key = kKey});
+    Two two({.key = kLinkKey}, {.key = kLinkKey});
     ASSERT_TRUE(two.until([&] { return two.linked(); }));
     const std::string fresh(16, 'n');
     ASSERT_TRUE(two.other.keyring().install(fresh));

@@ -1,47 +1,26 @@
 test(
+  'component-controlplane',
+  executable(
+    'component-controlplane',
+    [
+      'cluster_routes_test.cpp',
+      'fib_maintenance_test.cpp',
+      'patterns_test.cpp',
+    ],
+    dependencies: [controlplane, eal_fixture, gtest_main],
+  ),
+  suite: 'component',
+  protocol: 'gtest',
+)
+# A program of its own: EAL gets just the memory that the plan asks for.
+test(
   'component-memory-plan',
   executable(
     'component-memory-plan',
     [
       'memory_plan_test.cpp',
     ],
-    dependencies: [controlplane, dpdk, eal_fixture, gtest_main, ports],
-  ),
-  suite: 'component',
-  protocol: 'gtest',
-)
-test(
-  'component-route-care',
-  executable(
-    'component-route-care',
-    [
-      'fib_maintenance_test.cpp',
-    ],
-    dependencies: [controlplane, dpdk, eal_fixture, gtest_main, pipeline],
-  ),
-  suite: 'component',
-  protocol: 'gtest',
-)
-test(
-  'component-patterns',
-  executable(
-    'component-patterns',
-    [
-      'patterns_test.cpp',
-    ],
-    dependencies: [controlplane, dpdk, eal_fixture, gtest_main],
-  ),
-  suite: 'component',
-  protocol: 'gtest',
-)
-test(
-  'component-cluster-routes',
-  executable(
-    'component-cluster-routes',
-    [
-      'cluster_routes_test.cpp',
-    ],
-    dependencies: [controlplane, dpdk, eal_fixture, gtest_main],
+    dependencies: [controlplane, eal_fixture, gtest_main],
   ),
   suite: 'component',
   protocol: 'gtest',

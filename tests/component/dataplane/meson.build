@@ -22,7 +22,7 @@ test(
       'policy_verdicts_test.cpp',
       'route_use_test.cpp',
       'worker_test.cpp',
-      fast_path_tests,
+      optimized ? [] : fast_path_tests,
       # Last in a unity build: rte_ethdev.h declares `struct ip`, and the others call ip().
       'overload_test.cpp',
     ],
@@ -30,7 +30,6 @@ test(
   ),
   suite: 'component',
   protocol: 'gtest',
-  timeout: 60,
 )
 
 # The worker as g++ optimises it. silence_test replaces malloc, which a sanitizer does not allow.
@@ -39,6 +38,7 @@ test(
   executable(
     'optimized-dataplane',
     ['silence_test.cpp', fast_path_tests],
+    cpp_args: computes,
     dependencies: [eal_fixture, gtest_main, pipeline, ring_router],
   ),
   suite: 'optimized',
@@ -50,6 +50,7 @@ port_peer = executable(
   'port-peer',
   'port_peer.cpp',
   dependencies: ports,
+  override_options: unoptimized,
 )
 test(
   'component-ports',
@@ -66,7 +67,6 @@ test(
   suite: 'component',
   protocol: 'gtest',
   depends: port_peer,
-  timeout: 120,
 )
 
 # The ordinary tests of ports once for each stand-in card, and the tests of their habits.
@@ -81,7 +81,6 @@ test(
   args: '--gtest_filter=*CardHabits*',
   suite: 'component',
   protocol: 'gtest',
-  timeout: 120,
 )
 foreach card : ['bnxt', 'ena', 'i40e', 'iavf', 'ice', 'ixgbe', 'mlx5']
   test(
@@ -91,6 +90,5 @@ foreach card : ['bnxt', 'ena', 'i40e', 'iavf', 'ice', 'ixgbe', 'mlx5']
     env: {'POSTHASTE_STAND_IN': card},
     suite: 'component',
     protocol: 'gtest',
-    timeout: 120,
-  )
+    )
 endforeach

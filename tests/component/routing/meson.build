@@ -18,7 +18,6 @@ test(
   suite: 'component',
   priority: 1,  # it takes longest, so it begins first
   protocol: 'gtest',
-  timeout: 60,
 )
 # It asks jemalloc what was taken; a sanitizer's allocator stands in its place.
 if get_option('b_sanitize') == 'none'
@@ -33,6 +32,5 @@ if get_option('b_sanitize') == 'none'
     ),
     suite: 'memory',
     protocol: 'gtest',
-    timeout: 120,
-  )
+    )
 endif

@@ -14,5 +14,4 @@ test(
   env: {'POSTHASTE_BENCH': posthaste_bench.full_path()},
   suite: 'benchmark',
   protocol: 'gtest',
-  timeout: 120,
 )

@@ -1,12 +1,13 @@
-# The tests compile these programs themselves. Here they get the project's warnings and lint.
+# The Python tests run these. They compile some of them again, with other headers or libraries.
+c_client_programs = []
 foreach name : ['between', 'closing', 'kernel', 'layout', 'names', 'offers', 'own_names', 'peer',
                 'process', 'to_all']
-  executable(
+  c_client_programs += executable(
     'c-client-' + name,
     name + '.c',
     c_args: ['-D_GNU_SOURCE'],
     dependencies: [client, threads],
     include_directories: root,
-    override_options: ['c_std=c11'],
+    override_options: unoptimized + 'c_std=c11',
   )
 endforeach

@@ -33,9 +33,9 @@ test(
       'slot_interleavings_test.cpp',
     ],
     include_directories: root,
+    cpp_args: computes,
     dependencies: [gtest_main, routing],
   ),
   suite: 'property',
   protocol: 'gtest',
-  timeout: 120,
 )

@@ -3,11 +3,16 @@ test(
   'threads-controlplane',
   executable(
     'threads-controlplane',
-    ['builder_test.cpp', 'control_calls_test.cpp'],
-    dependencies: [controlplane, gtest_main, monitoring, threads],
+    [
+      'builder_test.cpp',
+      'control_calls_test.cpp',
+      # Not their libraries, which would be compiled with the sanitizer for these two files.
+      '../../../controlplane/monitoring/control_calls.cpp',
+      '../../../controlplane/process/builder.cpp',
+    ],
+    include_directories: root,
+    dependencies: [gtest_main, nlohmann_json, threads],
   ),
   suite: 'threads',
   protocol: 'gtest',
-  env: {'TSAN_OPTIONS': 'suppressions=' + meson.project_source_root() / 'tests/tsan.supp'},
-  timeout: 120,
 )

@@ -14,6 +14,4 @@ test(
   ),
   suite: 'threads',
   protocol: 'gtest',
-  env: {'TSAN_OPTIONS': 'suppressions=' + meson.project_source_root() / 'tests/tsan.supp'},
-  timeout: 120,
 )

@@ -15,6 +15,4 @@ test(
   threads_routing,
   suite: 'threads',
   protocol: 'gtest',
-  env: {'TSAN_OPTIONS': 'suppressions=' + meson.project_source_root() / 'tests/tsan.supp'},
-  timeout: 120,
 )

@@ -63,11 +63,10 @@ test(
       'limits/rate_limits_test.cpp',
       'pattern/exclusive_names_test.cpp',
     ],
-    include_directories: root,
+    override_options: 'unity_size=40',
     cpp_args: '-DPOSTHASTE_GOLDEN="@0@/tests/golden/frames"'.format(meson.project_source_root()),
     dependencies: [gtest_main, nlohmann_json, routing, test_frames],
   ),
   suite: 'unit',
   protocol: 'gtest',
-  timeout: 90,
 )

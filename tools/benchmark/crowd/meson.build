@@ -5,6 +5,7 @@ crowd_agents = declare_dependency(
     ['agents.cpp', 'curve.cpp', 'datagrams.cpp', 'keys.cpp', 'pace.cpp', 'roster.cpp'],
     dependencies: [crypto, routing],
     override_options: lcore_optimization,
+    build_by_default: false,
   ),
   dependencies: [crypto, routing],
 )
@@ -13,6 +14,7 @@ crowd_on_link = static_library(
   ['crowd.cpp', 'hosts.cpp', 'memif_link.cpp'],
   dependencies: crowd_agents,
   override_options: lcore_optimization,
+  build_by_default: false,
 )
 executable(
   'posthaste-crowd',
@@ -20,10 +22,12 @@ executable(
   link_with: crowd_on_link,
   dependencies: [cli11, crowd_agents, threads],
   override_options: control_optimization,
+  build_by_default: false,
 )
 executable(
   'crowd-peer',
   'peer_main.cpp',
-  dependencies: [cluster, crowd_agents],
+  dependencies: [crowd_agents, router],
   override_options: control_optimization,
+  build_by_default: false,
 )

@@ -1,6 +1,7 @@
-executable(
+client_adapter = executable(
   'client-adapter',
   'adapter.c',
   dependencies: client,
-  override_options: ['c_std=c11'],
+  override_options: usual_optimization + 'c_std=c11',
+  build_by_default: false,
 )

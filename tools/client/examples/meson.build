@@ -1,8 +1,10 @@
+client_examples = []
 foreach name : ['hello.c', 'hello.cpp', 'greeter.c']
-  executable(
+  client_examples += executable(
     'example-' + name.replace('.', '-'),
     name,
     dependencies: client,
-    override_options: ['c_std=c11'],
+    override_options: usual_optimization + 'c_std=c11',
+    build_by_default: false,
   )
 endforeach

@@ -16,18 +16,19 @@ std::string line_of(const std::vector<std::string>& words, Reply reply = {}) {
     return change_line(*parsed->command, parsed->arguments, reply).value_or("nothing");
 }
 
-const std::string kAgent = "00000000-0000-4000-8000-000000000002";
+const std::string kLoggedAgent = "00000000-0000-4000-8000-000000000002";
 
 TEST(change_log, a_change_has_its_caller_and_all_its_values) {
-    EXPECT_EQ(line_of({"route", "add", kAgent, "r2", "--seconds=30"}),
-              "uid 0, pid 7: route add " + kAgent + " r2 --seconds 30");
+    EXPECT_EQ(line_of({"route", "add", kLoggedAgent, "r2", "--seconds=30"}),
+              "uid 0, pid 7: route add " + kLoggedAgent + " r2 --seconds 30");
     EXPECT_EQ(line_of({"cluster", "force-leave", "r9", "--prune"}),
               "uid 0, pid 7: cluster force-leave r9 --prune");
 }
 
 TEST(change_log, a_refused_change_has_the_reason) {
-    EXPECT_EQ(line_of({"agent", "remove", kAgent}, {refuse(code::not_found, "no such agent")}),
-              "uid 0, pid 7: agent remove " + kAgent + ": refused: no such agent");
+    EXPECT_EQ(
+        line_of({"agent", "remove", kLoggedAgent}, {refuse(code::not_found, "no such agent")}),
+        "uid 0, pid 7: agent remove " + kLoggedAgent + ": refused: no such agent");
 }
 
 TEST(change_log, many_changes_do_not_fill_the_log) {

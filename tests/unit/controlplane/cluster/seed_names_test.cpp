@@ -14,9 +14,9 @@ namespace {
 // Gives every name the same answer. Lookups may outlive a test, so they share this with it.
 struct NameServer {
     std::mutex mutex;
-    NameAnswer answer = tl::unexpected(std::string("no such name"));
+    ResolvedName answer = tl::unexpected(std::string("no such name"));
 
-    void set(NameAnswer next) {
+    void set(ResolvedName next) {
         const std::scoped_lock lock(mutex);
         answer = std::move(next);
     }
@@ -96,7 +96,7 @@ TEST(seed_names, nothing_waits_for_a_lookup_that_hangs) {
     options.look_up = [released = release.get_future().share()](const std::string&,
                                                                 routing::Family) {
         released.wait();
-        return NameAnswer{};
+        return ResolvedName{};
     };
     {
         SeedNames names(options);

@@ -47,11 +47,11 @@ TEST_F(ready_sockets, each_is_served_once_before_one_is_served_again) {
 }
 
 TEST_F(ready_sockets, more_than_are_looked_at_in_a_turn_are_all_served) {
-    constexpr std::uint32_t kMany = 2 * ReadySockets::kLookMax + 10;
-    for (std::uint32_t number = 0; number < kMany; ++number) {
+    constexpr std::uint32_t kManyWatched = 2 * ReadySockets::kLookMax + 10;
+    for (std::uint32_t number = 0; number < kManyWatched; ++number) {
         add(Watched::route_link, number);
     }
-    EXPECT_EQ(served_in(2 * kMany).size(), kMany);
+    EXPECT_EQ(served_in(2 * kManyWatched).size(), kManyWatched);
 }
 
 TEST_F(ready_sockets, datagrams_are_left_to_those_who_read_them_every_turn) {

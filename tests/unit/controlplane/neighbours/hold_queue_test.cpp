@@ -13,14 +13,14 @@ namespace {
 
 using routing::Drop;
 
-constexpr HoldLimits kLimits{.per_neighbour = 2, .total = 3, .hold_ms = 1'000};
+constexpr HoldLimits kHoldLimits{.per_neighbour = 2, .total = 3, .hold_ms = 1'000};
 
 HeldFrame frame(std::uint64_t handle, std::uint32_t lifetime_ms = 0) {
     return {.handle = handle, .adjacency = 0, .lifetime_ms = lifetime_ms};
 }
 
 TEST(hold_queue, keeps_the_order_of_arrival_per_neighbour) {
-    HoldQueue queue(kLimits);
+    HoldQueue queue(kHoldLimits);
     ASSERT_TRUE(queue.hold(1, frame(11), 0));
     ASSERT_TRUE(queue.hold(2, frame(21), 0));
     ASSERT_TRUE(queue.hold(1, frame(12), 5));
@@ -36,7 +36,7 @@ TEST(hold_queue, keeps_the_order_of_arrival_per_neighbour) {
 }
 
 TEST(hold_queue, is_bounded_per_neighbour_and_in_total) {
-    HoldQueue queue(kLimits);
+    HoldQueue queue(kHoldLimits);
     EXPECT_TRUE(queue.hold(1, frame(1), 0));
     EXPECT_TRUE(queue.hold(1, frame(2), 0));
     EXPECT_FALSE(queue.hold(1, frame(3), 0)) << "two per neighbour";
@@ -46,7 +46,7 @@ TEST(hold_queue, is_bounded_per_neighbour_and_in_total) {
 }
 
 TEST(hold_queue, a_short_lifetime_ends_before_the_longest_wait) {
-    HoldQueue queue(kLimits);
+    HoldQueue queue(kHoldLimits);
     ASSERT_TRUE(queue.hold(1, frame(1, 300), 100));
     ASSERT_TRUE(queue.hold(1, frame(2, 5'000), 100));
     EXPECT_EQ(queue.next_deadline_ms(), 400U);
@@ -71,7 +71,7 @@ TEST(hold_queue, lifetime_0_means_the_default) {
 }
 
 TEST(hold_queue, drops_one_adjacency_and_leaves_its_sibling) {
-    HoldQueue queue(kLimits);
+    HoldQueue queue(kHoldLimits);
     auto other = frame(2);
     other.adjacency = 9;
     ASSERT_TRUE(queue.hold(1, frame(1), 0));

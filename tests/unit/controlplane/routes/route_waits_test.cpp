@@ -14,8 +14,6 @@
 namespace posthaste::controlplane {
 namespace {
 
-using Answer = RouteWaits::Answer;
-
 constexpr HoldLimits kThreeEach{.per_neighbour = 3, .total = 5, .hold_ms = 100};
 
 HeldFrame numbered_frame(std::uint64_t number, std::uint64_t now_ms = 0) {
@@ -44,9 +42,9 @@ TEST(route_waits, frames_of_an_agent_come_back_in_order_with_the_answer) {
     EXPECT_TRUE(waits.hold(awaited, numbered_frame(4)));
     const auto settled = waits.take_settled(
         [&](const routing::AgentId& agent) {
-            return agent == known     ? Answer::known
-                   : agent == unknown ? Answer::unknown
-                                      : Answer::awaited;
+            return agent == known     ? RouteWaits::Answer::known
+                   : agent == unknown ? RouteWaits::Answer::unknown
+                                      : RouteWaits::Answer::awaited;
         },
         1);
     std::vector<std::uint64_t> answered = numbers_of(settled.answered);
@@ -62,7 +60,7 @@ TEST(route_waits, no_answer_within_the_limit_is_an_answer) {
     RouteWaits waits(kThreeEach, support::hash_key(1));
     EXPECT_TRUE(waits.hold(support::numbered_id(1), numbered_frame(1, 0)));
     EXPECT_TRUE(waits.hold(support::numbered_id(1), numbered_frame(2, 50)));
-    const auto ask = [](const routing::AgentId&) { return Answer::awaited; };
+    const auto ask = [](const routing::AgentId&) { return RouteWaits::Answer::awaited; };
     EXPECT_TRUE(waits.take_settled(ask, 99).late.empty());
     EXPECT_EQ(numbers_of(waits.take_settled(ask, 100).late), std::vector<std::uint64_t>{1});
     EXPECT_EQ(numbers_of(waits.take_settled(ask, 150).late), std::vector<std::uint64_t>{2});
