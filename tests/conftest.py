@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What all Python tests share: which of them are quick, and which need root. See README.md."""
+import contextlib
 import os
 import pathlib
 import sys
@@ -10,12 +11,17 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tools"))
 from lab import timing  # noqa: E402
 from lab.namespaces import NeedsRoot  # noqa: E402
+from testing.turns import TURNS  # noqa: E402
 
 MARKERS = ("timed: judges real time, or needs every process to run without a pause",
            "slow: takes long, or needs a program that tools/test does not install or build",
            "root: needs root for more than the namespaces of a laboratory")
 SLOW_FIXTURES = {"earlier_build", "earlier_clients"}  # they compile an earlier release
 SLOW_FOLDERS = {"appliance", "vm"}
+
+
+def pytest_addoption(parser):
+    parser.addoption("--quick", action="store_true", help="skip the timed and the slow tests")
 
 
 def pytest_configure(config):
@@ -28,9 +34,21 @@ def pytest_itemcollected(item):
         item.add_marker(pytest.mark.slow)
 
 
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_protocol(item):
+    with contextlib.ExitStack() as stack:
+        # Each process of xdist has its temporary folder in one that all share.
+        if (hasattr(item.config, "workerinput") and item.get_closest_marker("timed")
+                and not item.config.getoption("quick")):
+            stack.enter_context(TURNS.timed(pathlib.Path(item.config.option.basetemp).parent))
+        yield
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item):
     timing.limits_allowed = any(item.get_closest_marker(name) for name in ("timed", "slow"))
+    if timing.limits_allowed and item.config.getoption("quick"):
+        pytest.skip("they judge real time or take long (run: tools/test --rest)")
     if item.get_closest_marker("root") and os.geteuid() != 0:
         pytest.skip("it needs root")
 
@@ -45,4 +63,4 @@ def pytest_runtest_makereport(item, call):
 
 @pytest.fixture(name="build", scope="session")
 def build_folder():
-    return pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build"))
+    return pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build-test"))

@@ -27,6 +27,7 @@ from typing import NamedTuple
 
 from testing import npm
 from testing.builds import DEVELOPMENT
+from testing.earlier_release import cache_home
 from testing.report import ROOT, Report
 
 # Names the last commit that clang-tidy has passed. Only --record writes it.
@@ -299,8 +300,7 @@ class PassedFiles:
     An entry that cannot be read or written only costs another check."""
 
     def __init__(self) -> None:
-        cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
-        self.folder = pathlib.Path(cache, "posthaste/lint")
+        self.folder = cache_home() / "posthaste/lint"
         self.began_ns = time.time_ns()
         about = run(["clang-tidy", "--version"]).splitlines()  # also names the machine's CPU
         self.settings = digest_of_all([".clang-tidy", shutil.which("clang-tidy") or os.devnull],

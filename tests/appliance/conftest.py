@@ -38,7 +38,7 @@ def measurements() -> Callable[[str, float], None]:
 
 @pytest.fixture(name="lab", scope="session")
 def laboratory() -> Iterator[Laboratory]:
-    with Laboratory(os.environ.get("POSTHASTE_BUILD", ROOT / "build")) as made:
+    with Laboratory(os.environ.get("POSTHASTE_BUILD", ROOT / "build-test")) as made:
         yield made
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from scratch import Repository
 from testing import chroot
-from testing.report import Cases, Report, Skip, counts
+from testing.report import Cases, Failure, Report, Skip, counts
 
 
 def test_the_copy_follows_the_working_tree_and_keeps_its_builds(tmp_path: pathlib.Path) -> None:
@@ -57,8 +57,9 @@ def test_the_cases_of_the_run_inside_are_counted_outside(tmp_path: pathlib.Path)
     read = counts(file)
     assert read() == Cases(failed=1)
     inside = Report()
-    inside.count("one", Cases(3, 1, failures=("a: wrong",)))
+    failures = (Failure("a", "wrong", "run a"),)
+    inside.count("one", Cases(3, 1, failures=failures, excuses=("c: a stall",)))
     inside.count("two", Cases(4, skipped=(Skip("b", "no card"),)))
     inside.write_counts(file)
     assert inside.end() == 1
-    assert read() == Cases(7, 1, (Skip("b", "no card"),), ("a: wrong",))
+    assert read() == Cases(7, 1, (Skip("b", "no card"),), failures, ("c: a stall",))

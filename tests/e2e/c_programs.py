@@ -11,18 +11,19 @@ import threading
 
 from lab.hosts import CLIENT
 from lab.timing import HANG_SECONDS
+from testing.turns import TURNS
 
 sys.path.insert(0, str(CLIENT / "conformance"))
 import suite  # noqa: E402  (its folder is no package)
 
 SOURCES = pathlib.Path(__file__).parent / "c_client"
 COMPILER = shlex.split(os.environ.get("CC", "cc"))  # with a sanitizer, if the library has one
-COMPILED = {}  # the path of each program, by its name and build folder
 
 
 def compile_c(program, *inputs, headers=CLIENT / "c"):
-    subprocess.run([*COMPILER, "-D_GNU_SOURCE", f"-I{headers}", f"-I{CLIENT.parents[1]}",
-                    "-pthread", "-o", program, *inputs], check=True)
+    with TURNS.compiling():
+        subprocess.run([*COMPILER, "-D_GNU_SOURCE", f"-I{headers}", f"-I{CLIENT.parents[1]}",
+                        "-pthread", "-o", program, *inputs], check=True)
     return program
 
 
@@ -35,13 +36,8 @@ def output_of(*command):
     return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=60).stdout
 
 
-def program_of(name, build, folder):
-    """Compiles into the folder, unless this process has the program in another one already."""
-    key = name, build
-    if key not in COMPILED or not COMPILED[key].exists():
-        COMPILED[key] = compile_c(folder / name, SOURCES / f"{name}.c",
-                                  *linked_with(build.resolve() / "tools/client/c"))
-    return COMPILED[key]
+def program_of(name, build):
+    return build.resolve() / f"tests/e2e/c_client/c-client-{name}"
 
 
 class PatientBench(suite.Bench):

@@ -219,7 +219,7 @@ def programs_of(build: pathlib.Path, folder: pathlib.Path) -> dict[str, list[obj
     """The command of each kind of peer."""
     return {"asyncio": [*python_peer(folder), "asyncio"],
             "blocking": [*python_peer(folder), "blocking"],
-            "c": [program_of("peer", build, folder)]}
+            "c": [program_of("peer", build)]}
 
 
 def earlier_programs_of(checkout: pathlib.Path) -> dict[str, list[object]]:

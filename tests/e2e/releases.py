@@ -38,6 +38,6 @@ def clients_of(release, request):
         return request.getfixturevalue("earlier_clients")
     folder = request.getfixturevalue("tmp_path_factory").mktemp(release)
     with commit_of(release) as commit:
-        earlier_release.clients_of(folder, commit, optimized=False)
+        earlier_release.clients_of(folder, commit)
     (folder / "build-release/tools/client/c/libposthaste.so").symlink_to("libposthaste.so.1")
     return folder

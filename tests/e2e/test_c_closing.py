@@ -11,8 +11,8 @@ FAILURE = 0x07
 
 
 @pytest.fixture(name="program", scope="module")
-def compiled_program(build, tmp_path_factory):
-    return program_of("closing", build, tmp_path_factory.mktemp("program"))
+def compiled_program(build):
+    return program_of("closing", build)
 
 
 def messages_before_the_end(router):

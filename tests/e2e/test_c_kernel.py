@@ -87,8 +87,8 @@ class Relay:
 
 
 @pytest.fixture(name="program", scope="module")
-def compiled_program(build, tmp_path_factory):
-    return program_of("kernel", build, tmp_path_factory.mktemp("program"))
+def compiled_program(build):
+    return program_of("kernel", build)
 
 
 def started(program, name, relay, *prefix):

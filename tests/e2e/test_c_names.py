@@ -9,8 +9,8 @@ from lab.namespaces import wait_until
 
 
 @pytest.fixture(name="program", scope="module")
-def compiled_program(build, tmp_path_factory):
-    return program_of("names", build, tmp_path_factory.mktemp("program"))
+def compiled_program(build):
+    return program_of("names", build)
 
 
 @pytest.fixture(name="bench")

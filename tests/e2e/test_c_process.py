@@ -8,8 +8,8 @@ from c_programs import MockRouter, Scenario, program_of, run_scenario, suite
 
 
 @pytest.fixture(name="program", scope="module")
-def compiled_program(build, tmp_path_factory):
-    return program_of("process", build, tmp_path_factory.mktemp("program"))
+def compiled_program(build):
+    return program_of("process", build)
 
 
 @pytest.mark.parametrize("name", ["signals_end_calls", "calls_go_on_with_restart",

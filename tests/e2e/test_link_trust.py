@@ -81,8 +81,8 @@ def test_a_second_expose_with_one_key_replaces_the_first(lab, laptop):
 
 
 @pytest.fixture(name="between", scope="module")
-def compiled_program(build, tmp_path_factory):
-    return program_of("between", build, tmp_path_factory.mktemp("program"))
+def compiled_program(build):
+    return program_of("between", build)
 
 
 @pytest.mark.parametrize("wrong", [None, "provider", "caller"])

@@ -96,7 +96,7 @@ def commands_by_kind(build, tmp_path_factory):
     folder = tmp_path_factory.mktemp("programs")
     python = ["env", "-u", "PYTHONDONTWRITEBYTECODE", sys.executable, "-X",
               f"pycache_prefix={folder}"]
-    return {"c": [program_of("to_all", build, folder)], "python": python,
+    return {"c": [program_of("to_all", build)], "python": python,
             **{kind: [*python, PEER, kind] for kind in ("blocking", "asyncio")}}
 
 

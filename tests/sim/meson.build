@@ -59,7 +59,8 @@ foreach name, arguments : {
   'poison': ['--scenario', 'poison'],
   'chaos': ['--scenario', 'chaos'],
 }
-  test('sim-membership-' + name, membership_simulate, args: arguments, suite: 'sim')
+  suite = name in ['lossy', 'update-1000'] ? 'slow' : 'sim'  # the largest clusters
+  test('sim-membership-' + name, membership_simulate, args: arguments, suite: suite)
 endforeach
 
 # A card that asks for resets, under a whole router. It defines a function of DPDK itself.

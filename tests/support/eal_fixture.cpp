@@ -84,7 +84,10 @@ bool eal_without_cleanup() {
 }
 
 bool eal_argument(std::string argument) {
-    extra_arguments().push_back(std::move(argument));
+    // Several files of a program may ask for the same, and EAL refuses a repeated option.
+    if (std::ranges::count(extra_arguments(), argument) == 0) {
+        extra_arguments().push_back(std::move(argument));
+    }
     return true;
 }
 

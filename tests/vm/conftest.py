@@ -30,7 +30,7 @@ def missing() -> str:
         return "network namespaces need root and iproute2"
     for name in ("qemu-system-x86_64", "cpio", "busybox"):
         if not shutil.which(name):
-            return f"{name} is not installed; tools/bootstrap --test installs it"
+            return f"{name} is not installed; tools/bootstrap --rest installs it"
     try:
         os.close(os.open("/dev/net/tun", os.O_RDWR))
     except OSError as error:
@@ -43,7 +43,7 @@ def laboratory() -> Iterator[Laboratory]:
     why = missing()
     if why:
         pytest.skip(why)
-    with Laboratory(os.environ.get("POSTHASTE_BUILD", ROOT / "build")) as made:
+    with Laboratory(os.environ.get("POSTHASTE_BUILD", ROOT / "build-test")) as made:
         yield made
 
 

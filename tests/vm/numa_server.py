@@ -107,7 +107,7 @@ class Server:
         """Boots once, and returns what each case has shown. Put cases with 1 GiB pages first."""
         for name in ("qemu-system-x86_64", "cpio", "busybox"):
             if not shutil.which(name):
-                pytest.skip(f"{name} is not installed; tools/bootstrap --test installs it")
+                pytest.skip(f"{name} is not installed; tools/bootstrap --rest installs it")
         try:
             kernel = kernel_folder()
         except NoKernel as error:
@@ -145,7 +145,7 @@ def guest_files(folder: pathlib.Path, kernel: pathlib.Path, cases: Sequence[Case
     modules = [name for name in MODULES if (kernel / name).exists()]
     work.write_text(json.dumps({"modules": modules, "cases": [
         {**dataclasses.asdict(case), "ini": case.ini()} for case in cases]}))
-    build = pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build"))
+    build = pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build-test"))
     further = {str(path.relative_to("/")): path for path in (PYTHON, *python_files())}
     make_initramfs(folder / "initramfs", folder / "files", kernel=kernel, ini=work,
                    programs=(program(build, "posthaste"), program(build, "posthastectl")),

@@ -204,6 +204,10 @@ class TwoRouters:
         self.west.launch()
         self.east.start()
         self.west.await_ready()
+        # The router that was ready first may have found the other one silent.
+        wait_until(lambda: all(peer["path"] != "down" for router in (self.west, self.east)
+                               for peer in router.command("show", "routers")),
+                   what="the path between west and east")
         return self
 
     def router_of(self, host):

@@ -18,9 +18,11 @@ import subprocess
 import sys
 from collections.abc import Sequence
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "packaging"))
+TOOLS = pathlib.Path(__file__).resolve().parents[1]
+sys.path[:0] = [str(TOOLS / "packaging"), str(TOOLS)]
 from build_steps import ROOT, Failed, exit_status, run, step  # noqa: E402
 from debian_system import RELEASES, install_debian, proxy_variables  # noqa: E402
+from testing.earlier_release import cache_home  # noqa: E402
 
 SOURCES = "posthaste"  # the copy of the working tree, in the chroot
 MARK = "etc/debian_chroot"  # names the release; bash shows it in its prompt
@@ -99,8 +101,7 @@ def copy_sources(source: pathlib.Path, copy: pathlib.Path) -> None:
 
 def enter(root: pathlib.Path, release: str, command: Sequence[str]) -> int:
     """Runs the command, and returns its status. It ends if this process does."""
-    caches = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
-    cache = caches.resolve() / "posthaste" / release
+    cache = cache_home() / "posthaste" / release
     for folder in (cache, root / CACHE):
         folder.mkdir(parents=True, exist_ok=True)
     for name in ("etc/hosts", "etc/resolv.conf"):

@@ -15,6 +15,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # The releases that the tests of upgrades begin with.
@@ -31,7 +32,7 @@ UNITY_SIZE = 40
 QUICKEST = (RELEASES["0.2.0"],)
 WHOLE_LIBRARY = 200
 # As Meson compiles the client library in a release.
-LIBRARY_FLAGS = ("-std=c11", "-DNDEBUG", "-D_GNU_SOURCE", "-pthread", "-fPIC", "-shared",
+LIBRARY_FLAGS = ("-std=c11", "-O3", "-DNDEBUG", "-D_GNU_SOURCE", "-pthread", "-fPIC", "-shared",
                  "-Wl,-soname,libposthaste.so.1")
 # These would make a kept build depend on who asked for it first.
 COMPILER_VARIABLES = ("CC", "CXX", "CC_LD", "CXX_LD", "CFLAGS", "CXXFLAGS", "CPPFLAGS", "LDFLAGS")
@@ -75,9 +76,13 @@ def kept_build(commit: str = RELEASE, *, optimized: bool = True) -> pathlib.Path
     return None if name == commit else kept_build(name, optimized=optimized)
 
 
+def cache_home() -> pathlib.Path:
+    named = os.environ.get("XDG_CACHE_HOME")
+    return pathlib.Path(named or pathlib.Path.home() / ".cache").resolve()
+
+
 def folder_of(name: str, optimized: bool) -> pathlib.Path:
-    cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
-    return cache.resolve() / "posthaste" / f"{name}-{'release' if optimized else 'quick'}"
+    return cache_home() / "posthaste" / f"{name}-{'release' if optimized else 'quick'}"
 
 
 def full_name(commit: str) -> str:
@@ -108,6 +113,8 @@ def compile_into(folder: pathlib.Path, name: str, optimized: bool, jobs: int, lo
     quickest = not optimized and name in QUICKEST
     flags = ["-include", str(tree / "first.h"), *(["-O0", "-w"] if quickest else [])]
     env.update(CCACHE_BASEDIR=str(tree), CCACHE_NOHASHDIR="1", CXXFLAGS=shlex.join(flags))
+    if quickest and shutil.which("clang++"):
+        env["CXX"] = "clang++"  # without optimisation it is quicker than g++
 
     def run(*command: str | pathlib.Path, cwd: pathlib.Path = tree) -> None:
         # The command inherits the lock: if it outlives this process, the next build waits for it.
@@ -133,11 +140,9 @@ def compile_into(folder: pathlib.Path, name: str, optimized: bool, jobs: int, lo
         shutil.rmtree(tree, ignore_errors=True)
 
 
-def clients_of(folder: pathlib.Path, commit: str = RELEASE, *,
-               optimized: bool = True) -> pathlib.Path:
+def clients_of(folder: pathlib.Path, commit: str = RELEASE) -> pathlib.Path:
     """Makes an empty folder look like a checkout of a commit with a release build, as far as the
-    client libraries go, and returns it. Compiles for some seconds, and for fewer without
-    `optimized`."""
+    client libraries go, and returns it. The first call compiles the C library, which is kept."""
     def run(*command: str | pathlib.Path) -> None:
         if subprocess.run(command, stdout=2, check=False).returncode != 0:
             raise BuildFailure(f"{commit[:12]}: failed: {' '.join(map(str, command))}")
@@ -147,10 +152,15 @@ def clients_of(folder: pathlib.Path, commit: str = RELEASE, *,
     library.mkdir(parents=True)
     run("git", "-C", ROOT, "archive", "--output", archive, full_name(commit), "tools/client")
     run("tar", "--directory", folder, "--extract", "--file", archive)
-    hides = "gnu_symbol_visibility: 'hidden'" in (sources / "meson.build").read_text("utf-8")
-    run("cc", *LIBRARY_FLAGS, "-O3" if optimized else "-O0",
-        f"-fvisibility={'hidden' if hides else 'default'}", "-I", sources,
-        "-o", library / "libposthaste.so.1", *sorted(sources.glob("*.c")), "-lcrypto", "-luuid")
+    kept = folder_of(full_name(commit), optimized=True).with_suffix(".so")
+    if not kept.exists():
+        kept.parent.mkdir(parents=True, exist_ok=True)
+        partial = kept.with_suffix(f".{os.getpid()}")
+        hides = "gnu_symbol_visibility: 'hidden'" in (sources / "meson.build").read_text("utf-8")
+        run("cc", *LIBRARY_FLAGS, f"-fvisibility={'hidden' if hides else 'default'}", "-I", sources,
+            "-o", partial, *sorted(sources.glob("*.c")), "-lcrypto", "-luuid")
+        partial.replace(kept)
+    shutil.copy(kept, library / "libposthaste.so.1")
     return folder
 
 
@@ -164,10 +174,14 @@ def main() -> int:
     parser.add_argument("--quick", action="store_true",
                         help="compile without optimisation, unless an optimised build is kept")
     parser.add_argument("--jobs", type=int, default=0, help="default: one for each processor")
+    parser.add_argument("--clients", action="store_true", help="also compile the C library")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         print(build_of(options.commit, optimized=not options.quick, jobs=options.jobs))
+        if options.clients:
+            with tempfile.TemporaryDirectory() as folder:
+                clients_of(pathlib.Path(folder), options.commit)
     except (MissingCommit, BuildFailure, OSError) as error:
         print(f"earlier_release: {error}", file=sys.stderr)
         return 3 if isinstance(error, MissingCommit) else 1

@@ -15,9 +15,9 @@ import subprocess
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from testing.builds import BENCHMARKS, DEVELOPMENT, PROGRAMS
-from testing.report import ROOT, Cases, Report, junit
-from testing.suites import build_earlier_release, run_pytest
+from testing.builds import BENCHMARKS, DEVELOPMENT, OPTIMIZED, PYTHON_SUITE
+from testing.report import ROOT, Cases, Report, command_line, junit
+from testing.suites import install, run_pytest
 
 CASE = re.compile(r"^(?:TEST(?:_[FP])?|RC_GTEST_PROP|TYPED_TEST)\(\s*(\w+),\s*(\w+)|"
                   r"^def (test_\w+)", flags=re.M)
@@ -46,7 +46,11 @@ def subject_of(path: pathlib.Path) -> str:
 
 
 def choose(subject: str) -> list[Chosen]:
-    """The tests of a test file, a folder, a source file, or those with a name."""
+    """The tests of a test file, a folder, a source file, or those with a name. FILE::WORDS
+    chooses by both."""
+    if "::" in subject:
+        subject, _, words = subject.partition("::")
+        return [Chosen(choice.path, words) for choice in choose(subject)]
     tests = test_files()
     for path in (pathlib.Path(subject).resolve(), (ROOT / subject).resolve()):
         if path in tests:
@@ -113,9 +117,25 @@ class Program:
         arguments = [word for word in self.test["cmd"] if word != self.target["filename"][0]]
         if self.test["protocol"] == "gtest":
             arguments += [f"--gtest_output=xml:{results}", f"--gtest_filter=*{words}*"]
+
+        def repeat(_suite: str, _group: str, name: str) -> str:
+            return command_line(["tools/test", f"{self.path.relative_to(ROOT)}::{name}"])
         report.run(self.path.stem, [self.program, *arguments],
                    DEVELOPMENT.folder / f"log/{self.path.stem}.txt", env=self.test["env"],
-                   cases=junit(results) if self.test["protocol"] == "gtest" else None)
+                   cases=junit(results, repeat) if self.test["protocol"] == "gtest" else None)
+
+
+def run_scripts(report: Report, scripts: Sequence[Chosen]) -> None:
+    """Runs Python tests one after the other, the slow and the timed ones too."""
+    text = "".join(choice.path.read_text(encoding="utf-8") for choice in scripts)
+    if re.search(r"mark\.(slow|timed)|\bqemu", text) and not install(report, "--rest"):
+        return
+    benchmarks = BENCHMARKS if re.search("bench|crowd|emulated_path", text) else ()
+    if OPTIMIZED.compile(report, suites=[PYTHON_SUITE], files=benchmarks, quiet=True):
+        words = {choice.words for choice in scripts}
+        run_pytest(report, "Python tests", "one",
+                   [*(str(choice.path) for choice in scripts),
+                    *(("-k", " or ".join(sorted(words))) if "" not in words else ())])
 
 
 def run_one(report: Report, subjects: Sequence[str]) -> None:
@@ -125,20 +145,11 @@ def run_one(report: Report, subjects: Sequence[str]) -> None:
         report.count(f"no test file, source file or test has the name {' or '.join(subjects)}",
                      Cases(failed=1))
         return
-    if not DEVELOPMENT.configure(report, quiet=True):
-        return
-    scripts = [choice for choice in chosen.values() if choice.path.suffix == ".py"]
-    benchmarks = any("bench" in choice.path.read_text(encoding="utf-8") for choice in scripts)
-    programs = PROGRAMS + (BENCHMARKS if benchmarks else ())
-    if scripts and DEVELOPMENT.compile(report, files=programs, quiet=True):
-        if any("earlier_build" in choice.path.read_text(encoding="utf-8") for choice in scripts):
-            build_earlier_release(report, DEVELOPMENT)
-        words = {choice.words for choice in scripts}
-        run_pytest(report, DEVELOPMENT,
-                   [*(str(choice.path) for choice in scripts),
-                    *(("-k", " or ".join(sorted(words))) if "" not in words else ())])
-    for choice in chosen.values():
-        if choice.path.suffix == ".cpp":
+    if scripts := [choice for choice in chosen.values() if choice.path.suffix == ".py"]:
+        run_scripts(report, scripts)
+    sources = [choice for choice in chosen.values() if choice.path.suffix == ".cpp"]
+    if sources and DEVELOPMENT.configure(report, quiet=True):
+        for choice in sources:
             program = Program(choice.path)
             if program.compile(report):
                 program.run(report, choice.words)

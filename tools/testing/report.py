@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import subprocess
 import threading
 import time
@@ -21,6 +22,9 @@ FAILURES_SHOWN = 20
 MESSAGE_CHARACTERS = 400  # of each
 FAILURE_LINE = re.compile(r"\berror:|FAILED|^E  |ERROR: |^==\d+==|WARNING: ThreadSanitizer")
 
+# From the names of a case's suite, class and itself in a JUnit file to the command that runs it.
+Repeat = Callable[[str, str, str], str]
+
 
 @dataclasses.dataclass(frozen=True)
 class Skip:
@@ -30,12 +34,21 @@ class Skip:
 
 
 @dataclasses.dataclass(frozen=True)
+class Failure:
+    """A test case or a command that failed, and the command line that repeats it."""
+    name: str
+    message: str
+    repeat: str
+
+
+@dataclasses.dataclass(frozen=True)
 class Cases:
     """How many test cases passed and failed, and which were not run."""
     passed: int = 0
     failed: int = 0
     skipped: tuple[Skip, ...] = ()
-    failures: tuple[str, ...] = ()  # name and message of the failed ones, where they are known
+    failures: tuple[Failure, ...] = ()
+    excuses: tuple[str, ...] = ()  # each time that a stall of the machine excused a late result
 
 
 @dataclasses.dataclass(frozen=True)
@@ -85,8 +98,9 @@ class Report:
             process.returncode = os.waitstatus_to_exitcode(status)
         good = process.returncode == 0
         found = cases() if cases else Cases(int(good), int(not good))
-        if not good and not found.failed:
-            found = dataclasses.replace(found, failed=1)
+        if not good and not found.failures:
+            failure = Failure(what, f"status {process.returncode}", command_line(command, env))
+            found = dataclasses.replace(found, failed=found.failed or 1, failures=(failure,))
         timing = Timing(what, time.monotonic() - began, usage.ru_utime + usage.ru_stime)
         with self._lock:
             del self._running[what]
@@ -129,7 +143,12 @@ class Report:
         if self._failed:
             self.say(f"failed: {', '.join(self._failed)}")
         for failure in sums.failures[:FAILURES_SHOWN]:
-            print(f"    {failure}")
+            print(f"    {failure.name}: {failure.message}\n        repeat: {failure.repeat}")
+        if len(sums.failures) > FAILURES_SHOWN:
+            print(f"    and {len(sums.failures) - FAILURES_SHOWN} more, which the logs name")
+        for excuse in sums.excuses:
+            print(f"    excused: {excuse}")
+        print(f"late results that a stall excused: {len(sums.excuses)}")
         print(f"{sums.passed} passed, {sums.failed} failed", flush=True)
         return 1 if sums.failed else 0
 
@@ -141,7 +160,8 @@ class Report:
         return Cases(sum(cases.passed for cases in self._cases),
                      sum(cases.failed for cases in self._cases),
                      tuple(skip for cases in self._cases for skip in cases.skipped),
-                     tuple(each for cases in self._cases for each in cases.failures))
+                     tuple(each for cases in self._cases for each in cases.failures),
+                     tuple(each for cases in self._cases for each in cases.excuses))
 
     def _print_times(self) -> None:
         """Commands whose names begin alike, up to a colon, are one part."""
@@ -165,6 +185,15 @@ class Report:
                 running = list(self._running.items())
             if running:
                 self.say("  " + "; ".join(f"{what}: {last_line(log)}" for what, log in running))
+
+
+def command_line(command: Sequence[str | pathlib.Path],
+                 env: Mapping[str, str] | None = None) -> str:
+    """As one types it in the top folder."""
+    variables = [f"{name}={shlex.quote(value)}" for name, value in (env or {}).items()]
+    words = [os.path.relpath(word, ROOT) if str(word).startswith(f"{ROOT}/") else str(word)
+             for word in command]
+    return " ".join([*variables, shlex.join(words)])
 
 
 def last_line(log: pathlib.Path) -> str:
@@ -204,15 +233,17 @@ def skip_of(case: ElementTree.Element) -> Skip | None:
         return None
     # GoogleTest names the source line first. For a whole program, meson has only its output.
     said = skipped.get("message") or case.findtext("system-out") or ""
-    return Skip(name, said.strip().rpartition("\n")[2] or "no reason given")
+    reason = said.strip().rpartition("\n")[2]
+    return Skip(name, "no reason given" if re.fullmatch(r"(\S+:\d+)?", reason) else reason)
 
 
-def junit(path: pathlib.Path) -> Callable[[], Cases]:
+def junit(path: pathlib.Path, repeat: Repeat) -> Callable[[], Cases]:
     """A reader of the cases in a JUnit file; a suite that ended badly without cases is one."""
     def read() -> Cases:
         passed = failed = 0
         skipped = []
         failures = []
+        excuses = []
         if not path.exists():
             return Cases()
         for suite in ElementTree.parse(path).getroot().iter("testsuite"):
@@ -220,15 +251,19 @@ def junit(path: pathlib.Path) -> Callable[[], Cases]:
             if not cases and suite.find("error") is not None:
                 failed += 1
             for case in cases:
+                place = f"{case.get('classname')} {case.get('name')}"
+                excuses += [f"{place}: {each.get('value')}"
+                            for each in case.findall("properties/property[@name='excuse']")]
                 if faults := [*case.findall("failure"), *case.findall("error")]:
                     failed += 1
                     message = " ".join(faults[0].get("message", "").split())[:MESSAGE_CHARACTERS]
-                    failures.append(f"{case.get('classname')} {case.get('name')}: {message}")
+                    failures.append(Failure(place, message or "see the log", repeat(
+                        suite.get("name", ""), case.get("classname", ""), case.get("name", ""))))
                 elif skip := skip_of(case):
                     skipped.append(skip)
                 else:
                     passed += 1
-        return Cases(passed, failed, tuple(skipped), tuple(failures))
+        return Cases(passed, failed, tuple(skipped), tuple(failures), tuple(excuses))
     path.unlink(missing_ok=True)
     return read
 
@@ -240,6 +275,8 @@ def counts(path: pathlib.Path) -> Callable[[], Cases]:
             return Cases(failed=1)
         sums = json.loads(path.read_text(encoding="utf-8"))
         return Cases(sums["passed"], sums["failed"],
-                     tuple(Skip(**skip) for skip in sums["skipped"]), tuple(sums["failures"]))
+                     tuple(Skip(**skip) for skip in sums["skipped"]),
+                     tuple(Failure(**failure) for failure in sums["failures"]),
+                     tuple(sums["excuses"]))
     path.unlink(missing_ok=True)
     return read

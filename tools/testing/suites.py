@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""How the tests of a build folder are run: meson's suites, and those of pytest."""
+"""How the tests in Python are run, and the history check."""
 from __future__ import annotations
 
+import functools
 import os
-import pathlib
 import re
 import shutil
 import subprocess
@@ -11,33 +11,32 @@ import sys
 from collections.abc import Sequence
 
 from testing import earlier_release
-from testing.builds import BEHIND_TESTS, Build
-from testing.report import ROOT, Cases, Report, Skip, junit
+from testing.builds import OPTIMIZED
+from testing.report import ROOT, Cases, Repeat, Report, Skip, command_line, junit
 
-# Compilers and other tests take their share of the processors meanwhile.
-PATIENCE = 5
 # Parts that pytest runs: their names in the report, and their files in tests/.
-PYTEST_PARTS = {"e2e": ("end to end", "e2e/test_*.py"), "vm": ("emulated cards", "vm/test_*.py"),
+PYTEST_PARTS = {"vm": ("emulated cards", "vm/test_*.py"),
                 "numa": ("NUMA nodes", "vm/numa_matrix.py"),
                 "package": ("Debian packages", "appliance/test_package.py"),
                 "image": ("disk image", "appliance/test_image.py"),
                 "container": ("container image", "appliance/test_container.py")}
-PYTEST = ("/usr/bin/python3", "-m", "pytest", "-q", "-rs", "-p", "no:cacheprovider")
-EARLIER_BUILD = "POSTHASTE_EARLIER_BUILD"
+PYTEST = ("/usr/bin/python3", "-m", "pytest", "-q", "-p", "no:cacheprovider")
+# An empty value lets Python keep its compiled modules, which each started agent would compile anew.
+PYTHON_VARIABLES = {"PYTHONHASHSEED": "0", "PYTHONDONTWRITEBYTECODE": ""}
 
 
-def run_suites(report: Report, build: Build, names: Sequence[str]) -> None:
-    """Runs meson suites, as many programs at a time as there are processors."""
-    label = ", ".join(names)
-    log = "-".join(names)
-    report.run(f"{build.name}: {label}",
-               ["meson", "test", "-C", build.folder, "--no-rebuild", "--logbase", log,
-                "--print-errorlogs", "--timeout-multiplier", str(PATIENCE),
-                *(word for name in names for word in ("--suite", name))],
-               build.folder / f"log/{log}.txt", env=build.env,
-               cases=junit(build.folder / f"meson-logs/{log}.junit.xml"))
+def repeat_in_pytest(prefix: Sequence[str] = ()) -> Repeat:
+    def command(_suite: str, module: str, name: str) -> str:
+        # A module that could not be imported has no class name. xdist appends "@group" to a name.
+        words = (module or name).split(".")
+        classes = [words.pop()] if words[-1].startswith("Test") else []
+        case = [re.sub(r"@\w+$", "", name)] if module else []
+        test = "::".join(["/".join(words) + ".py", *classes, *case])
+        return command_line([*prefix, "env", "PYTHONHASHSEED=0", *PYTEST, test])
+    return command
 
 
+@functools.lru_cache(maxsize=None)
 def as_root() -> list[str] | None:
     """The prefix with which a command may make network namespaces; None where nothing can."""
     if os.geteuid() == 0:
@@ -60,60 +59,55 @@ def skip_pytest(report: Report, part: str, why: str) -> None:
         for name in re.findall(r"^ *def (test_\w+)", path.read_text(), flags=re.M))))
 
 
-def build_earlier_release(report: Report, build: Build) -> None:
-    """Provides the release that upgrades begin with. Tests may run as another user, who has
-    another cache, so they get its folder in the environment."""
-    if EARLIER_BUILD in os.environ or as_root() is None:
-        return
-    try:
-        if not earlier_release.kept_build(optimized=False):
-            report.run("earlier release: compile",
-                       [*BEHIND_TESTS, sys.executable, earlier_release.__file__, "--quick"],
-                       build.folder / "log/earlier-release.txt")
-        if folder := earlier_release.kept_build(optimized=False):
-            os.environ[EARLIER_BUILD] = str(folder)
-    except earlier_release.MissingCommit:
-        pass  # each test that needs the release is skipped with this reason
+def install(report: Report, packages: str) -> bool:
+    """Installs what an option of tools/bootstrap names."""
+    return report.run(f"install ({packages})", [ROOT / "tools/bootstrap", packages],
+                      OPTIMIZED.folder / "log/install.txt", quiet=True)
 
 
-def run_pytest(report: Report, build: Build, arguments: Sequence[str], part: str = "e2e") -> None:
-    """Runs Python tests with the programs of a build; `part` names their logs."""
-    prefix = as_root()
-    if prefix is None:
-        skip_pytest(report, part, "network namespaces need root")
-        return
-    results = build.folder / f"{part}.junit.xml"
-    variables = {**build.env, "POSTHASTE_BUILD": str(build.folder)}
-    if EARLIER_BUILD in os.environ:
-        variables[EARLIER_BUILD] = os.environ[EARLIER_BUILD]
-    report.run(PYTEST_PARTS[part][0],
-               [*prefix, "env", *(f"{key}={value}" for key, value in variables.items()),
-                *PYTEST, f"--junitxml={results}", *arguments],
-               build.folder / f"log/{part}.txt", cases=junit(results))
+def build_earlier_releases(report: Report) -> None:
+    """Compiles the releases that tests run beside today's programs, unless they are kept."""
+    for release, commit in earlier_release.RELEASES.items():
+        try:
+            earlier_release.full_name(commit)
+        except earlier_release.MissingCommit:
+            continue  # each test that needs the release is skipped with this reason
+        report.run(f"earlier releases: compile ({release})",
+                   [sys.executable, earlier_release.__file__, release, "--quick", "--clients"],
+                   OPTIMIZED.folder / f"log/release-{release}.txt", quiet=True)
 
 
-def say_measured(report: Report, log: pathlib.Path) -> None:
-    text = log.read_text(errors="replace") if log.exists() else ""
-    for line in re.findall(r"^measured: .*", text, flags=re.M):
+def run_pytest(report: Report, what: str, log: str, arguments: Sequence[str], *,
+               privileged: bool = True) -> None:
+    """Runs Python tests with the programs of the optimised build. A `privileged` run is made as
+    root where that is possible; elsewhere its tests that need root are skipped."""
+    results = OPTIMIZED.folder / f"{log}.junit.xml"
+    prefix = (as_root() or []) if privileged else []
+    # sudo drops the environment, and root has another cache of earlier releases.
+    variables = {**PYTHON_VARIABLES, "POSTHASTE_BUILD": str(OPTIMIZED.folder),
+                 "XDG_CACHE_HOME": str(earlier_release.cache_home())}
+    if "POSTHASTE_WRITE_GOLDEN" in os.environ:
+        variables["POSTHASTE_WRITE_GOLDEN"] = "1"
+    if prefix:
+        variables["PYTHONDONTWRITEBYTECODE"] = "1"  # the user could not remove root's files
+    report.run(what, [*prefix, "env", *(f"{key}={value}" for key, value in variables.items()),
+                      *PYTEST, "--rootdir=.", f"--junitxml={results}", *arguments],
+               OPTIMIZED.folder / f"log/{log}.txt", cases=junit(results, repeat_in_pytest(prefix)))
+
+
+def run_part(report: Report, part: str, *options: str) -> None:
+    """Runs one of PYTEST_PARTS, and prints the times that its tests have measured."""
+    what, files = PYTEST_PARTS[part]
+    if as_root() is None:
+        return skip_pytest(report, part, "network namespaces need root")
+    paths = [str(path.relative_to(ROOT)) for path in sorted((ROOT / "tests").glob(files))]
+    run_pytest(report, what, part, [*options, *paths])
+    log = (OPTIMIZED.folder / f"log/{part}.txt").read_text(errors="replace")
+    for line in re.findall(r"^measured: .*", log, flags=re.M):
         report.say(line)
 
 
-def run_appliance(report: Report, build: Build, part: str) -> None:
-    """Tests the packages or an image, and prints the times that the tests have measured."""
-    log = build.folder / f"log/{part}.txt"
-    tools = "--podman" if part == "container" else "--appliance"
-    if report.run(f"{part}: install tools", [ROOT / "tools/bootstrap", tools], log, quiet=True):
-        run_pytest(report, build, [f"tests/{PYTEST_PARTS[part][1]}"], part)
-        say_measured(report, log)
-
-
-def run_numa_matrix(report: Report, build: Build) -> None:
-    """Starts routers in emulated servers with NUMA nodes, and prints how many."""
-    run_pytest(report, build, ["-s", f"tests/{PYTEST_PARTS['numa'][1]}"], "numa")
-    say_measured(report, build.folder / "log/numa.txt")
-
-
-def run_history(report: Report, build: Build, *arguments: str) -> None:
+def run_history(report: Report, *arguments: str) -> None:
     """Runs the history check, and prints its tables."""
     def skip(why: str) -> None:
         report.count("history", Cases(skipped=(Skip("history", why),)))
@@ -124,8 +118,12 @@ def run_history(report: Report, build: Build, *arguments: str) -> None:
         earlier_release.full_name(earlier_release.RELEASE)
     except earlier_release.MissingCommit as missing:
         return skip(str(missing))
-    log = build.folder / "log/history.txt"
-    report.run("history", [*prefix, sys.executable, "-B", ROOT / "tests/history/run.py",
-                           f"--build={build.folder}", *arguments], log)
-    if tables := re.search(r"^\| fault .*", log.read_text(errors="replace"), re.M | re.S):
+    log = OPTIMIZED.folder / "log/history.txt"
+    report.run("history", [*prefix, "env", f"XDG_CACHE_HOME={earlier_release.cache_home()}",
+                           sys.executable, "-B", ROOT / "tests/history/run.py",
+                           f"--build={OPTIMIZED.name}", *arguments], log)
+    said = log.read_text(errors="replace")
+    if excuses := re.findall(r"^excused: (.*)", said, re.M):
+        report.count("history: excuses", Cases(excuses=tuple(f"history: {it}" for it in excuses)))
+    if tables := re.search(r"^\| fault .*", said, re.M | re.S):
         print(tables.group(0), flush=True)

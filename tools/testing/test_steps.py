@@ -2,15 +2,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Builds Posthaste and runs its checks and tests; called by tools/test.
 
-Folders are compiled one after the other. What is compiled is tested while the next one compiles.
-The last line of all is the number of passed and failed cases; a build or a tool that fails counts
-as one case.
+The quick parts judge no real time. The rest runs in stages, so that no compiler runs beside a test
+that does. The last line of all is the number of passed and failed cases; a build or a tool that
+fails counts as one case.
 """
 from __future__ import annotations
 
 import argparse
 import concurrent.futures
-import os
 import pathlib
 import re
 import signal
@@ -20,76 +19,165 @@ from collections.abc import Callable
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from testing.builds import ADDRESS, OPTIMIZED, THREAD  # noqa: E402
+from testing.builds import (ADDRESS, BENCHMARKS, OPTIMIZED, PROCESSORS,  # noqa: E402
+                            PYTHON_SUITE, SLOW_SUITES, THREAD)
 from testing.fuzzing import fuzz_targets, run_fuzzer  # noqa: E402
+from testing.meson_suites import run_suites, run_timed_cases, skip_timed_cases  # noqa: E402
 from testing.one import run_one  # noqa: E402
 from testing.releases import FIRST_STEPS, RELEASES, run_release, skip_release  # noqa: E402
-from testing.report import ROOT, Cases, Report, Skip, junit  # noqa: E402
-from testing.suites import (PYTEST, build_earlier_release, run_appliance,  # noqa: E402
-                            run_history, run_numa_matrix, run_pytest, run_suites, skip_pytest)
+from testing.report import ROOT, Cases, Report, Skip  # noqa: E402
+from testing.suites import (build_earlier_releases, install, run_history, run_part,  # noqa: E402
+                            run_pytest, skip_pytest)
 
 HISTORY_SECONDS = 3600
-END_TO_END = ("-n", "3", "--dist", "loadgroup", "tests/e2e", "tests/scapy")
-PARTS = ("sources", "build", "e2e", "vm", "asan", "fuzz", "tsan")
+# The tests wait for much of their time, so more of them run than there are processors.
+PYTHON_TESTS = ("-n", str(min(PROCESSORS + 1, 8)), "--dist", "loadgroup",
+                "tests/e2e", "tests/scapy", "tests/sim")
+QUICK = ("sources", "build", "e2e")
+REST = ("record", "asan", "fuzz", "tsan", "vm", "slow", "timed")
+GROUPS = {"quick": QUICK, "rest": REST}
 # They download a Debian system, so they run only by name.
 APPLIANCE = ("package", "image", "container")
 NAMED = ("release", *APPLIANCE, "numa", "history")
-CHROOT_STEPS = (*FIRST_STEPS, *PARTS, "package", "image")  # unless others are named
-FAST = {"sources", "asan"}
+CHROOT_STEPS = (*FIRST_STEPS, *GROUPS, "package", "image")  # unless others are named
+# The option of tools/bootstrap for each part that needs more than the quick ones.
+PACKAGES = {**dict.fromkeys((*REST, "numa", "history"), "--rest"), "package": "--appliance",
+            "image": "--appliance", "container": "--podman"}
+RUN_PROGRAMS = {"e2e", "vm", "slow", "timed", "numa", "history", *APPLIANCE}
+
+EPILOG = """\
+quick parts, which run by default:
+  sources    format, tidy.py, lint, types, and the tests of these checks
+  build      unit, component, property and simulation tests in C++
+  e2e        the quick Python tests: end to end, and the simulations of the clients
+the rest:
+  record     clang-tidy on all that the last move of .lint-passed covered
+  asan       unit and component tests with AddressSanitizer and UBSan
+  fuzz       each fuzz target, from a fixed seed
+  tsan       thread tests with ThreadSanitizer
+  vm         a virtual machine with emulated network cards
+  slow       tests that take long, or need other programs or earlier releases
+  timed      tests that judge real time, and three minutes of the history check
+only by name:
+  release    whether the release compiles
+  package    the Debian packages in a container
+  image      the disk image in virtual machines
+  container  the container image under Podman
+  numa       starts in emulated servers with up to eight NUMA nodes
+  history    an hour of faults on a whole site, with goals for the gaps
+  debian12, debian13
+             bootstrap, quickstart, tests, packages and image in a chroot
+
+examples:
+  tools/test routing/rib/rib.cpp               the tests of that file
+  tools/test tests/e2e/test_routes.py          that file's
+  tools/test tests/e2e/test_upgrade.py::0.1.0  that file's with these words in their names
+  tools/test a_lease_ends                      all whose names have these words
+
+logs: build-*/log/; the last line of output is 'N passed, N failed'"""
 
 
 class Plan:
-    """The steps that a command line asks for, side by side where they do not need each other."""
+    """The steps of some parts, side by side where they do not disturb each other."""
 
-    def __init__(self, report: Report, fuzz_seconds: int) -> None:
+    def __init__(self, report: Report, parts: set[str], options: argparse.Namespace) -> None:
         self.report = report
-        self.fuzz_seconds = fuzz_seconds
-        self.tests = concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0)))
+        self.parts = parts
+        self.options = options
+        self.pool = concurrent.futures.ThreadPoolExecutor(PROCESSORS)
         self.pending: list[concurrent.futures.Future[None]] = []
+        self.compiled: set[str] = set()  # the names of the builds
 
     def start(self, step: Callable[..., None], *arguments: Any) -> None:
-        self.pending.append(self.tests.submit(step, self.report, *arguments))
+        self.pending.append(self.pool.submit(step, self.report, *arguments))
 
-    def run(self, parts: set[str]) -> None:
-        """Compiles folder after folder; returns when the last test has ended."""
+    def finish(self) -> None:
+        """Waits for all steps that were started."""
+        while self.pending:
+            self.pending.pop().result()
+
+    def run(self) -> None:
+        packages = sorted({PACKAGES[part] for part in self.parts if part in PACKAGES})
+        if not all(install(self.report, option) for option in packages):
+            return
+        self.compile()
+        if not self.parts <= set(QUICK):
+            self.finish()  # from here on no compiler runs
+        self.start_untimed_tests()
+        self.finish()
+        self.run_timed_tests()
+
+    def compile(self) -> None:
+        """Compiles folder after folder, and checks the sources meanwhile."""
+        parts = self.parts
         if "sources" in parts:
             self.start(check_sources)
-        if parts == set(PARTS):
-            skip_named_parts(self.report)
-        if "e2e" in parts:
-            build_earlier_release(self.report, OPTIMIZED)
-        if parts & {"build", "e2e", "vm", "numa", *APPLIANCE} and OPTIMIZED.compile(
-                self.report, files=OPTIMIZED.programs,
-                suites=OPTIMIZED.suites if "build" in parts else ()):
+        if "record" in parts:
+            self.start(check_record)
+        suites = [*(OPTIMIZED.suites if parts & {"build", "timed"} else ()),
+                  *([PYTHON_SUITE] if parts & RUN_PROGRAMS else ())]
+        files: tuple[str, ...] = ()
+        if parts & {"slow", "timed"}:
+            self.start(build_earlier_releases)
+            suites, files = [*suites, *SLOW_SUITES], BENCHMARKS
+        if suites and OPTIMIZED.compile(self.report, suites=suites, files=files):
+            self.compiled.add(OPTIMIZED.name)
+        suites = [*(ADDRESS.suites if "asan" in parts else ()), *({"fuzz"} & parts)]
+        if suites and ADDRESS.compile(self.report, suites=suites):
+            self.compiled.add(ADDRESS.name)
+        if "tsan" in parts and THREAD.compile(self.report, suites=THREAD.suites):
+            self.compiled.add(THREAD.name)
+        if "release" in parts:
+            self.report.run("release: compile", [ROOT / "tools/build_release", "all"],
+                            ROOT / "build-release/log/compile.txt")
+
+    def start_untimed_tests(self) -> None:
+        """What takes longest begins first."""
+        parts = self.parts
+        if OPTIMIZED.name in self.compiled:
             if "e2e" in parts:
-                self.start(run_end_to_end)
+                self.start(run_pytest, "Python tests", "e2e", ("--quick", *PYTHON_TESTS))
             if "build" in parts:
                 self.start(run_suites, OPTIMIZED, OPTIMIZED.suites)
-            if "vm" in parts:
-                self.start(run_pytest, OPTIMIZED, ("tests/vm",), "vm")
+            if "slow" in parts:
+                self.start(run_pytest, "slow Python tests", "slow",
+                           ("-m", "slow and not timed", *PYTHON_TESTS))
+                self.start(run_suites, OPTIMIZED, SLOW_SUITES)
+            for part in sorted(parts & {"vm", *APPLIANCE}):
+                self.start(run_part, part)
             if "numa" in parts:
-                self.start(run_numa_matrix, OPTIMIZED)
-            for part in parts.intersection(APPLIANCE):
-                self.start(run_appliance, OPTIMIZED, part)
-        if "asan" in parts and ADDRESS.compile(self.report):
+                self.start(run_part, "numa", "-s")
+        if ADDRESS.name in self.compiled and "asan" in parts:
             self.start(run_suites, ADDRESS, ADDRESS.suites)
-        if "fuzz" in parts and ADDRESS.compile(self.report, suites=("fuzz",)):
+        if THREAD.name in self.compiled:
+            self.start(run_suites, THREAD, THREAD.suites)
+        if ADDRESS.name in self.compiled and "fuzz" in parts:
             self.start(run_suites, ADDRESS, ("fuzz",))
             for target in fuzz_targets(ADDRESS):
-                self.start(run_fuzzer, ADDRESS, target, self.fuzz_seconds)
-        if "tsan" in parts and THREAD.compile(self.report):
-            self.start(run_suites, THREAD, THREAD.suites)
-        if "release" in parts:
-            self.report.run("release: compile", [ROOT / "tools/build_release"],
-                            ROOT / "build-release/log/compile.txt")
-        for step in self.pending:
-            step.result()
+                self.start(run_fuzzer, ADDRESS, target, self.options.fuzz_seconds)
+
+    def run_timed_tests(self) -> None:
+        """One step after the other, with the machine to itself."""
+        if ADDRESS.name in self.compiled and "asan" in self.parts:
+            run_timed_cases(self.report, ADDRESS, ADDRESS.suites)
+        if THREAD.name in self.compiled:
+            run_timed_cases(self.report, THREAD, THREAD.suites)
+        if OPTIMIZED.name in self.compiled and "timed" in self.parts:
+            run_timed_cases(self.report, OPTIMIZED, (*OPTIMIZED.suites, *SLOW_SUITES))
+            run_pytest(self.report, "timed Python tests", "timed", ("-m", "timed", *PYTHON_TESTS))
+            run_history(self.report, "--short")
+        if OPTIMIZED.name in self.compiled and "history" in self.parts:
+            run_history(self.report, f"--seconds={self.options.history_seconds}",
+                        f"--seed={self.options.history_seed}")
 
 
-def run_end_to_end(report: Report) -> None:
-    """One after the other, since both need processors in time."""
-    run_pytest(report, OPTIMIZED, END_TO_END)
-    run_history(report, OPTIMIZED, "--short")
+def skip_rest(report: Report) -> None:
+    """Counts what the quick parts leave out, beside the tests that pytest skips."""
+    skip_timed_cases(report, "they judge real time or take long (run: tools/test --rest)")
+    report.count("rest", Cases(skipped=tuple(
+        Skip(name, "they need further builds or programs (run: tools/test --rest)")
+        for name in ("sanitizers", "fuzzers", "emulated cards", "benchmarks", "the largest simulations",
+                     "history"))))
 
 
 def skip_named_parts(report: Report) -> None:
@@ -121,46 +209,43 @@ def check_format(report: Report) -> None:
                OPTIMIZED.folder / "log/format.txt")
 
 
+def run_script(report: Report, what: str, tool: str, *arguments: str) -> None:
+    """Runs tidy.py or lint.py, and counts what it says it has left out."""
+    log = OPTIMIZED.folder / f"log/{what.replace(': ', '-')}.txt"
+    report.run(what, [sys.executable, f"tools/{tool}.py", *arguments], log)
+    left_out = re.findall(r"^skipped: (.+?): (.+)", log.read_text(errors="replace"), flags=re.M)
+    if left_out:
+        report.count(what, Cases(skipped=tuple(Skip(*it) for it in left_out)))
+
+
 def check_sources(report: Report) -> None:
     check_format(report)
     for tool in ("tidy", "lint"):
-        log = OPTIMIZED.folder / f"log/{tool}.txt"
-        report.run(f"sources: {tool}", [sys.executable, f"tools/{tool}.py"], log)
-        left_out = re.findall(r"^skipped: (.+?): (.+)", log.read_text(errors="replace"), flags=re.M)
-        if left_out:
-            report.count(f"sources: {tool}", Cases(skipped=tuple(Skip(*it) for it in left_out)))
-    results = OPTIMIZED.folder / "checks.junit.xml"
-    report.run("sources: tests of the checks", [*PYTEST, f"--junitxml={results}", "tests/checks"],
-               OPTIMIZED.folder / "log/checks.txt", cases=junit(results))
+        run_script(report, f"sources: {tool}", tool)
+    run_pytest(report, "sources: tests of the checks", "checks", ("--quick", "tests/checks"),
+               privileged=False)
+
+
+def check_record(report: Report) -> None:
+    """The checks of the sources that need many compilations."""
+    run_script(report, "record: lint", "lint", "--verify-record")
+    run_pytest(report, "record: slow tests of the checks", "slow-checks",
+               ("-m", "slow or timed", "tests/checks"), privileged=False)
 
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
-        prog="tools/test", description="Installs what is missing, builds, runs all tests.",
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-        epilog="examples:\n"
-        "  tools/test                               everything\n"
-        "  tools/test routing/rib/rib.cpp               the tests of that file\n"
-        "  tools/test tests/e2e/test_routes.py      that file's\n"
-        "  tools/test a_lease_ends                  those whose name has these words\n\n"
-        "logs: build*/log/; the last line of output is 'N passed, N failed'")
+        prog="tools/test", formatter_class=argparse.RawDescriptionHelpFormatter, epilog=EPILOG,
+        description="Installs what is missing, builds, runs the tests that judge no real time.")
     parser.add_argument("subject", nargs="*", metavar="FILE_OR_NAME",
                         help="run only the tests of this file, or those with this in their name")
-    parser.add_argument("--fast", action="store_true",
-                        help="only the checks of the sources, unit and component tests")
-    parser.add_argument("--only", choices=(*PARTS, *NAMED, *RELEASES), metavar="PART",
-                        help="one of %(choices)s: "
-                        "checks of the sources; property tests, simulations and "
-                        "benchmarks; end to end; a virtual machine with emulated network cards; "
-                        "unit and component tests with AddressSanitizer; fuzzing; thread tests "
-                        "with ThreadSanitizer. Only by name: whether a release compiles; the "
-                        "Debian packages in a container; the disk image in virtual machines; "
-                        "the container image under Podman; "
-                        "starts in emulated servers with up to eight NUMA nodes; "
-                        "an hour of faults on a whole site, with goals for the gaps; "
-                        "bootstrap, quickstart, tests, packages and image on that release of "
-                        "Debian, in a chroot")
-    parser.add_argument("--step", action="append", choices=(*FIRST_STEPS, *PARTS, *NAMED),
+    parser.add_argument("--rest", action="store_const", dest="only", const="rest",
+                        help="run the parts that tools/test leaves out; .ci/run runs both")
+    parser.add_argument("--fast", action="store_true", help="only the parts sources and build")
+    parser.add_argument("--only", choices=(*GROUPS, *QUICK, *REST, *NAMED, *RELEASES),
+                        metavar="PART", help="run one of the parts below, or quick, or rest")
+    parser.add_argument("--step", action="append",
+                        choices=(*FIRST_STEPS, *GROUPS, *QUICK, *REST, *NAMED),
                         metavar="STEP", help="in the chroot, run only bootstrap, quickstart or "
                         "this part; may be repeated")
     parser.add_argument("--chroot", type=pathlib.Path, metavar="FOLDER",
@@ -192,13 +277,14 @@ def main() -> int:
                         [f"--fuzz-seconds={options.fuzz_seconds}",
                          f"--history-seconds={options.history_seconds}",
                          f"--history-seed={options.history_seed}"])
-        elif options.only == "history":
-            if OPTIMIZED.compile(report, files=OPTIMIZED.programs):
-                run_history(report, OPTIMIZED, f"--seconds={options.history_seconds}",
-                            f"--seed={options.history_seed}")
         else:
-            parts = {options.only} if options.only else FAST if options.fast else set(PARTS)
-            Plan(report, options.fuzz_seconds).run(parts)
+            only = options.only or "quick"
+            parts = {"sources", "build"} if options.fast else set(GROUPS.get(only, (only,)))
+            Plan(report, parts, options).run()
+            if parts == set(QUICK):
+                skip_rest(report)
+            elif parts == set(REST):
+                skip_named_parts(report)
     except KeyboardInterrupt:
         report.stop()
         return 130

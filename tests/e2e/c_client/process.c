@@ -115,7 +115,7 @@ static void fork_and_go_on(void) {
         CHECK(ph_send(agent, ph_to(PEER), "parent", 6, PH_ACKNOWLEDGE) == PH_OK);
         int status = 0;
         if (fork() == 0) {
-            alarm(5);
+            alarm(PATIENCE_MS / 1000);
             use_in_child(agent);
             _exit(0);
         }

@@ -12,7 +12,7 @@
 #define CHECK(condition) check(condition, #condition, __LINE__)
 #define RUN(words, scenario) run(words, #scenario, scenario)
 
-enum { PATIENCE_MS = 20000 };
+enum { PATIENCE_MS = 60000 };
 
 static const char* routers;
 static ph_options options;

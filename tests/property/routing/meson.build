@@ -21,21 +21,31 @@ test(
 )
 # Much to compute: every order of steps in models of what threads share, ids by the hundred
 # thousand, 50 000 patterns.
+property_large = executable(
+  'property-large',
+  [
+    'cache_interleavings_test.cpp',
+    'key_hash_statistics_test.cpp',
+    'next_hop_interleavings_test.cpp',
+    'pattern_counts_test.cpp',
+    'slot_interleavings_test.cpp',
+  ],
+  include_directories: root,
+  cpp_args: computes,
+  dependencies: [gtest_main, routing],
+)
+most_patterns = 'pattern_table/pattern_counts.are_all_found/2'
 test(
   'property-large',
-  executable(
-    'property-large',
-    [
-      'cache_interleavings_test.cpp',
-      'key_hash_statistics_test.cpp',
-      'next_hop_interleavings_test.cpp',
-      'pattern_counts_test.cpp',
-      'slot_interleavings_test.cpp',
-    ],
-    include_directories: root,
-    cpp_args: computes,
-    dependencies: [gtest_main, routing],
-  ),
+  property_large,
+  args: '--gtest_filter=-' + most_patterns,
   suite: 'property',
+  protocol: 'gtest',
+)
+test(
+  'property-most-patterns',
+  property_large,
+  args: '--gtest_filter=' + most_patterns,
+  suite: 'slow',
   protocol: 'gtest',
 )

@@ -50,7 +50,7 @@ inline Bytes session(std::uint8_t epoch, std::uint8_t flags) {
 inline const Bytes kPadding(64);
 
 // What an answer says, read without the code that wrote it.
-struct Answer {
+struct RegistrarAnswer {
     Type type;
     unsigned performative;
     AgentId source;
@@ -101,7 +101,7 @@ class registrar : public testing::Test {
     }
 
     // The answer to the last request; it must be a sound frame back to where that came from.
-    Answer answer() {
+    RegistrarAnswer answer() {
         EXPECT_GT(outcome_.answer_bytes, 0U);
         const FrameBytes bytes(frame_.begin(),
                                frame_.begin() + static_cast<std::ptrdiff_t>(outcome_.answer_bytes));
@@ -109,12 +109,12 @@ class registrar : public testing::Test {
         EXPECT_TRUE(std::equal(bytes.begin() + 6, bytes.begin() + 12, request_.begin()));
         EXPECT_EQ(test::udp_checksum_field(bytes), test::full_udp_checksum(bytes));
         const std::size_t at = test::message_offset(bytes);
-        Answer answer{.type = static_cast<Type>(bytes[at + 3]),
-                      .performative = bytes[at + 4],
-                      .source = {},
-                      .destination = {},
-                      .message = bytes[at + 63],
-                      .payload = {}};
+        RegistrarAnswer answer{.type = static_cast<Type>(bytes[at + 3]),
+                               .performative = bytes[at + 4],
+                               .source = {},
+                               .destination = {},
+                               .message = bytes[at + 63],
+                               .payload = {}};
         std::copy_n(bytes.begin() + static_cast<std::ptrdiff_t>(at) + 16,
                     16,
                     answer.destination.bytes.begin());
@@ -129,7 +129,7 @@ class registrar : public testing::Test {
         EXPECT_EQ(outcome_.drop, Drop::control_refused) << detail;
         EXPECT_FALSE(outcome_.registered) << detail;
         EXPECT_EQ(rib_.version(), version) << detail;
-        const Answer error = answer();
+        const RegistrarAnswer error = answer();
         EXPECT_EQ(error.type, Type::error) << detail;
         EXPECT_EQ(error.performative, static_cast<unsigned>(code)) << detail;
         EXPECT_EQ(error.source, kRouterId);

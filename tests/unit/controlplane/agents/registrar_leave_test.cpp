@@ -20,7 +20,7 @@ TEST_F(registrar, deregisters_from_the_agents_own_place_only) {
                    version);
     spec = test::control_spec(Type::deregister);
     EXPECT_EQ(receive(spec).drop, Drop::none);
-    const Answer ack = answer();
+    const RegistrarAnswer ack = answer();
     EXPECT_EQ(ack.type, Type::ack);
     EXPECT_EQ(ack.performative, 18U);
     EXPECT_EQ(ack.payload, Bytes{});

@@ -116,7 +116,7 @@ TEST_F(registrar, answers_a_query_page_by_page) {
     // Room for three: two, and where to go on.
     auto ask = test::control_spec(Type::query, tlv(1, "math") + Bytes(58, '\0'));
     ASSERT_EQ(receive(ask).drop, Drop::none);
-    Answer page = answer();
+    RegistrarAnswer page = answer();
     EXPECT_EQ(page.type, Type::query_reply);
     ASSERT_EQ(page.payload.size(), 2 * 26U + 6);
     EXPECT_EQ(page.payload[0], 38);

@@ -83,7 +83,7 @@ TEST_F(registrar, acknowledges_with_the_granted_lease) {
         test::control_spec(Type::register_agent, tlv(33, {"\x00\x00\x00\x01", 4}) + kPadding);
     spec.message = 0x77;
     static_cast<void>(receive(spec));
-    const Answer ack = answer();
+    const RegistrarAnswer ack = answer();
     EXPECT_EQ(ack.type, Type::ack);
     EXPECT_EQ(ack.performative, 16U);
     EXPECT_EQ(ack.destination, test::agent(1));
@@ -448,7 +448,7 @@ TEST_F(registrar, tells_the_sender_of_a_dropped_frame_if_it_wants_to_know) {
             continue;
         }
         EXPECT_EQ(outcome_.answer_bytes, kHeaders4 + kHeaderBytesMin);
-        const Answer error = answer();
+        const RegistrarAnswer error = answer();
         EXPECT_EQ(error.type, Type::error);
         EXPECT_EQ(error.performative, row.performative);
         EXPECT_EQ(error.destination, test::agent(1));

@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""What plain Meson builds and installs, as a user or a distribution calls it."""
+import json
+import os
+import pathlib
+import re
+import subprocess
+
+import pytest
+
+from testing.report import ROOT
+
+HEADERS = {"posthaste.h", "posthaste_loop.h", "posthaste_missed.h", "posthaste_tenant.h"}
+VERSION, = re.findall(r"^  version: '(.+)',", (ROOT / "meson.build").read_text(), flags=re.M)
+CLIENT = {*HEADERS, f"libposthaste.so.{VERSION}", "posthaste.pc", "posthaste-link"}
+LINKS = {"libposthaste.so", "libposthaste.so.1"}
+
+
+def output_of(*command, **env):
+    done = subprocess.run(command, cwd=ROOT, env={**os.environ, **env}, capture_output=True,
+                          text=True)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def test_the_default_build_has_the_product_in_large_units_and_nothing_else(tmp_path):
+    output_of("meson", "setup", tmp_path)
+    units = re.findall(r"Compiling C(?:\+\+)? object (\S+)",
+                       output_of("ninja", "-C", tmp_path, "-n"))
+    assert not [unit for unit in units
+                if re.match("tests/|tools/benchmark/|tools/client/(examples|conformance)/", unit)]
+    assert 0 < len([unit for unit in units if unit.endswith(".cpp.o")]) <= 40
+    installed = json.loads((tmp_path / "meson-info/intro-installed.json").read_text())
+    assert ({pathlib.Path(path).name for path in installed.values()} - LINKS ==
+            {*CLIENT, "posthaste", "posthastectl"})
+    dependencies = (tmp_path / "meson-info/intro-dependencies.json").read_text()
+    assert "libdpdk" in dependencies and "gtest" not in dependencies
+
+
+@pytest.mark.slow
+def test_the_library_and_the_link_are_built_and_installed_without_dpdk(tmp_path):
+    build, prefix, packages = tmp_path / "build", tmp_path / "prefix", tmp_path / "packages"
+    packages.mkdir()
+    for folder in output_of("pkg-config", "--variable=pc_path", "pkg-config").strip().split(":"):
+        for path in pathlib.Path(folder).glob("*.pc"):
+            if not re.match("libdpdk|libhs", path.name) and not (packages / path.name).exists():
+                (packages / path.name).symlink_to(path)
+    output_of("meson", "setup", build, "-Drouter=false", f"--prefix={prefix}", "--libdir=lib",
+              "--buildtype=plain", PKG_CONFIG_LIBDIR=str(packages), PKG_CONFIG_PATH="")
+    output_of("meson", "install", "-C", build)
+    assert {path.name for path in prefix.rglob("*") if not path.is_dir()} == CLIENT | LINKS
+    assert not re.search(r"/rte_\w+\.h|/hs\.h", output_of("ninja", "-C", build, "-t", "deps"))
+    assert VERSION in output_of(prefix / "bin/posthaste-link", "--version",
+                                LD_LIBRARY_PATH=str(prefix / "lib"))
