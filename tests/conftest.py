@@ -11,11 +11,13 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tools"))
 from lab import timing  # noqa: E402
 from lab.namespaces import NeedsRoot  # noqa: E402
+from lab.users import is_only_user  # noqa: E402
 from testing.turns import TURNS  # noqa: E402
 
 MARKERS = ("timed: judges real time, or needs every process to run without a pause",
            "slow: takes long, or needs a program that tools/test does not install or build",
-           "root: needs root for more than the namespaces of a laboratory")
+           "root: needs root for more than the namespaces of a laboratory",
+           "other_user: becomes another user, or gives one a file")
 SLOW_FIXTURES = {"earlier_build", "earlier_clients"}  # they compile an earlier release
 SLOW_FOLDERS = {"appliance", "vm"}
 
@@ -50,7 +52,9 @@ def pytest_runtest_setup(item):
     if timing.limits_allowed and item.config.getoption("quick"):
         pytest.skip("they judge real time or take long (run: tools/test --rest)")
     if item.get_closest_marker("root") and os.geteuid() != 0:
-        pytest.skip("it needs root")
+        pytest.skip("they need root")
+    if item.get_closest_marker("other_user") and is_only_user():
+        pytest.skip("they need root outside a user namespace")
 
 
 @pytest.hookimpl(hookwrapper=True)

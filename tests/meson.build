@@ -79,4 +79,5 @@ test(
   workdir: here,
   priority: 2,
   suite: 'python',
+  timeout: 180,  # times the multiplier: they run one after the other
 )

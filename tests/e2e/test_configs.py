@@ -18,12 +18,12 @@ from lab.laboratory import ROOT, program
 from lab.namespaces import link, run, wait_until
 from lab.router import Router
 from lab.timing import HANG_SECONDS
+from lab.users import PLAIN_USER
 
 CONFIGS = pathlib.Path(__file__).resolve().parents[2] / "configs"
 EXAMPLES = sorted(path.stem for path in CONFIGS.glob("*.ini"))
 RUN_DIR = "/run/posthaste"
 AF_XDP = 44  # Linux
-PLAIN_USER = {"user": 65534, "group": 65534, "extra_groups": []} if os.geteuid() == 0 else {}
 ENVIRONMENT = {"PATH": os.defpath}
 
 
@@ -147,6 +147,7 @@ def run_the_pcap_command(clone, user):
 
 @pytest.mark.parametrize("user", [pytest.param(PLAIN_USER, id="plain user"),
                                   pytest.param({}, id="root", marks=pytest.mark.root)])
+@pytest.mark.other_user
 def test_the_pcap_command_runs_twice_and_git_shows_no_file(clone, user):
     for _ in range(2):
         run_the_pcap_command(clone, user)
@@ -156,6 +157,7 @@ def test_the_pcap_command_runs_twice_and_git_shows_no_file(clone, user):
 
 
 @pytest.mark.timed  # the router ends if its worker does not run for 200 ms
+@pytest.mark.other_user
 def test_the_pcap_command_forwards_every_message(clone):
     run_the_pcap_command(clone, PLAIN_USER)
     assert not quickstart_pcap.judge_example(clone / "out.pcap")

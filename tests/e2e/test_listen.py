@@ -17,9 +17,9 @@ from lab.laboratory import ROOT, program
 from lab.listening import ListeningRouter
 from lab.namespaces import run, wait_until
 from lab.timing import HANG_SECONDS
+from lab.users import NOBODY, as_plain_user
 
 CLIENT = ROOT / "tools/client"
-NOBODY = 65534
 
 
 class Laptop:
@@ -106,6 +106,7 @@ def test_the_printed_commands_work_in_a_checkout(laptop):
     assert "librte_mempool_ring" in maps and "librte_net_tap" not in maps
 
 
+@pytest.mark.other_user
 def test_it_runs_installed_as_nobody_on_one_core_and_a_read_only_system(lab):
     stage = lab.folder / "stage"
     (stage / "bin").mkdir(parents=True)
@@ -120,7 +121,7 @@ def test_it_runs_installed_as_nobody_on_one_core_and_a_read_only_system(lab):
     laptop = Laptop(lab, f"mount --bind {stage} /mnt; mount -t tmpfs none /tmp; "
                     "mkdir -m 700 /tmp/dpdk; mkdir -m 1777 /tmp/other; "
                     f"mkdir -m 777 /tmp/other/posthaste-{NOBODY}; mount -o remount,bind,ro /",
-                    ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"])
+                    as_plain_user())
     laptop.posthaste = "/mnt/bin/posthaste"
     laptop.environment = {"PATH": "/mnt/bin:/usr/bin:/bin", "PYTHONPATH": "/mnt/lib",
                           "TMPDIR": "/tmp/other", "LSAN_OPTIONS": "suppressions=/mnt/lsan.supp"}

@@ -4,11 +4,12 @@ import time
 import uuid
 
 import pytest
-from lab.cluster import Cluster, exchange
+from lab.cluster import exchange
 from lab.keyed import Prover, keyed, keyed_at
 from lab.laboratory import TwoRouters, client
 from lab.namespaces import wait_until
 from lab.router import AdminError
+from steady_cluster import steady_cluster
 
 CONFLICT = 14
 SETTING = "; keyless_moves = yes on the holder's port allows such moves"
@@ -132,7 +133,7 @@ def test_the_owner_survives_a_crash_of_its_router(lab):
 
 
 def test_another_router_asks_the_holder(lab):
-    cluster = Cluster(lab, 2).start()
+    cluster = steady_cluster(lab, 2).start()
     holder = cluster.agent(1)
     cluster.await_route(holder.id, 1)
     clone = cluster.unregistered(2, holder.id)
@@ -149,7 +150,7 @@ def test_another_router_asks_the_holder(lab):
 
 
 def test_ids_stay_bound_to_their_keys_after_their_router_has_died(lab):
-    cluster = Cluster(lab, 2).start()
+    cluster = steady_cluster(lab, 2).start()
     agents = [keyed_at(cluster, 1) for _ in range(3)]
     for agent in agents:
         cluster.await_route(agent.id, 1)
@@ -179,7 +180,7 @@ def test_a_release_does_not_count_for_the_next_holder(network):
 
 
 def test_a_fault_of_the_fabric_frees_no_id(lab):
-    cluster = Cluster(lab, 2).start()
+    cluster = steady_cluster(lab, 2).start()
     holder = cluster.agent(1)
     cluster.await_route(holder.id, 1)
     cluster.await_path(2, 1, ("up", None, False))

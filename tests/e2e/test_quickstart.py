@@ -9,11 +9,11 @@ import pytest
 
 from lab import quickstart_lab, quickstart_pcap, replay
 from lab.namespaces import run
+from lab.users import PLAIN_USER
 
 TOOL = pathlib.Path(__file__).resolve().parents[2] / "tools/lab/quickstart_lab.py"
 STATE = pathlib.Path("/run/posthaste-quickstart.json")
 BRIEFLY = ("--seconds", 0.1)
-PLAIN_USER = {"user": 65534, "group": 65534, "extra_groups": []} if os.geteuid() == 0 else {}
 ROUTER, CTL, LINK = "controlplane/posthaste", "tools/posthastectl", "tools/link/posthaste-link"
 
 
@@ -30,6 +30,7 @@ def assert_shows_the_appliance(output):
     (True, ["--keep"], {ROUTER, CTL}, "quickstart_lab.py"),
     (False, ["--listen"], {ROUTER, CTL, LINK}, "quickstart_listen.py"),
     (True, ["--listen"], {ROUTER, CTL, LINK}, "quickstart_listen.py")])
+@pytest.mark.other_user
 def test_each_mode_builds_only_its_programs(lab, has_sudo, words, programs, script):
     tools = lab.folder / "tools"
     (tools / "lab").mkdir(parents=True)

@@ -11,10 +11,11 @@ import uuid
 
 import pytest
 
-from lab.cluster import Cluster, exchange
+from lab.cluster import exchange
 from lab.laboratory import port, program
 from lab.namespaces import link, wait_until
 from lab.timing import HANG_SECONDS
+from steady_cluster import steady_cluster
 
 LEASE_MS = 600_000
 PATIENCE = 30.0
@@ -226,7 +227,7 @@ def test_the_old_process_serves_with_its_own_settings_when_the_new_one_cannot_st
 
 
 def test_a_router_of_a_cluster_returns_with_its_claims(lab):
-    cluster = Cluster(lab, 2).start()
+    cluster = steady_cluster(lab, 2).start()
     here, there = cluster.agent(1, lease_ms=LEASE_MS), cluster.agent(2, lease_ms=LEASE_MS)
     router = cluster.routers[1]
     with socket.socket(socket.AF_UNIX) as successor:

@@ -9,12 +9,12 @@ import uuid
 
 import pytest
 
-from lab.cluster import Cluster
 from lab.hosts import TwoHosts
 from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import client
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
+from steady_cluster import steady_cluster
 from test_client_identity import PATIENCE, Agent
 from test_identity import NEXT_SECRET, SECRET, site
 from test_ownership import endpoint, refusal
@@ -172,7 +172,7 @@ def test_the_counts_outlast_restarts_and_end_with_the_lease(lab, store):
 
 def test_an_agent_that_moves_is_counted_at_its_new_router_only(lab):
     tenant = ("tenant billing", {"secret_file": write_secrets(lab.folder / "secrets", SECRET)})
-    cluster = Cluster(lab, 2, extra=[tenant])
+    cluster = steady_cluster(lab, 2, extra=[tenant])
     cluster.start()
     first = keyed(cluster.unregistered(1), Prover(SECRET))
     first.register()

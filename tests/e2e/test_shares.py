@@ -6,10 +6,11 @@ import uuid
 
 import pytest
 
-from lab.cluster import Cluster, exchange
+from lab.cluster import exchange
 from lab.laboratory import client, port
 from lab.namespaces import link, wait_until
 from lab.router import AdminError
+from steady_cluster import steady_cluster
 
 PLACES = 100
 LEASE = {"lease_ms": 600_000}
@@ -124,7 +125,7 @@ def test_an_agent_registers_while_another_port_sends_more_than_can_be_served(lab
 
 
 def test_agents_of_a_router_leave_room_for_those_of_the_others(lab):
-    cluster = Cluster(lab, 3, extra=[("agents", {"agents_max": PLACES})]).start()
+    cluster = steady_cluster(lab, 3, extra=[("agents", {"agents_max": PLACES})]).start()
     sender = cluster.agent(2, **LEASE)
     cluster.await_route(sender.id, 2)
     count, refused = fill(lambda _: cluster.agent(1, **LEASE))

@@ -7,17 +7,13 @@ import uuid
 import pytest
 
 from lab.bonded import BondedRouter
+from lab.browser import page_of
 from lab.cluster import Cluster
 from lab.laboratory import TwoRouters
 from lab.namespaces import wait_until
 from test_monitoring import QUIET_PORT
 
 MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>'
-
-
-def page_of(router):
-    from lab import browser  # only the slow tests may need selenium
-    return browser.page_of(router)
 
 
 def await_text(page, part, text, meanwhile=lambda: True):

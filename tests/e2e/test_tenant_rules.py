@@ -8,13 +8,13 @@ import uuid
 
 import pytest
 
-from lab.cluster import Cluster
 from lab.hosts import CLIENT
 from lab.keyed import write_secrets
 from lab.laboratory import client, program
 from lab.namespaces import run, wait_until
 from lab.router import AdminError
 from lab.timing import HANG_SECONDS
+from steady_cluster import steady_cluster
 
 sys.path[:0] = [str(CLIENT)]
 import posthaste  # noqa: E402
@@ -30,7 +30,7 @@ class Teams:
         self.lab = lab
         self.secrets = {name: write_secrets(lab.folder / name, name * 10)
                         for name in ("shop", "billing")}
-        self.cluster = Cluster(lab, count, extra=[
+        self.cluster = steady_cluster(lab, count, extra=[
             ("port edge1", {"regex_patterns": True}),
             ("tenant shop", {"secret_file": self.secrets["shop"]}),
             ("tenant billing", {"secret_file": self.secrets["billing"],

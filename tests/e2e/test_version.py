@@ -8,9 +8,9 @@ import sys
 import zipfile
 
 import pytest
-from lab.cluster import Cluster
 from lab.laboratory import ROOT, Laboratory, program
 from lab.namespaces import run
+from steady_cluster import steady_cluster
 
 sys.path.append(str(ROOT / "tools/packaging"))
 from make_package import TARGETS, package_version  # noqa: E402
@@ -144,7 +144,7 @@ def test_pip_finds_the_version_in_a_git_repository(tmp_path: pathlib.Path) -> No
 
 def test_routers_tell_their_version_to_operators_and_to_each_other(lab: Laboratory) -> None:
     version = version_of(program(lab.build, "posthaste"))
-    router = Cluster(lab, 2).start().routers[1]
+    router = steady_cluster(lab, 2).start().routers[1]
     assert router.command("show", "version")["version"] == version
     assert f'posthaste_version{{version="{version}"}} 1' in router.http("/metrics")[1]
     assert [row["version"] for row in router.command("show", "peers")["peers"]] == [version] * 2

@@ -51,7 +51,7 @@ def parse_arguments() -> tuple[argparse.Namespace, Iterable[Plan]]:
                         "are not judged, and the status is 0 in place of 3")
     parser.add_argument("--build", type=pathlib.Path,
                         default=os.environ.get("POSTHASTE_BUILD", ROOT / "build-test"),
-                        help="the build folder (default: $POSTHASTE_BUILD, or build)")
+                        help="the build folder (default: $POSTHASTE_BUILD, or build-test)")
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER",
                         help="a new folder for the record and the logs; by default they are kept "
                         "in the build folder's log/, and only after a violation")

@@ -30,7 +30,7 @@ class NoKernel(RuntimeError):
 
 def kernel_folder() -> pathlib.Path:
     """The folder with the image and the modules. The first call downloads them."""
-    folder = ROOT / "build/kernel"
+    folder = ROOT / "build-test/kernel"
     if not all((folder / name).exists() for name in REQUIRED):
         folder.parent.mkdir(exist_ok=True)
         with tempfile.TemporaryDirectory(prefix="kernel-", dir=folder.parent) as name:

@@ -11,10 +11,9 @@ import socket
 import struct
 import subprocess
 import time
-from collections.abc import Callable, Iterable, Iterator
-from typing import Any
+from collections.abc import Iterable, Iterator
 
-from lab.timing import HANG_SECONDS, assert_in_time, require_limits_allowed
+from lab.timing import HANG_SECONDS, require_limits_allowed
 
 CLONE_NEWNET = 0x40000000
 SIOCGIFFLAGS, SIOCSIFFLAGS = 0x8913, 0x8914
@@ -56,15 +55,6 @@ def wait_until(condition, timeout=HANG_SECONDS, what="the condition", pause=0.01
         if time.monotonic() >= deadline:
             raise TimeoutError(f"{what() if callable(what) else what}: not within {timeout} s")
         _pause(pause)
-
-
-def wait_in_time(condition: Callable[[], Any], limit: float, what: str) -> Any:
-    """For a claim about time. Raises Late if the condition comes after `limit` seconds, and
-    TimeoutError if it never comes."""
-    began = time.monotonic()
-    value = wait_until(condition, limit + HANG_SECONDS, what)
-    assert_in_time(time.monotonic() - began, limit, what)
-    return value
 
 
 def _pause(seconds):

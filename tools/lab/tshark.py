@@ -8,18 +8,10 @@ import subprocess
 import tempfile
 from collections.abc import Sequence
 
+from lab.users import as_plain_user
+
 DISSECTOR = pathlib.Path(__file__).resolve().parents[1] / "posthaste.lua"
-NOBODY = 65534
 TRUTH = {"True": "1", "False": "0"}  # as tshark 4.4 and 4.0 print a flag
-
-
-def as_plain_user() -> list[str]:
-    """The prefix of a command that takes root's privileges from it."""
-    if os.geteuid() != 0:
-        return []
-    if pathlib.Path("/proc/self/uid_map").read_text().split()[2] == "1":
-        return ["unshare", "--user"]  # this user namespace has no other user to become
-    return ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
 
 
 def read_fields(capture: bytes, fields: Sequence[str], options: Sequence[str] = (),

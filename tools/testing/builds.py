@@ -51,16 +51,21 @@ class Build:
 
     def configure(self, report: Report, quiet: bool = False) -> bool:
         log = self.folder / "log/setup.txt"
-        if (self.folder / "build.ninja").exists():  # again only where a meson.build changed
+        options = ["-Dtests=true", "-Dwerror=true", *self.options]
+        settings, stamp = " ".join([self.compiler, self.linker, *options]), self.folder / "settings"
+        if stamp.exists() and stamp.read_text(encoding="utf-8") == settings:
+            # Again only where a meson.build changed.
             return report.run(f"{self.name}: configure",
                               ["ninja", "-C", self.folder, "build.ninja"], log, quiet=True)
+        shutil.rmtree(self.folder / "meson-private", ignore_errors=True)  # has earlier settings
         cache = "ccache " if shutil.which("ccache") else ""
-        return report.run(f"{self.name}: configure",
-                          ["meson", "setup", self.folder, "-Dtests=true", "-Dwerror=true",
-                           *self.options], log,
+        if not report.run(f"{self.name}: configure", ["meson", "setup", self.folder, *options], log,
                           env={**CACHE, "CXX": cache + self.compiler, "CXX_LD": self.linker,
                                "CC": cache + C_COMPILER[self.compiler], "CC_LD": self.linker},
-                          quiet=quiet)
+                          quiet=quiet):
+            return False
+        stamp.write_text(settings, encoding="utf-8")
+        return True
 
     def compile(self, report: Report, *, suites: Sequence[str] = (), files: Sequence[str] = (),
                 quiet: bool = False) -> bool:
@@ -79,7 +84,8 @@ class Build:
 # Its one test depends on the programs that the Python tests run.
 PYTHON_SUITE = "python"
 # What only slow and timed tests run.
-BENCHMARKS = ("tools/benchmark/posthaste-bench", "tools/benchmark/request-timer",
+BENCH = "tools/benchmark/posthaste-bench"
+BENCHMARKS = (BENCH, "tools/benchmark/request-timer",
               "tools/benchmark/messages/message-load", "tools/benchmark/client-agents",
               "tools/benchmark/path-relay", "tools/benchmark/crowd/posthaste-crowd",
               "tools/benchmark/crowd/crowd-peer")

@@ -19,7 +19,7 @@ from collections.abc import Callable
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from testing.builds import (ADDRESS, BENCHMARKS, OPTIMIZED, PROCESSORS,  # noqa: E402
+from testing.builds import (ADDRESS, BENCH, BENCHMARKS, OPTIMIZED, PROCESSORS,  # noqa: E402
                             PYTHON_SUITE, SLOW_SUITES, THREAD)
 from testing.fuzzing import fuzz_targets, run_fuzzer  # noqa: E402
 from testing.meson_suites import run_suites, run_timed_cases, skip_timed_cases  # noqa: E402
@@ -128,7 +128,8 @@ class Plan:
         if "tsan" in parts and THREAD.compile(self.report, suites=THREAD.suites):
             self.compiled.add(THREAD.name)
         if "release" in parts:
-            self.report.run("release: compile", [ROOT / "tools/build_release", "all"],
+            self.report.run("release: compile",
+                            [ROOT / "tools/build_release", "all", BENCH],
                             ROOT / "build-release/log/compile.txt")
 
     def start_untimed_tests(self) -> None:
@@ -176,8 +177,8 @@ def skip_rest(report: Report) -> None:
     skip_timed_cases(report, "they judge real time or take long (run: tools/test --rest)")
     report.count("rest", Cases(skipped=tuple(
         Skip(name, "they need further builds or programs (run: tools/test --rest)")
-        for name in ("sanitizers", "fuzzers", "emulated cards", "benchmarks", "the largest simulations",
-                     "history"))))
+        for name in ("sanitizers", "fuzzers", "emulated cards", "benchmarks",
+                     "the largest simulations", "history"))))
 
 
 def skip_named_parts(report: Report) -> None:

@@ -90,5 +90,5 @@ foreach card : ['bnxt', 'ena', 'i40e', 'iavf', 'ice', 'ixgbe', 'mlx5']
     env: {'POSTHASTE_STAND_IN': card},
     suite: 'component',
     protocol: 'gtest',
-    )
+  )
 endforeach

@@ -32,5 +32,5 @@ if get_option('b_sanitize') == 'none'
     ),
     suite: 'memory',
     protocol: 'gtest',
-    )
+  )
 endif
