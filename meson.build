@@ -36,6 +36,8 @@ add_project_arguments(
 if compiler.get_id() == 'gcc'
   # g++ also reports designated initializers, which leave members out on purpose.
   add_project_arguments('-Wno-missing-field-initializers', language: 'cpp')
+  # It collects no garbage below 1 GB, which saves up to a tenth of its time. The code is the same.
+  add_project_arguments('--param=ggc-min-heapsize=1000000', language: 'cpp')
 endif
 if get_option('unity') != 'off'
   # A type of an anonymous namespace is a fault in a header; here every source looks like one.
