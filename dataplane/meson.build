@@ -1,5 +1,6 @@
 # The data plane is built without exceptions and RTTI, so that no code can start to use them.
-dataplane_args = ['-fno-exceptions', '-fno-rtti']
+# Under a sanitizer it keeps RTTI: UBSan takes an object without it for one of the wrong type.
+dataplane_args = sanitized ? ['-fno-exceptions'] : ['-fno-exceptions', '-fno-rtti']
 
 # Code that runs on lcores. Rings use acquire and release instead of compiler barriers:
 # the same instructions on x86, and ThreadSanitizer understands them.
