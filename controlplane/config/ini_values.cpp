@@ -20,6 +20,9 @@ namespace posthaste::controlplane {
 namespace {
 
 constexpr std::size_t kPieceEntries = 256;
+// iniparser 4.2 takes a backslash in quotes for an escape, and 4.1 keeps it (iniparser.c:
+// parse_quoted_value). So iniparser sees this in its place, which the scan allows in no line.
+constexpr char kHiddenBackslash = '\x01';
 
 struct FreeDictionary {
     void operator()(dictionary* loaded) const { iniparser_freedict(loaded); }
@@ -34,6 +37,7 @@ int keep_quiet(const char* /*format*/, ...) {
 Dictionary load(std::string_view piece) {
     std::string text(piece);
     std::ranges::replace(text, '\r', '\n');  // iniparser ends a line at LF only
+    std::ranges::replace(text, '\\', kHiddenBackslash);
     const Descriptor file(memfd_create("posthaste-ini", MFD_CLOEXEC));
     if (!file.is_open() || !write_all(file.get(), text)) {
         return nullptr;
@@ -78,15 +82,16 @@ tl::expected<void, IniError> read_piece(std::string_view text,
         }
         for (std::size_t i = section.entry; i < section.entry + section.entries; ++i) {
             const IniEntry& entry = scan.entries[i];
-            const char* value =
-                iniparser_getstring(loaded.get(), entry_name(name, entry.key).c_str(), nullptr);
-            if (value == nullptr || value != entry.value) {
+            std::string value =
+                iniparser_getstring(loaded.get(), entry_name(name, entry.key).c_str(), "");
+            std::ranges::replace(value, kHiddenBackslash, '\\');
+            if (value != entry.value) {  // the scan allows no empty value
                 return tl::unexpected(
                     IniError{entry.line,
                              name,
                              std::string(entry.key) + ": iniparser reads a different value"});
             }
-            values.emplace_back(value);
+            values.push_back(std::move(value));
         }
     }
     return {};

@@ -74,6 +74,11 @@ TEST(ini_scan, quotes_keep_comment_signs_and_the_other_quote) {
               (Values{"a;b#c'd", "say \"hi\"", " blank "}));
 }
 
+TEST(ini_scan, a_backslash_is_no_escape) {
+    EXPECT_EQ(values_of("[a]\nx = \"\\d\\\\\"\ny = 'a\\'\nz = \\s+\n"),
+              (Values{R"(\d\\)", R"(a\)", R"(\s+)"}));
+}
+
 TEST(ini_scan, comments_may_hold_anything_but_control_characters) {
     EXPECT_EQ(values_of("; [x] = \"\n# 'caf\xc3\xa9' ;#\n[a]\nk = v\n"), Values{"v"});
 }
