@@ -4,12 +4,14 @@
 #include <rte_errno.h>
 #include <rte_hash.h>
 #include <rte_malloc.h>
+#include <rte_version.h>
 
 #include <algorithm>
 #include <array>
 #include <atomic>
 #include <bit>
 #include <cstdlib>
+#include <utility>
 
 #include "routing/base/check.h"
 #include "routing/lookup/fib.h"
@@ -34,14 +36,22 @@ std::uint32_t no_hash(const void*, std::uint32_t, std::uint32_t) {
     std::abort();
 }
 
-// Memory of rte_hash 22.11: per key slot the key and its data pointer, aligned; per place a share
-// of a bucket of eight; a ring of free slots and the defer queue (token and slot), both a power of
-// two; and its own structures with all allocation headers.
+// Memory of rte_hash: per key slot the key and its data pointer, aligned; per place a share of a
+// bucket of eight; a ring of free slots and the defer queue, both a power of two; and its own
+// structures with all allocation headers.
 constexpr std::size_t kKeySlotBytes = 32;
 constexpr std::size_t kPlaceBytes = 8;
 constexpr std::size_t kFreeSlotBytes = 4;
-constexpr std::size_t kDeferredBytes = 16;
 constexpr std::size_t kFixedBytes = 4 * 1024;
+
+// An entry of the defer queue has a token and two indexes. Since 24.11.5 and 25.11.1 it also has a
+// pointer (rte_cuckoo_hash.c: __rte_hash_rcu_dq_entry). The library that is loaded decides.
+std::size_t deferred_bytes() noexcept {
+    const std::pair version(rte_version_year() * 100 + rte_version_month(), rte_version_minor());
+    const bool has_pointer =
+        version >= std::pair(2511U, 1U) || (version.first == 2411 && version.second >= 5);
+    return has_pointer ? 24 : 16;
+}
 
 std::uint32_t hash_entries_for(std::uint32_t capacity) {
     const std::uint32_t keys = capacity + Fib::slack_for(capacity);
@@ -121,7 +131,7 @@ std::size_t FibIndex::planned_heap_bytes(std::uint32_t capacity,
                                          bool table) noexcept {
     const std::size_t keys = hash_entries_for(capacity);
     return (keys + 1) * kKeySlotBytes + std::bit_ceil(keys) * kPlaceBytes +
-           std::bit_ceil(keys + 1) * kFreeSlotBytes + std::bit_ceil(keys + 2) * kDeferredBytes +
+           std::bit_ceil(keys + 1) * kFreeSlotBytes + std::bit_ceil(keys + 2) * deferred_bytes() +
            stripes * sizeof(std::uint32_t) +
            (table ? RouteTable::planned_heap_bytes(capacity) : 0) + kFixedBytes;
 }

@@ -326,7 +326,7 @@ TEST(fib, memory_is_counted_and_grows_with_the_capacity) {
     const auto large = make_fib(qsbr, 60'000);
     // Entry 64, agent slot 4, key 32, two lists 8, and at least 8 for a place in a bucket.
     EXPECT_GE(large->memory_bytes() - small->memory_bytes(), 50'000U * (64 + 4 + 32 + 8 + 8));
-    EXPECT_LE(large->memory_bytes(), 60'000U * 320);
+    EXPECT_LE(large->memory_bytes(), 60'000U * 340);  // DPDK 22.11 takes 318, and 24.11.8 335
 }
 
 TEST(fib, the_plan_of_its_memory_holds_and_is_close) {
