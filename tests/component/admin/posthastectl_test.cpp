@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The client as a process, against a router in this one: one command, batches, a terminal.
 #include <gtest/gtest.h>
+#include <rte_version.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -341,7 +342,7 @@ TEST_F(posthastectl, a_terminal_completes_words_names_and_options) {
     Terminal terminal(argv({}), home());
     terminal.wait_for("posthaste> ");
     terminal.type("sh\tver\t\n");
-    terminal.wait_for("DPDK 22.11.11");
+    terminal.wait_for(rte_version());
     terminal.wait_for("posthaste> ");
     terminal.type("show ag\t\t");
     terminal.wait_for("agents  List the agents attached to this router.");
@@ -391,7 +392,7 @@ TEST_F(posthastectl, a_prompt_is_shown_only_when_the_terminal_takes_keys) {
     terminal.wait_for("posthaste> ");
     EXPECT_FALSE(terminal.ctrl_c_is_a_signal());
     terminal.type("show version\n");
-    terminal.wait_for("DPDK 22.11.11");
+    terminal.wait_for(rte_version());
     terminal.wait_for("posthaste> ");
     EXPECT_FALSE(terminal.ctrl_c_is_a_signal());
 }
@@ -425,7 +426,7 @@ TEST_F(posthastectl, a_terminal_finds_a_router_that_was_started_again) {
     terminal.wait_for("posthaste> ");
     server = std::make_unique<Server>(path);
     terminal.type("show version\n");
-    terminal.wait_for("DPDK 22.11.11");
+    terminal.wait_for(rte_version());
     terminal.wait_for("posthaste> ");
     terminal.type("exit\n");
     EXPECT_EQ(terminal.wait_for_end(), 0);

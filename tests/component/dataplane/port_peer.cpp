@@ -45,6 +45,9 @@ unsigned echo(const Port& port) {
     for (std::uint16_t queue = 0; queue < port.rx_queues(); ++queue) {
         std::array<rte_mbuf*, 32> frames;
         const auto count = rte_eth_rx_burst(port.ethdev(), queue, frames.data(), frames.size());
+        if (count == 0) {
+            continue;  // since 23.03 net_memif reads the first frame of an empty burst, too
+        }
         const auto sent = rte_eth_tx_burst(port.ethdev(), queue, frames.data(), count);
         for (unsigned i = sent; i < count; ++i) {
             rte_pktmbuf_free(frames[i]);
