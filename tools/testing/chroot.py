@@ -29,8 +29,12 @@ MARK = "etc/debian_chroot"  # names the release; bash shows it in its prompt
 CACHE = "var/cache/builds"  # has what ccache keeps, and the earlier release
 # tools/bootstrap must install all else.
 FIRST_PACKAGES = ("ccache", "git", "mount")
+# Copied from this machine, so that the chroot finds and trusts the same servers: here, and there.
+CERTIFICATES = "etc/machine-certificates.crt"
+NETWORK_FILES = {"/etc/hosts": "etc/hosts", "/etc/resolv.conf": "etc/resolv.conf",
+                 "/etc/ssl/certs/ca-certificates.crt": CERTIFICATES}
 VARIABLES = {"HOME": "/root", "LANG": "C.UTF-8", "PATH": "/usr/sbin:/usr/bin",
-             "XDG_CACHE_HOME": f"/{CACHE}"}
+             "NODE_EXTRA_CA_CERTS": f"/{CERTIFICATES}", "XDG_CACHE_HOME": f"/{CACHE}"}
 # With pivot_root, since Linux allows no user namespace after a plain chroot(), and tests use them.
 ENTER = f"""
 mount --bind "$1" "$1"
@@ -104,10 +108,10 @@ def enter(root: pathlib.Path, release: str, command: Sequence[str]) -> int:
     cache = cache_home() / "posthaste" / release
     for folder in (cache, root / CACHE):
         folder.mkdir(parents=True, exist_ok=True)
-    for name in ("etc/hosts", "etc/resolv.conf"):
-        if pathlib.Path("/", name).exists():
+    for source, name in NETWORK_FILES.items():
+        if pathlib.Path(source).exists():
             (root / name).unlink(missing_ok=True)  # a link would lead out of the chroot
-            shutil.copyfile(f"/{name}", root / name)
+            shutil.copyfile(source, root / name)
     passed_on = {name: value for name, value in os.environ.items()
                  if name == "TERM" or name.lower().endswith("_proxy")}
     return subprocess.call(["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--pid",
