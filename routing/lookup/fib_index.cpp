@@ -11,7 +11,6 @@
 #include <atomic>
 #include <bit>
 #include <cstdlib>
-#include <utility>
 
 #include "routing/base/check.h"
 #include "routing/lookup/fib.h"
@@ -42,16 +41,15 @@ std::uint32_t no_hash(const void*, std::uint32_t, std::uint32_t) {
 constexpr std::size_t kKeySlotBytes = 32;
 constexpr std::size_t kPlaceBytes = 8;
 constexpr std::size_t kFreeSlotBytes = 4;
-constexpr std::size_t kFixedBytes = 4 * 1024;
-
 // An entry of the defer queue has a token and two indexes. Since 24.11.5 and 25.11.1 it also has a
-// pointer (rte_cuckoo_hash.c: __rte_hash_rcu_dq_entry). The library that is loaded decides.
-std::size_t deferred_bytes() noexcept {
-    const std::pair version(rte_version_year() * 100 + rte_version_month(), rte_version_minor());
-    const bool has_pointer =
-        version >= std::pair(2511U, 1U) || (version.first == 2411 && version.second >= 5);
-    return has_pointer ? 24 : 16;
-}
+// pointer (rte_cuckoo_hash.c: __rte_hash_rcu_dq_entry).
+#if RTE_VERSION >= RTE_VERSION_NUM(25, 11, 1, 0) || \
+    (RTE_VERSION >= RTE_VERSION_NUM(24, 11, 5, 0) && RTE_VER_YEAR == 24)
+constexpr std::size_t kDeferredBytes = 24;
+#else
+constexpr std::size_t kDeferredBytes = 16;
+#endif
+constexpr std::size_t kFixedBytes = 4 * 1024;
 
 std::uint32_t hash_entries_for(std::uint32_t capacity) {
     const std::uint32_t keys = capacity + Fib::slack_for(capacity);
@@ -131,7 +129,7 @@ std::size_t FibIndex::planned_heap_bytes(std::uint32_t capacity,
                                          bool table) noexcept {
     const std::size_t keys = hash_entries_for(capacity);
     return (keys + 1) * kKeySlotBytes + std::bit_ceil(keys) * kPlaceBytes +
-           std::bit_ceil(keys + 1) * kFreeSlotBytes + std::bit_ceil(keys + 2) * deferred_bytes() +
+           std::bit_ceil(keys + 1) * kFreeSlotBytes + std::bit_ceil(keys + 2) * kDeferredBytes +
            stripes * sizeof(std::uint32_t) +
            (table ? RouteTable::planned_heap_bytes(capacity) : 0) + kFixedBytes;
 }
