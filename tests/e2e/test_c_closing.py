@@ -62,6 +62,18 @@ def test_closing_says_how_many_messages_are_lost(program):
         scenario.finish()
 
 
+def test_a_drain_waits_for_the_messages_on_their_way(program):
+    def report_after_the_drain(router, frame):
+        """The drain is a second register. The message is repeated until it is reported."""
+        kinds = [each.type for each in router.frames]
+        registers = [at for at, kind in enumerate(kinds) if kind == suite.REGISTER]
+        if len(registers) > 1 and kinds[registers[1]:].count(suite.MESSAGE) > 1:
+            router.report(frame)
+
+    with MockRouter(report_after_the_drain) as router:
+        run_scenario(program, "drain_waits_for_messages", router)
+
+
 def test_finish_names_each_message_that_is_lost(program):
     def report_the_first(router, frame):
         if frame.data == b"hello":

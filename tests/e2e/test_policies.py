@@ -134,7 +134,8 @@ def test_a_policy_holds_for_its_ports_and_direction(network, policies):
 def test_counting_changes_nothing_but_counters(network, policies, tmp_path):
     rules = tmp_path / "words.rules"
     rules.write_text("# words\nfirst\nsec[o0]nd\n")
-    policies(("words", {"rules": rules}))
+    # The hits of all policies are one list, and these do not stand at its beginning.
+    policies(("before", {"expression": "never"}), ("words", {"rules": rules}))
     sender, receiver = network.registered("a1"), network.registered("b1")
     for text in (b"first", b"first and second", b"neither"):
         sender.send(receiver.id, text)

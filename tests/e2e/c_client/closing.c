@@ -72,6 +72,14 @@ static void finish_names_each_message(void) {
     ph_close(agent);
 }
 
+static void drain_waits_for_messages(void) {
+    ph_agent* const agent = open_agent();
+    CHECK(ph_send(agent, ph_to(PEER), "a", 1, PH_ACKNOWLEDGE) == PH_OK);
+    CHECK(ph_drain(agent, PATIENCE_MS) == PH_OK);
+    CHECK(ph_finish(agent, 0, NULL, NULL) == PH_OK);
+    ph_close(agent);
+}
+
 int main(int count, char** words) {
     CHECK(count == 4);
     RUN(words, long_message);
@@ -80,5 +88,6 @@ int main(int count, char** words) {
     RUN(words, request_is_not_received);
     RUN(words, last_answer);
     RUN(words, finish_names_each_message);
+    RUN(words, drain_waits_for_messages);
     return 0;
 }

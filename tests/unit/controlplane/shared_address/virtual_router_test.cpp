@@ -188,6 +188,44 @@ TEST_F(VirtualRouterTest, a_master_announces_the_address_again_after_it_stood_st
     EXPECT_TRUE(router.take_orders().announce);
 }
 
+TEST_F(VirtualRouterTest, a_backup_takes_over_from_a_last_resort_even_without_preemption) {
+    start(with_priority(100, false));
+    router.receive(heard(kLastResortPriority), now_ms);
+    EXPECT_EQ(wait_for_advertisement(), router.skew_ms());
+    EXPECT_EQ(router.state(), State::master);
+}
+
+TEST_F(VirtualRouterTest, a_last_resort_leaves_the_address_to_another_one) {
+    start(with_priority(100));
+    router.set_fitness(Fitness::yields, now_ms);
+    router.receive(heard(kLastResortPriority), now_ms);
+    EXPECT_GT(wait_for_advertisement(), 4 * 250);
+    EXPECT_EQ(orders.advertise, kLastResortPriority);
+}
+
+TEST_F(VirtualRouterTest, a_master_says_at_once_that_it_yields_and_that_it_is_able_again) {
+    become_master(with_priority(100));
+    router.set_fitness(Fitness::yields, now_ms);
+    EXPECT_EQ(router.take_orders().advertise, kLastResortPriority);
+    router.set_fitness(Fitness::able, now_ms);
+    EXPECT_EQ(router.take_orders().advertise, 100);
+}
+
+TEST_F(VirtualRouterTest, a_master_that_keeps_the_address_is_a_last_resort_once_it_has_lost_it) {
+    become_master(with_priority(100));
+    router.set_fitness(Fitness::keeps, now_ms);
+    EXPECT_EQ(router.priority(), 100);
+    router.receive(heard(200), now_ms);
+    EXPECT_EQ(router.state(), State::backup);
+    EXPECT_EQ(router.priority(), kLastResortPriority);
+}
+
+TEST_F(VirtualRouterTest, the_owner_of_the_address_never_yields) {
+    start(with_priority(kOwnerPriority));
+    router.set_fitness(Fitness::yields, now_ms);
+    EXPECT_EQ(router.priority(), kOwnerPriority);
+}
+
 TEST_F(VirtualRouterTest, a_new_priority_counts_from_the_next_advertisement_on) {
     become_master(with_priority(100));
     router.set_options(with_priority(50));
