@@ -209,6 +209,32 @@ def test_a_bond_returns_after_all_its_interfaces_were_made_again(lab, mode):
     exchange(net)
 
 
+def test_a_member_whose_interface_was_made_again_takes_over(lab):
+    switch, space = Switch(lab, ["lan"]), lab.namespace("r")
+    space.disable_ipv6()
+    for member, end in ENDS.items():
+        switch.plug(space, member, "lan", end)
+    router = lab.router("r", [("port edge", {
+        "bond": "active-backup", "members": [af_packet(member) for member in ENDS],
+        "addresses": "10.1.0.1/24"})], space).start()
+    await_states(router, "active", "standby")
+    space.ip("link", "del", "e1")
+    wait_until(lambda: "bond_member_down" in router.findings(), what="the loss is seen")
+    switch.plug(space, "e1", "lan", ENDS["e1"])
+    await_states(router, "active", "standby")
+    assert space.mac("e1") == router.ports()["edge"]["mac"]
+
+    switch.set_port(ENDS["e0"], "down")
+    await_states(router, "no_link", "active")
+    host = lab.namespace("h")
+    switch.plug(host, "eth0", "lan", "to-host")
+    host.address("eth0", "10.1.0.2/24")
+    agents = [lab.agent(host, "10.1.0.2", "10.1.0.1") for _ in range(2)]
+    for agent in agents:
+        agent.register()
+    cluster.exchange(*agents)
+
+
 def test_what_a_backup_member_receives_is_not_forwarded_after_a_failover(lab):
     space, wires = lab.namespace("r"), lab.namespace("wires")
     sockets = {}

@@ -95,6 +95,19 @@ def test_a_cable_passes_every_check_in_both_directions(lab):
     bench.router.start()
 
 
+def test_the_load_arrives_and_a_full_queue_is_counted(lab):
+    report = Bench(lab, networks=None).report("--seconds", 1, status=0)
+    for way in (THERE, BACK):
+        [counter] = rows(report, subject=way, check="loss-counter")
+        assert counter["missed"] == counter["lost"] > 0
+        rates = rows(report, subject=way, check="rate")
+        assert [row["frame_bytes"] for row in rates] == [110, 1518]
+        assert any(row["frames_per_second"] > 0 for row in rates)
+        for row in rates:
+            on_the_wire = row["frame_bytes"] + 20  # with preamble and gap
+            assert row["bits_per_second"] == row["frames_per_second"] * on_the_wire * 8
+
+
 @pytest.mark.slow
 def test_a_switch_with_a_smaller_mtu_is_named_with_that_mtu(lab):
     bench = Bench(lab, {"mtu": 9000}, {"mtu": 9000})

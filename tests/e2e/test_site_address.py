@@ -104,6 +104,9 @@ def test_the_kernel_interface_follows_the_port_and_takes_only_bgp(lab):
                      mac="02:00:00:00:00:01")]
     router = lab.router("r", sections(f"{SERVICE}/32"), space).start()
     wait_until(lambda: f"{SERVICE} dev bgp0" in routes_in(space), what="the route")
+    offered = {"address": SERVICE, "port": "edge", "interface": "bgp0", "route": "offered",
+               "bgp_age_ms": None}
+    wait_until(lambda: router.command("show", "service-addresses") == [offered], what="the offer")
     with space.entered():
         servers = [socket.create_server(("0.0.0.0", number)) for number in (179, 22)]
     lab.closing += servers

@@ -150,10 +150,10 @@ def test_a_datagram_beyond_the_mtu_is_refused(lab, size):
     exchange(sender, receiver)
 
 
-@pytest.mark.slow
+@pytest.mark.parametrize("with_clients", [False, pytest.param(True, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("own, far, length", [("10.7.0.1", "10.7.0.2", 24),
                                               ("fd07::1", "fd07::2", 64)])
-def test_it_learns_that_an_interface_has_a_smaller_mtu(lab, own, far, length):
+def test_it_learns_that_an_interface_has_a_smaller_mtu(lab, own, far, length, with_clients):
     space, router = on_loopback(lab, ["0.0.0.0", "::"])
     host = lab.namespace("h")
     link(host, "eth0", space, "eth0", mtu=1_400)
@@ -163,7 +163,8 @@ def test_it_learns_that_an_interface_has_a_smaller_mtu(lab, own, far, length):
     send_train(sender, datagrams(sender, receiver, [bytes(1_350), bytes(1_350), b"fits"]))
     assert payloads_at(receiver, 1) == [b"fits"]
     router.await_logged(f"the path to {far} on port local has an MTU of 1400 bytes")
-    echo_between(lab, host, own, space, "127.0.0.1", router)
+    if with_clients:
+        echo_between(lab, host, own, space, "127.0.0.1", router)
 
 
 @pytest.mark.parametrize("address, level, option, receives", [

@@ -7,6 +7,7 @@ test(
       'completion_test.cpp',
       'payload_test.cpp',
       'render_test.cpp',
+      'trace_text_test.cpp',
       'verdict_test.cpp',
       'words_test.cpp',
     ],
