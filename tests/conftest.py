@@ -17,7 +17,7 @@ from testing.turns import TURNS  # noqa: E402
 MARKERS = ("timed: judges real time, or needs every process to run without a pause",
            "slow: takes long, or needs a program that tools/test does not install or build",
            "root: needs root for more than the namespaces of a laboratory",
-           "other_user: becomes another user, or gives one a file")
+           "real_root: needs what the root of a user namespace may not do")
 SLOW_FIXTURES = {"earlier_build", "earlier_clients"}  # they compile an earlier release
 SLOW_FOLDERS = {"appliance", "vm"}
 
@@ -53,7 +53,7 @@ def pytest_runtest_setup(item):
         pytest.skip("they judge real time or take long (run: tools/test --rest)")
     if item.get_closest_marker("root") and os.geteuid() != 0:
         pytest.skip("they need root")
-    if item.get_closest_marker("other_user") and is_only_user():
+    if item.get_closest_marker("real_root") and is_only_user():
         pytest.skip("they need root outside a user namespace")
 
 

@@ -79,7 +79,8 @@ def test_every_driver_has_its_example():
         assert f"device = {device}" in text
 
 
-@pytest.mark.parametrize("name", ["af_packet", "af_xdp"])
+@pytest.mark.parametrize("name", [
+    "af_packet", pytest.param("af_xdp", marks=pytest.mark.real_root)])
 def test_a_kernel_interface(lab, name):
     if name == "af_xdp":
         try:
@@ -147,7 +148,7 @@ def run_the_pcap_command(clone, user):
 
 @pytest.mark.parametrize("user", [pytest.param(PLAIN_USER, id="plain user"),
                                   pytest.param({}, id="root", marks=pytest.mark.root)])
-@pytest.mark.other_user
+@pytest.mark.real_root
 def test_the_pcap_command_runs_twice_and_git_shows_no_file(clone, user):
     for _ in range(2):
         run_the_pcap_command(clone, user)
@@ -157,7 +158,7 @@ def test_the_pcap_command_runs_twice_and_git_shows_no_file(clone, user):
 
 
 @pytest.mark.timed  # the router ends if its worker does not run for 200 ms
-@pytest.mark.other_user
+@pytest.mark.real_root
 def test_the_pcap_command_forwards_every_message(clone):
     run_the_pcap_command(clone, PLAIN_USER)
     assert not quickstart_pcap.judge_example(clone / "out.pcap")

@@ -106,7 +106,7 @@ def test_the_printed_commands_work_in_a_checkout(laptop):
     assert "librte_mempool_ring" in maps and "librte_net_tap" not in maps
 
 
-@pytest.mark.other_user
+@pytest.mark.real_root
 def test_it_runs_installed_as_nobody_on_one_core_and_a_read_only_system(lab):
     stage = lab.folder / "stage"
     (stage / "bin").mkdir(parents=True)

@@ -291,7 +291,8 @@ def test_a_bad_reload_changes_nothing(lab, change):
     assert receiver.receive(2.0).payload == b"as before"
 
 
-@pytest.mark.parametrize("descriptors, loses", [(512, True), (4096, False)])
+@pytest.mark.parametrize("descriptors, loses", [
+    (512, True), pytest.param(4096, False, marks=pytest.mark.real_root)])
 def test_frames_wait_in_the_ring_of_a_port_and_losses_there_are_counted(
         lab, space, descriptors, loses):
     router = lab.router("west", [port("edge1", "edge", EDGE),

@@ -30,7 +30,7 @@ def assert_shows_the_appliance(output):
     (True, ["--keep"], {ROUTER, CTL}, "quickstart_lab.py"),
     (False, ["--listen"], {ROUTER, CTL, LINK}, "quickstart_listen.py"),
     (True, ["--listen"], {ROUTER, CTL, LINK}, "quickstart_listen.py")])
-@pytest.mark.other_user
+@pytest.mark.real_root
 def test_each_mode_builds_only_its_programs(lab, has_sudo, words, programs, script):
     tools = lab.folder / "tools"
     (tools / "lab").mkdir(parents=True)

@@ -265,7 +265,7 @@ def test_a_test_that_ends_early_leaves_a_report_and_keeps_the_router_out(
     assert not pathlib.Path(f"/proc/{child}").exists()
 
 
-@pytest.mark.other_user
+@pytest.mark.real_root
 def test_the_report_has_no_secret_and_the_lock_belongs_to_the_service(lab):
     device = "net_memif0,role=client,secret=sesame,socket=/posthaste-selftest-absent"
     bench = Bench(lab, {"device": device, "link_wait_ms": 10}, networks=None)

@@ -17,6 +17,8 @@ from lab.namespaces import link, wait_until
 from lab.router import af_packet
 from lab.timing import HANG_SECONDS
 
+pytestmark = pytest.mark.real_root  # for SO_RCVBUFFORCE
+
 AF_XDP, SOL_PACKET, PACKET_VNET_HDR, UDP_SEGMENT, SO_RCVBUFFORCE = 44, 263, 15, 103, 33  # Linux
 ETH_P_ALL = 3
 ACKNOWLEDGE = 64
