@@ -42,8 +42,8 @@ C_FOLDERS = {"tools/client/c"}
 
 # Which DPDK headers the files of a folder may include; first match of the path decides.
 DPDK_HEADERS = (
-    ("routing/", r"rte_(hash|hash_crc|rcu_qsbr|malloc|ring|ring_elem|byteorder|errno|prefetch|"
-                 r"version)\.h"),
+    ("routing/lookup/fib_index.cpp", r"rte_(errno|hash|malloc|version)\.h"),
+    ("routing/", r"rte_(hash|hash_crc|rcu_qsbr|malloc|ring|ring_elem|byteorder|errno|prefetch)\.h"),
     ("dataplane/", r"rte_\w+\.h"),
     ("controlplane/process/eal", r"rte_\w+\.h"),
     ("controlplane/small_process.cpp", r"rte_build_config\.h"),
