@@ -86,6 +86,8 @@ def test_a_new_key_is_told_how_long_it_waits_and_what_shortens_that(echoes):
     site = echoes.site
     holder = site.agent(R1).echo()
     echoes.asker.reaches(holder.id)
+    # The asker's router can learn of the holder before r2 does.
+    wait_until(lambda: site.routers[2].command("lookup", holder.id)["answer"] == "remote", PATIENCE)
     with site.faults.kill(1):
         with pytest.raises(posthaste.IdInUse, match=r"which is down.* free in (29\d|300) s, at "
                            "once with its key file or after posthastectl agent release"):
