@@ -81,6 +81,7 @@ struct WorkerOptions {
     std::uint32_t negative_ttl_ms = 2'000;  // of the NegativeCache
     bool shed = true;                       // drop low priorities first when overloaded
     bool fast_path = true;                  // false: the stages handle all frames; for tests
+    unsigned vector_lanes = 0;              // of the fast path, 8 or 16; 0: widest_vector_lanes()
 };
 
 // What a worker keeps of the port where a burst came in.

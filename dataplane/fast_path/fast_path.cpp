@@ -17,6 +17,14 @@ bool has_fast_path() noexcept {
     return routing::RouteTable::has_avx2() && routing::KeyHash::has(routing::KeyHash::Variant::aes);
 }
 
+unsigned widest_vector_lanes() noexcept {
+    const bool has_avx512 = __builtin_cpu_supports("avx512bw") &&
+                            __builtin_cpu_supports("avx512dq") &&
+                            __builtin_cpu_supports("avx512vl") &&
+                            routing::KeyHash::has(routing::KeyHash::Variant::vaes);
+    return !has_fast_path() ? 0 : has_avx512 ? 16 : 8;
+}
+
 std::uint64_t FastPath::ports_with_room(unsigned frames) const noexcept {
     std::uint64_t ports = 0;
     for (std::size_t port = 0; port < tx_.size(); ++port) {

@@ -20,6 +20,9 @@ namespace posthaste::dataplane {
 // Whether this CPU has the instructions that the fast path uses.
 [[nodiscard]] bool has_fast_path() noexcept;
 
+// The frames in a vector of this CPU: 16 with AVX-512, 8 with AVX2, 0 without a fast path.
+[[nodiscard]] unsigned widest_vector_lanes() noexcept;
+
 class FastPath {
   public:
     // `enabled` false: it leaves all frames to the stages. `tx` is indexed by port. All arguments
