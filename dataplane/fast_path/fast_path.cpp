@@ -93,7 +93,7 @@ void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
     burst.fast = burst.finished = messages | heartbeats;
     burst.live = burst.live - burst.fast;
     if (burst.fast.any()) {
-        resolver_.count_found(fast.ids_found);
+        resolver_.count_cached(fast.ids_found);
         resolver_.counters().local.add(messages.count() - egress.remote_count());
         resolver_.counters().remote.add(egress.remote_count());
     }

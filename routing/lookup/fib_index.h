@@ -94,6 +94,9 @@ class FibIndex {
     // Null: rte_hash answers all lookups.
     [[nodiscard]] const RouteTable* table() const noexcept { return table_.get(); }
 
+    // Whether table() is meant to hold every route.
+    [[nodiscard]] bool caches_all() const noexcept { return table_ != nullptr; }
+
     [[nodiscard]] const KeyHash& key_hash() const noexcept { return key_hash_; }
 
     [[nodiscard]] const VersionStripes& stripes() const noexcept { return *stripes_; }

@@ -131,6 +131,24 @@ std::size_t Resolver::ask_index(const FibIndex& index,
     return found;
 }
 
+void Resolver::ask_hash(const FibIndex& index,
+                        std::span<const AgentId* const> ids,
+                        const std::uint64_t* hashes,
+                        std::uint32_t* numbers) noexcept {
+    index.lookup_authority(
+        ids, const_cast<std::uint64_t*>(hashes), RouteTable::Hashes::given, numbers);
+    std::size_t found = 0;
+    for (std::size_t i = 0; i < ids.size(); ++i) {
+        if (numbers[i] != 0) {
+            rte_prefetch0(fib_.entry(numbers[i]));
+            ++found;
+        }
+    }
+    counters_.lookups.add(ids.size());
+    counters_.found.add(found);
+    counters_.unknown.add(ids.size() - found);
+}
+
 void Resolver::by_fib(const FibIndex& index, Batch& batch) noexcept {
     const std::size_t found =
         ask_index(index, batch.agents, batch.hash, batch.are, batch.number.data(), batch.hops);

@@ -73,12 +73,19 @@ class alignas(64) Resolver {
     [[nodiscard]] LookupAnswer classify(const AgentId& id, std::uint32_t now_ms) noexcept;
 
     // Counts ids that the fast path found. It reads the route table itself, never the cache.
-    void count_found(std::size_t ids) noexcept {
+    void count_cached(std::size_t ids) noexcept {
         counters_.lookups.add(ids);
         counters_.found.add(ids);
         counters_.batches.add(1);
         counters_.batch_sizes.add(ids);
     }
+
+    // Looks up in rte_hash the ids that the route table lacks, and counts them. numbers[i]: the
+    // number of the entry, which is prefetched, or 0.
+    void ask_hash(const FibIndex& index,
+                  std::span<const AgentId* const> ids,
+                  const std::uint64_t* hashes,
+                  std::uint32_t* numbers) noexcept;
 
     // Version of the index that the last resolve_announced() used.
     [[nodiscard]] std::uint64_t announced_version() const noexcept { return announced_version_; }
