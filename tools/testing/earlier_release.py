@@ -103,28 +103,45 @@ def is_usable(folder: pathlib.Path) -> bool:
         return False
 
 
+class SourceTree:
+    """A folder in which a commit is compiled. `lock`: the descriptor of its lock."""
+
+    def __init__(self, folder: pathlib.Path, name: str, lock: int, quickest: bool = False) -> None:
+        self.folder, self.name, self.lock = folder, name, lock
+        self.env = {key: value for key, value in os.environ.items()
+                    if key not in COMPILER_VARIABLES}
+        flags = ["-O0", "-w"] if quickest else []
+        # Without the header, ccache shares the objects with a plain checkout of the commit.
+        if subprocess.call(["pkg-config", "--atleast-version=23", "libdpdk"]) == 0:
+            flags = ["-include", str(folder / "first.h"), *flags]
+        self.env.update(CCACHE_BASEDIR=str(folder), CCACHE_NOHASHDIR="1",
+                        CXXFLAGS=shlex.join(flags))
+        if quickest and shutil.which("clang++"):
+            self.env["CXX"] = "clang++"  # without optimisation it is quicker than g++
+
+    def run(self, *command: str | pathlib.Path, cwd: pathlib.Path | None = None) -> None:
+        # The command inherits the lock: if it outlives this process, the next build waits for it.
+        if subprocess.run(command, cwd=cwd or self.folder, env=self.env, stdin=subprocess.DEVNULL,
+                          stdout=2, pass_fds=[self.lock], check=False).returncode != 0:
+            raise BuildFailure(f"{self.name[:12]}: failed: {' '.join(map(str, command))}")
+
+    def unpack(self) -> None:
+        """Replaces the contents of the folder by the sources."""
+        shutil.rmtree(self.folder, ignore_errors=True)
+        self.folder.mkdir()
+        (self.folder / "first.h").write_text(FIRST_HEADER, encoding="utf-8")
+        self.run("git", "archive", "--output", self.folder / "sources.tar", self.name, cwd=ROOT)
+        self.run("tar", "--extract", "--file", "sources.tar")
+
+
 def compile_into(folder: pathlib.Path, name: str, optimized: bool, jobs: int, lock: int) -> None:
     """Compiles beside the folder. The folder appears in one step, and only when it is complete."""
     tree = folder.with_suffix(".partial")
-    shutil.rmtree(tree, ignore_errors=True)
-    tree.mkdir()
-    env = {key: value for key, value in os.environ.items() if key not in COMPILER_VARIABLES}
-    (tree / "first.h").write_text(FIRST_HEADER, encoding="utf-8")
     quickest = not optimized and name in QUICKEST
-    flags = ["-include", str(tree / "first.h"), *(["-O0", "-w"] if quickest else [])]
-    env.update(CCACHE_BASEDIR=str(tree), CCACHE_NOHASHDIR="1", CXXFLAGS=shlex.join(flags))
-    if quickest and shutil.which("clang++"):
-        env["CXX"] = "clang++"  # without optimisation it is quicker than g++
-
-    def run(*command: str | pathlib.Path, cwd: pathlib.Path = tree) -> None:
-        # The command inherits the lock: if it outlives this process, the next build waits for it.
-        if subprocess.run(command, cwd=cwd, env=env, stdin=subprocess.DEVNULL, stdout=2,
-                          pass_fds=[lock], check=False).returncode != 0:
-            raise BuildFailure(f"{name[:12]}: failed: {' '.join(map(str, command))}")
-
+    sources = SourceTree(tree, name, lock, quickest)
+    run = sources.run
     try:
-        run("git", "archive", "--output", tree / "sources.tar", name, cwd=ROOT)
-        run("tar", "--extract", "--file", "sources.tar")
+        sources.unpack()
         if not optimized:
             run("meson", "setup", "build-release", *QUICK,
                 f"--unity-size={WHOLE_LIBRARY if quickest else UNITY_SIZE}")
