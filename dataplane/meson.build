@@ -22,6 +22,7 @@ pipeline_lib = static_library(
     'idle_wait.cpp',
     'overload/rx_backlog.cpp',
     'overload/shed.cpp',
+    'overload/shed_class.cpp',
     'stages/answer.cpp',
     'stages/capability.cpp',
     'stages/detours.cpp',

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "dataplane/overload/shed.h"
 #include "dataplane/stages/access.h"
 #include "dataplane/stages/account_and_free.h"
 #include "dataplane/stages/answer.h"
@@ -35,6 +36,7 @@ namespace {
 
 constexpr unsigned kIdleLoopsMax = 64;    // before a configured sleep
 constexpr unsigned kDrainTriesMax = 256;  // turns without a frame sent before the rest is discarded
+constexpr unsigned kShedBurstsMax = 16;   // for each burst that is forwarded
 
 template <typename T, typename Ring>
 void free_all(Ring& ring) noexcept {
@@ -76,7 +78,7 @@ Worker::Worker(const WorkerOptions& options,
       idle_(options.sockets),
       policy_inbox_([](void* idle) { static_cast<IdleWait*>(idle)->wake(); }, &idle_),
       poll_time_(options.clock.cycles_per_ms),
-      shed_budget_(rte_get_tsc_hz() / 1'000),
+      shed_budget_(rte_get_tsc_hz() / 1'000, options.shed_saved_ms),
       ingress_(options.tx.size()),
       tx_(make_backlogs(options)),
       punts_(make_punt_rings(options.punt_ring, options.tx.size())),
@@ -88,8 +90,7 @@ Worker::Worker(const WorkerOptions& options,
       fast_path_(options.fast_path, fib, *resolver_, flows_, tx_) {
     for (const RxQueue& queue : options.rx) {
         rx_.emplace_back(options.shed ? queue.frames : 0);
-        sorters_.push_back(
-            queue.vlans.empty() ? nullptr : std::make_unique<VlanSorter>(queue.port, queue.vlans));
+        sorters_.push_back(queue.vlans.empty() ? nullptr : std::make_unique<Sorters>(queue));
     }
     now_begins_tsc_ = options.clock.origin_tsc;
     if (options.policy_inboxes != nullptr) {
@@ -219,40 +220,69 @@ unsigned Worker::serve_rx(const ForwardingState& forwarding) noexcept {
 
 // Serves a queue that has not been empty for a while: sheds its surplus, and forwards a burst.
 unsigned Worker::serve_backlog(const ForwardingState& forwarding, std::size_t queue) noexcept {
-    const RxQueue& rx = options_.rx[queue];
-    const PortView& port = forwarding.ports[rx.port];
-    RxBacklog& backlog = rx_[queue];
-    if (!port.up) [[unlikely]] {
+    const std::uint16_t port = options_.rx[queue].port;
+    if (!forwarding.ports[port].up) [[unlikely]] {
         return empty_backlog(forwarding, queue);
     }
-    unsigned total = 0;
-    // At most the frames of one ring, so that the other queues do not wait longer.
-    for (bool sheds = true; sheds && total < rx.frames;) {
-        sheds = shed_budget_.allows(rte_rdtsc());
-        backlog.read_ahead(port.ethdev, rx.queue, pool_is_short_);
-        std::array<rte_mbuf*, kBurstMax> surplus;
-        const unsigned count = sheds ? backlog.take_surplus(surplus) : 0;
-        if (count == 0) {
-            break;
-        }
-        take_frames(forwarding, queue, std::span(surplus).first(count), &Worker::drop_surplus);
-        shed_budget_.spend(rte_rdtsc());
-        total += count;
-        sheds = count == kBurstMax;  // else the queue is empty, and the rest can wait for a turn
-    }
     if (sorters_[queue] != nullptr) {
-        return total + serve_vlans(forwarding, queue);
+        return serve_vlans(forwarding, queue);
     }
-    const std::span oldest = backlog.take_oldest(options_.burst);
-    take_burst(forwarding, rx.port, oldest, &Worker::forward);
-    return total + static_cast<unsigned>(oldest.size());
+    shed_surplus(forwarding, queue);
+    const std::span oldest = rx_[queue].take_oldest(options_.burst);
+    take_burst(forwarding, port, oldest, &Worker::forward);
+    return static_cast<unsigned>(oldest.size());
+}
+
+// Reads ahead and sheds until the queue is empty. The bound leaves time for forwarding in any
+// flood.
+void Worker::shed_surplus(const ForwardingState& forwarding, std::size_t queue) noexcept {
+    const RxQueue& rx = options_.rx[queue];
+    bool more = true;
+    for (unsigned total = 0; more && total < kShedBurstsMax * options_.burst; total += kBurstMax) {
+        const bool with_highest = shed_budget_.allows(rte_rdtsc());
+        more = rx_[queue].read_ahead(forwarding.ports[rx.port].ethdev, rx.queue, pool_is_short_);
+        std::array<rte_mbuf*, kBurstMax> frames;
+        const RxBacklog::Surplus surplus = rx_[queue].take_surplus(frames, with_highest, now_ms_);
+        if (sorters_[queue] != nullptr) {
+            VlanSorter& sorter = sorters_[queue]->to_shed;
+            sorter.add(std::span(frames).first(surplus.count));
+            for (VlanSorter::Batch batch; !(batch = sorter.take(1, kBurstMax)).frames.empty();) {
+                shed_frames(forwarding, batch.port, batch.frames);
+            }
+        } else if (surplus.count > 0) {
+            shed_frames(forwarding, rx.port, std::span(frames).first(surplus.count));
+        }
+        if (surplus.has_highest) {
+            shed_budget_.spend(rte_rdtsc());
+        }
+        more = more && surplus.count == kBurstMax;
+    }
+}
+
+// The frames become a burst only for a trace, a capture or an error frame.
+void Worker::shed_frames(const ForwardingState& forwarding,
+                         std::uint16_t port,
+                         std::span<rte_mbuf* const> frames) noexcept {
+    ingress_[port].errors.set_rate(forwarding.ports[port].error_rate);
+    const bool may_answer = routing::TokenBucket(ingress_[port].errors).take(now_ms_);
+    if (!forwarding.recordings.empty() || !shed_in_bulk(frames, port, may_answer, counters_)) {
+        take_burst(forwarding, port, frames, &Worker::drop_surplus);
+        serve_tx(forwarding);  // so that error frames leave room for the next burst
+    }
 }
 
 // Forwards all frames that were read ahead, since their port is about to stop.
 unsigned Worker::empty_backlog(const ForwardingState& forwarding, std::size_t queue) noexcept {
     const unsigned frames = rx_[queue].size();
     do {
-        take_frames(forwarding, queue, rx_[queue].take_oldest(kBurstMax), &Worker::forward);
+        const std::span oldest = rx_[queue].take_oldest(kBurstMax);
+        if (sorters_[queue] != nullptr) {
+            sorters_[queue]->to_forward.add(oldest);
+            while (forward_sorted(forwarding, queue, 1)) {
+            }
+        } else {
+            take_burst(forwarding, options_.rx[queue].port, oldest, &Worker::forward);
+        }
         serve_tx(forwarding);
     } while (rx_[queue].size() > 0);
     return frames;
@@ -316,7 +346,6 @@ void Worker::forward(const ForwardingState& forwarding, StageTimer& timer) noexc
 void Worker::drop_surplus(const ForwardingState& forwarding, StageTimer& timer) noexcept {
     const PortView& port = forwarding.ports[burst_.ingress];
     routing::TokenBucket& errors = ingress_[burst_.ingress].errors;
-    errors.set_rate(port.error_rate);
     shed(burst_, port, errors);
     timer.lap(Stage::parse, burst_.received.count());
     answer(burst_, forwarding, nullptr, errors, tx_[burst_.ingress]);

@@ -82,6 +82,8 @@ struct WorkerOptions {
     bool shed = true;                       // drop low priorities first when overloaded
     bool fast_path = true;                  // false: the stages handle all frames; for tests
     unsigned vector_lanes = 0;              // of the fast path, 8 or 16; 0: widest_vector_lanes()
+
+    std::int64_t shed_saved_ms = ShedBudget::kSavedMs;  // 0: the budget allows nothing; for tests
 };
 
 // What a worker keeps of the port where a burst came in.
@@ -170,6 +172,14 @@ class alignas(64) Worker {
     [[nodiscard]] const std::vector<RxQueue>& rx_queues() const noexcept { return options_.rx; }
 
   private:
+    // For a queue whose device has several ports.
+    struct Sorters {
+        explicit Sorters(const RxQueue& rx) : to_forward(rx.port, rx.vlans), to_shed(to_forward) {}
+
+        VlanSorter to_forward;
+        VlanSorter to_shed;
+    };
+
     [[nodiscard]] PolicyTables policy_tables(const ForwardingState& forwarding) noexcept {
         return {forwarding,
                 options_.id,
@@ -190,14 +200,13 @@ class alignas(64) Worker {
     unsigned serve_backlog(const ForwardingState& forwarding, std::size_t queue) noexcept;
     unsigned empty_backlog(const ForwardingState& forwarding, std::size_t queue) noexcept;
     unsigned serve_vlans(const ForwardingState& forwarding, std::size_t queue) noexcept;
-    void run_sorted(const ForwardingState& forwarding,
-                    VlanSorter& sorter,
-                    unsigned least,
-                    Pipeline pipeline) noexcept;
-    void take_frames(const ForwardingState& forwarding,
-                     std::size_t queue,
-                     std::span<rte_mbuf* const> frames,
-                     Pipeline pipeline) noexcept;
+    bool forward_sorted(const ForwardingState& forwarding,
+                        std::size_t queue,
+                        unsigned least) noexcept;
+    void shed_surplus(const ForwardingState& forwarding, std::size_t queue) noexcept;
+    void shed_frames(const ForwardingState& forwarding,
+                     std::uint16_t port,
+                     std::span<rte_mbuf* const> frames) noexcept;
     void take_burst(const ForwardingState& forwarding,
                     std::uint16_t port,
                     std::span<rte_mbuf* const> frames,
@@ -238,7 +247,7 @@ class alignas(64) Worker {
     PollTime poll_time_;            // decides when to call idle_.wait()
     bool woken_by_frames_ = false;  // poll() reported frames, and none were received since
     std::vector<RxBacklog> rx_;     // by position in options_.rx
-    std::vector<std::unique_ptr<VlanSorter>> sorters_;  // the same; null: the device has one port
+    std::vector<std::unique_ptr<Sorters>> sorters_;  // the same; null: the device has one port
     ShedBudget shed_budget_;
     bool pool_is_short_ = false;
     std::vector<IngressState> ingress_;  // by port

@@ -10,55 +10,43 @@ unsigned Worker::serve_vlans(const ForwardingState& forwarding, std::size_t queu
     const RxQueue& rx = options_.rx[queue];
     const PortView& port = forwarding.ports[rx.port];
     RxBacklog& backlog = rx_[queue];
-    VlanSorter& sorter = *sorters_[queue];
     unsigned total = 0;
-    for (unsigned polls = 1;; ++polls) {
+    bool more = true;
+    for (unsigned polls = 1; more; ++polls) {
         std::span<rte_mbuf* const> frames;
         if (backlog.is_in_use()) {
-            backlog.read_ahead(port.ethdev, rx.queue, pool_is_short_);
+            shed_surplus(forwarding, queue);
             frames = backlog.take_oldest(options_.burst);
+            more = backlog.size() > options_.burst;  // an empty backlog would end the shedding
         } else {
             receive(burst_, port.ethdev, rx.queue, options_.burst);
             frames = std::span(burst_.frame).first(burst_.received.count());
             backlog.note_poll(burst_.received.count());
         }
-        sorter.add(frames);
+        sorters_[queue]->to_forward.add(frames);
         total += static_cast<unsigned>(frames.size());
-        if (frames.size() < options_.burst || polls == kPollsMax) {
-            break;
+        more = more && frames.size() == options_.burst && polls < kPollsMax;
+        while (total > 0 && forward_sorted(forwarding, queue, more ? options_.burst : 1)) {
+            if (backlog.size() > 0) {  // a flood fills the ring within a few bursts
+                shed_surplus(forwarding, queue);
+            }
         }
-        run_sorted(forwarding, sorter, options_.burst, &Worker::forward);
-    }
-    if (total > 0) {
-        run_sorted(forwarding, sorter, 1, &Worker::forward);
     }
     return total;
 }
 
-// Runs bursts while a port has at least `least` frames. One turn may have more frames than a
-// transmit backlog holds, so they are sent after each burst.
-void Worker::run_sorted(const ForwardingState& forwarding,
-                        VlanSorter& sorter,
-                        unsigned least,
-                        Pipeline pipeline) noexcept {
-    for (VlanSorter::Batch batch = sorter.take(least, options_.burst); !batch.frames.empty();
-         batch = sorter.take(least, options_.burst)) {
-        take_burst(forwarding, batch.port, batch.frames, pipeline);
-        serve_tx(forwarding);
+// Forwards a burst of a port that has at least `least` frames. False: there is no such port. One
+// turn may have more frames than a transmit backlog holds, so they are sent at once.
+bool Worker::forward_sorted(const ForwardingState& forwarding,
+                            std::size_t queue,
+                            unsigned least) noexcept {
+    const VlanSorter::Batch batch = sorters_[queue]->to_forward.take(least, options_.burst);
+    if (batch.frames.empty()) {
+        return false;
     }
-}
-
-// For frames that were read ahead, whatever their ports.
-void Worker::take_frames(const ForwardingState& forwarding,
-                         std::size_t queue,
-                         std::span<rte_mbuf* const> frames,
-                         Pipeline pipeline) noexcept {
-    if (VlanSorter* const sorter = sorters_[queue].get()) {
-        sorter->add(frames);
-        run_sorted(forwarding, *sorter, 1, pipeline);
-    } else {
-        take_burst(forwarding, options_.rx[queue].port, frames, pipeline);
-    }
+    take_burst(forwarding, batch.port, batch.frames, &Worker::forward);
+    serve_tx(forwarding);
+    return true;
 }
 
 }  // namespace posthaste::dataplane

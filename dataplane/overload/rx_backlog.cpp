@@ -12,7 +12,33 @@ namespace posthaste::dataplane {
 
 namespace {
 
-constexpr unsigned kGoes = 0x80;  // marks the class of a frame that take_surplus() takes
+constexpr std::array kCountedClasses = {
+    ShedClass::low, ShedClass::normal, ShedClass::high, ShedClass::spared};
+constexpr auto kClassesToShed = static_cast<std::size_t>(ShedClass::kept);
+
+// As a loop over `lanes`, but by TZCNT: the compiler's BSF takes several cycles on AMD's Zen 1
+// to 3. CPUs without TZCNT run this encoding as BSF.
+template <typename Visit>
+void visit_lanes_by_tzcnt(LaneMask lanes, Visit visit) noexcept {
+    for (std::uint64_t bits = lanes.bits(); bits != 0; bits &= bits - 1) {
+        std::uint64_t lane = bits;
+        asm("tzcnt %0, %0" : "+r"(lane) : : "cc");
+        visit(lane);
+    }
+}
+
+// The last `most` of the lanes, by a binary search without branches.
+LaneMask last_lanes(LaneMask lanes, unsigned most) noexcept {
+    if (lanes.count() <= most) {
+        return lanes;
+    }
+    unsigned last_left_out = 0;
+    for (unsigned step = kBurstMax / 2; step > 0; step /= 2) {
+        const bool too_many = LaneMask(lanes.bits() >> (last_left_out + step)).count() > most;
+        last_left_out += step * static_cast<unsigned>(too_many);
+    }
+    return lanes - LaneMask::first(last_left_out + 1);
+}
 
 }  // namespace
 
@@ -20,92 +46,118 @@ constexpr unsigned kGoes = 0x80;  // marks the class of a frame that take_surplu
 RxBacklog::RxBacklog(std::uint32_t ring_frames)
     : half_(ring_frames / 2),
       look_after_(ring_frames == 0 ? std::numeric_limits<std::uint64_t>::max() : ring_frames / 4),
-      slots_(2 * (2 * half_ + 2 * kBurstMax)),
+      slots_(kFront + 2 * (2 * half_ + 2 * kBurstMax)),
       classifier_(ring_frames),
       frames_(std::make_unique<rte_mbuf*[]>(slots_)),
-      classes_(std::make_unique<ShedClass[]>(slots_)) {}
+      marks_(std::make_unique<ShedMark[]>(slots_ + kBurstMax)),
+      chosen_(std::make_unique<LaneMask[]>(slots_ / kBurstMax)) {}
 
-void RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept {
+bool RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept {
     const std::uint32_t most = pool_is_short ? 0 : half_ + std::min(spared(), half_);
     while (size() < most + kBurstMax) {
         if (tail_ + kBurstMax > slots_) {
-            std::copy(&frames_[head_], frames_.get() + tail_, frames_.get());
-            std::copy(&classes_[head_], classes_.get() + classified_, classes_.get());
-            classified_ -= head_;
-            tail_ -= head_;
-            head_ = 0;
+            std::copy(&frames_[head_], frames_.get() + tail_, &frames_[kFront]);
+            std::copy(&marks_[head_], &marks_[classified_], &marks_[kFront]);
+            classified_ -= head_ - kFront;
+            tail_ -= head_ - kFront;
+            head_ = kFront;
         }
         const unsigned count = receive_frames(ethdev, queue, &frames_[tail_], kBurstMax);
-        if (count == 0) {
-            return;
-        }
         tail_ += count;
+        // In a flood a frame arrives during each poll, so no poll is ever empty.
+        if (count == 0 || (count < full_poll_ && size() > most)) {
+            return false;
+        }
+        full_poll_ = std::clamp(count, full_poll_, kBurstMax / 2);
     }
+    return true;
 }
 
 std::span<rte_mbuf* const> RxBacklog::take_oldest(unsigned most) noexcept {
     const std::span<rte_mbuf* const> oldest(frames_.get() + head_, std::min(most, size()));
     const auto end = static_cast<std::uint32_t>(head_ + oldest.size());
-    for (std::uint32_t at = head_; at < std::min(end, classified_); ++at) {
-        --of_class_[static_cast<std::size_t>(classes_[at])];
+    const LaneMask marked = LaneMask::first(std::min(end, classified_) - head_);
+    for (const ShedClass of : kCountedClasses) {
+        of_class_[static_cast<std::size_t>(of)] -=
+            (marked & lanes_marked(&marks_[head_], bit_of(of))).count();
     }
     head_ = end;
     classified_ = std::max(classified_, end);
     if (size() == 0) {
-        since_empty_ = head_ = classified_ = tail_ = 0;
+        since_empty_ = 0;
+        head_ = classified_ = tail_ = kFront;
         classifier_.restart();
     }
     return oldest;
 }
 
-void RxBacklog::classify() noexcept {
-    for (std::uint32_t at = classified_; at < tail_; ++at) {
-        routing::prefetch_line(rte_pktmbuf_mtod(frames_[at], const void*));
-    }
-    for (; classified_ < tail_; ++classified_) {
-        classes_[classified_] = classifier_.next(*frames_[classified_]);
-        ++of_class_[static_cast<std::size_t>(classes_[classified_])];
+void RxBacklog::classify(std::uint32_t now_ms) noexcept {
+    while (classified_ < tail_) {
+        const unsigned count = std::min(tail_ - classified_, kBurstMax);
+        ShedMark* const marks = &marks_[classified_];
+        classifier_.classify({&frames_[classified_], count}, marks, now_ms);
+        for (const ShedClass of : kCountedClasses) {
+            of_class_[static_cast<std::size_t>(of)] +=
+                (LaneMask::first(count) & lanes_marked(marks, bit_of(of))).count();
+        }
+        classified_ += count;
     }
 }
 
-unsigned RxBacklog::take_surplus(std::span<rte_mbuf*, kBurstMax> taken) noexcept {
+RxBacklog::Surplus RxBacklog::take_surplus(std::span<rte_mbuf*, kBurstMax> taken,
+                                           bool with_highest,
+                                           std::uint32_t now_ms) noexcept {
     if (size() <= half_) {
-        return 0;
+        return {};
     }
-    classify();
-    const std::uint32_t surplus = std::min(std::max(size() - spared(), half_) - half_, kBurstMax);
-    // How many of each class must go, and the first of them.
+    classify(now_ms);
+    const std::uint32_t most = std::min(std::max(size() - spared(), half_) - half_, kBurstMax);
+    const auto highest = static_cast<std::size_t>(classifier_.highest());
     ByClass quota{};
     unsigned count = 0;
-    for (std::size_t of = 0; of < static_cast<std::size_t>(ShedClass::kept); ++of) {
-        quota[of] = std::min(of_class_[of], surplus - count);
+    for (std::size_t of = 0; of < kClassesToShed && (with_highest || of < highest); ++of) {
+        quota[of] = std::min(of_class_[of], most - count);
         of_class_[of] -= quota[of];
         count += quota[of];
     }
-    // No branch depends on a frame's class, since the CPU could not predict it.
-    std::uint32_t from = tail_;
-    for (unsigned found = 0; found < count;) {
-        ShedClass& of = classes_[--from];
-        std::uint32_t& left = quota[static_cast<std::size_t>(of)];
-        const unsigned goes = left != 0 ? 1 : 0;
-        of = static_cast<ShedClass>(static_cast<unsigned>(of) | goes * kGoes);
-        left -= goes;
-        found += goes;
+    if (count > 0) {
+        take_newest(quota, count, taken.data());
     }
-    std::array<rte_mbuf*, kBurstMax + 1> victims;
-    unsigned victim = 0;
-    std::uint32_t kept = from;
-    for (; from < tail_; ++from) {
-        const ShedClass of = classes_[from];
-        const unsigned goes = static_cast<unsigned>(of) / kGoes;
-        victims[victim] = frames_[kept] = frames_[from];
-        classes_[kept] = of;
-        victim += goes;
-        kept += 1 - goes;
+    return {.count = count, .has_highest = quota[highest] != 0};
+}
+
+// Takes the newest `quota` frames of each class, `count` in all, and closes the gaps. It works on
+// blocks of kBurstMax slots, since the CPU could not predict a branch on one frame's class.
+void RxBacklog::take_newest(ByClass quota, unsigned count, rte_mbuf** taken) noexcept {
+    rte_mbuf** const frames = frames_.get();
+    ShedMark* const marks = marks_.get();
+    std::size_t from = tail_;
+    std::size_t blocks = 0;
+    for (unsigned found = 0; found < count; found += chosen_[blocks++].count()) {
+        from -= kBurstMax;
+        LaneMask chosen;
+        for (std::size_t of = 0; of < kClassesToShed; ++of) {
+            if (quota[of] != 0) {
+                const LaneMask lanes = last_lanes(
+                    lanes_marked(marks + from, bit_of(static_cast<ShedClass>(of))), quota[of]);
+                quota[of] -= lanes.count();
+                chosen |= lanes;
+            }
+        }
+        chosen_[blocks] = chosen;
     }
-    std::copy_n(victims.begin(), count, taken.begin());
-    classified_ = tail_ = kept;
-    return count;
+    const unsigned first_gap = *chosen_[blocks - 1].begin();
+    std::size_t to = from + first_gap;
+    for (LaneMask moved = LaneMask::range(first_gap, kBurstMax); blocks > 0; from += kBurstMax) {
+        const LaneMask chosen = chosen_[--blocks];
+        visit_lanes_by_tzcnt(chosen, [&](std::size_t lane) { *taken++ = frames[from + lane]; });
+        visit_lanes_by_tzcnt(moved - chosen, [&](std::size_t lane) {
+            frames[to] = frames[from + lane];
+            marks[to++] = marks[from + lane];
+        });
+        moved = LaneMask::first(kBurstMax);
+    }
+    classified_ = tail_ -= count;
 }
 
 }  // namespace posthaste::dataplane

@@ -16,7 +16,7 @@
 #include <memory>
 #include <span>
 
-#include "dataplane/overload/shed.h"
+#include "dataplane/overload/shed_class.h"
 
 namespace posthaste::dataplane {
 
@@ -37,19 +37,31 @@ class alignas(64) RxBacklog {
 
     // Polls the queue until it is empty, or a whole burst is surplus. The memory plan has no
     // buffers for this, since most drivers leave some of theirs unused. So while `pool_is_short`,
-    // it stops at one burst.
-    void read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept;
+    // it stops at one burst. Returns whether the queue may have more frames.
+    bool read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept;
 
-    // Takes the oldest frames. They are valid until the next call of read_ahead().
+    // Takes the oldest frames, at most kBurstMax. They are valid until the next read_ahead().
     [[nodiscard]] std::span<rte_mbuf* const> take_oldest(unsigned most) noexcept;
-    // Takes messages of the surplus: the newest ones of the lowest classes. Returns
-    // their number, which is 0 if there is no surplus, or if all frames are to be kept.
-    [[nodiscard]] unsigned take_surplus(std::span<rte_mbuf*, kBurstMax> taken) noexcept;
+
+    struct Surplus {
+        unsigned count = 0;        // 0: there is none, or all frames are to be kept
+        bool has_highest = false;  // some are of the highest class that has arrived lately
+    };
+
+    // Takes messages of the surplus: the newest ones of the lowest classes. Those of the highest
+    // class that has arrived lately are taken only `with_highest`.
+    [[nodiscard]] Surplus take_surplus(std::span<rte_mbuf*, kBurstMax> taken,
+                                       bool with_highest,
+                                       std::uint32_t now_ms) noexcept;
 
   private:
     using ByClass = std::array<std::uint32_t, static_cast<std::size_t>(ShedClass::spared) + 1>;
 
-    void classify() noexcept;
+    // The first slot in use. Marks are read in blocks that may begin before the oldest frame.
+    static constexpr std::uint32_t kFront = kBurstMax;
+
+    void classify(std::uint32_t now_ms) noexcept;
+    void take_newest(ByClass quota, unsigned count, rte_mbuf** taken) noexcept;
 
     // Among the frames that have a class.
     [[nodiscard]] std::uint32_t spared() const noexcept {
@@ -60,13 +72,15 @@ class alignas(64) RxBacklog {
     std::uint64_t look_after_;  // frames without an empty poll
     std::uint64_t since_empty_ = 0;
     std::uint32_t slots_;
-    std::uint32_t head_ = 0;
-    std::uint32_t classified_ = 0;  // frames from head_ up to here have a class
-    std::uint32_t tail_ = 0;
-    ByClass of_class_{};
+    unsigned full_poll_ = 0;  // a poll with fewer frames has emptied the queue
+    std::uint32_t head_ = kFront;
+    std::uint32_t classified_ = kFront;  // frames from head_ up to here have a class
+    std::uint32_t tail_ = kFront;
+    ByClass of_class_{};  // `kept` is not counted
     ShedClassifier classifier_;
     std::unique_ptr<rte_mbuf*[]> frames_;
-    std::unique_ptr<ShedClass[]> classes_;
+    std::unique_ptr<ShedMark[]> marks_;
+    std::unique_ptr<LaneMask[]> chosen_;  // within take_newest(): by block, the newest first
 };
 
 }  // namespace posthaste::dataplane

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// ShedBudget: limits the share of a worker's time that shedding takes. Without a limit, a flood
-// could keep a worker shedding and never forwarding. Beyond the limit, frames are lost in the full
-// ring, whatever their priority. Times are TSC cycles. Owned by one worker.
+// ShedBudget: limits the share of a worker's time for shedding the highest priority that arrives.
+// That saves no message, so it must not lower the rate much. Beyond the limit, frames are lost in
+// the full ring. Times are TSC cycles. Owned by one worker.
 #pragma once
 
 #include <algorithm>
@@ -13,21 +13,26 @@ class ShedBudget {
   public:
     static constexpr std::int64_t kShare = 16;    // one part in so many
     static constexpr std::int64_t kSavedMs = 20;  // of shedding, for short floods
+    // Once a flood has used up the saved time, the ring overflows anyway. Shedding then only serves
+    // to send error frames.
+    static constexpr std::int64_t kShareInLongFlood = 256;
 
-    explicit ShedBudget(std::uint64_t cycles_per_ms) noexcept
-        : most_(static_cast<std::int64_t>(cycles_per_ms) * kSavedMs * kShare) {}
+    explicit ShedBudget(std::uint64_t cycles_per_ms, std::int64_t saved_ms = kSavedMs) noexcept
+        : most_(static_cast<std::int64_t>(cycles_per_ms) * saved_ms * kShare) {}
 
     [[nodiscard]] bool allows(std::uint64_t tsc) noexcept {
         const auto elapsed = std::min(tsc - last_tsc_, static_cast<std::uint64_t>(most_));
         left_ = std::min(left_ + static_cast<std::int64_t>(elapsed), most_);
         last_tsc_ = tsc;
+        in_long_flood_ = left_ <= (in_long_flood_ ? most_ / 16 : 0);
         return left_ > 0;
     }
 
     // Shedding has gone on from the last call of allows() until now.
     void spend(std::uint64_t tsc) noexcept {
+        const std::int64_t share = in_long_flood_ ? kShareInLongFlood : kShare;
         // A worker that lost its CPU meanwhile has not spent that time.
-        left_ -= std::min(static_cast<std::int64_t>(tsc - last_tsc_) * kShare, most_ / 64);
+        left_ -= std::min(static_cast<std::int64_t>(tsc - last_tsc_) * share, most_ / 64);
     }
 
   private:
@@ -35,6 +40,7 @@ class ShedBudget {
     std::int64_t most_;
     std::int64_t left_ = 0;
     std::uint64_t last_tsc_ = 0;
+    bool in_long_flood_ = false;
 };
 
 }  // namespace posthaste::dataplane

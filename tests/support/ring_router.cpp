@@ -106,6 +106,11 @@ RingRouter::RingRouter(const RingRouterOptions& options) : qsbr_(options.workers
         WorkerOptions worker = options.worker;
         controlplane::assign_queues(worker, id, config, device_queues(options));
         worker.pool = pool_;
+        for (RxQueue& rx : worker.rx) {
+            if (rx.port == kEdge) {
+                rx.vlans = options.edge_vlans;
+            }
+        }
         workers_.push_back(
             std::make_unique<Worker>(worker,
                                      *forwarding_,

@@ -35,7 +35,8 @@ struct RingRouterOptions {
     // The rest of the worker's options; rx and tx are filled in.
     dataplane::WorkerOptions worker = default_worker_options();
     routing::ResolverOptions resolver = default_resolver_options();
-    std::uint32_t stripes = 0;  // of the Fib; 0: as the router has them
+    std::uint32_t stripes = 0;                      // of the Fib; 0: as the router has them
+    std::vector<dataplane::VlanPort> edge_vlans{};  // further ports that receive from kEdge's ring
 };
 
 class RingRouter {

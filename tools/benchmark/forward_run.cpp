@@ -72,10 +72,15 @@ void ForwardRun::add_scenarios() {
                                 }});
     }
     if (options_.overload) {
-        const std::size_t first = scenarios.size() - 2;
+        const std::size_t first = scenarios.size() - (options_.one_priority ? 2 : 3);
         overload_.emplace(rig_, first, cycles_, !options_.one_priority);
         contestants_[first].repetition = [this] { return overload_->highest(); };
         contestants_[first + 1].repetition = [this] { return overload_->overloaded(); };
+        if (!options_.one_priority) {
+            contestants_[first + 2].repetition = [this] {
+                return overload_->overloaded_with_one_priority();
+            };
+        }
     }
     if (options_.ingress == "edge" && options_.senders == "one") {
         report_.notes.emplace_back(

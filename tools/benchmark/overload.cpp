@@ -47,7 +47,7 @@ std::uint16_t count_priorities(std::uint16_t /*port*/,
 
 }  // namespace
 
-std::array<Scenario, 2> overload_scenarios(const Scenario& base, bool mixed) {
+std::vector<Scenario> overload_scenarios(const Scenario& base, bool mixed) {
     Scenario highest = base;
     highest.traffic.kinds.clear();
     for (const PriorityPart& part : kPriorityParts) {
@@ -64,7 +64,13 @@ std::array<Scenario, 2> overload_scenarios(const Scenario& base, bool mixed) {
     highest.config.dataplane.shed = false;
     overloaded.key = "overload";
     overloaded.title = "twice that offered, delivered";
-    return {highest, overloaded};
+    if (!mixed) {
+        return {highest, overloaded};
+    }
+    Scenario of_one_priority = overload_scenarios(base, false).back();
+    of_one_priority.key = "overload_one_priority";
+    of_one_priority.title = "the same with one priority";
+    return {highest, overloaded, of_one_priority};
 }
 
 Rig::Turned OverloadRun::forward_counting(ByPriority& delivered) {
@@ -88,11 +94,28 @@ double OverloadRun::highest() {
     return turned.ns_per_frame();
 }
 
-double OverloadRun::overloaded() {
-    rig_.select(first_ + 1);
-    const RingFill& ring = rig_.ring().fill();
+void OverloadRun::begin_flood(std::size_t scenario) {
+    rig_.select(scenario);
     rig_.ring().offer(kOfferedLoad * highest_per_cycle_);
     rig_.warm_up(cycles_);
+}
+
+void OverloadRun::end_flood() {
+    rig_.ring().offer(0);
+    rig_.run_until_idle();  // the next scenario clears all buffers
+}
+
+double OverloadRun::overloaded_with_one_priority() {
+    begin_flood(first_ + 2);
+    ByPriority delivered{};
+    const Rig::Turned turned = forward_counting(delivered);
+    end_flood();
+    return turned.ns_per_frame();
+}
+
+double OverloadRun::overloaded() {
+    begin_flood(first_ + 1);
+    const RingFill& ring = rig_.ring().fill();
     const RingFill before = ring;
     ByPriority delivered{};
     const Rig::Turned turned = forward_counting(delivered);
@@ -105,8 +128,7 @@ double OverloadRun::overloaded() {
         delivered_[i].push_back(static_cast<double>(delivered[part.priority]) /
                                 (offered * part.tenths / 10));
     }
-    rig_.ring().offer(0);
-    rig_.run_until_idle();  // the next scenario clears all buffers
+    end_flood();
     return turned.ns_per_frame();
 }
 
@@ -114,11 +136,17 @@ void OverloadRun::add_results(Report& report) const {
     report.ratios.push_back({"overload_rate",
                              "twice the load: rate delivered, to the highest rate",
                              median_ratio(*report.row("priorities"), *report.row("overload")),
-                             0.9});
+                             mixed_ ? 0.5 : 0.9});
     if (mixed_) {
         report.ratios.push_back({"overload_high_share",
                                  "twice the load: share of the high priority delivered",
-                                 median(delivered_.back())});
+                                 median(delivered_.back()),
+                                 0.95});
+        report.ratios.push_back(
+            {"overload_one_priority_rate",
+             "twice the load, one priority: rate, to the highest rate",
+             median_ratio(*report.row("priorities"), *report.row("overload_one_priority")),
+             0.9});
     }
     std::string note = "twice the load, share of the offered frames:";
     const auto add = [&report, &note](const std::string& key, const std::vector<double>& shares) {

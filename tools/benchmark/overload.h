@@ -13,8 +13,9 @@
 namespace posthaste::tools {
 
 // The frames of `base` from the clocked ring; if `mixed`, with low, normal and high priority. In
-// the first scenario the ring is always full, and nothing is shed.
-[[nodiscard]] std::array<Scenario, 2> overload_scenarios(const Scenario& base, bool mixed);
+// the first scenario the ring is always full, and nothing is shed. The second has twice that load.
+// If `mixed`, a third has that load with one priority.
+[[nodiscard]] std::vector<Scenario> overload_scenarios(const Scenario& base, bool mixed);
 
 class OverloadRun {
   public:
@@ -22,17 +23,20 @@ class OverloadRun {
     OverloadRun(Rig& rig, std::size_t first, std::uint64_t cycles, bool mixed) noexcept
         : rig_(rig), first_(first), cycles_(cycles), mixed_(mixed) {}
 
-    // One repetition each; nanoseconds per delivered frame. overloaded() offers twice the rate of
+    // One repetition each; nanoseconds per delivered frame. The last two offer twice the rate of
     // the last highest().
     [[nodiscard]] double highest();
     [[nodiscard]] double overloaded();
+    [[nodiscard]] double overloaded_with_one_priority();  // only if `mixed`
 
-    // The ratios, and the fate of the offered frames. The report must have both rows.
+    // The ratios, and the fate of the offered frames. The report must have all rows.
     void add_results(Report& report) const;
 
   private:
     using ByPriority = std::array<std::uint64_t, 16>;
 
+    void begin_flood(std::size_t scenario);
+    void end_flood();
     Rig::Turned forward_counting(ByPriority& delivered);
 
     Rig& rig_;

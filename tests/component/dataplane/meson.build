@@ -12,6 +12,7 @@ test(
       'burst_tracer_test.cpp',
       'capability_test.cpp',
       'error_flags_test.cpp',
+      'flood_test.cpp',
       'flow_entries_test.cpp',
       'fan_out_test.cpp',
       'flow_lookup_test.cpp',

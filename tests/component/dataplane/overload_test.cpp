@@ -214,6 +214,15 @@ TEST_P(overload, a_higher_priority_of_another_sender_ends_the_sparing) {
     EXPECT_GT(router.drops(kEdge, routing::Drop::shed), 0U);
 }
 
+TEST_P(overload, a_sender_is_spared_among_a_few_frames_of_others) {
+    for (unsigned i = 0; i < kRxRing / 8 - 1; ++i) {
+        offer_of_stranger(kNormal, kAcknowledge, i);
+        offer(kNormal, 7, kAcknowledge);
+    }
+    router.turn();
+    EXPECT_EQ(router.drops(kEdge, routing::Drop::shed), 0U);
+}
+
 INSTANTIATE_TEST_SUITE_P(
     whatever_the_bursts,
     overload,

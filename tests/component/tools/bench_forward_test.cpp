@@ -162,7 +162,8 @@ TEST(bench_forward, accounts_for_the_frames_that_overload_a_worker) {
     EXPECT_NEAR(delivered + share("missed_by_full_ring"),
                 1,
                 65 / report["overload"].at("offered_frames").get<double>());
-    EXPECT_EQ(report["ratios"].at("overload_rate")["goal"], 0.9);
+    EXPECT_EQ(report["ratios"].at("overload_rate")["goal"], 0.5);
+    EXPECT_EQ(report["ratios"].at("overload_one_priority_rate")["goal"], 0.9);
     EXPECT_NEAR(report["ratios"].at("overload_high_share")["value"].get<double>(),
                 share("high_delivered"),
                 0.001);

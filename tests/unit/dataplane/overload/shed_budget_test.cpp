@@ -5,22 +5,37 @@
 
 using posthaste::dataplane::ShedBudget;
 
-TEST(shed_budget, an_endless_flood_leaves_most_of_the_time_for_forwarding) {
-    constexpr std::uint64_t kCyclesPerMs = 1'000;
-    ShedBudget budget(kCyclesPerMs);
-    std::uint64_t now = 1'000'000;
+namespace {
+
+constexpr std::uint64_t kBudgetCyclesPerMs = 1'000;
+
+// The share of 100 s that goes to shedding, if the worker forwards for `between` cycles each time.
+double share_of_shedding(ShedBudget& budget, std::uint64_t& now, std::uint64_t between) {
+    constexpr std::uint64_t kCycles = 100'000 * kBudgetCyclesPerMs;
     std::uint64_t shedding = 0;
-    const std::uint64_t end = now + 10'000 * kCyclesPerMs;
-    while (now < end) {
-        const bool sheds = budget.allows(now);
-        now += sheds ? 7 : 50;
-        if (sheds) {
-            budget.spend(now);
-            shedding += 7;
+    for (const std::uint64_t end = now + kCycles; now < end; now += between) {
+        if (budget.allows(now)) {
+            budget.spend(now += 10);
+            shedding += 10;
         }
     }
-    EXPECT_NEAR(
-        static_cast<double>(shedding) / (10'000 * kCyclesPerMs), 1.0 / ShedBudget::kShare, 0.01);
+    return static_cast<double>(shedding) / kCycles;
+}
+
+}  // namespace
+
+TEST(shed_budget, an_endless_flood_leaves_most_of_the_time_for_forwarding) {
+    ShedBudget budget(kBudgetCyclesPerMs);
+    std::uint64_t now = 1'000'000;
+    EXPECT_NEAR(share_of_shedding(budget, now, 50), 1.0 / ShedBudget::kShareInLongFlood, 0.001);
+}
+
+TEST(shed_budget, a_surplus_that_takes_less_than_a_sixteenth_is_shed_also_after_a_flood) {
+    ShedBudget budget(kBudgetCyclesPerMs);
+    std::uint64_t now = 1'000'000;
+    share_of_shedding(budget, now, 50);
+    now += 30 * kBudgetCyclesPerMs;
+    EXPECT_NEAR(share_of_shedding(budget, now, 160), 1.0 / 17, 0.001);
 }
 
 TEST(shed_budget, a_pause_of_the_worker_does_not_stop_shedding) {

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Classifies frames for shedding. Under overload this runs for every frame that arrives, so it
+// reads a few bytes of each and verifies nothing. Runs on the lcore.
+#pragma once
+
+#include <rte_mbuf_core.h>
+
+#include <array>
+#include <cstdint>
+#include <span>
+
+#include "dataplane/burst/lane_mask.h"
+#include "routing/frame/message.h"
+
+namespace posthaste::dataplane {
+
+// Messages of a lower class are shed first. Critical messages and all other frames are `kept`.
+// Frames that are `spared` are kept too, and do not count as waiting, so no other frame is shed for
+// them.
+enum class ShedClass : std::uint8_t { low, normal, high, kept, spared };
+
+// By the frame's priority alone; never `spared`.
+[[nodiscard]] ShedClass shed_class_of(const rte_mbuf& frame) noexcept;
+
+// The header of a frame that looks like a message; null for all others.
+[[nodiscard]] const routing::WireHeader* apparent_message(const rte_mbuf& frame) noexcept;
+
+// One byte for each classified frame. A message has the bit of its class, and its flags
+// `acknowledge` and `report`. Other frames have no bit, unless they are spared.
+enum class ShedMark : std::uint8_t {};
+
+[[nodiscard]] constexpr unsigned bit_of(ShedClass of) noexcept {
+    return 1U << static_cast<unsigned>(of);
+}
+
+// The lanes whose mark has this bit. Reads kBurstMax marks.
+[[nodiscard]] inline LaneMask lanes_marked(const ShedMark* marks, unsigned bit) noexcept {
+    std::uint64_t lanes = 0;
+    for (unsigned at = 0; at < kBurstMax; at += 16) {
+        const __m128i some = _mm_loadu_si128(reinterpret_cast<const __m128i*>(marks + at));
+        const int set = _mm_movemask_epi8(_mm_slli_epi16(some, 7 - std::countr_zero(bit)));
+        lanes |= std::uint64_t{static_cast<std::uint32_t>(set)} << at;
+    }
+    return LaneMask(lanes);
+}
+
+// For a classified message. The classifier notes its flags in the mbuf, in place of the RSS hash.
+[[nodiscard]] inline bool asks_for_error(const rte_mbuf& frame) noexcept {
+    return (frame.hash.usr & routing::flag::want_error) != 0;
+}
+
+// Classifies the frames of one queue in their order, and spares those that are no sign of overload.
+//
+// A sender that waits for reports keeps a window of frames on their way, which may exceed any ring.
+// Shedding them would gain nothing, since the sender slows down by itself when frames wait. Many
+// such senders can still overload a queue, so only the one with most frames is spared. So is the
+// receiver with most reports, which answer such a window.
+class ShedClassifier {
+  public:
+    static constexpr std::uint32_t kRememberedMs = 5'000;
+
+    // A message of a higher priority ends the sparing of the sender for `ring_frames` frames.
+    explicit ShedClassifier(std::uint32_t ring_frames) noexcept : ring_frames_(ring_frames) {}
+
+    // Marks at most kBurstMax frames. `marks` must have room for kBurstMax.
+    void classify(std::span<rte_mbuf* const> frames,
+                  ShedMark* marks,
+                  std::uint32_t now_ms) noexcept;
+
+    // The highest class of a message in the kRememberedMs before the last call of classify().
+    [[nodiscard]] ShedClass highest() const noexcept {
+        return static_cast<ShedClass>(std::bit_width(recent_ >> 1));
+    }
+
+    // Call it when no frame waits. It ends all sparing; highest() stays.
+    void restart() noexcept;
+
+  private:
+    struct Vote {
+        routing::AgentId leader{};
+        std::uint32_t lead = 0;  // of its frames over those of all others
+    };
+
+    using Headers = std::array<const routing::WireHeader*, kBurstMax>;
+
+    void remember(LaneMask all, const ShedMark* marks, std::uint32_t now_ms) noexcept;
+    [[nodiscard]] LaneMask of_leader(Vote& vote,
+                                     LaneMask lanes,
+                                     const Headers& headers) const noexcept;
+    [[nodiscard]] LaneMask of_spared_agents(LaneMask all,
+                                            const ShedMark* marks,
+                                            const Headers& headers) noexcept;
+
+    std::uint32_t ring_frames_;
+    Vote senders_;
+    Vote receivers_;
+    ShedClass of_sender_ = ShedClass::kept;  // of the leading sender's last message
+    std::uint32_t outranked_ = 0;            // for so many more frames
+    unsigned recent_ = 0;                    // the bits of the remembered classes
+    std::array<std::uint32_t, static_cast<std::size_t>(ShedClass::spared)> seen_ms_{};  // by class
+};
+
+}  // namespace posthaste::dataplane
