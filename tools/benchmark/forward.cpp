@@ -8,43 +8,22 @@
 #include <cstdio>
 #include <vector>
 
+#include "dataplane/fast_path/fast_path.h"
 #include "tools/benchmark/eal.h"
+#include "tools/benchmark/forward_json.h"
 #include "tools/benchmark/forward_plan.h"
 #include "tools/benchmark/forward_run.h"
 #include "tools/benchmark/machine.h"
+#include "tools/benchmark/plain_loops.h"
 #include "tools/benchmark/replay_files.h"
 #include "tools/benchmark/report.h"
 #include "tools/benchmark/rig.h"
+#include "tools/benchmark/slices.h"
 #include "tools/benchmark/variants.h"
 
 namespace posthaste::tools {
 
 namespace {
-
-nlohmann::ordered_json options_of(const ForwardOptions& options) {
-    return {{"agents", options.agents},
-            {"ingress", options.ingress},
-            {"egress", options.egress},
-            {"ip", options.ip},
-            {"senders", options.senders},
-            {"burst", *options.burst},
-            {"payload_bytes", *options.payload},
-            {"core", options.core},
-            {"hugepages", options.hugepages},
-            {"repeat", options.repeat},
-            {"seconds", *options.seconds},
-            {"address", options.address},
-            {"strategy", options.strategy},
-            {"capabilities", options.capabilities},
-            {"providers", options.providers},
-            {"ini", options.ini},
-            {"traffic", options.traffic},
-            {"variants", options.variants},
-            {"workers", options.workers},
-            {"overload", options.overload},
-            {"one_priority", options.one_priority},
-            {"replay_frames", options.replay_frames}};
-}
 
 std::string heading_of(const ForwardOptions& options) {
     std::array<char, 256> text;
@@ -52,7 +31,7 @@ std::string heading_of(const ForwardOptions& options) {
                   text.size(),
                   "forward: %u agents, uniform, %s to %s, IPv%u, %s sender%s, bursts of %u, "
                   "%u byte payload, checksum on, %s pages\n"
-                  "%u repetitions of %.2f s, core %u",
+                  "%u repetitions of %.2f s in slices of %.0f ms, core %u, %s",
                   options.agents,
                   options.ingress.c_str(),
                   options.egress.c_str(),
@@ -64,8 +43,15 @@ std::string heading_of(const ForwardOptions& options) {
                   options.hugepages ? "2 MiB" : "4 KiB",
                   options.repeat,
                   *options.seconds,
-                  options.core);
+                  1e3 * Schedule::sliced(options.repeat, *options.seconds).seconds,
+                  options.core,
+                  options.vector_lanes == 16  ? "vectors of 16 frames (AVX-512)"
+                  : options.vector_lanes == 8 ? "vectors of 8 frames (AVX2)"
+                                              : "no fast path");
     std::string heading = text.data();
+    if (dataplane::widest_vector_lanes() < 16) {
+        heading += "; this processor lacks AVX-512";
+    }
     if (options.has_requests()) {
         heading += "\nrequests, replies and reports in equal parts; " +
                    std::to_string(options.capabilities) + " capabilities of " +
@@ -117,17 +103,52 @@ void add_scenario_options(CLI::App& command, ForwardOptions& options) {
                      "also measure an edge port that demands keys, and one that demands tags");
 }
 
+// Options that choose what the router is compared with, and how it runs.
+void add_comparison_options(CLI::App& command, ForwardOptions& options) {
+    command.add_option(
+        "--l3fwd", options.l3fwd, "DPDK's l3fwd, as tools/bench forward compiles it; or off");
+    command
+        .add_option("--reference-worker",
+                    options.reference_worker,
+                    "forward-worker of another build, which runs each scenario, too")
+        ->check(CLI::ExistingFile);
+    command
+        .add_option("--vector-lanes",
+                    options.vector_lanes,
+                    "frames in a vector: 8 for AVX2, 16 for AVX-512; 0: the most that the CPU has")
+        ->capture_default_str()
+        ->check(CLI::IsMember({0U, 8U, 16U}));
+    command
+        .add_option("--counted-frames",
+                    options.counted_frames,
+                    "frames whose instructions are counted; 0: none")
+        ->capture_default_str()
+        ->check(CLI::Range(0U, 100'000U))
+        ->take_last();
+}
+
+tl::expected<ForwardOptions, std::string> with_vector_lanes(ForwardOptions options) {
+    const unsigned widest = dataplane::widest_vector_lanes();
+    if (options.vector_lanes > widest) {
+        return tl::unexpected("--vector-lanes: this processor has at most " +
+                              std::to_string(widest));
+    }
+    options.vector_lanes = options.vector_lanes == 0 ? widest : options.vector_lanes;
+    return options;
+}
+
 }  // namespace
 
 void add_forward(CLI::App& app, ForwardOptions& options) {
     CLI::App* const command = app.add_subcommand("forward",
                                                  "One worker between two net_null ports, real "
                                                  "headers written into every frame, in turn with "
-                                                 "dpdk-testpmd");
+                                                 "l3fwd and dpdk-testpmd");
     const auto add = [command](const char* name, auto& value, const char* help) {
         return command->add_option(name, value, help)->capture_default_str();
     };
     add_scenario_options(*command, options);
+    add_comparison_options(*command, options);
     add("--agents", options.agents, "agents in the table")->check(CLI::Range(1U, 50'000'000U));
     command
         ->add_option("--seconds", options.seconds, "length of one repetition: 1, with variants 0.2")
@@ -186,7 +207,7 @@ void add_forward(CLI::App& app, ForwardOptions& options) {
 }
 
 tl::expected<std::string, std::string> run_forward(const ForwardOptions& given) {
-    const auto plan = plan_forward(given);
+    const auto plan = with_vector_lanes(given).and_then(plan_forward);
     if (!plan.has_value()) {
         return tl::unexpected(plan.error());
     }
@@ -203,8 +224,10 @@ tl::expected<std::string, std::string> run_forward(const ForwardOptions& given) 
         return tl::unexpected(std::string("--workers 2 needs two processors"));
     }
     const auto second_core = options.workers == 2 ? std::optional(other_core) : std::nullopt;
-    if (auto started =
-            start_eal(options.core, options.hugepages, plan->rig.eal_bytes(), second_core);
+    const std::uint64_t bytes =
+        plan->rig.eal_bytes() +
+        (options.has_requests() ? plain_loops_bytes(plan->rig.population) : 0);
+    if (auto started = start_eal(options.core, options.hugepages, bytes, second_core);
         !started.has_value()) {
         return tl::unexpected(started.error());
     }

@@ -29,6 +29,10 @@ struct ForwardOptions {
     unsigned ip = 4;
     std::string senders = "one";
     std::string testpmd = "dpdk-testpmd";  // "off": without
+    std::string l3fwd = "off";
+    std::string reference_worker;     // forward-worker of another build; empty: without
+    unsigned vector_lanes = 0;        // 0: the most that the CPU has
+    unsigned counted_frames = 1'000;  // for the instructions; 0: no count
     unsigned core = 0;
     std::string address = "agent";  // or any, all: to capabilities, beside agents
     std::string strategy = "sticky";

@@ -45,6 +45,7 @@ Scenario plain_scenario(const ForwardOptions& options, controlplane::Config conf
         .key = std::string(kPlainKey), .title = "whole router", .config = std::move(config)};
     plain.layout.family = options.ip == 6 ? routing::Family::ipv6 : routing::Family::ipv4;
     plain.layout.remote = options.egress == "fabric";
+    plain.vector_lanes = options.vector_lanes;
     plain.config.eal.hugepages = options.hugepages;
     plain.config.dataplane.burst =
         static_cast<std::uint16_t>(options.burst.value_or(plain.config.dataplane.burst));

@@ -7,11 +7,14 @@
 #include <array>
 #include <cstdio>
 #include <functional>
-#include <optional>
+#include <iterator>
 #include <vector>
 
+#include "tools/benchmark/forward_json.h"
 #include "tools/benchmark/overload.h"
-#include "tools/benchmark/testpmd.h"
+#include "tools/benchmark/rivals.h"
+#include "tools/benchmark/slices.h"
+#include "tools/benchmark/variants.h"
 
 namespace posthaste::tools {
 
@@ -20,35 +23,30 @@ namespace {
 constexpr double kFanOutRate = 29;   // Mframes/s to 16 receivers each: the same, as published
 constexpr double kRivalRate = 12.5;  // Mframes/s: a hardware message router, as published
 
-// One of the contenders that are measured in turn. A repetition returns nanoseconds per frame.
-struct Contestant {
-    std::string key;
-    std::string title;
-    std::function<tl::expected<double, std::string>()> repetition;
-};
-
+// Measures one scenario after the other. Each alternates with the rows that it is compared with.
 class ForwardRun {
   public:
     ForwardRun(const ForwardPlan& plan, unsigned other_core, Rig& rig)
-        : plan_(plan),
-          options_(plan.options),
-          other_core_(other_core),
-          rig_(rig),
-          cycles_(static_cast<std::uint64_t>(*options_.seconds *
-                                             static_cast<double>(rte_get_tsc_hz()))) {
-        add_scenarios();
-        add_parts();
-        add_testpmd();
-    }
+        : plan_(plan), options_(plan.options), other_core_(other_core), rig_(rig) {}
 
     tl::expected<Report, std::string> run();
 
   private:
-    void add_scenarios();
-    void add_parts();
-    void add_testpmd();
-    void add_ratios();
-    void add_ratios_to_testpmd();
+    // Rows that alternate, and the ratios between them.
+    struct Group {
+        std::vector<Contestant> contestants;
+        std::vector<Comparison> comparisons;
+    };
+
+    tl::expected<void, std::string> start_reference();
+    tl::expected<Group, std::string> load_group(std::size_t scenario);
+    tl::expected<void, std::string> add_reference(const Scenario& scenario, Group& group);
+    tl::expected<Report, std::string> measure(const Group& group, const Schedule& schedule);
+    tl::expected<void, std::string> measure_scenario(std::size_t scenario);
+    tl::expected<void, std::string> measure_overload(std::size_t first);
+    void add_gains(const Report& slices);
+    void add_counters(std::size_t scenario);
+    void add_absolute_figures();
     void add_stages(std::size_t scenario);
     void add_settings();
 
@@ -56,161 +54,197 @@ class ForwardRun {
     const ForwardOptions& options_;
     unsigned other_core_;
     Rig& rig_;
-    std::uint64_t cycles_;
-    std::optional<OverloadRun> overload_;
-    std::vector<Contestant> contestants_;  // the scenarios first, in their order
+    std::unique_ptr<Dialogue> reference_;  // null: none
     Report report_;
 };
 
-void ForwardRun::add_scenarios() {
-    const std::vector<Scenario>& scenarios = rig_.scenarios();
-    for (std::size_t i = 0; i < scenarios.size(); ++i) {
-        contestants_.push_back({scenarios[i].key, scenarios[i].title, [this, i] {
-                                    rig_.select(i);
-                                    rig_.warm_up(cycles_);
-                                    return rig_.forward(cycles_).ns_per_frame();
-                                }});
-    }
-    if (options_.overload) {
-        const std::size_t first = scenarios.size() - (options_.one_priority ? 2 : 3);
-        overload_.emplace(rig_, first, cycles_, !options_.one_priority);
-        contestants_[first].repetition = [this] { return overload_->highest(); };
-        contestants_[first + 1].repetition = [this] { return overload_->overloaded(); };
-        if (!options_.one_priority) {
-            contestants_[first + 2].repetition = [this] {
-                return overload_->overloaded_with_one_priority();
-            };
-        }
-    }
+tl::expected<Report, std::string> ForwardRun::run() {
     if (options_.ingress == "edge" && options_.senders == "one") {
         report_.notes.emplace_back(
             "All frames come from one agent, which a router looks up once for those in a row.");
     }
-}
-
-void ForwardRun::add_parts() {
-    contestants_.push_back({"io", "receive, write, send", [this] {
-                                rig_.select(0);
-                                return rig_.pass(cycles_).ns_per_frame();
-                            }});
-    contestants_.push_back({"generator", "write, which all above include", [this] {
-                                rig_.select(0);
-                                return rig_.generate(cycles_ / 4).ns_per_frame();
-                            }});
-}
-
-void ForwardRun::add_testpmd() {
-    if (options_.testpmd == "off") {
-        return;
+    const std::size_t overloads = !options_.overload ? 0 : options_.one_priority ? 2 : 3;
+    const std::size_t sliced = rig_.scenarios().size() - overloads;
+    auto done = start_reference();
+    for (std::size_t i = 0; done.has_value() && i < sliced; ++i) {
+        done = measure_scenario(i);
     }
-    const auto program = find_program(options_.testpmd);
-    if (!program.has_value()) {
-        report_.notes.push_back("no " + options_.testpmd +
-                                " here (Debian: dpdk-dev): its rows left out");
-        return;
+    if (done.has_value() && options_.overload) {
+        done = measure_overload(sliced);
     }
-    TestpmdOptions testpmd;
-    testpmd.program = *program;
-    testpmd.core = options_.core;
-    testpmd.other_core = other_core_;
-    testpmd.frame_bytes = rig_.frame_bytes();
-    testpmd.hugepages = options_.hugepages;
-    testpmd.burst = *options_.burst;
-    testpmd.seconds = *options_.seconds;
-    const auto add = [this, &testpmd](std::string key, std::string title, std::string_view mode) {
-        contestants_.push_back(
-            {std::move(key), std::move(title), [testpmd, mode] {
-                 return run_testpmd(testpmd, mode).map([](double frames) { return 1e9 / frames; });
-             }});
-    };
-    for (const std::string_view mode : kTestpmdModes) {
-        if (!options_.has_requests() || mode == "io" || mode == "csum") {
-            add("testpmd_" + std::string(mode), "testpmd " + std::string(mode), mode);
-        }
+    if (done.has_value() && reference_ != nullptr) {
+        done = reference_->ask("close").map([](const std::string&) {});
     }
-    if (options_.workers == 2) {
-        testpmd.two_cores = true;
-        add("testpmd_csum_two_cores", "testpmd csum, two cores", "csum");
+    if (!done.has_value()) {
+        return tl::unexpected(done.error());
     }
-    report_.notes.emplace_back(
-        "testpmd does not write its frames: they stay what its txonly mode made of them once. "
-        "Its csum mode sums the IPv4 header; the UDP checksum of those frames is absent.");
-}
-
-// Measured in turn, so that noise affects all of them.
-tl::expected<Report, std::string> ForwardRun::run() {
-    for (const Contestant& contestant : contestants_) {
-        report_.rows.push_back({contestant.key, contestant.title, {}});
-    }
-    for (unsigned i = 0; i < options_.repeat; ++i) {
-        for (std::size_t c = 0; c < contestants_.size(); ++c) {
-            const auto ns = contestants_[c].repetition();
-            if (!ns.has_value()) {
-                return tl::unexpected(ns.error());
-            }
-            report_.rows[c].ns.push_back(*ns);
-        }
-        std::fprintf(stderr, "forward: repetition %u of %u\n", i + 1, options_.repeat);
-    }
-    for (std::size_t i = 0; i < rig_.scenarios().size(); ++i) {
-        report_.rows[i].fast_path = fast_path_share(rig_.counters(i));
-        add_stages(i);
-    }
-    add_ratios();  // after the stages: it counts instructions in slow motion
-    add_ratios_to_testpmd();
+    add_absolute_figures();
     add_settings();
     return report_;
 }
 
-void ForwardRun::add_ratios() {
+tl::expected<void, std::string> ForwardRun::start_reference() {
+    if (options_.reference_worker.empty()) {
+        return {};
+    }
+    report_.notes.push_back("the reference is " + options_.reference_worker);
+    return Dialogue::start({options_.reference_worker, options_of(options_).dump()}, kSlicePrompt)
+        .map([this](std::unique_ptr<Dialogue> started) { reference_ = std::move(started); });
+}
+
+// The scenario, the earlier one that it is compared with, and the same scenario in the reference.
+tl::expected<ForwardRun::Group, std::string> ForwardRun::load_group(std::size_t scenario) {
+    const std::vector<Scenario>& all = rig_.scenarios();
+    Group group;
+    std::vector<std::size_t> loaded = {scenario};
+    for (std::size_t other = 0; other < scenario; ++other) {
+        for (const Comparison& each : plan_.comparisons) {
+            if (std::minmax(each.upper, each.lower) ==
+                std::minmax(all[scenario].key, all[other].key)) {
+                loaded.push_back(other);
+                group.comparisons.push_back(each);
+            }
+        }
+    }
+    for (const std::size_t i : loaded) {
+        group.contestants.push_back(
+            {all[i].key, all[i].title, std::bind_front(&Rig::slice, &rig_, i)});
+    }
+    return rig_.load(loaded)
+        .and_then([&] { return add_reference(all[scenario], group); })
+        .map([&group] { return group; });
+}
+
+tl::expected<void, std::string> ForwardRun::add_reference(const Scenario& scenario, Group& group) {
+    if (reference_ == nullptr || scenario.config.dataplane.workers > 1) {
+        return {};
+    }
+    const std::string key = "reference_" + scenario.key;
+    group.contestants.push_back({key, "  the same in the reference", [this](double seconds) {
+                                     return ask_for_slice(*reference_, seconds);
+                                 }});
+    group.comparisons.push_back({scenario.key + "_to_reference",
+                                 scenario.title + ": rate to the reference",
+                                 key,
+                                 scenario.key,
+                                 options_.has_requests() ? goal_to_reference(scenario) : 0});
+    return reference_->ask("load " + scenario.key).map([](const std::string&) {});
+}
+
+// Adds the ratios to the report, and the rows that it lacks. Returns the rows with all slices.
+tl::expected<Report, std::string> ForwardRun::measure(const Group& group,
+                                                      const Schedule& schedule) {
+    const auto rows = measure_in_turn(group.contestants, schedule);
+    if (!rows.has_value()) {
+        return tl::unexpected(rows.error());
+    }
+    Report slices{.rows = *rows};
+    for (const Row& row : slices.rows) {
+        if (report_.row(row.key) == nullptr) {
+            report_.rows.push_back(by_repetition(row, schedule));
+        }
+    }
+    for (const Comparison& each : group.comparisons) {
+        report_.ratios.push_back({each.key,
+                                  each.title,
+                                  median_ratio(*slices.row(each.upper), *slices.row(each.lower)),
+                                  each.goal,
+                                  each.at_most});
+    }
+    return slices;
+}
+
+tl::expected<void, std::string> ForwardRun::measure_scenario(std::size_t scenario) {
+    auto group = load_group(scenario);
+    if (!group.has_value()) {
+        return tl::unexpected(group.error());
+    }
+    Rivals rivals(plan_, other_core_, rig_);
+    if (scenario == 0 || rig_.scenarios()[scenario].config.dataplane.workers == 2) {
+        auto started =
+            scenario == 0 ? rivals.start_for_one_worker() : rivals.start_for_two_workers();
+        if (!started.has_value()) {
+            return started;
+        }
+    }
+    std::ranges::move(rivals.contestants, std::back_inserter(group->contestants));
+    std::ranges::move(rivals.comparisons, std::back_inserter(group->comparisons));
+    std::ranges::move(rivals.notes, std::back_inserter(report_.notes));
+    return measure(*group, Schedule::sliced(options_.repeat, *options_.seconds))
+        .map([this, scenario](const Report& slices) {
+            add_gains(slices);
+            add_counters(scenario);
+        });
+}
+
+// Shedding needs time to settle, so these repetitions are not divided into slices.
+tl::expected<void, std::string> ForwardRun::measure_overload(std::size_t first) {
+    OverloadRun overload(rig_, first, cycles_in(*options_.seconds), !options_.one_priority);
+    constexpr std::array kRepetitions = {&OverloadRun::highest,
+                                         &OverloadRun::overloaded,
+                                         &OverloadRun::overloaded_with_one_priority};
+    Group group;
+    std::vector<std::size_t> loaded;
+    for (std::size_t i = first; i < rig_.scenarios().size(); ++i) {
+        const auto repetition = [&overload, member = kRepetitions.at(i - first)](double) {
+            return (overload.*member)();
+        };
+        group.contestants.push_back(
+            {rig_.scenarios()[i].key, rig_.scenarios()[i].title, repetition});
+        loaded.push_back(i);
+    }
+    return rig_.load(loaded)
+        .and_then([&] { return measure(group, {.repetitions = options_.repeat}); })
+        .map([&](const Report&) {
+            std::ranges::for_each(loaded, std::bind_front(&ForwardRun::add_counters, this));
+            overload.add_results(report_);
+        });
+}
+
+void ForwardRun::add_gains(const Report& slices) {
+    const Row* const two = slices.row("testpmd_csum_two_cores");
+    if (two == nullptr) {
+        return;
+    }
+    const double gain = median_ratio(*slices.row("testpmd_csum"), *two);
+    const double own =
+        median_ratio(*slices.row(std::string(kPlainKey)), *slices.row("two_workers"));
+    report_.ratios.push_back({"testpmd_gain", "testpmd on two cores: gain over one", gain});
+    report_.ratios.push_back(
+        {"gain_to_testpmd", "two workers: gain, to testpmd's gain", own / gain, 0.9});
+}
+
+void ForwardRun::add_counters(std::size_t scenario) {
+    const Scenario& of = rig_.scenarios()[scenario];
+    const double share = fast_path_share(rig_.counters(scenario));
+    std::ranges::find(report_.rows, of.key, &Row::key)->fast_path = share;
+    if (of.key == kHashAloneKey) {
+        report_.ratios.push_back(
+            {of.key + "_fast_path", of.title + ": the fast path's share", share, 0.99});
+    }
+    add_stages(scenario);
+}
+
+void ForwardRun::add_absolute_figures() {
     const bool has_goals = !options_.has_requests();
     report_.ratios.push_back({"rate_to_hardware",
                               "rate to 12.5 Mframes/s, a hardware message router's",
                               report_.rows[0].millions_per_s() / kRivalRate,
                               has_goals ? 2.0 : 0});
-    rig_.select(0);
-    report_.ratios.push_back({"own_instructions",
-                              "instructions for a frame beside receiving, writing and sending it",
-                              rig_.own_instructions(),
-                              has_goals ? 220.0 : 0,
-                              true});
-    for (const Comparison& each : plan_.comparisons) {
-        report_.ratios.push_back({each.key,
-                                  each.title,
-                                  median_ratio(*report_.row(each.upper), *report_.row(each.lower)),
-                                  each.goal,
-                                  each.at_most});
-    }
     if (options_.address == "all") {
         report_.ratios.push_back({"copies_rate",
                                   "frames sent to all who have a capability, to 29 Mframes/s",
                                   report_.row("capability")->millions_per_s() / kFanOutRate,
                                   1});
     }
-    if (overload_) {
-        overload_->add_results(report_);
-    }
-}
-
-void ForwardRun::add_ratios_to_testpmd() {
-    const Row* const csum = report_.row("testpmd_csum");
-    if (csum == nullptr) {
-        return;
-    }
-    const bool in_cache = options_.agents <= 1'000 && options_.senders == "one";
-    report_.ratios.push_back({"rate_to_csum",
-                              "rate to testpmd csum's",
-                              median_ratio(*csum, report_.rows[0]),
-                              options_.has_requests() ? 0
-                              : in_cache              ? 0.8
-                                                      : 0.5});
-    if (const Row* const two = report_.row("testpmd_csum_two_cores"); two != nullptr) {
-        const double gain = median_ratio(*csum, *two);
-        report_.ratios.push_back({"testpmd_gain", "testpmd on two cores: gain over one", gain});
-        report_.ratios.push_back({"gain_to_testpmd",
-                                  "two workers: gain, to testpmd's gain",
-                                  median_ratio(report_.rows[0], *report_.row("two_workers")) / gain,
-                                  0.9});
+    if (options_.counted_frames > 0) {
+        rig_.select(0);
+        report_.ratios.push_back(
+            {"own_instructions",
+             "instructions for a frame beside receiving, writing and sending it",
+             rig_.own_instructions(options_.counted_frames),
+             has_goals ? 220.0 : 0,
+             true});
     }
 }
 

@@ -13,6 +13,7 @@
 #include "routing/frame/frame.h"
 #include "routing/frame/message.h"
 #include "routing/identity/tag_hash.h"
+#include "tools/benchmark/zipf.h"
 
 namespace posthaste::tools {
 
@@ -176,6 +177,9 @@ void Generator::draw(const GeneratorOptions& options) {
         return routing::scaled(static_cast<std::uint32_t>(routing::mix(++drawn)),
                                static_cast<std::uint32_t>(count));
     };
+    const auto id_below = [&](std::uint32_t count) {
+        return traffic.zipf ? zipf_below(count, routing::mix(++drawn)) : below(count);
+    };
     std::vector<std::uint16_t> lots;  // each kind as often as its weight says
     for (std::size_t kind = 0; kind < traffic.kinds.size(); ++kind) {
         lots.insert(lots.end(), traffic.kinds[kind].weight, static_cast<std::uint16_t>(kind));
@@ -187,7 +191,7 @@ void Generator::draw(const GeneratorOptions& options) {
         Item& item = tape_[i];
         item.form = lots[below(lots.size())];
         item.from =
-            agent_seed(population.sender(traffic.one_sender ? 0 : below(population.senders())));
+            agent_seed(population.sender(traffic.one_sender ? 0 : id_below(population.senders())));
         const Purpose purpose = traffic.kinds[item.form].purpose;
         if (purpose == Purpose::heartbeat) {
             item.to = item.from;
@@ -197,10 +201,10 @@ void Generator::draw(const GeneratorOptions& options) {
             item.from = agent_seed(sender);
             item.to = agent_seed(receiver);
         } else if (purpose != Purpose::request) {
-            item.to = agent_seed(population.receiver(below(population.receivers())));
+            item.to = agent_seed(population.receiver(id_below(population.receivers())));
         } else if (capability_of.empty()) {
             item.to = agent_seed(i);  // as good as random, and none occurs twice
-            item.destination = kToCapabilities + below(population.capabilities);
+            item.destination = kToCapabilities + id_below(population.capabilities);
         } else {
             const std::uint32_t conversation = below(capability_of.size());
             item.to = agent_seed(conversation);

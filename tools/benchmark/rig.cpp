@@ -19,6 +19,7 @@
 #include "controlplane/workers/port_views.h"
 #include "controlplane/workers/worker_options.h"
 #include "tools/benchmark/instructions.h"
+#include "tools/benchmark/slice_protocol.h"
 #include "tools/benchmark/tenants.h"
 
 namespace posthaste::tools {
@@ -26,6 +27,13 @@ namespace posthaste::tools {
 namespace {
 
 constexpr unsigned kTurnsPerClockRead = 64;
+constexpr double kControlCycleSeconds = 0.001;
+constexpr unsigned kMovesPerControlCycle = 10;
+
+bool share_tables(const Scenario& a, const Scenario& b) {
+    return a.layout == b.layout && a.config.lookup == b.config.lookup &&
+           a.has_large_sets == b.has_large_sets && a.has_changes == b.has_changes;
+}
 
 // The plan with the largest pool. A worker uses only the few mbufs of its cache, so a larger pool
 // costs the other scenarios nothing.
@@ -44,8 +52,12 @@ std::uint16_t fill_frames(std::uint16_t /*port*/,
                           std::uint16_t count,
                           std::uint16_t /*room*/,
                           void* filling) {
+    FrameSource& source = *static_cast<FrameSource*>(filling);
     if (count > 0) {
-        (*static_cast<Generator**>(filling))->fill(frames, count);
+        source.generator->fill(frames, count);
+    }
+    if (source.cold) {
+        source.cold->exchange(frames, count);
     }
     return count;
 }
@@ -137,16 +149,18 @@ unsigned RigOptions::workers() const {
 
 std::uint64_t RigOptions::eal_bytes() const {
     std::uint64_t bytes = largest_plan(scenarios).total_bytes();
-    std::vector<Layout> layouts = {scenarios[0].layout};
+    std::vector<std::uint64_t> tables = {0, 0};
     for (const Scenario& scenario : scenarios) {
         const controlplane::MemoryPlan plan = controlplane::plan_memory(scenario.config);
         bytes += plan.route_caches + plan.rings;
-        if (std::ranges::find(layouts, scenario.layout) == layouts.end()) {
-            layouts.push_back(scenario.layout);
-            bytes += plan.fib;
-        }
+        tables.push_back(share_tables(scenario, scenarios[0]) ? 0 : plan.fib);
     }
-    return bytes;
+    std::ranges::sort(tables, std::greater{});
+    return bytes + tables[0] + tables[1];
+}
+
+std::uint64_t cycles_in(double seconds) noexcept {
+    return static_cast<std::uint64_t>(seconds * static_cast<double>(rte_get_tsc_hz()));
 }
 
 // DPDK has no more devices than a router has ports. Without load, this one serves as an idle port.
@@ -179,14 +193,32 @@ tl::expected<std::unique_ptr<Rig>, std::string> Rig::open(RigOptions options) {
     clear_frames(rig->pool_.get(),
                  rte_pktmbuf_data_room_size(rig->pool_.get()) - RTE_PKTMBUF_HEADROOM);
     for (const Scenario& scenario : rig->scenarios()) {
-        const auto added =
-            rig->open_devices(scenario).and_then([&] { return rig->add_router(scenario); });
-        if (!added.has_value()) {
-            return tl::unexpected(added.error());
+        if (const auto opened = rig->open_devices(scenario); !opened.has_value()) {
+            return tl::unexpected(opened.error());
         }
     }
-    rig->select(0);
     return rig;
+}
+
+tl::expected<void, std::string> Rig::load(const std::vector<std::size_t>& wanted) {
+    selected_ = nullptr;
+    for (std::size_t i = 1; i < scenarios().size(); ++i) {
+        if (routers_.contains(i) && std::ranges::count(wanted, i) == 0) {
+            if (auto checked = check_frames(routers_.at(i)); !checked.has_value()) {
+                return checked;
+            }
+            routers_.erase(i);
+        }
+    }
+    for (const std::size_t i : wanted) {
+        if (routers_.contains(i)) {
+            continue;
+        }
+        if (auto added = add_router(i); !added.has_value()) {
+            return added;
+        }
+    }
+    return {};
 }
 
 // Opens those that are not open yet, with queues for all workers of the rig.
@@ -218,21 +250,25 @@ tl::expected<void, std::string> Rig::open_devices(const Scenario& scenario) {
     return {};
 }
 
-tl::expected<Tables*, std::string> Rig::tables_for(const Scenario& scenario) {
-    for (const auto& tables : tables_) {
-        if (tables->layout() == scenario.layout) {
-            return tables.get();
+tl::expected<std::shared_ptr<Tables>, std::string> Rig::tables_for(const Scenario& scenario) {
+    for (const auto& [index, router] : routers_) {
+        if (share_tables(*router.scenario, scenario)) {
+            return router.tables;
         }
     }
+    const Population population = population_in(scenario, options_.population);
     const controlplane::Config& config = scenario.config;
     auto made = Tables::create(controlplane::fib_options(config, controlplane::plan_memory(config)),
-                               options_.population,
+                               population,
                                scenario.layout,
                                qsbr_);
     if (!made.has_value()) {
         return tl::unexpected(made.error());
     }
-    return tables_.emplace_back(std::move(*made)).get();
+    for (std::uint32_t i = 0; scenario.has_changes && i < population.capabilities; ++i) {
+        (*made)->replace_provider();  // so the first slice has layers, too
+    }
+    return std::shared_ptr<Tables>(std::move(*made));
 }
 
 tl::expected<void, std::string> Rig::publish_state(Router& router) {
@@ -262,13 +298,14 @@ tl::expected<void, std::string> Rig::publish_state(Router& router) {
     return {};
 }
 
-tl::expected<void, std::string> Rig::add_router(const Scenario& scenario) {
+tl::expected<void, std::string> Rig::add_router(std::size_t index) {
+    const Scenario& scenario = scenarios()[index];
     const controlplane::Config& config = scenario.config;
     const auto tables = tables_for(scenario);
     if (!tables.has_value()) {
         return tl::unexpected(tables.error());
     }
-    Router& router = routers_.emplace_back();
+    Router& router = routers_[index];
     router.scenario = &scenario;
     router.tables = *tables;
     if (auto published = publish_state(router); !published.has_value()) {
@@ -290,6 +327,9 @@ tl::expected<void, std::string> Rig::add_router(const Scenario& scenario) {
         controlplane::assign_queues(options, id, config, queues);
         options.clock = clock;
         options.pool = pool_.get();
+#ifndef POSTHASTE_REFERENCE_RELEASE
+        options.vector_lanes = scenario.vector_lanes;
+#endif
         auto resolver = routing::Resolver::create(
             router.tables->fib(),
             controlplane::resolver_options(config, controlplane::plan_memory(config)));
@@ -309,16 +349,32 @@ tl::expected<void, std::string> Rig::add_router(const Scenario& scenario) {
 }
 
 void Rig::select(std::size_t scenario) noexcept {
-    Router& router = routers_[scenario];
+    Router& router = routers_.at(scenario);
     if (std::exchange(selected_, &router) == &router) {
         return;
     }
     // The headers of the last scenario may reach into the payloads of this one.
     clear_frames(pool_.get(), Generator::kWrittenBytesMax);
-    std::ranges::transform(router.generators, filling_.begin(), &std::unique_ptr<Generator>::get);
+    for (std::size_t queue = 0; queue < router.generators.size(); ++queue) {
+        filling_[queue].generator = router.generators[queue].get();
+    }
+    filling_[0].cold.reset();
+    if (router.scenario->has_cold_frames) {
+        filling_[0].cold.emplace(pool_.get(), *router.generators[0]);
+    }
     if (router.scenario->config.ports[kIngressPort].wants_tags() ||
         router.scenario->traffic.has(Purpose::heartbeat)) {
         router.tables->begin_sessions();
+    }
+}
+
+// The work of the control thread. It runs on the worker's core, while the time does not count.
+void Rig::control_cycle() noexcept {
+    if (selected_->scenario->has_changes) {
+        for (unsigned i = 0; i < kMovesPerControlCycle; ++i) {
+            selected_->tables->move_receiver();
+        }
+        selected_->tables->replace_provider();
     }
 }
 
@@ -342,7 +398,11 @@ Rig::Turned Rig::run_worker(unsigned id, std::uint64_t cycles) noexcept {
             generator.rewind();
             selected_->tables->begin_sessions();
         }
-        spent += turn_while(cycles - spent, turn, lap_goes_on).cycles;
+        const std::uint64_t part = std::min(cycles - spent, cycles_in(kControlCycleSeconds));
+        spent += turn_while(part, turn, lap_goes_on).cycles;
+        if (id == 0) {
+            control_cycle();
+        }
     }
     qsbr_.offline(id);
     return {sent.read() - before, spent};  // run_once() counts a frame on receive and on send
@@ -369,6 +429,12 @@ Rig::Turned Rig::forward(std::uint64_t cycles) noexcept {
     return all;
 }
 
+double Rig::slice(std::size_t scenario, double seconds) noexcept {
+    select(scenario);
+    forward(cycles_in(seconds * kWarmUpShare));
+    return forward(cycles_in(seconds)).ns_per_frame();
+}
+
 void Rig::run_until_idle() noexcept {
     qsbr_.online(0);
     while (selected_->workers[0]->run_once(rte_rdtsc()) > 0) {
@@ -376,10 +442,13 @@ void Rig::run_until_idle() noexcept {
     qsbr_.offline(0);
 }
 
-unsigned Rig::pass_burst() noexcept {
+unsigned Rig::pass_burst(const BurstWork& work) noexcept {
     std::array<rte_mbuf*, dataplane::kBurstMax> frames;
     const std::uint16_t got = rte_eth_rx_burst(
         selected_->ingress, 0, frames.data(), selected_->scenario->config.dataplane.burst);
+    if (work) {
+        work({frames.data(), got});
+    }
     const std::uint16_t sent = rte_eth_tx_burst(selected_->egress, 0, frames.data(), got);
     if (sent < got) {
         rte_pktmbuf_free_bulk(frames.data() + sent, static_cast<unsigned>(got - sent));
@@ -387,14 +456,13 @@ unsigned Rig::pass_burst() noexcept {
     return got;
 }
 
-Rig::Turned Rig::pass(std::uint64_t cycles) noexcept {
-    return turn_for(cycles, [this] { return pass_burst(); });
+Rig::Turned Rig::pass(std::uint64_t cycles, const BurstWork& work) noexcept {
+    return turn_for(cycles, [this, &work] { return pass_burst(work); });
 }
 
-double Rig::own_instructions() {
-    constexpr unsigned kFrames = 128;  // enough for a mean, and a second or two to count
+double Rig::own_instructions(unsigned frames) {
     const unsigned burst = selected_->scenario->config.dataplane.burst;
-    const unsigned turns = std::max(1U, kFrames / burst);
+    const unsigned turns = (frames + burst - 1) / burst;
     dataplane::Worker& worker = *selected_->workers[0];
     // The clock stands still. Stepping is so slow that each burst would else do the work that a
     // worker does once in a millisecond.
@@ -409,7 +477,7 @@ double Rig::own_instructions() {
     qsbr_.offline(0);
     const std::uint64_t others = count_instructions([this, turns] {
         for (unsigned i = 0; i < turns; ++i) {
-            pass_burst();
+            pass_burst({});
         }
     });
     return static_cast<double>(whole - others) / (turns * burst);
@@ -421,24 +489,31 @@ Rig::Turned Rig::generate(std::uint64_t cycles) noexcept {
         return {};
     }
     const Turned turned = turn_for(cycles, [this, &frames] {
-        filling_[0]->fill(frames.data(), frames.size());
+        filling_[0].generator->fill(frames.data(), frames.size());
         return static_cast<unsigned>(frames.size());
     });
     rte_pktmbuf_free_bulk(frames.data(), frames.size());
     return turned;
 }
 
-tl::expected<void, std::string> Rig::close() {
-    for (const Router& router : routers_) {
-        const bool may_shed =
-            router.scenario->config.ports[kIngressPort].device == clocked_device();
-        for (const auto& worker : router.workers) {
-            worker->drain(rte_rdtsc());
-            if (const std::string lost = losses_of(worker->counters(), may_shed); !lost.empty()) {
-                return tl::unexpected(router.scenario->title + ": " + lost);
-            }
+tl::expected<void, std::string> Rig::check_frames(const Router& router) {
+    const bool may_shed = router.scenario->config.ports[kIngressPort].device == clocked_device();
+    for (const auto& worker : router.workers) {
+        worker->drain(rte_rdtsc());
+        if (const std::string lost = losses_of(worker->counters(), may_shed); !lost.empty()) {
+            return tl::unexpected(router.scenario->title + ": " + lost);
         }
     }
+    return {};
+}
+
+tl::expected<void, std::string> Rig::close() {
+    for (const auto& [index, router] : routers_) {
+        if (auto checked = check_frames(router); !checked.has_value()) {
+            return checked;
+        }
+    }
+    filling_[0].cold.reset();
     ring_.reset();
     devices_.clear();
     if (!dataplane::pool_full(pool_.get())) {

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Rig: routers without their control thread, in this process. Each scenario has its own workers and
 // generators, built from its Config as the router builds them. The scenarios share net_null
-// devices and one pool, and those of one layout share their tables. One scenario runs at a time.
+// devices and one pool, and their tables where they can. Only loaded scenarios take memory, and one
+// of them runs at a time.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <tl/expected.hpp>
 #include <vector>
@@ -18,6 +22,7 @@
 #include "routing/base/published.h"
 #include "routing/base/qsbr_domain.h"
 #include "tools/benchmark/clocked_ring.h"
+#include "tools/benchmark/cold_frames.h"
 #include "tools/benchmark/generator.h"
 #include "tools/benchmark/scenario.h"
 #include "tools/benchmark/tables.h"
@@ -30,7 +35,7 @@ struct RigOptions {
 
     // The most that a scenario has. Worker n runs on lcore n.
     [[nodiscard]] unsigned workers() const;
-    // Memory that EAL needs for the rig.
+    // Memory that EAL needs for the rig, with the tables of the first scenario and of two others.
     [[nodiscard]] std::uint64_t eal_bytes() const;
 };
 
@@ -39,6 +44,15 @@ struct RigOptions {
 
 // The share of the received frames that the fast path took.
 [[nodiscard]] double fast_path_share(const dataplane::WorkerCounters& counters) noexcept;
+
+// TSC cycles.
+[[nodiscard]] std::uint64_t cycles_in(double seconds) noexcept;
+
+// Fills the frames of a receive queue.
+struct FrameSource {
+    Generator* generator = nullptr;
+    std::optional<ColdFrames> cold;
+};
 
 class Rig {
   public:
@@ -53,7 +67,10 @@ class Rig {
         [[nodiscard]] double ns_per_frame() const;
     };
 
-    // Chooses the scenario that the following calls run.
+    // Builds the tables and workers of these scenarios, and frees those of all others but the first
+    // one of the rig. Fails if one of those has lost a frame. Call select() next.
+    [[nodiscard]] tl::expected<void, std::string> load(const std::vector<std::size_t>& wanted);
+    // Chooses the loaded scenario that the following calls run.
     void select(std::size_t scenario) noexcept;
     // Runs its workers for `cycles` of the TSC.
     Turned forward(std::uint64_t cycles) noexcept;
@@ -61,14 +78,19 @@ class Rig {
     // Runs them for a part of that time, since other scenarios have used the processor's caches.
     void warm_up(std::uint64_t cycles) noexcept { forward(cycles / 8); }
 
+    // Selects a scenario, and measures one slice of it. Returns nanoseconds per frame.
+    [[nodiscard]] double slice(std::size_t scenario, double seconds) noexcept;
+
     // Runs the first worker until it has no frames left. Its ingress must run empty.
     void run_until_idle() noexcept;
-    // Receives and sends, with nothing in between. The generator writes the headers on receive.
-    [[nodiscard]] Turned pass(std::uint64_t cycles) noexcept;
+    // Receives and sends, with only `work` in between. The generator writes the headers on receive.
+    using BurstWork = std::function<void(std::span<rte_mbuf*>)>;
+    [[nodiscard]] Turned pass(std::uint64_t cycles, const BurstWork& work = {}) noexcept;
     // Runs only the generator, on the same few mbufs.
     [[nodiscard]] Turned generate(std::uint64_t cycles) noexcept;
-    // The instructions that the worker executes for each frame, less those of pass().
-    [[nodiscard]] double own_instructions();
+    // The instructions that the worker executes for each frame, less those of pass(). It is the
+    // mean of at least so many frames.
+    [[nodiscard]] double own_instructions(unsigned frames);
 
     // Checks that every received frame was sent, and that all mbufs are free. Frames from ring()
     // may be shed. Afterwards only the destructor may be called.
@@ -78,14 +100,14 @@ class Rig {
         return options_.scenarios;
     }
 
-    // Of the first worker.
+    // Of the first worker of a loaded scenario.
     [[nodiscard]] const dataplane::WorkerCounters& counters(std::size_t scenario) const noexcept {
-        return routers_[scenario].workers[0]->counters();
+        return routers_.at(scenario).workers[0]->counters();
     }
 
     // Mean of the first scenario.
     [[nodiscard]] unsigned frame_bytes() const noexcept {
-        return routers_[0].generators[0]->mean_frame_bytes();
+        return routers_.at(0).generators[0]->mean_frame_bytes();
     }
 
     // Of the selected scenario.
@@ -97,7 +119,7 @@ class Rig {
   private:
     struct Router {
         const Scenario* scenario = nullptr;
-        Tables* tables = nullptr;
+        std::shared_ptr<Tables> tables;
         std::uint16_t ingress = 0;  // ethdev numbers
         std::uint16_t egress = 0;
         std::unique_ptr<routing::Published<dataplane::ForwardingState>> forwarding;
@@ -107,20 +129,21 @@ class Rig {
 
     explicit Rig(RigOptions options);
     tl::expected<void, std::string> open_devices(const Scenario& scenario);
-    tl::expected<Tables*, std::string> tables_for(const Scenario& scenario);
-    tl::expected<void, std::string> add_router(const Scenario& scenario);
+    tl::expected<std::shared_ptr<Tables>, std::string> tables_for(const Scenario& scenario);
+    tl::expected<void, std::string> add_router(std::size_t index);
+    static tl::expected<void, std::string> check_frames(const Router& router);
+    void control_cycle() noexcept;
     tl::expected<void, std::string> publish_state(Router& router);
     Turned run_worker(unsigned id, std::uint64_t cycles) noexcept;
-    unsigned pass_burst() noexcept;
+    unsigned pass_burst(const BurstWork& work) noexcept;
 
     RigOptions options_;
     routing::QsbrDomain qsbr_;
     dataplane::Mempool pool_;
-    std::vector<Generator*> filling_;                                  // by receive queue
+    std::vector<FrameSource> filling_;                                 // by receive queue
     std::map<std::string, std::unique_ptr<dataplane::Port>> devices_;  // by device string
     std::unique_ptr<ClockedRing> ring_;
-    std::vector<std::unique_ptr<Tables>> tables_;
-    std::vector<Router> routers_;  // by scenario
+    std::map<std::size_t, Router> routers_;  // by loaded scenario
     Router* selected_ = nullptr;
 };
 

@@ -111,10 +111,19 @@ std::vector<std::string> settings_of(const Config& config) {
     return settings;
 }
 
+Population population_in(const Scenario& scenario, const Population& plain) noexcept {
+    Population population = plain;
+    if (scenario.has_large_sets) {
+        population.capabilities = (plain.capabilities + 9) / 10;
+        population.providers = std::min(plain.providers * 10, plain.receivers());
+    }
+    return population;
+}
+
 GeneratorOptions generator_options(const Scenario& scenario, const Population& population) {
     const PortConfig& ingress = scenario.config.ports[kIngressPort];
     const bool edge = ingress.role == dataplane::Role::edge;
-    GeneratorOptions options{.population = population,
+    GeneratorOptions options{.population = population_in(scenario, population),
                              .traffic = scenario.traffic,
                              .link = {.family = scenario.layout.family,
                                       .vlan = ingress.vlan,

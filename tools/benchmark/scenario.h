@@ -23,6 +23,10 @@ struct Scenario {
     Traffic traffic;
     bool partial_checksums = false;  // the ingress is like a veth
     bool has_tenants = false;        // those of add_tenants()
+    bool has_cold_frames = false;    // they pass ColdFrames
+    bool has_large_sets = false;     // a tenth of the capabilities, with ten times the providers
+    bool has_changes = false;        // routes and providers change while frames are forwarded
+    unsigned vector_lanes = 0;       // as in WorkerOptions
     // The ports of the paths to the other router, if there are several. A port may have more than
     // one.
     std::vector<std::uint16_t> path_ports{};
@@ -42,6 +46,9 @@ controlplane::PortConfig& add_idle_port(controlplane::Config& config);
 
 // Each key that differs from its default, as "[section] key = value".
 [[nodiscard]] std::vector<std::string> settings_of(const controlplane::Config& config);
+
+// The agents and capabilities in its tables. `plain`: those of the plain scenario.
+[[nodiscard]] Population population_in(const Scenario& scenario, const Population& plain) noexcept;
 
 // For frames that the ingress port of the scenario accepts.
 [[nodiscard]] GeneratorOptions generator_options(const Scenario& scenario,

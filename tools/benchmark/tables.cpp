@@ -17,7 +17,8 @@ Tables::Tables(std::unique_ptr<routing::Fib> fib,
     : population_(population),
       layout_(layout),
       fib_(std::move(fib)),
-      sets_(qsbr, std::max(population.names(), 1U)) {}
+      sets_(qsbr, std::max(population.names(), 1U)),
+      updates_(population.capabilities) {}
 
 tl::expected<std::unique_ptr<Tables>, std::string> Tables::create(
     const routing::FibOptions& options,
@@ -56,14 +57,9 @@ tl::expected<void, std::string> Tables::add_capabilities() {
     std::vector<routing::ProviderChange> changes(population_.providers);
     for (std::uint32_t capability = 0; capability < population_.capabilities; ++capability) {
         for (std::uint32_t i = 0; i < changes.size(); ++i) {
-            const routing::FibEntry& agent =
-                *fib_->find(agent_id(population_.provider(capability, i)));
-            changes[i].provider.agent = agent.agent;
-            changes[i].provider.agent_slot = agent.agent_slot;
-            changes[i].provider.router = agent.router;
-            changes[i].provider.tenant = agent.tenant;
+            changes[i].provider = provider_of(capability, i);
         }
-        const std::uint32_t number = sets_.take_number();
+        const std::uint32_t number = set_numbers_.emplace_back(sets_.take_number());
         sets_.publish(number, routing::ProviderSet::make(nullptr, changes));
         routing::FibEntry entry;
         entry.agent = routing::capability_key(capability_id(capability));
@@ -77,6 +73,35 @@ tl::expected<void, std::string> Tables::add_capabilities() {
         return {};
     }
     return put_matched_names(population_, sets_, *fib_);
+}
+
+routing::Provider Tables::provider_of(std::uint32_t capability, std::uint32_t i) const {
+    const routing::FibEntry& agent =
+        *fib_->find(agent_id(population_.provider(capability, i % population_.providers)));
+    return {.agent = agent.agent,
+            .agent_slot = agent.agent_slot,
+            .router = agent.router,
+            .tenant = agent.tenant};
+}
+
+void Tables::move_receiver() {
+    const std::uint32_t receiver = routing::scaled(agent_seed(moved_), population_.receivers());
+    routing::FibEntry route = *fib_->find(agent_id(population_.receiver(receiver)));
+    route.endpoint.udp_port ^= layout_.remote ? 0 : 1;  // a remote route is only written again
+    route.version = population_.agents + 2 + moved_;
+    fib_->reclaim();
+    moved_ += fib_->set(route, 0) ? 1 : 0;  // else the next call tries again
+}
+
+void Tables::replace_provider() {
+    const std::uint32_t capability = replaced_ % population_.capabilities;
+    const std::uint32_t round = replaced_++ / population_.capabilities;
+    routing::ProviderUpdates& updates = updates_[capability];
+    updates.add({.remove = true, .provider = provider_of(capability, round + 1)});
+    updates.add({.remove = false, .provider = provider_of(capability, round)});
+    const std::uint32_t number = set_numbers_[capability];
+    sets_.publish(number, updates.step(sets_.read(number), {}).set);
+    sets_.reclaim();
 }
 
 void Tables::begin_sessions() noexcept {

@@ -11,6 +11,7 @@
 
 #include "routing/base/qsbr_domain.h"
 #include "routing/capability/provider_sets.h"
+#include "routing/capability/provider_updates.h"
 #include "routing/lookup/fib.h"
 #include "tools/benchmark/population.h"
 
@@ -27,7 +28,11 @@ class Tables {
     // Gives every sender kSendersKey, in a new session: its message ids may begin again.
     void begin_sessions() noexcept;
 
-    [[nodiscard]] const Layout& layout() const noexcept { return layout_; }
+    // A receiver moves to another UDP port.
+    void move_receiver();
+    // In the next capability, one provider leaves, and the one that left before returns. As in the
+    // router, a large set gets a layer, which is merged from time to time.
+    void replace_provider();
 
     [[nodiscard]] routing::Fib& fib() noexcept { return *fib_; }
 
@@ -40,12 +45,17 @@ class Tables {
            routing::QsbrDomain& qsbr);
     tl::expected<void, std::string> add_agents();
     tl::expected<void, std::string> add_capabilities();
+    [[nodiscard]] routing::Provider provider_of(std::uint32_t capability, std::uint32_t i) const;
 
     Population population_;
     Layout layout_;
     std::unique_ptr<routing::Fib> fib_;
     routing::ProviderSets sets_;
     std::vector<std::uint32_t> sender_slots_;
+    std::vector<std::uint32_t> set_numbers_;         // by capability
+    std::vector<routing::ProviderUpdates> updates_;  // by capability
+    std::uint32_t moved_ = 0;
+    std::uint32_t replaced_ = 0;
 };
 
 }  // namespace posthaste::tools

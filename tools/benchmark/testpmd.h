@@ -7,10 +7,13 @@
 #pragma once
 
 #include <array>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
+
+#include "tools/benchmark/dialogue.h"
 
 namespace posthaste::tools {
 
@@ -25,15 +28,19 @@ struct TestpmdOptions {
     unsigned burst = 64;
     bool two_cores = false;  // other_core forwards, too
     bool hugepages = false;
-    double seconds = 1;
 };
 
 // Finds the program in PATH, as a shell does.
 [[nodiscard]] std::optional<std::string> find_program(const std::string& name);
 
-// Frames per second that testpmd forwards, both directions added.
-[[nodiscard]] tl::expected<double, std::string> run_testpmd(const TestpmdOptions& options,
-                                                            std::string_view mode);
+// Starts it and fills its mbufs. It forwards only during a slice.
+[[nodiscard]] tl::expected<std::unique_ptr<Dialogue>, std::string> start_testpmd(
+    const TestpmdOptions& options);
+
+// Nanoseconds per frame. The frames of both directions count.
+[[nodiscard]] tl::expected<double, std::string> testpmd_slice(Dialogue& testpmd,
+                                                              std::string_view mode,
+                                                              double seconds);
 
 // Parses the output: the sum of received frames per second over all ports, from the last "show port
 // stats all". Empty if there is none.

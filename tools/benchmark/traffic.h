@@ -42,6 +42,7 @@ struct Traffic {
     std::vector<FrameKind> kinds = {FrameKind{}};
     bool one_sender = false;        // even if the population has many
     bool between_partners = false;  // replies and reports; else any sender to any receiver
+    bool zipf = false;  // senders, receivers and capabilities by Zipf's law; else all alike
     // Of requests.
     routing::Addressing addressing = routing::Addressing::capability_any;
     routing::Strategy strategy = routing::Strategy::sticky;

@@ -3,6 +3,8 @@
 
 #include <array>
 
+#include "controlplane/config/memory_plan.h"
+#include "tools/benchmark/cold_frames.h"
 #include "tools/benchmark/tenants.h"
 
 namespace posthaste::tools {
@@ -147,7 +149,49 @@ void bursts_of_one(Scenario& scenario) {
     scenario.config.dataplane.burst = 1;
 }
 
-constexpr std::array<Variant, 23> kVariants = {{
+void from_other_router(Scenario& scenario) {
+    scenario.layout.remote = false;
+    scenario.config.ports[kIngressPort].role = dataplane::Role::fabric;
+    scenario.config.ports[scenario.layout.egress].role = dataplane::Role::edge;
+}
+
+void with_avx2(Scenario& scenario) {
+    scenario.vector_lanes = std::min(scenario.vector_lanes, 8U);
+}
+
+void with_cold_frames(Scenario& scenario) {
+    scenario.has_cold_frames = true;
+    scenario.config.dataplane.mbufs =
+        controlplane::plan_memory(scenario.config).frame_mbufs + ColdFrames::kFrames;
+}
+
+// The router gives layers only to sets of more than ProviderUpdates::kWithoutLayerMax providers.
+void with_large_sets(Scenario& scenario) {
+    scenario.has_large_sets = true;
+}
+
+void with_changes(Scenario& scenario) {
+    with_large_sets(scenario);
+    scenario.has_changes = true;
+}
+
+void by_zipfs_law(Scenario& scenario) {
+    scenario.traffic.zipf = true;
+}
+
+void with_small_table(Scenario& scenario) {
+    constexpr std::uint32_t kRoutesPerKb = 8;  // in the full table
+    by_zipfs_law(scenario);
+    scenario.config.lookup.table = false;
+    scenario.config.lookup.cache_kb = scenario.config.agents.agents_max / 10 / kRoutesPerKb + 1;
+}
+
+void rte_hash_alone(Scenario& scenario) {
+    scenario.config.lookup.table = false;
+    scenario.config.lookup.cache_kb = 0;
+}
+
+constexpr std::array<Variant, 31> kVariants = {{
     {"trace", "with trace context", with_trace_context, kPlainKey, kLikePlain},
     {"requests", "requests alone", requests_alone, ""},
     {"names", "requests with names", requests_with_names, "requests", kLikePlain},
@@ -164,19 +208,41 @@ constexpr std::array<Variant, 23> kVariants = {{
     {"last_port", "egress on the 32nd port", egress_on_last_port, "ports"},
     {"one_path", "to another router, one path", to_other_router},
     {"paths", "to another router, four paths", over_four_paths, "one_path", 0.9},
+    {"from_router", "from another router", from_other_router},
     {"tags", "tags", with_tags, kPlainKey, 0.65},
     {"access", "access rules for 256 tenants", with_access_rules, kPlainKey, 0.9},
     {"partners", "replies between fixed partners", between_partners, ""},
     {"ways_back", "the same through one-way rules", with_one_way_rules, "partners"},
     {"some_heartbeats", "3 % heartbeats", some_heartbeats},
     {"heartbeats", "heartbeats with a tag, alone", heartbeats_alone, kPlainKey, 0, true},
-    {"burst_1", "bursts of 1", bursts_of_one, kPlainKey, 3, true},
+    {"burst_1", "bursts of 1", bursts_of_one, kPlainKey, 0, true},
+    {"avx2", "vectors of AVX2", with_avx2},
+    {"cold", "frames outside the CPU's cache", with_cold_frames},
+    {"large_sets", "sets of ten times the providers", with_large_sets},
+    {"changes", "routes and providers that change", with_changes, "large_sets"},
+    {"zipf", "ids by Zipf's law", by_zipfs_law},
+    {"small_table", "Zipf, table for a tenth", with_small_table, "zipf", 0.75},
+    {kHashAloneKey, "rte_hash alone", rte_hash_alone, kPlainKey, 0.5},
 }};
 
 }  // namespace
 
 std::span<const Variant> all_variants() {
     return kVariants;
+}
+
+double goal_to_reference(const Scenario& scenario) {
+    const bool has_avx512 = scenario.vector_lanes == 16;
+    if (scenario.config.dataplane.burst == 1) {
+        return 1;
+    }
+    if (scenario.key == kPlainKey || scenario.key == "avx2") {
+        return has_avx512 ? 1.5 : 1.35;
+    }
+    if (scenario.key == "tags" && has_avx512) {
+        return 1.55;
+    }
+    return scenario.key == "some_heartbeats" ? 1.4 : 1.2;
 }
 
 Scenario scenario_of(const Variant& variant, const Scenario& plain) {

@@ -12,6 +12,7 @@ namespace posthaste::tools {
 
 // The key of the scenario that all variants start from.
 inline constexpr std::string_view kPlainKey = "router";
+inline constexpr std::string_view kHashAloneKey = "hash_alone";
 
 struct Variant {
     std::string_view name;  // also the key of its row
@@ -23,6 +24,9 @@ struct Variant {
 };
 
 [[nodiscard]] std::span<const Variant> all_variants();
+
+// For the rate of the mix of requests or of a variant, to its rate in release 0.2.0.
+[[nodiscard]] double goal_to_reference(const Scenario& scenario);
 
 [[nodiscard]] Scenario scenario_of(const Variant& variant, const Scenario& plain);
 

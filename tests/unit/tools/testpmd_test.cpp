@@ -52,7 +52,7 @@ TEST(testpmd, programs_are_found_by_name_and_by_path) {
 TEST(testpmd, a_program_that_is_not_testpmd_is_an_error_with_its_words) {
     TestpmdOptions options;
     options.program = "/bin/echo";
-    const auto rate = run_testpmd(options, "io");
-    ASSERT_FALSE(rate.has_value());
-    EXPECT_NE(rate.error().find("--no-telemetry"), std::string::npos) << rate.error();
+    const auto testpmd = start_testpmd(options);
+    ASSERT_FALSE(testpmd.has_value());
+    EXPECT_NE(testpmd.error().find("--no-telemetry"), std::string::npos) << testpmd.error();
 }
