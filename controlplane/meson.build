@@ -112,6 +112,7 @@ controlplane_lib = static_library(
     'config/near_word.cpp',
     'config/own_address.cpp',
     'config/private_file.cpp',
+    'config/queue_defaults.cpp',
     'config/saved_text.cpp',
     'config/site_keys.cpp',
     'core/catalog.cpp',

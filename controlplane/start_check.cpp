@@ -40,6 +40,7 @@
 #include "controlplane/store/disk_state.h"
 #include "controlplane/store/store_check.h"
 #include "dataplane/ports/driver_check.h"
+#include "dataplane/ports/input_queues.h"
 
 namespace posthaste::controlplane {
 
@@ -298,6 +299,18 @@ std::string http_warning(const Config& config) {
                : "";
 }
 
+std::string queue_warnings(const Config& config) {
+    std::string warnings;
+    for (const PortConfig& port : config.ports) {
+        const std::string unread =
+            dataplane::unread_queues_warning(dataplane::DeviceString(port.device), port.queues);
+        if (!unread.empty()) {
+            warnings += config.path + ": warning: [port " + port.name + "] " + unread + '\n';
+        }
+    }
+    return warnings;
+}
+
 // Divides the plan among the nodes of this machine. Returns the warnings about them.
 std::string place_here(const Config& config, Machine machine, MemoryPlan& plan) {
     const Placement placement =
@@ -368,6 +381,7 @@ Answer check_file(const Options& options) {
     }
     MemoryPlan plan = plan_memory(*config);
     warnings += machine == Machine::other ? "" : place_here(*config, machine, plan);
+    warnings += machine == Machine::other ? "" : queue_warnings(*config);
     if (const std::string idle = workers_without_queue(with_planned_workers(*config, plan.nodes));
         !idle.empty()) {
         warnings += config->path + ": warning: " + idle + "\n";

@@ -86,6 +86,7 @@ ports_lib = static_library(
     'ports/device_state.cpp',
     'ports/driver_check.cpp',
     'ports/drivers.cpp',
+    'ports/input_queues.cpp',
     'ports/interface_watch.cpp',
     'ports/interrupt_thread.cpp',
     'ports/packet_sockets.cpp',

@@ -16,6 +16,7 @@
 #include "controlplane/config/ini_scan.h"
 #include "controlplane/config/near_word.h"
 #include "controlplane/config/own_address.h"
+#include "controlplane/config/queue_defaults.h"
 #include "controlplane/config/saved_text.h"
 #include "controlplane/config/socket_defaults.h"
 #include "controlplane/files/descriptor.h"
@@ -345,6 +346,7 @@ tl::expected<Config, ConfigError> parse_config(const std::string& text, const st
     config.path = path;
     ConfigReader(scan, *values, config, findings).run();
     apply_socket_defaults(config, findings);
+    apply_queue_defaults(config, findings);
     check_together(config, findings);
     if (!findings.empty()) {
         return tl::unexpected(ConfigError{kExitMeaning, findings.text()});

@@ -9,6 +9,7 @@
 #include "controlplane/ports/port_options.h"
 #include "controlplane/process/log.h"
 #include "controlplane/workers/port_views.h"
+#include "dataplane/ports/input_queues.h"
 
 namespace posthaste::controlplane {
 
@@ -109,6 +110,11 @@ tl::expected<void, std::string> Ports::open_device(std::size_t index) {
     if (filled != 0 && filled < port.queues) {
         log_warning(named + "the card spreads over " + std::to_string(filled) +
                     " queues, and the others stay empty; set queues = " + std::to_string(filled));
+    }
+    const std::string unread =
+        dataplane::unread_queues_warning(dataplane::DeviceString(port.device), port.queues);
+    if (!unread.empty()) {
+        log_warning(named + unread);
     }
     const dataplane::PeerLoss loss = slot.device->peer_loss();
     const bool restarts = port.reconnect && (loss == dataplane::PeerLoss::restart ||

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "controlplane/config/queue_defaults.h"
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/process/log.h"
 
@@ -61,6 +62,7 @@ void Reload::read_file() {
             if (loaded.has_value()) {
                 next->config = std::move(*loaded);
                 if (running != nullptr) {
+                    keep_queues_of_absent_interfaces(*running, next->config);
                     next->difference = compare_configs(*running, next->config);
                     next->statics = static_changes(*running, next->config);
                 }

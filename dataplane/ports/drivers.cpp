@@ -70,8 +70,10 @@ constexpr auto kDrivers = std::to_array<DriverTraits>({
      .spreads = true,
      .partial_checksums = true,
      .keeps_buffers = true},
+    // Each file or interface to read is a receive queue.
     {.prefix = "net_pcap",
      .source = "pcap/pcap_ethdev.c: eth_pcap_rx",
+     .spreads = true,
      .takes_all = true,
      .partial_checksums = true},
     // Transmit ring n is receive ring n of the attached peer, or of the device itself.

@@ -18,6 +18,7 @@
 #include <chrono>
 #include <cstring>
 
+#include "dataplane/ports/input_queues.h"
 #include "dataplane/ports/interrupt_thread.h"
 #include "dataplane/ports/pool.h"
 #include "dataplane/ports/port_text.h"
@@ -197,7 +198,9 @@ tl::expected<void, std::string> Port::probe() {
             if (rc == 0) {
                 (void)rte_eal_hotplug_remove(device_.pci() ? "pci" : "vdev", name);
             }
-            return tl::unexpected(named("no driver could open the device: " + reason));
+            const std::string cause = too_many_xdp_queues(device_, rx_queues_);
+            return tl::unexpected(
+                named(cause.empty() ? "no driver could open the device: " + reason : cause));
         }
     }
     rte_eth_dev_info info{};

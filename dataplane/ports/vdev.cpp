@@ -140,6 +140,8 @@ void complete_arguments(DeviceString& device, unsigned queues, unsigned mtu, uns
         if (!own_blocks) {
             device.complete("framecnt", std::to_string((descriptors + 3) / 4 * 4));
         }
+    } else if (starts_with_driver(device, "net_af_xdp")) {
+        device.complete("queue_count", std::to_string(queues));
     } else if (starts_with_driver(device, "net_memif")) {
         // Buffers that hold a whole frame. With zero-copy, two buffers would be a chain.
         constexpr unsigned kBufferDefault = 2048;

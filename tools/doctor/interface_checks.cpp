@@ -30,7 +30,7 @@ bool may_be_management(const Machine& machine, const Needs& needs, const Interfa
 }
 
 bool is_xdp(const PortNeeds& port) {
-    return port.device.name().starts_with("net_af_xdp");
+    return dataplane::is_af_xdp(port.device);
 }
 
 Finding address_finding(const Interface& interface, const PortNeeds& port, bool is_kept) {
@@ -80,8 +80,10 @@ void check_offloads(const Interface& interface, const PortNeeds& port, Findings&
 
 // A port with start_queue relies on flow rules of the operator.
 void check_xdp_queues(const Interface& interface, const PortNeeds& port, Findings& findings) {
-    const unsigned sockets = number_of(port.device.value("queue_count").value_or("")).value_or(1);
-    const unsigned queues = interface.combined_queues + interface.receive_queues;
+    const unsigned sockets = port.queues != 0
+                                 ? port.queues
+                                 : dataplane::default_xdp_queues(port.device, interface.queues);
+    const unsigned queues = interface.queues.all();
     if (queues > sockets && !port.device.value("start_queue")) {
         findings.push_back(
             {Level::warning,
@@ -89,8 +91,7 @@ void check_xdp_queues(const Interface& interface, const PortNeeds& port, Finding
              interface.name,
              "it has " + std::to_string(queues) + " receive queues, but the port reads " +
                  std::to_string(sockets),
-             {"ethtool -L " + shell_word(interface.name) +
-              (interface.combined_queues > 0 ? " combined " : " rx ") + std::to_string(sockets)}});
+             {dataplane::ethtool_command(shell_word(interface.name), interface.queues, sockets)}});
     }
 }
 

@@ -179,10 +179,7 @@ std::vector<Interface> read_interfaces() {
                 interface.uppers.push_back(entry.substr(kUpper.size()));
             }
         }
-        if (ethtool_channels queues{.cmd = ETHTOOL_GCHANNELS}; ask_ethtool(name, &queues)) {
-            interface.combined_queues = queues.combined_count;
-            interface.receive_queues = queues.rx_count;
-        }
+        interface.queues = dataplane::queues_of_interface(name);
         interfaces.push_back(interface);
     }
     return interfaces;

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "dataplane/ports/input_queues.h"
 #include "tools/doctor/system_text.h"
 
 namespace posthaste::tools::doctor {
@@ -19,8 +20,7 @@ struct Interface {
     Words addresses;               // ADDRESS/LENGTH; without link-local ones of IPv6
     Words uppers;                  // bonds, bridges and VLANs on top of it
     Words offloads;                // that are on and can be turned off, by the kernel's names
-    unsigned combined_queues = 0;  // as in `ethtool -l`
-    unsigned receive_queues = 0;
+    dataplane::InterfaceQueues queues{};
 };
 
 // Needs no privileges. Sorted by name.

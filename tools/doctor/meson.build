@@ -23,6 +23,7 @@ doctor_lib = static_library(
     '../../controlplane/numa/topology.cpp',
     '../../controlplane/process/file_locks.cpp',
     '../../dataplane/ports/drivers.cpp',
+    '../../dataplane/ports/input_queues.cpp',
     '../../dataplane/ports/vdev.cpp',
     '../../routing/base/text.cpp',
   ],

@@ -99,6 +99,10 @@ void read_port(ValueReader& reader, const controlplane::IniSection& section, Nee
     reader.read(section.name, "parent", parent);
     reader.read(section.name, "vlan", vlan);
     reader.read(section.name, "promiscuous", port.promiscuous);
+    unsigned mbufs = 0;
+    reader.read("dataplane", "mbufs", mbufs);
+    port.queues = mbufs != 0 || needs.memory_mb != 0 ? 1 : 0;  // see apply_queue_defaults()
+    reader.read(section.name, "queues", port.queues);
     port.has_vlan = vlan != 0;
     Words devices = {device};
     if (!members.empty()) {

@@ -23,6 +23,7 @@ struct PortNeeds {
     dataplane::DeviceString device{""};
     bool has_vlan = false;
     bool promiscuous = false;
+    unsigned queues = 0;  // 0: the default of its device
 
     // The PCI addresses of its card, or of the members of its bond.
     [[nodiscard]] std::vector<std::string> cards() const {
