@@ -24,6 +24,7 @@ pipeline_lib = static_library(
     'overload/shed.cpp',
     'overload/shed_class.cpp',
     'stages/answer.cpp',
+    'stages/cache_samples.cpp',
     'stages/capability.cpp',
     'stages/detours.cpp',
     'stages/error_flags.cpp',

@@ -61,20 +61,19 @@ Worker::Worker(const WorkerOptions& options,
                const routing::Published<ForwardingState>& forwarding,
                routing::Fib& fib,
                const routing::ProviderSets& provider_sets,
-               routing::QsbrDomain& qsbr,
-               std::unique_ptr<routing::Resolver> resolver)
+               routing::QsbrDomain& qsbr)
     : options_(options),
       forwarding_(forwarding),
       fib_(fib),
       provider_sets_(provider_sets),
       qsbr_(qsbr),
-      resolver_(std::move(resolver)),
+      resolver_(std::make_unique<routing::Resolver>(fib)),
       counters_(static_cast<unsigned>(options.tx.size())),
       flows_(options.conversation_seed),
       flow_cache_(options.conversations, options.conversation_seed),
       names_(options.conversation_seed),
       fan_out_(options.pool),
-      negatives_(options.negative_ttl_ms),
+      negatives_(options.negative_ttl_ms, options.negative_entries),
       idle_(options.sockets),
       policy_inbox_([](void* idle) { static_cast<IdleWait*>(idle)->wake(); }, &idle_),
       poll_time_(options.clock.cycles_per_ms),
@@ -86,7 +85,7 @@ Worker::Worker(const WorkerOptions& options,
       discovery_ring_(options.discovery_ring),
       not_here_ring_(options.not_here_ring),
       sample_ring_(options.sample_ring),
-      warm_up_ring_(options.warm_up_ring),
+      cache_sampler_(fib.index().caches_some() ? options.cache_sample_ms : 0, sample_ring_),
       fast_path_(options.fast_path, fib, *resolver_, flows_, tx_) {
     for (const RxQueue& queue : options.rx) {
         rx_.emplace_back(options.shed ? queue.frames : 0);
@@ -142,7 +141,7 @@ void Worker::sleep() noexcept {
     }
     qsbr_.offline(options_.id);  // so that grace periods do not wait for it
     woken_by_frames_ = idle_.wait([this] {
-        return inject_.size() != 0 || warm_up_ring_.size() != 0 || !policy_inbox_.empty() ||
+        return inject_.size() != 0 || !policy_inbox_.empty() ||
                std::ranges::any_of(tx_, [](const TxBacklog& tx) { return tx.size() != 0; });
     });
     qsbr_.online(options_.id);
@@ -161,9 +160,6 @@ unsigned Worker::run_once(std::uint64_t tsc) noexcept {
         moved += serve_policies(forwarding);
     }
     moved += serve_tx(forwarding);
-    if (moved == 0 && warm_up_ring_.size() != 0) {
-        warm_cache();
-    }
     account_time(tsc, moved > 0);
     return moved;
 }
@@ -174,19 +170,12 @@ void Worker::set_time(std::uint64_t tsc) noexcept {
     if (tsc - now_begins_tsc_ >= clock.cycles_per_ms) [[unlikely]] {
         now_begins_tsc_ = clock.origin_tsc + clock.ms(tsc) * clock.cycles_per_ms;
         now_ms_ = clock.ms32(tsc);
-        resolver_->turn(now_ms_);
+        cache_sampler_.turn(*resolver_, now_ms_);
         send_lacp(forwarding_.read(), options_.tx);
         if (options_.pool != nullptr && std::ranges::any_of(rx_, &RxBacklog::size)) {
             pool_is_short_ = rte_mempool_avail_count(options_.pool) < options_.pool->size / 8;
         }
     }
-}
-
-// Adds expected agents to the route cache. Runs in idle turns only, for up to 16 agents each time.
-void Worker::warm_cache() noexcept {
-    std::array<routing::AgentId, 16> agents;
-    const unsigned count = warm_up_ring_.pop(agents);
-    resolver_->warm(std::span(agents).first(count), now_ms_);
 }
 
 unsigned Worker::serve_rx(const ForwardingState& forwarding) noexcept {
@@ -308,7 +297,12 @@ inline void Worker::run_burst(const ForwardingState& forwarding,
     timer.lap(Stage::receive, burst_.received.count());
     if (lookup_timed_ms_ != now_ms_) [[unlikely]] {
         lookup_timed_ms_ = now_ms_;
-        time_lookup(burst_, forwarding.ports[burst_.ingress], *resolver_, options_.clock);
+        time_lookup(burst_,
+                    forwarding.ports[burst_.ingress],
+                    fib_,
+                    negatives_,
+                    resolver_->counters(),
+                    options_.clock);
     }
     if (forwarding.recordings.empty()) [[likely]] {
         (this->*pipeline)(forwarding, timer);
@@ -335,6 +329,7 @@ void Worker::forward(const ForwardingState& forwarding, StageTimer& timer) noexc
     if (burst_.origin == Origin::received) [[likely]] {
         fast_path_.run(burst_, tables);
         sampler_.sample(burst_, burst_.messages, fib_, sample_ring_);
+        cache_sampler_.sample(burst_, burst_.messages, forwarding);
         timer.lap(Stage::fast_path, burst_.received.count());
     }
     if (burst_.fast != burst_.received) {
@@ -394,6 +389,7 @@ void Worker::run_stages(const CapabilityTables& tables, StageTimer& timer) noexc
     burst_.live |= std::exchange(burst_.routed, LaneMask());
     guide_access(burst_, tables);
     sampler_.sample(burst_, burst_.live | (checked & burst_.dropped), fib_, sample_ring_);
+    cache_sampler_.sample(burst_, burst_.live, forwarding);
     timer.lap(Stage::capability, frames);
     fan_out_.run(
         burst_,

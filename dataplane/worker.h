@@ -27,6 +27,7 @@
 #include "dataplane/policy/basic_messages.h"
 #include "dataplane/policy/inbox.h"
 #include "dataplane/poll_time.h"
+#include "dataplane/stages/cache_samples.h"
 #include "dataplane/stages/fan_out.h"
 #include "dataplane/stages/herd.h"
 #include "dataplane/stages/lookup.h"
@@ -70,7 +71,7 @@ struct WorkerOptions {
     std::uint32_t discovery_ring = 255;  // destinations
     std::uint32_t not_here_ring = 255;   // reports
     std::uint32_t sample_ring = 1023;    // samples
-    std::uint32_t warm_up_ring = 511;    // agents
+    std::uint32_t cache_sample_ms = 1;   // period of the CacheSampler
     std::uint32_t idle_sleep_us = 0;     // 0: never sleeps
     std::vector<int> sockets{};          // of all its ports; empty: it sleeps without poll()
     WakeEvent* control = nullptr;  // wakes the control thread; null: that thread polls the rings
@@ -78,10 +79,11 @@ struct WorkerOptions {
     std::shared_ptr<PolicyInboxes> policy_inboxes{};  // of all workers; null: it is the only one
     std::uint32_t conversations = 131'072;            // entries of the flow cache
     std::uint64_t conversation_seed = 0;    // secret, so that senders cannot choose hash collisions
-    std::uint32_t negative_ttl_ms = 2'000;  // of the NegativeCache
-    bool shed = true;                       // drop low priorities first when overloaded
-    bool fast_path = true;                  // false: the stages handle all frames; for tests
-    unsigned vector_lanes = 0;              // of the fast path, 8 or 16; 0: widest_vector_lanes()
+    std::uint32_t negative_ttl_ms = 1'000;  // of the NegativeCache
+    std::uint32_t negative_entries = routing::NegativeCache::kEntries;
+    bool shed = true;           // drop low priorities first when overloaded
+    bool fast_path = true;      // false: the stages handle all frames; for tests
+    unsigned vector_lanes = 0;  // of the fast path, 8 or 16; 0: widest_vector_lanes()
 
     std::int64_t shed_saved_ms = ShedBudget::kSavedMs;  // 0: the budget allows nothing; for tests
 };
@@ -98,8 +100,7 @@ class alignas(64) Worker {
            const routing::Published<ForwardingState>& forwarding,
            routing::Fib& fib,
            const routing::ProviderSets& provider_sets,
-           routing::QsbrDomain& qsbr,
-           std::unique_ptr<routing::Resolver> resolver);
+           routing::QsbrDomain& qsbr);
     // The lcore must have left run(). Frees the frames in the rings and backlogs.
     ~Worker();
     Worker(const Worker&) = delete;
@@ -132,9 +133,6 @@ class alignas(64) Worker {
     // The control thread consumes it: a sample of the routes in use.
     [[nodiscard]] SpscRing<RouteUse>& sample_ring() noexcept { return sample_ring_; }
 
-    // The control thread produces it: agents to put into the route cache before they are looked up.
-    [[nodiscard]] SpscRing<routing::AgentId>& warm_up_ring() noexcept { return warm_up_ring_; }
-
     [[nodiscard]] const Herd& herd(std::size_t port) const noexcept { return ingress_[port].herd; }
 
     // True if punts(), discovery_ring() or not_here_ring() hold something for the control thread.
@@ -150,15 +148,10 @@ class alignas(64) Worker {
         return std::as_const(*resolver_).counters();
     }
 
-    // Any thread. How long the route cache keeps its copies (routing/lookup/resolver.h).
-    void set_ttls(std::uint32_t local_ms,
-                  std::uint32_t remote_ms,
-                  std::uint32_t negative_ms) noexcept {
-        resolver_->set_ttls(local_ms, remote_ms);
-        negatives_.set_ttl(negative_ms);
-    }
+    // Any thread.
+    void set_negative_ttl(std::uint32_t ttl_ms) noexcept { negatives_.set_ttl(ttl_ms); }
 
-    [[nodiscard]] std::size_t cache_bytes() const noexcept { return resolver_->cache_bytes(); }
+    [[nodiscard]] std::size_t negatives_max() const noexcept { return negatives_.capacity(); }
 
     // Entries of the flow cache, and its memory.
     [[nodiscard]] std::size_t conversations_max() const noexcept { return flow_cache_.capacity(); }
@@ -222,7 +215,6 @@ class alignas(64) Worker {
     void run_stages(const CapabilityTables& tables, StageTimer& timer) noexcept;
     void end_burst(StageTimer& timer) noexcept;
     void set_time(std::uint64_t tsc) noexcept;
-    void warm_cache() noexcept;
     void sleep() noexcept;
     void account_time(std::uint64_t tsc, bool busy) noexcept;
 
@@ -257,7 +249,7 @@ class alignas(64) Worker {
     SpscRing<routing::AgentId> discovery_ring_;
     SpscRing<Misrouted> not_here_ring_;
     SpscRing<RouteUse> sample_ring_;
-    SpscRing<routing::AgentId> warm_up_ring_;
+    CacheSampler cache_sampler_;
     FastPath fast_path_;
     RouteSampler sampler_;
     MisroutedReports reports_;

@@ -7,8 +7,8 @@
 
 #include "routing/base/malloc_bytes.h"
 #include "routing/capability/provider_memory.h"
+#include "routing/lookup/cache_admission.h"
 #include "routing/lookup/fib.h"
-#include "routing/lookup/route_cache.h"
 #include "routing/rib/access_log.h"
 #include "routing/rib/rib.h"
 
@@ -57,23 +57,16 @@ std::uint64_t estimate_rib(std::uint32_t agents,
            routes * route_bytes(shape) + bucket_bytes(routes);
 }
 
-std::uint32_t stripes_beside(std::uint32_t capacity, std::uint32_t cache_lines) noexcept {
-    constexpr std::uint32_t kFewest = 2;
-    return cache_lines == 0 ? kFewest : std::min(Fib::stripes_for(capacity), cache_lines);
-}
-
 MemoryEstimate estimate_memory(const MemoryDemand& demand) noexcept {
     const std::uint32_t capacity = std::max(demand.local + demand.names, 1U);
-    const std::uint32_t stripes = stripes_beside(capacity, demand.cache_lines);
     const std::uint64_t places = std::uint64_t{capacity} + Fib::slack_for(capacity);
     MemoryEstimate estimate;
-    estimate.stripes = stripes * sizeof(std::uint32_t);
-    estimate.authority = FibIndex::planned_heap_bytes(capacity, stripes, false) - estimate.stripes;
+    estimate.authority = FibIndex::planned_heap_bytes(capacity, false);
     estimate.table = demand.table ? RouteTable::planned_heap_bytes(capacity) : 0;
-    estimate.entries = Fib::planned_heap_bytes(capacity, stripes, demand.table) -
-                       estimate.authority - estimate.table - estimate.stripes;
-    estimate.rekey = Fib::rekey_heap_bytes(capacity, stripes, demand.table);
-    estimate.caches = std::uint64_t{demand.workers} * demand.cache_lines * sizeof(RouteCache::Line);
+    estimate.entries =
+        Fib::planned_heap_bytes(capacity, demand.table) - estimate.authority - estimate.table;
+    estimate.rekey = FibIndex::planned_heap_bytes(capacity, demand.table);
+    estimate.caches = demand.table ? 0 : demand.cache_lines * sizeof(RouteLine);
     // Free lists of entries and agent slots, a bit per entry in use, a byte per line of the table.
     constexpr std::uint64_t kLineBytes = 64;
     constexpr std::uint64_t kObjectBytes = 2'048;  // the objects themselves
@@ -83,8 +76,11 @@ MemoryEstimate estimate_memory(const MemoryDemand& demand) noexcept {
     const std::uint64_t unit = tenants >= kHugepage / 4 ? kHugepage : kLineBytes;
     estimate.lists = kObjectBytes + malloc_bytes((tenants + unit - 1) / unit * unit) +
                      3 * malloc_bytes(places * sizeof(std::uint32_t)) + malloc_bytes(places / 8) +
-                     malloc_bytes(estimate.table / kLineBytes) + HostTable::planned_bytes(capacity);
-    estimate.access = malloc_bytes(AccessLog::planned_bytes(static_cast<std::uint32_t>(places)));
+                     malloc_bytes((estimate.table + estimate.caches) / kLineBytes) +
+                     HostTable::planned_bytes(capacity);
+    estimate.access =
+        malloc_bytes(AccessLog::planned_bytes(static_cast<std::uint32_t>(places))) +
+        (estimate.caches != 0 ? malloc_bytes(places * CacheAdmission::kBytesPerEntry) : 0);
     estimate.rib =
         estimate_rib(demand.local, demand.static_routes, demand.shape) +
         (demand.shape.capabilities > 0 ? chunked_bytes(demand.local, sizeof(OfferList)) : 0);

@@ -23,9 +23,8 @@ struct MemoryDemand {
     std::uint32_t local = 0;          // agents attached here
     std::uint32_t static_routes = 0;  // routes that some of them have as well
     std::uint32_t names = 0;          // different capability names
-    bool table = true;                // with a RouteTable, as FibOptions::table
-    unsigned workers = 1;
-    std::uint32_t cache_lines = 0;  // of each worker's route cache
+    bool table = true;                // with a full RouteTable, as FibOptions::table
+    std::uint32_t cache_lines = 0;    // without it: of the partial table
     AgentShape shape = {};
 };
 
@@ -34,19 +33,16 @@ struct MemoryEstimate {
     std::uint64_t entries = 0;    // including the lease slots
     std::uint64_t authority = 0;  // rte_hash
     std::uint64_t table = 0;
-    std::uint64_t stripes = 0;
     std::uint64_t rekey = 0;   // second index while the hash key changes
-    std::uint64_t caches = 0;  // route caches of all workers
+    std::uint64_t caches = 0;  // the partial table
 
     // The control thread's heap.
     std::uint64_t lists = 0;   // free lists and the HostTable
-    std::uint64_t access = 0;  // AccessLog
+    std::uint64_t access = 0;  // AccessLog and CacheAdmission
     std::uint64_t rib = 0;
     std::uint64_t providers = 0;  // ProviderSets of all capabilities
 
-    [[nodiscard]] std::uint64_t fib_bytes() const noexcept {
-        return entries + authority + table + stripes;
-    }
+    [[nodiscard]] std::uint64_t fib_bytes() const noexcept { return entries + authority + table; }
 
     [[nodiscard]] std::uint64_t dpdk_bytes() const noexcept { return fib_bytes() + rekey + caches; }
 
@@ -61,10 +57,5 @@ struct MemoryEstimate {
 [[nodiscard]] std::uint64_t estimate_rib(std::uint32_t agents,
                                          std::uint32_t routes,
                                          const AgentShape& shape = {}) noexcept;
-
-// Number of version stripes for a Fib, given the lines of the route caches. There are never more
-// stripes than lines, because one version covers a whole line. Without caches it is the minimum.
-[[nodiscard]] std::uint32_t stripes_beside(std::uint32_t capacity,
-                                           std::uint32_t cache_lines) noexcept;
 
 }  // namespace posthaste::routing

@@ -14,6 +14,7 @@
 #include "controlplane/config/config_table.h"
 #include "controlplane/config/config_values.h"
 #include "controlplane/config/ini_scan.h"
+#include "controlplane/config/memory_plan.h"
 #include "controlplane/config/near_word.h"
 #include "controlplane/config/own_address.h"
 #include "controlplane/config/queue_defaults.h"
@@ -350,6 +351,10 @@ tl::expected<Config, ConfigError> parse_config(const std::string& text, const st
     check_together(config, findings);
     if (!findings.empty()) {
         return tl::unexpected(ConfigError{kExitMeaning, findings.text()});
+    }
+    if (!config.lookup.cache_kb &&
+        !findings.has_key(findings.line_of(SectionKind::capabilities), "conversations")) {
+        config.capabilities.conversations = automatic_conversations(config);
     }
     return config;
 }

@@ -9,15 +9,15 @@
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/config/port_cards.h"
 #include "controlplane/config/site_keys.h"
-#include "routing/lookup/route_cache.h"
+#include "routing/lookup/cache_admission.h"
 
 namespace posthaste::controlplane {
 
 namespace {
 
+using routing::CacheLifetimes;
 using routing::Family;
 using routing::Prefix;
-using routing::RouteCache;
 
 constexpr std::uint16_t kMtuIpv6Min = 1'280;
 
@@ -150,12 +150,12 @@ class Checker {
     }
 
     void check_ttl(std::string_view key, std::uint32_t ttl_ms) {
-        if (ttl_ms != 0 && ttl_ms < RouteCache::kTickMs) {
+        if (ttl_ms != 0 && ttl_ms < CacheLifetimes::kMinMs) {
             findings_.add(SectionKind::lookup,
                           key,
                           "shorter than the clock tick of the cache",
-                          "0 (not cached), or " + std::to_string(RouteCache::kTickMs) + " to " +
-                              std::to_string(RouteCache::kTtlMaxMs / 2));
+                          "0 (not cached), or " + std::to_string(CacheLifetimes::kMinMs) + " to " +
+                              std::to_string(CacheLifetimes::kMaxMs));
         }
     }
 

@@ -7,7 +7,7 @@
 #include "controlplane/config/config_table.h"
 #include "dataplane/burst/burst.h"
 #include "dataplane/burst/forwarding_state.h"
-#include "routing/lookup/route_cache.h"
+#include "routing/lookup/cache_admission.h"
 
 namespace posthaste::controlplane {
 
@@ -16,8 +16,7 @@ namespace {
 // The longest path of a Unix socket, without its terminating zero byte.
 constexpr std::int64_t kSocketBytesMax = 107;
 
-// Routes of stable agents are cached twice as long. The cache cannot count further.
-constexpr std::int64_t kTtlMaxMs = routing::RouteCache::kTtlMaxMs / 2;
+constexpr std::int64_t kTtlMaxMs = routing::CacheLifetimes::kMaxMs;
 constexpr std::int64_t kCacheKbMax = 1'048'576;
 
 constexpr KeyRow kGeneralKeys[] = {
@@ -202,38 +201,40 @@ constexpr KeyRow kGeneralKeys[] = {
          .help = "Time after the end of another router in which the ids of its agents stay bound "
                  "to their keys."}),
 
-    field<&LookupConfig::table>(
-        {.name = "table",
-         .help = "Look routes up in a table in front of DPDK's rte_hash. It answers with one cache "
-                 "line. Without it lookups are slower, and each route takes 128 bytes less."}),
+    field<&LookupConfig::table>({.name = "table",
+                                 .help = "Keep every route in the route cache, in front of DPDK's "
+                                         "rte_hash. That takes 128 bytes a route. no: the cache "
+                                         "has the size of cache_kb, and holds the routes in use."}),
     field<&LookupConfig::cache_kb>(
         {.name = "cache_kb",
          .min = 0,
          .max = kCacheKbMax,
          .unit = "KiB",
-         .help = "Size of each worker's route cache, rounded down to a power of two. 0: no cache. "
-                 "auto: the memory that memory_mb leaves. A worker uses its cache only while that "
-                 "makes lookups faster."}),
+         .help =
+             "With table = no: what each worker adds to the shared route cache, rounded down to a "
+             "power of two. A route takes 32 bytes. 0: no cache. auto: the memory that memory_mb "
+             "leaves is divided 60:25:15 among routes, unknown ids and conversations."}),
     field<&LookupConfig::local_ttl_ms>(
         {.name = "local_ttl_ms",
          .min = 0,
          .max = kTtlMaxMs,
          .unit = "ms",
          .reloadable = true,
-         .help = "Lifetime of a cached route to a local agent. It is doubled for agents that "
-                 "seldom move and halved for agents that often move. 0: not cached."}),
+         .help = "With table = no: time for which an unused route to a local agent stays cached. "
+                 "It is doubled for agents that seldom move and halved for agents that often move. "
+                 "0: not cached."}),
     field<&LookupConfig::remote_ttl_ms>(
         {.name = "remote_ttl_ms",
          .min = 0,
          .max = kTtlMaxMs,
          .unit = "ms",
          .reloadable = true,
-         .help = "Lifetime of a cached route to an agent behind another router, adapted in the "
-                 "same way. 0: not cached."}),
+         .help =
+             "The same for an agent behind another router, and for a capability. 0: not cached."}),
     field<&LookupConfig::negative_ttl_ms>(
         {.name = "negative_ttl_ms",
          .min = 0,
-         .max = routing::RouteCache::kTtlMaxMs,
+         .max = 2 * kTtlMaxMs,
          .unit = "ms",
          .reloadable = true,
          .help = "Time for which messages to an agent that no router has are refused at once. Then "

@@ -23,7 +23,7 @@ constexpr std::array<SectionRow, kSectionKinds> kSections = {{
      "",
      "",
      "Limits for agents, and the leases of registered agents."},
-    {SectionKind::lookup, "lookup", "", "", "Route lookup and the route cache of each worker."},
+    {SectionKind::lookup, "lookup", "", "", "Route lookup and its caches."},
     {SectionKind::capabilities,
      "capabilities",
      "",

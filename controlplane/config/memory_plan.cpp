@@ -19,7 +19,7 @@
 #include "gossip/claims/keyspace.h"
 #include "routing/capability/flow_cache.h"
 #include "routing/lookup/fib.h"
-#include "routing/lookup/route_cache.h"
+#include "routing/lookup/negative_cache.h"
 #include "routing/memory_estimate.h"
 
 namespace posthaste::controlplane {
@@ -35,6 +35,14 @@ constexpr std::uint64_t kCacheFrames = 256 * 3 / 2;
 constexpr std::uint64_t kMbufsMin = 1024;
 
 constexpr std::uint32_t kCacheLinesMax = 1U << 24;  // 1 GiB for each worker
+
+// Shares of cache_kb = auto. Routes get the other 60 %, and what these two cannot use.
+constexpr std::uint64_t kUnknownIdsPercent = 25;
+constexpr std::uint64_t kConversationsPercent = 15;
+// An entry lives for a second, and in that time other routers answer far fewer questions.
+constexpr std::uint64_t kNegativeEntriesMax = 262'144;
+constexpr std::uint64_t kConversationsMax = 1U << 24;  // as for the key
+constexpr std::uint64_t kConversationsPerAgent = 16;
 
 // The most frames that the control thread builds before they enter a ring.
 constexpr std::uint64_t kControlInHand = 1024;
@@ -131,7 +139,7 @@ void count_ports(const Config& config, MemoryPlan& plan) {
 }
 
 std::uint32_t cache_lines_of(std::uint32_t kilobytes) {
-    constexpr std::uint32_t kLinesPerKilobyte = 1024 / sizeof(routing::RouteCache::Line);
+    constexpr std::uint32_t kLinesPerKilobyte = 1024 / sizeof(routing::RouteLine);
     return kilobytes == 0 ? 0 : std::bit_floor(kilobytes * kLinesPerKilobyte);
 }
 
@@ -154,7 +162,7 @@ std::uint64_t capability_lists_bytes(const Config& config) {
     return config.cluster.address ? lists * kCapabilityListBytes : 0;
 }
 
-// Adds the size of the tables for route caches of plan.cache_lines, and updates the sums.
+// Adds the size of the tables for the caches that `plan` has, and updates the sums.
 void add_tables(const Config& config, MemoryPlan& plan) {
     // Assume that all agents are local, since these take most memory. Those of the file may have
     // static routes, too.
@@ -163,9 +171,7 @@ void add_tables(const Config& config, MemoryPlan& plan) {
                                   .static_routes = static_cast<std::uint32_t>(config.routes.size()),
                                   .names = fib_capacity(config) - config.agents.agents_max,
                                   .table = config.lookup.table,
-                                  .workers = config.dataplane.workers,
                                   .cache_lines = plan.cache_lines});
-    plan.stripes = routing::stripes_beside(fib_capacity(config), plan.cache_lines);
     plan.fib = estimate.fib_bytes();
     plan.rekey = estimate.rekey;
     plan.route_caches = estimate.caches;
@@ -173,21 +179,35 @@ void add_tables(const Config& config, MemoryPlan& plan) {
     plan.capability_lists = capability_lists_bytes(config);
     plan.conversations = config.dataplane.workers *
                          routing::FlowCache::planned_bytes(config.capabilities.conversations);
+    plan.negative_caches =
+        routing::NegativeCache::kEntryBytes * plan.negative_entries * config.dataplane.workers;
     plan.names_said = config.dataplane.workers * dataplane::NameCheck::memory_bytes();
     plan.heap = estimate.heap_bytes() + plan.claims + plan.capability_lists + plan.conversations +
-                plan.names_said;
+                plan.negative_caches + plan.names_said;
     plan.reserve = 0;
     plan.reserve = reserve_beside(plan.total_bytes());
 }
 
-// cache_kb = auto: takes the largest caches that fit into memory_mb, or none. Sizes are powers
-// of two.
+// cache_kb = auto: divides the memory that memory_mb leaves. A cache that is larger than its share,
+// by its default or by its own key, takes nothing from the others: it lies outside of DPDK's
+// memory.
 void size_caches(const Config& config, MemoryPlan& plan) {
-    plan.cache_lines = kCacheLinesMax;
+    using routing::NegativeCache;
+    const std::uint64_t workers = config.dataplane.workers;
+    const std::uint64_t all = config.eal.memory_mb / 2 * 2 * kMegabyte;  // whole hugepages
+    plan.cache_budget = (all - std::min(all, plan.total_bytes())) * 100 / (100 + kReservePercent);
+    const std::uint64_t for_unknown = plan.cache_budget * kUnknownIdsPercent / 100;
+    plan.negative_entries = static_cast<std::uint32_t>(
+        std::clamp<std::uint64_t>(for_unknown / workers / NegativeCache::kEntryBytes,
+                                  NegativeCache::kEntries,
+                                  kNegativeEntriesMax));
     add_tables(config, plan);
-    while (plan.cache_lines > 0 && plan.total_mb() > config.eal.memory_mb) {
-        plan.cache_lines =
-            plan.cache_lines > routing::RouteCache::kLinesMin ? plan.cache_lines / 2 : 0;
+    if (!config.lookup.table) {
+        const std::uint64_t for_routes =
+            plan.cache_budget - std::min(for_unknown, plan.negative_caches) -
+            std::min(plan.cache_budget * kConversationsPercent / 100, plan.conversations);
+        plan.cache_lines = static_cast<std::uint32_t>(
+            std::min(for_routes / sizeof(routing::RouteLine), workers * kCacheLinesMax));
         add_tables(config, plan);
     }
 }
@@ -273,13 +293,30 @@ MemoryPlan plan_memory(const Config& config) {
             kControlInHand,
         plan);
     plan.rings += plan.handoff * sizeof(void*) * 2;
-    plan.cache_lines = config.lookup.cache_kb ? cache_lines_of(*config.lookup.cache_kb) : 0;
+    plan.negative_entries = routing::NegativeCache::kEntries;
+    if (!config.lookup.table) {
+        plan.cache_lines = dataplane.workers * cache_lines_of(config.lookup.cache_kb.value_or(0));
+    }
     add_tables(config, plan);
+    grow_control_pool(config, plan.control_mbufs, plan);
     if (!config.lookup.cache_kb) {
         size_caches(config, plan);
     }
-    grow_control_pool(config, plan.control_mbufs, plan);
     return plan;
+}
+
+std::uint32_t automatic_conversations(Config config) {
+    // A reload may change held_max, and must not change the result.
+    config.neighbours.held_max = NeighboursConfig{}.held_max;
+    const std::uint64_t share =
+        plan_memory(config).cache_budget * kConversationsPercent / 100 / config.dataplane.workers;
+    const std::uint64_t most =
+        std::min(kConversationsMax, kConversationsPerAgent * config.agents.agents_max);
+    std::uint64_t entries = CapabilitiesConfig{}.conversations;
+    while (2 * entries <= most && routing::FlowCache::planned_bytes(2 * entries) <= share) {
+        entries *= 2;
+    }
+    return static_cast<std::uint32_t>(entries);
 }
 
 bool locks_memory(const Config& config) {

@@ -41,22 +41,24 @@ struct MemoryPlan {
     std::uint64_t control_pool = 0;
     std::uint64_t fib = 0;
     std::uint64_t rekey = 0;         // a second index, while the key of the hash changes
-    std::uint64_t route_caches = 0;  // of all workers
+    std::uint64_t route_caches = 0;  // the partial route table; a full one is part of `fib`
     std::uint64_t rings = 0;         // device and handoff rings
     std::uint64_t reserve = 0;       // fragmentation and what DPDK itself takes
 
     // Heap of the control plane with all agents registered. Not part of DPDK's memory.
     std::uint64_t heap = 0;
-    // Part of the heap: flow caches and checked capability names of all workers.
+    // Part of the heap: flow caches, negative caches and checked capability names of all workers.
     std::uint64_t conversations = 0;
+    std::uint64_t negative_caches = 0;
     std::uint64_t names_said = 0;
     // Part of the heap: the full table of claims; 0: no cluster.
     std::uint64_t claims = 0;
     // Part of the heap: a different list of capabilities for each agent; 0: no cluster.
     std::uint64_t capability_lists = 0;
 
-    std::uint32_t cache_lines = 0;  // of each worker's route cache
-    std::uint32_t stripes = 0;      // FibOptions::stripes
+    std::uint32_t cache_lines = 0;       // of the partial route table
+    std::uint32_t negative_entries = 0;  // of each worker
+    std::uint64_t cache_budget = 0;      // bytes that cache_kb = auto divides
 
     NodePlan nodes{};  // depends on the machine, so plan_memory() leaves it empty
 
@@ -72,6 +74,8 @@ struct MemoryPlan {
 // Entries of the Fib: agents and routes, names of capabilities, and names that patterns match.
 [[nodiscard]] std::uint32_t fib_capacity(const Config& config) noexcept;
 [[nodiscard]] MemoryPlan plan_memory(const Config& config);
+// The default of [capabilities] conversations with cache_kb = auto.
+[[nodiscard]] std::uint32_t automatic_conversations(Config config);
 // The memory that EAL takes: the shares of the nodes, or memory_mb, or the total of the plan.
 [[nodiscard]] std::uint32_t eal_megabytes(const Config& config, const MemoryPlan& plan);
 [[nodiscard]] std::uint64_t frame_pool_bytes(const Config& config,

@@ -33,7 +33,6 @@ struct PortPlace {
 struct NodePlan {
     std::map<int, NodeShare> shares{};
     std::map<std::string, PortPlace> ports{};  // by name
-    std::vector<int> caches{};                 // the node of each worker's route cache
     int control_pool = -1;
     int tables = -1;
     int best_for_tables = -1;  // has most of the workers that receive

@@ -8,7 +8,6 @@
 
 #include "controlplane/config/queue_owners.h"
 #include "controlplane/core/module_interface.h"
-#include "controlplane/memory/process_memory.h"
 #include "controlplane/numa/node_planner.h"
 #include "controlplane/process/eal.h"
 #include "controlplane/process/log.h"
@@ -28,15 +27,6 @@ int run_worker(void* argument) {
     entry->worker->run(*entry->stop);
     return 0;
 }
-
-std::unique_ptr<routing::Resolver> create_resolver(const Workers::Parts& parts, unsigned worker) {
-    routing::ResolverOptions options = resolver_options(parts.config, parts.plan);
-    const std::vector<int>& nodes = parts.plan.nodes.caches;
-    options.socket = nodes.empty() ? kNoNode : nodes[worker];
-    return routing::Resolver::create(parts.tables.fib(), options);
-}
-
-constexpr std::uint32_t kLinesPerKilobyte = 1024 / sizeof(routing::RouteCache::Line);
 
 double seconds_of_cycles(const ControlClock& clock, std::uint64_t cycles) {
     return static_cast<double>(cycles) / static_cast<double>(clock.coarse().cycles_per_ms) / 1e3;
@@ -60,28 +50,6 @@ Json worker_values(const Workers& workers,
     return rows;
 }
 
-Json lookup_histogram(const Workers& workers, std::size_t answer) {
-    using routing::LookupTimes;
-    constexpr unsigned kFirstBucket = 4;  // up to 16 ns
-    Json buckets = Json::array();
-    std::uint64_t count = 0;
-    for (unsigned bits = 0; bits < LookupTimes::kBuckets; ++bits) {
-        for (const auto& worker : workers) {
-            count += worker->lookups().times[answer].ns.bucket[bits].read();
-        }
-        if (bits >= kFirstBucket && bits + 1 < LookupTimes::kBuckets) {
-            buckets.push_back({static_cast<double>(1U << bits) / 1e9, count});
-        }
-    }
-    std::uint64_t sum_ns = 0;
-    for (const auto& worker : workers) {
-        sum_ns += worker->lookups().times[answer].sum_ns.read();
-    }
-    return {{"buckets", std::move(buckets)},
-            {"count", count},
-            {"sum", static_cast<double>(sum_ns) / 1e9}};
-}
-
 constexpr FindingKind kWorkerHangs{"worker_hangs", Severity::critical, Fails::readiness};
 constexpr FindingKind kWorkerFindings[] = {kWorkerHangs};
 
@@ -95,7 +63,6 @@ void judge_workers(const Json& snapshot, HealthFindings& found) {
 }
 
 constexpr MetricSource kByWorker{"/workers", "worker", "worker"};
-constexpr MetricSource kByAnswer{"/lookup_times", "answer", "answer"};
 
 // clang-format off
 constexpr Metric kMessageMetrics[] = {
@@ -109,10 +76,7 @@ constexpr Metric kWorkerMetrics[] = {
     {"worker_busy_seconds", kCounter, kByWorker, "busy_seconds",
      "Time in which the worker moved frames. Its rate is the worker's load."},
     {"lookups", kCounter, kByWorker, "lookups",
-     "Ids looked up: found in the route cache, found in the table, or unknown.", "result"},
-    {"lookup_duration_seconds", MetricType::histogram, kByAnswer, "seconds",
-     "Time of a single lookup, by its answer: cache, local, remote, unknown or capability. Each "
-     "worker times at most one lookup a millisecond."},
+     "Ids looked up: found in the route cache, found in rte_hash (table), or unknown.", "result"},
 };
 // clang-format on
 
@@ -139,21 +103,11 @@ tl::expected<void, std::string> Workers::create(std::span<const DeviceQueues> de
         options.pool =
             parts_.pools.frames_of(config.ports[options.rx.empty() ? 0 : options.rx.front().port]);
         options.control = options.sockets.empty() ? nullptr : &wake_control_;
-        const std::uint64_t before = eal_memory().taken;
-        auto resolver = create_resolver(parts_, id);
-        if (resolver == nullptr) {
-            return tl::unexpected("worker " + std::to_string(id) +
-                                  ": no memory for a route cache of " +
-                                  std::to_string(parts_.plan.cache_lines / kLinesPerKilobyte) +
-                                  " KiB ([lookup] cache_kb)");
-        }
-        cache_bytes_ += eal_memory().taken - before;
         workers_.push_back(std::make_unique<dataplane::Worker>(options,
                                                                parts_.publisher.published(),
                                                                parts_.tables.fib(),
                                                                providers,
-                                                               parts_.tables.qsbr(),
-                                                               std::move(resolver)));
+                                                               parts_.tables.qsbr()));
     }
     stalls_.resize(workers_.size());
     return {};
@@ -186,8 +140,7 @@ void Workers::destroy() {
 
 tl::expected<void, std::string> Workers::configure(const Config& config, std::uint64_t /*now_ms*/) {
     for (const auto& worker : workers_) {
-        worker->set_ttls(
-            config.lookup.local_ttl_ms, config.lookup.remote_ttl_ms, config.lookup.negative_ttl_ms);
+        worker->set_negative_ttl(config.lookup.negative_ttl_ms);
     }
     return {};
 }
@@ -268,10 +221,6 @@ Outcome Workers::liveness() const {
 void Workers::report(Json& snapshot) {
     snapshot["router"]["messages"] = messages();
     snapshot["workers"] = worker_values(*this, parts_.clock, stalls_);
-    for (std::size_t i = 0; i < routing::kLookupAnswerNames.size(); ++i) {
-        snapshot["lookup_times"].push_back(
-            {{"answer", routing::kLookupAnswerNames[i]}, {"seconds", lookup_histogram(*this, i)}});
-    }
 }
 
 }  // namespace posthaste::controlplane

@@ -80,9 +80,6 @@ class Workers final : public Module {
     // The error names a worker that hangs.
     [[nodiscard]] Outcome liveness() const;
 
-    // Bytes allocated from DPDK for route caches, as DPDK reports them.
-    [[nodiscard]] std::uint64_t cache_bytes() const noexcept { return cache_bytes_; }
-
   private:
     void watch_stalls(std::uint64_t now_ms);
 
@@ -91,7 +88,6 @@ class Workers final : public Module {
     List workers_;
     std::vector<StallWatch> stalls_;  // by worker
     std::uint64_t stalls_observed_ms_ = 0;
-    std::uint64_t cache_bytes_ = 0;
     std::atomic<bool> stop_{false};
     bool running_ = false;
 };

@@ -13,6 +13,7 @@
 #include "controlplane/core/module_interface.h"
 #include "controlplane/core/table_watch.h"
 #include "controlplane/process/log.h"
+#include "controlplane/routes/lookup_report.h"
 #include "dataplane/ports/pool.h"
 #include "routing/memory_estimate.h"
 
@@ -90,8 +91,6 @@ Json ring_rows(const MemoryModule::Parts& parts) {
         parts, "wanted agents", [](Worker & w) -> auto& { return w.discovery_ring(); }));
     rows.push_back(ring_row(
         parts, "route uses", [](Worker & w) -> auto& { return w.sample_ring(); }));
-    rows.push_back(ring_row(
-        parts, "expected agents", [](Worker & w) -> auto& { return w.warm_up_ring(); }));
     return rows;
 }
 
@@ -125,16 +124,26 @@ routing::AgentShape shape_of(const routing::Rib& rib) {
             .capabilities = (rib.offers_held() - rib.offers_claimed() + records / 2) / records};
 }
 
+// These bytes are part of the row "fib" too.
 Json caches_row(const MemoryModule::Parts& parts) {
-    std::uint64_t caches = 0;
-    std::uint64_t caches_on = 0;
+    const routing::Fib& fib = parts.tables.fib();
+    const CacheSize size = cache_size(fib);
+    const std::uint64_t planned = fib.index().caches_all()
+                                      ? routing::RouteTable::planned_heap_bytes(fib.capacity())
+                                      : parts.plan.route_caches;
+    return with_use(table_row("route caches", planned, size.bytes), size.routes, size.capacity);
+}
+
+// A worker overwrites old entries, and does not count the live ones. So `used` is an upper bound.
+Json negatives_row(const MemoryModule::Parts& parts) {
+    std::uint64_t used = 0;
+    std::uint64_t room = 0;
     for (const auto& worker : parts.workers) {
-        caches += worker->cache_bytes() != 0 ? 1 : 0;
-        caches_on += worker->lookups().cache_on.read();
+        used += std::min(worker->lookups().cache_inserted_negative.read(), worker->negatives_max());
+        room += worker->negatives_max();
     }
-    return with_use(table_row("route caches", parts.plan.route_caches, parts.workers.cache_bytes()),
-                    caches_on,
-                    caches);
+    const std::uint64_t bytes = room * routing::NegativeCache::kEntryBytes;
+    return with_use(table_row("unknown ids", parts.plan.negative_caches, bytes), used, room);
 }
 
 Json conversations_row(const MemoryModule::Parts& parts) {
@@ -194,9 +203,10 @@ Json table_rows(const MemoryModule::Parts& parts, std::uint64_t empty_heap) {
         empty_heap + parts.capabilities.sets().allocated_bytes() + patterns + rules + claimed;
     const std::uint64_t grown = heap > before ? heap - before : 0;
     Json rows = Json::array();
-    rows.push_back(with_use(table_row("fib", plan.fib, parts.tables.fib_bytes()),
-                            parts.tables.fib().count(),
-                            parts.tables.fib().capacity()));
+    rows.push_back(
+        with_use(table_row("fib", plan.fib + plan.route_caches, parts.tables.fib_bytes()),
+                 parts.tables.fib().count(),
+                 parts.tables.fib().capacity()));
     rows.push_back(with_use(
         table_row("second index", plan.rekey, nullptr), parts.tables.fib().rekeying() ? 1 : 0, 1));
     rows.push_back(caches_row(parts));
@@ -213,6 +223,7 @@ Json table_rows(const MemoryModule::Parts& parts, std::uint64_t empty_heap) {
                             parts.tables.rib().names_held(),
                             parts.config.capabilities.names_max));
     rows.push_back(conversations_row(parts));
+    rows.push_back(negatives_row(parts));
     rows.push_back(with_use(table_row("patterns", nullptr, patterns),
                             parts.tables.rib().patterns_held(),
                             parts.config.capabilities.patterns_max));
@@ -405,7 +416,7 @@ Outcome MemoryModule::show_memory() {
                   {"heap_planned_bytes", parts_.plan.heap},
                   {"heap_allocated_bytes", heap.allocated},
                   {"heap_resident_bytes", heap.resident},
-                  {"capability_share_bytes", 0}}}};
+                  {"capability_share_bytes", parts_.plan.conversations}}}};
 }
 
 }  // namespace posthaste::controlplane

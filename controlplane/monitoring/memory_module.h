@@ -67,7 +67,7 @@ class MemoryModule final : public Module {
     // process: {resident_bytes, eal_planned_bytes, eal_bytes: allocated from EAL's memory,
     // eal_total_bytes, hugepages: bool, heap_planned_bytes: with all agents registered,
     // heap_allocated_bytes, heap_resident_bytes: as jemalloc reports, capability_share_bytes:
-    // always 0, kept for older clients}}
+    // memory of the flow caches}}
     //
     // The plan of table "records" assumes the names and capabilities of routing::AgentShape for
     // the agents and routes that exist. Its bytes are all that the control plane has allocated

@@ -41,7 +41,6 @@ class NodePlanner {
         home_ = ranked.front();
         add_rings();
         add_frame_pools();
-        add_caches();
         add(home_, plan_.control_pool, "control buffers");
         common_.control_pool = home_;
         std::vector<NodePlan> plans;
@@ -132,19 +131,6 @@ class NodePlanner {
         }
     }
 
-    // A cache alone is no reason to demand hugepages of a node.
-    void add_caches() {
-        const unsigned workers = config_.dataplane.workers;
-        for (unsigned worker = 0; worker < workers; ++worker) {
-            const int own = topology_.node_of_cpu(cpus_[worker + 1]);
-            const int node = common_.shares.contains(own) ? own : home_;
-            common_.caches.push_back(node);
-            if (plan_.route_caches > 0) {
-                add(node, plan_.route_caches / workers, "route caches");
-            }
-        }
-    }
-
     [[nodiscard]] NodePlan with_tables_on(int tables) const {
         NodePlan plan = common_;
         plan.tables = tables;
@@ -152,7 +138,7 @@ class NodePlanner {
         std::vector<std::string>& holds = plan.shares[tables].holds;
         holds.insert(holds.begin(), "the route table");
         std::map<int, std::uint64_t> bytes = bytes_;
-        bytes[tables] += plan_.fib + plan_.rekey;
+        bytes[tables] += plan_.fib + plan_.rekey + plan_.route_caches;
         for (auto& [node, share] : plan.shares) {
             share.megabytes = hugepage_megabytes(bytes[node] + reserve_beside(bytes[node]));
         }

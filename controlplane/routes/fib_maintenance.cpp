@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "controlplane/routes/warm_list.h"
+#include "dataplane/stages/cache_samples.h"
 
 namespace posthaste::controlplane {
 
@@ -48,23 +49,23 @@ FibMaintenance::FibMaintenance(routing::Fib& fib,
       lcores_(std::move(lcores)),
       discovery_(discovery),
       access_(fib.entry_count()),
-      rekeying_(fib),
-      handed_(lcores_.size()) {}
+      admission_(fib),
+      rekeying_(fib) {}
 
 void FibMaintenance::set_lcores(std::vector<LcoreRings> lcores) {
     lcores_ = std::move(lcores);
-    handed_.assign(lcores_.size(), 0);
 }
 
 void FibMaintenance::turn(std::uint64_t now_ms) {
     take_wanted(now_ms);
     find_misrouted();
+    admission_.turn(now_ms);
+    warm(now_ms);
     take_uses(now_ms);
     access_.age(static_cast<std::uint32_t>(now_ms));
     if (rekeying_.step(now_ms) && rekeying_.state() == Rekeying::State::done) {
-        warm(most_used_agents(now_ms));
+        expect(most_used_agents(now_ms));
     }
-    hand_out();
 }
 
 void FibMaintenance::take_wanted(std::uint64_t now_ms) {
@@ -116,12 +117,16 @@ void FibMaintenance::take_uses(std::uint64_t now_ms) {
     std::array<dataplane::RouteUse, kUsesPerCycle> uses;
     for (const LcoreRings& lcore : lcores_) {
         const unsigned count = lcore.uses->pop(uses);
+        dataplane::pass_cache_samples(std::span(uses).first(count), admission_, now_ms);
         for (const dataplane::RouteUse& use : std::span(uses).first(count)) {
+            if (use.kind != dataplane::RouteUse::Kind::frame) {
+                continue;
+            }
             if (!use.is_extra) {
                 access_.used(
                     use.agent_slot, use.version, use.at_ms, static_cast<std::uint32_t>(now_ms));
             }
-            senders_.add(use.sender, use.frames);
+            senders_.add(use.id, use.frames);
             if (const routing::FibEntry* const entry = fib_.entry_of_slot(use.agent_slot)) {
                 receivers_.add(entry->agent, use.frames);
             }
@@ -141,40 +146,24 @@ void FibMaintenance::after_set(const routing::FibEntry& entry, std::uint64_t now
     }
 }
 
-void FibMaintenance::expect(std::vector<AgentId> agents) {
-    const auto absent =
-        std::stable_partition(agents.begin(), agents.end(), [this](const AgentId& agent) {
-            return fib_.find(agent) != nullptr;
-        });
-    awaited_.insert(absent, agents.end());
-    agents.erase(absent, agents.end());
-    warm(std::move(agents));
-}
-
-void FibMaintenance::warm(std::vector<AgentId> agents) {
-    expected_ = std::move(agents);
-    handed_.assign(lcores_.size(), 0);
-}
-
-void FibMaintenance::hand_out() {
-    for (std::size_t lcore = 0; lcore < lcores_.size(); ++lcore) {
-        std::size_t& next = handed_[lcore];
-        for (std::size_t i = 0; i < kExpectedPerCycle && next < expected_.size(); ++i) {
-            if (!lcores_[lcore].expected->push(expected_[next])) {
-                break;
-            }
-            ++next;
-            ++warmed_;
+void FibMaintenance::expect(const std::vector<AgentId>& agents) {
+    if (!fib_.index().caches_some()) {
+        return;
+    }
+    for (const AgentId& agent : agents) {
+        if (fib_.find(agent) != nullptr) {
+            expected_.push_back(agent);
+        } else {
+            awaited_.insert(agent);
         }
     }
 }
 
-std::uint64_t FibMaintenance::still_to_warm() const noexcept {
-    std::uint64_t count = 0;
-    for (const std::size_t handed : handed_) {
-        count += expected_.size() - handed;
+void FibMaintenance::warm(std::uint64_t now_ms) {
+    for (std::size_t i = 0; i < kExpectedPerCycle && !expected_.empty(); ++i) {
+        admission_.warm(expected_.front(), now_ms);
+        expected_.pop_front();
     }
-    return count;
 }
 
 std::vector<FibMaintenance::Used> FibMaintenance::most_used(std::size_t count,

@@ -4,12 +4,13 @@
 //
 // Each cycle it reads the lcores' rings. Unknown agents go to Discovery and samples of used
 // routes to AccessLog. Frames that other routers sent here in error are collected for the
-// caller. It continues a change of the hash key. It also fills the lcores' route caches: after
-// the start with the agents most used in the last run, and after a change of the key, which
-// empties the caches, with those most used now.
+// caller. It continues a change of the hash key. It also fills a partial route table: by the
+// samples, after the start with the agents most used in the last run, and after a change of the
+// key, which empties the table, with those most used now.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <span>
 #include <unordered_set>
 #include <utility>
@@ -20,6 +21,7 @@
 #include "controlplane/routes/top_talkers.h"
 #include "dataplane/stages/misrouted.h"
 #include "dataplane/stages/route_use.h"
+#include "routing/lookup/cache_admission.h"
 #include "routing/lookup/fib.h"
 #include "routing/rib/access_log.h"
 #include "routing/rib/discovery.h"
@@ -32,7 +34,6 @@ struct LcoreRings {
     dataplane::SpscRing<routing::AgentId>* wanted;
     dataplane::SpscRing<dataplane::Misrouted>* misrouted;
     dataplane::SpscRing<dataplane::RouteUse>* uses;
-    dataplane::SpscRing<routing::AgentId>* expected;
 };
 
 class FibMaintenance {
@@ -42,7 +43,7 @@ class FibMaintenance {
                    std::vector<LcoreRings> lcores,
                    const routing::DiscoveryOptions& discovery = {});
 
-    // For lcores that did not exist when the object was made. They get all expected agents.
+    // For lcores that did not exist when the object was made.
     void set_lcores(std::vector<LcoreRings> lcores);
 
     // One cycle.
@@ -67,12 +68,9 @@ class FibMaintenance {
     void before_removal(const routing::FibEntry& entry);
     void after_set(const routing::FibEntry& entry, std::uint64_t now_ms);
 
-    // Agents of the last run, at most kWarmMax. Known agents go into the caches now, the others
-    // when they appear.
-    void expect(std::vector<routing::AgentId> agents);
-    // Puts these agents into the caches of all lcores, in this order, when the lcores are idle.
-    // Replaces an earlier list that is not finished.
-    void warm(std::vector<routing::AgentId> agents);
+    // Agents of the last run, at most kWarmMax. Known agents go into the route cache now, the
+    // others when they appear.
+    void expect(const std::vector<routing::AgentId>& agents);
 
     // An agent's entry and its use.
     struct Used {
@@ -93,30 +91,29 @@ class FibMaintenance {
 
     [[nodiscard]] Rekeying& rekeying() noexcept { return rekeying_; }
 
-    // Number of agents put into caches, summed over the lcores, and of those still to come.
-    [[nodiscard]] std::uint64_t warmed() const noexcept { return warmed_; }
+    [[nodiscard]] routing::CacheAdmission& admission() noexcept { return admission_; }
 
-    [[nodiscard]] std::uint64_t still_to_warm() const noexcept;
+    // Expected agents that have an entry, and wait for the next cycles.
+    [[nodiscard]] std::uint64_t still_to_warm() const noexcept { return expected_.size(); }
 
   private:
     void take_wanted(std::uint64_t now_ms);
     void find_misrouted();
     void take_uses(std::uint64_t now_ms);
-    void hand_out();
+    void warm(std::uint64_t now_ms);
 
     routing::Fib& fib_;
     std::vector<LcoreRings> lcores_;
     routing::Discovery discovery_;
     routing::AccessLog access_;
+    routing::CacheAdmission admission_;
     TopTalkers senders_;
     TopTalkers receivers_;
     Rekeying rekeying_;
     std::vector<dataplane::Misrouted> misrouted_;
-    std::vector<routing::AgentId> expected_;
+    std::deque<routing::AgentId> expected_;
     std::unordered_set<routing::AgentId, routing::AgentIdHash>
-        awaited_;                      // expected agents that have no entry yet
-    std::vector<std::size_t> handed_;  // by lcore: how many of expected_ it has
-    std::uint64_t warmed_ = 0;
+        awaited_;  // expected agents that have no entry yet
 };
 
 }  // namespace posthaste::controlplane

@@ -32,7 +32,33 @@ routing::DiscoveryOptions discovery_options(const Config& config) {
     routing::DiscoveryOptions discovery;
     discovery.requests_per_second = config.cluster.discovery_rate;
     discovery.in_flight_max = std::max(discovery.in_flight_max, discovery.requests_per_second);
+    discovery.now_ns = []() noexcept {
+        return static_cast<std::uint64_t>(static_cast<double>(rte_rdtsc()) * 1e9 /
+                                          static_cast<double>(rte_get_tsc_hz()));
+    };
     return discovery;
+}
+
+LookupSample sample_of_all(const Workers& workers) {
+    LookupSample all;
+    for (const auto& worker : workers) {
+        all.add(worker->lookups());
+    }
+    return all;
+}
+
+Json times_by_answer(const Workers& workers) {
+    constexpr unsigned kLastBits = 14;  // 16 microseconds
+    Json rows = Json::array();
+    for (std::size_t i = 0; i < routing::kLookupAnswerNames.size(); ++i) {
+        TimeSample times;
+        for (const auto& worker : workers) {
+            times.add(worker->lookups().times[i]);
+        }
+        rows.push_back(
+            {{"answer", routing::kLookupAnswerNames[i]}, {"seconds", times.histogram(kLastBits)}});
+    }
+    return rows;
 }
 
 // Samples by age, in powers of two of milliseconds, without empty rows.
@@ -96,20 +122,37 @@ constexpr std::array kLookupCommands{
 };
 
 constexpr MetricSource kOfDiscovery{"/discovery"};
+constexpr MetricSource kOfRouteCache{"/route_cache"};
+constexpr MetricSource kByAnswer{"/lookup_times", "answer", "answer"};
+constexpr MetricSource kByLookupStep{"/lookup_steps", "step", "step"};
 
 // clang-format off
+constexpr Metric kLookupMetrics[] = {
+    {"lookup_duration_seconds", MetricType::histogram, kByAnswer, "seconds",
+     "Time of a single lookup, by its answer: cache (only with table = no), local, remote, unknown "
+     "or capability. Each worker times at most one lookup a millisecond."},
+    {"lookup_step_ids", kCounter, kByLookupStep, "asked",
+     "Ids that reached a step: route_cache, rte_hash, negative_cache or other_routers."},
+    {"lookup_step_hits", kCounter, kByLookupStep, "hits", "Ids that a step of the lookup had."},
+    {"lookup_step_duration_seconds", MetricType::histogram, kByLookupStep, "seconds",
+     "Time of a step of the lookup for a single id, from samples."},
+    {"route_cache_entries", kGauge, kOfRouteCache, "routes", "Routes in the route cache."},
+    {"route_cache_capacity", kGauge, kOfRouteCache, "capacity",
+     "Routes that fit into the route cache."},
+};
+
 constexpr Metric kDiscoveryMetrics[] = {
     {"discovery_requests", kCounter, kOfDiscovery, "requested",
      "Questions to other routers about unknown agents."},
 };
 // clang-format on
 
-constexpr MetricGroup kDiscoveryMetricGroups[] = {{140, kDiscoveryMetrics}};
+constexpr MetricGroup kLookupMetricGroups[] = {{61, kLookupMetrics}, {140, kDiscoveryMetrics}};
 
 }  // namespace
 
 const ModuleInterface LookupModule::kInterface{.commands = kLookupCommands,
-                                               .metrics = kDiscoveryMetricGroups};
+                                               .metrics = kLookupMetricGroups};
 
 LookupModule::LookupModule(const Parts& parts)
     : parts_(parts), fib_maintenance_(parts.fib, {}, discovery_options(parts.config)) {
@@ -134,6 +177,8 @@ LookupModule::LookupModule(const Parts& parts)
 tl::expected<void, std::string> LookupModule::configure(const Config& config,
                                                         std::uint64_t /*now_ms*/) {
     route_waits_.set_limits(hold_limits(config.neighbours));
+    fib_maintenance_.admission().set_lifetimes(
+        {.local_ms = config.lookup.local_ttl_ms, .remote_ms = config.lookup.remote_ttl_ms});
     // Messages to capabilities have a share of their own.
     fib_maintenance_.discovery().share({.users = static_cast<unsigned>(config.ports.size()) + 1,
                                         .reserve_percent = config.agents.reserve_percent});
@@ -143,15 +188,13 @@ tl::expected<void, std::string> LookupModule::configure(const Config& config,
 tl::expected<void, std::string> LookupModule::start(std::uint64_t /*now_ms*/) {
     std::vector<LcoreRings> rings;
     for (const auto& worker : parts_.workers) {
-        rings.push_back({&worker->discovery_ring(),
-                         &worker->not_here_ring(),
-                         &worker->sample_ring(),
-                         &worker->warm_up_ring()});
+        rings.push_back(
+            {&worker->discovery_ring(), &worker->not_here_ring(), &worker->sample_ring()});
     }
     fib_maintenance_.set_lcores(std::move(rings));
     auto expected = read_warm_list(warm_path(parts_.config));
     if (expected.has_value()) {
-        fib_maintenance_.expect(std::move(*expected));
+        fib_maintenance_.expect(*expected);
     } else {
         log_warning("cannot load the list of active agents: " + expected.error());
     }
@@ -168,6 +211,16 @@ bool LookupModule::poll(Phase phase, std::uint64_t now_ms) {
 
 void LookupModule::report(Json& snapshot) {
     snapshot["discovery"] = *show_discovery();
+    snapshot["lookup_times"] = times_by_answer(parts_.workers);
+    const CacheSize size = cache_size(parts_.fib);
+    snapshot["route_cache"] = {{"routes", size.routes}, {"capacity", size.capacity}};
+    for (const StepSample& step :
+         steps_of(sample_of_all(parts_.workers), size.bytes != 0, fib_maintenance_.discovery())) {
+        constexpr unsigned kLastBits = 30;  // a second
+        Json row = step.row();
+        row["seconds"] = step.times.histogram(kLastBits);
+        snapshot["lookup_steps"].push_back(std::move(row));
+    }
 }
 
 void LookupModule::stop() {
@@ -224,28 +277,34 @@ void LookupModule::keep_warm_list() const {
 }
 
 Outcome LookupModule::show_lookup() {
-    const std::uint64_t hz = rte_get_tsc_hz();
-    LookupSample all;
+    const CacheSize size = cache_size(parts_.fib);
+    const Json of_cache = cache_counters(parts_.fib, fib_maintenance_.admission().counts());
     Json rows = Json::array();
     for (const auto& worker : parts_.workers) {
-        const routing::LookupCounters& counters = worker->lookups();
         LookupSample sample;
-        sample.add(counters);
-        all.add(counters);
-        const char* const cache = worker->cache_bytes() == 0      ? "none"
-                                  : counters.cache_on.read() != 0 ? "on"
-                                                                  : "off";
+        sample.add(worker->lookups());
         Json row = {{"worker", worker->id()},
                     {"lcore", lcore_of_worker(worker->id())},
-                    {"cache", cache},
-                    {"cache_bytes", worker->cache_bytes()}};
-        row.update(lookup_row(sample, hz));
+                    {"cache", size.bytes != 0 ? "on" : "none"},
+                    {"cache_bytes", size.bytes / parts_.workers.size()}};
+        row.update(lookup_row(sample));
+        row.update(of_cache);
         rows.push_back(std::move(row));
     }
+    const LookupSample all = sample_of_all(parts_.workers);
+    Json sum = lookup_row(all);
+    sum.update(of_cache);
+    Json steps = Json::array();
+    for (const StepSample& step : steps_of(all, size.bytes != 0, fib_maintenance_.discovery())) {
+        steps.push_back(step.row());
+    }
     return Json{{"table", parts_.config.lookup.table},
-                {"stripes", parts_.fib.index().stripes().count()},
+                {"stripes", parts_.fib.version_count()},
+                {"cached_routes", size.routes},
+                {"cached_routes_max", size.capacity},
                 {"workers", std::move(rows)},
-                {"all", lookup_row(all, hz)},
+                {"all", std::move(sum)},
+                {"steps", std::move(steps)},
                 {"outcomes", outcome_rows(all)},
                 {"batches", batch_rows(all)}};
 }
@@ -286,7 +345,7 @@ Outcome LookupModule::show_top(unsigned count) {
                 {"samples", log.samples()},
                 {"outdated", log.outdated()},
                 {"ages", ages_of(log)},
-                {"warmed", fib_maintenance_.warmed()},
+                {"warmed", fib_maintenance_.admission().counts().warmed},
                 {"still_to_warm", fib_maintenance_.still_to_warm()}};
     answer.update(*top(count));
     return answer;

@@ -57,25 +57,24 @@ class LookupModule final : public Module {
 
     [[nodiscard]] FibMaintenance& fib_maintenance() noexcept { return fib_maintenance_; }
 
-    // {table: bool, stripes, workers: [{worker, lcore, cache: "on"|"off" (it makes lookups
-    // slower now)|"none", cache_bytes, ...}], all: {...}: the sum, outcomes: [{outcome: "hit
-    // positive"|"hit negative"|"found"|"unknown", count, share_percent: number|null}], batches:
-    // [{ids: "1", "2-3", "4-7", ..., calls, share_percent}]: sizes that occurred}
+    // {table: bool, stripes: version counters for flow caches, cached_routes, cached_routes_max,
+    // steps: [StepSample::row()], workers: [{worker, lcore, cache: "on"|"none", cache_bytes: its
+    // share of the route cache, ...}], all: {...}: the sum, outcomes: outcome_rows(), batches:
+    // batch_rows()}
     //
-    // ... stands for hit_percent: number|null, ids_per_batch: number|null, p50_ns, p90_ns,
-    // p99_ns, p999_ns: lookup time without hashing and prefetching, number|null, and every
-    // counter of routing::LookupCounters.
+    // ... stands for the keys of lookup_row() and of cache_counters(). Workers share the cache, so
+    // its counters are the same in all rows.
     [[nodiscard]] Outcome show_lookup();
 
     // {in_flight, in_flight_max, requests_per_second, timeout_ms, and every counter of
-    // routing::DiscoveryCounts}: questions to other routers about unknown agents.
+    // routing::DiscoveryCounts but `found`}: questions to other routers about unknown agents.
     [[nodiscard]] Outcome show_discovery();
 
     // {agents: [{agent, kind: "local"|"remote", used_ms: ago, changed_ms: ago, of the route,
     // frames_estimated: since the agent was attached}], most used first, sampled_one_in,
     // samples, outdated: samples of routes that were replaced meanwhile, ages: [{from_ms,
     // samples}]: age of routes when used, from from_ms up to twice that, warmed: agents put into
-    // caches, still_to_warm, and the keys of top()}
+    // the route cache, still_to_warm, and the keys of top()}
     [[nodiscard]] Outcome show_top(unsigned count);
 
     // {senders, receivers: [{agent, name: string|null, port: string|null (not attached here),
@@ -99,7 +98,7 @@ class LookupModule final : public Module {
                                                std::uint64_t now_ms);
     // Handles messages that waited for other routers' answers about their agents.
     void settle_waits(std::uint64_t now_ms);
-    // Saves the most used agents for the caches of the next run. An error is only logged.
+    // Saves the most used agents for the route cache of the next run. An error is only logged.
     void keep_warm_list() const;
     [[nodiscard]] Json talker_rows(const TopTalkers& talkers, unsigned count) const;
 

@@ -15,10 +15,6 @@ namespace posthaste::controlplane {
 
 namespace {
 
-std::uint64_t cycles_now() noexcept {
-    return rte_rdtsc();
-}
-
 // The sockets on which an idle worker can sleep. Empty if it must poll a port, or if other
 // workers pass it frames to send.
 std::vector<int> sockets_of(const dataplane::WorkerOptions& worker,
@@ -78,6 +74,9 @@ dataplane::WorkerOptions worker_options(const Config& config) {
     options.conversation_seed = routing::KeyHash::random_key().words[0];
     options.idle_sleep_us = config.dataplane.idle_sleep_us;
     options.negative_ttl_ms = config.lookup.negative_ttl_ms;
+    options.negative_entries = plan_memory(config).negative_entries;
+    // So the control thread gets as many samples from many workers as from one.
+    options.cache_sample_ms = config.dataplane.workers;
     options.shed = config.dataplane.shed;
     return options;
 }
@@ -106,20 +105,11 @@ void assign_queues(dataplane::WorkerOptions& options,
     options.sockets = sockets_of(options, devices);
 }
 
-routing::ResolverOptions resolver_options(const Config& config, const MemoryPlan& plan) {
-    routing::ResolverOptions options;
-    options.cache_lines = plan.cache_lines;
-    options.local_ttl_ms = config.lookup.local_ttl_ms;
-    options.remote_ttl_ms = config.lookup.remote_ttl_ms;
-    options.cycles = cycles_now;
-    return options;
-}
-
 routing::FibOptions fib_options(const Config& config, const MemoryPlan& plan) {
     routing::FibOptions options;
     options.capacity = fib_capacity(config);
     options.key = routing::KeyHash::random_key();
-    options.stripes = plan.stripes;
+    options.cache_lines = plan.cache_lines;
     options.table = config.lookup.table;
     options.socket = plan.nodes.tables;
     return options;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The options of a Worker, its Resolver, the Fib and the pool of frames, from a configuration.
+// The options of a Worker, the Fib and the pool of frames, from a configuration.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,6 @@
 #include "dataplane/ports/port.h"
 #include "dataplane/worker.h"
 #include "routing/lookup/fib.h"
-#include "routing/lookup/resolver.h"
 
 namespace posthaste::controlplane {
 
@@ -44,11 +43,7 @@ void assign_queues(dataplane::WorkerOptions& options,
                    const Config& config,
                    std::span<const DeviceQueues> devices);
 
-// `plan` is plan_memory(config). The cache may lie on any NUMA node.
-[[nodiscard]] routing::ResolverOptions resolver_options(const Config& config,
-                                                        const MemoryPlan& plan);
-
-// With a random key.
+// With a random key. `plan` is plan_memory(config).
 [[nodiscard]] routing::FibOptions fib_options(const Config& config, const MemoryPlan& plan);
 
 }  // namespace posthaste::controlplane

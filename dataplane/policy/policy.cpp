@@ -271,7 +271,7 @@ void policy_in(Burst& burst, const PolicyTables& tables, routing::Resolver& reso
             const routing::AgentId key = routing::capability_key(*capability);
             const routing::AgentId* keys[] = {&key};
             const routing::FibEntry* found = nullptr;
-            resolver.resolve(keys, &found, burst.now_ms);
+            resolver.resolve(keys, &found);
             burst.aim(lane, found);
         }
     }

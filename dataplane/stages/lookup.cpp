@@ -80,6 +80,12 @@ void ask_for_rest(const Burst& burst,
 
 }  // namespace
 
+AgentId destination_key(const routing::WireHeader& header) noexcept {
+    return header.addressing() == static_cast<std::uint8_t>(Addressing::agent)
+               ? header.destination
+               : routing::capability_key(header.destination);
+}
+
 void prefetch_lookups(Burst& burst,
                       const PortView& port,
                       LookupBatch& lookups,
@@ -117,8 +123,7 @@ void lookup(Burst& burst,
     resolver.resolve_announced(std::span(lookups.agent.data(), lookups.count),
                                lookups.hash.data(),
                                lookups.found.data(),
-                               lookups.hop.data(),
-                               burst.now_ms);
+                               lookups.hop.data());
     flows.index_version = resolver.announced_version();
     for (const unsigned lane : lookups.with_destination) {
         burst.dst_route[lane] = lookups.found[lookups.destination[lane]];

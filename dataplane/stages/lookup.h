@@ -36,6 +36,9 @@ struct LookupBatch {
     unsigned last_sender = kMax;  // position; kMax: none yet
 };
 
+// The id under which the Fib has the destination of a message.
+[[nodiscard]] routing::AgentId destination_key(const routing::WireHeader& header) noexcept;
+
 // Collects the destination id of each live lane and prefetches its table line. Source ids are added
 // on ports that check sources, and for heartbeats. Sets to_capability and anycast.
 //

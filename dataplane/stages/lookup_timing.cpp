@@ -4,8 +4,8 @@
 #include <immintrin.h>
 #include <rte_cycles.h>
 
+#include "dataplane/stages/lookup.h"
 #include "dataplane/stages/segments.h"
-#include "routing/capability/capability_name.h"
 
 namespace posthaste::dataplane {
 
@@ -19,11 +19,66 @@ std::uint64_t ordered_tsc() noexcept {
     return tsc;
 }
 
+routing::LookupAnswer answer_of(const routing::FibEntry* entry, bool in_partial_table) noexcept {
+    using routing::LookupAnswer;
+    if (entry == nullptr) {
+        return LookupAnswer::unknown;
+    }
+    if (entry->kind == routing::RouteKind::capability) {
+        return LookupAnswer::capability;
+    }
+    if (in_partial_table) {
+        return LookupAnswer::cache;
+    }
+    return entry->kind == routing::RouteKind::local ? LookupAnswer::local : LookupAnswer::remote;
+}
+
+void time_steps(const routing::AgentId& id,
+                const routing::Fib& fib,
+                const routing::NegativeCache& negatives,
+                routing::LookupCounters& counters,
+                const CoarseClock& clock) noexcept {
+    using routing::LookupStep;
+    constexpr unsigned kAllStepsOneIn = 16;
+    const bool times_all = counters.timed.read() % kAllStepsOneIn == 0;
+    counters.timed.add(1);
+    const routing::FibIndex& index = fib.index();
+    const std::uint32_t now_ms = clock.ms32(rte_rdtsc());
+    std::uint64_t needed_ns = 0;
+    std::uint64_t start = ordered_tsc();
+    const auto end_step = [&](LookupStep step, bool is_needed) {
+        const std::uint64_t ns = (ordered_tsc() - start) * 1'000'000 / clock.cycles_per_ms;
+        counters.step_times[static_cast<std::size_t>(step)].add(ns);
+        needed_ns += is_needed ? ns : 0;
+        start = ordered_tsc();
+    };
+    const std::uint64_t hash = index.key_hash().hash(id);  // counts for the first step
+    std::uint32_t number = index.lookup_cached(id, hash);
+    if (index.table() != nullptr) {
+        end_step(LookupStep::route_cache, true);
+    }
+    const bool needs_hash = number == routing::RouteTable::kInOverflow;
+    if (needs_hash || times_all) {
+        const routing::FibEntry* const entry = index.find(id, hash);
+        number = entry != nullptr ? fib.number_of(*entry) : 0;
+        end_step(LookupStep::rte_hash, needs_hash);
+    }
+    if (number == 0 || times_all) {
+        // Volatile, so that the compiler keeps the search.
+        [[maybe_unused]] const volatile auto known = negatives.find(id, now_ms);
+        end_step(LookupStep::negative_cache, number == 0);
+    }
+    const auto answer = answer_of(fib.entry(number), index.caches_some() && !needs_hash);
+    counters.times[static_cast<std::size_t>(answer)].add(needed_ns);
+}
+
 }  // namespace
 
 void time_lookup(const Burst& burst,
                  const PortView& port,
-                 routing::Resolver& resolver,
+                 const routing::Fib& fib,
+                 const routing::NegativeCache& negatives,
+                 routing::LookupCounters& counters,
                  const CoarseClock& clock) noexcept {
     rte_mbuf* const frame = burst.frame[0];
     routing::FrameView view;
@@ -33,16 +88,7 @@ void time_lookup(const Burst& burst,
         return;
     }
     const routing::WireHeader& header = routing::header_of(bytes_of(frame), view);
-    const bool to_agent =
-        header.addressing() == static_cast<std::uint8_t>(routing::Addressing::agent);
-    const routing::AgentId id =
-        to_agent ? header.destination : routing::capability_key(header.destination);
-    const std::uint64_t start = ordered_tsc();
-    const routing::LookupAnswer answer = resolver.classify(id, burst.now_ms);
-    const std::uint64_t ns = (ordered_tsc() - start) * 1'000'000 / clock.cycles_per_ms;
-    routing::LookupTimes& times = resolver.counters().times[static_cast<std::size_t>(answer)];
-    times.ns.add(ns);
-    times.sum_ns.add(ns);
+    time_steps(destination_key(header), fib, negatives, counters, clock);
 }
 
 }  // namespace posthaste::dataplane

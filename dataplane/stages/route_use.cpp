@@ -10,12 +10,6 @@ namespace {
 constexpr std::uint32_t kSamplePeriodMs = 250;
 constexpr std::uint32_t kExtrasPerPeriod = 64;
 
-const routing::WireHeader& sampled_header(const Burst& burst, unsigned lane) noexcept {
-    return burst.finished.has(lane)
-               ? *reinterpret_cast<const routing::WireHeader*>(burst.message[lane])
-               : header_in(burst, lane);
-}
-
 const routing::FibEntry* sampled_route(const Burst& burst,
                                        unsigned lane,
                                        const routing::WireHeader& header,
@@ -40,6 +34,12 @@ unsigned nth_lane(LaneMask lanes, unsigned skip) noexcept {
 }
 
 }  // namespace
+
+const routing::WireHeader& sampled_header(const Burst& burst, unsigned lane) noexcept {
+    return burst.finished.has(lane)
+               ? *reinterpret_cast<const routing::WireHeader*>(burst.message[lane])
+               : header_in(burst, lane);
+}
 
 // Linear congruential generator from Numerical Recipes (Press et al.); its quality is sufficient
 // here.
@@ -89,6 +89,7 @@ void RouteSampler::sample(const Burst& burst,
                                  is_routed ? route->version : 0,
                                  static_cast<std::uint16_t>(frames_),
                                  !is_regular || !is_routed,
+                                 RouteUse::Kind::frame,
                                  header.source}));
     period_frames_ += frames_;
     frames_ = 0;

@@ -19,15 +19,22 @@ inline constexpr std::uint32_t kUseSampling = 1024;
 struct alignas(16) RouteUse {
     static constexpr std::uint32_t kNoRoute = ~std::uint32_t{0};  // as agent_slot
 
+    // The last two are for the route cache (cache_samples.h). Of them only `id` is set.
+    enum class Kind : std::uint8_t { frame, used_id, missed_id };
+
     std::uint32_t agent_slot = 0;  // of the Fib entry; the agent keeps it while it has a route
     std::uint32_t at_ms = 0;
     std::uint32_t version = 0;  // of the route when it was used
     std::uint16_t frames = 0;   // that the sample stands for
     bool is_extra = false;      // it counts only for `top`
-    routing::AgentId sender{};
+    Kind kind = Kind::frame;
+    routing::AgentId id{};  // of a frame: its sender
 };
 
 static_assert(sizeof(RouteUse) == 32);
+
+// The header of a lane that the fast path has finished, or that the stages have parsed.
+[[nodiscard]] const routing::WireHeader& sampled_header(const Burst& burst, unsigned lane) noexcept;
 
 // Chooses the samples. Owned by one lcore. The gaps are random with a mean of about kUseSampling,
 // so that periodic traffic is sampled evenly.

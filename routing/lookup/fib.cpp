@@ -24,10 +24,7 @@ constexpr std::uint32_t kSlackMin = 1024;
 // Ids processed at a time.
 constexpr std::size_t kChunk = 128;
 
-// One version stripe per four routes. With fewer, a change would invalidate more cache entries;
-// more would only cost memory.
 constexpr std::uint32_t kStripesMin = 1U << 10;
-constexpr std::uint32_t kStripesMax = 1U << 20;
 constexpr std::uint32_t kChangeStripesMax = 1U << 15;
 
 std::size_t heap_allocated() {
@@ -74,10 +71,6 @@ std::uint32_t Fib::slack_for(std::uint32_t capacity) noexcept {
     return std::max(kSlackMin, capacity / 64);
 }
 
-std::uint32_t Fib::stripes_for(std::uint32_t capacity) noexcept {
-    return std::clamp(std::bit_ceil(capacity / 4), kStripesMin, kStripesMax);
-}
-
 // Few enough to stay in the CPU cache. One stripe serves 64 entries or more.
 std::uint32_t Fib::change_stripes_for(std::uint32_t entries) noexcept {
     constexpr std::uint32_t kShare = 64;
@@ -89,11 +82,7 @@ Fib::Fib(const FibOptions& options, QsbrDomain& qsbr)
       qsbr_(qsbr),
       capacity_(options.capacity),
       entry_count_(options.capacity + slack_for(options.capacity)),
-      hosts_(options.capacity) {
-    if (options_.stripes == 0) {
-        options_.stripes = stripes_for(capacity_);
-    }
-}
+      hosts_(options.capacity) {}
 
 tl::expected<std::unique_ptr<Fib>, std::string> Fib::create(const FibOptions& options,
                                                             QsbrDomain& qsbr) {
@@ -135,9 +124,14 @@ bool Fib::allocate() {
                            sizeof(std::uint32_t) * (stripes + kCapabilityStripes),
                            RTE_CACHE_LINE_SIZE,
                            options_.socket));
-    if (entries_ == nullptr || last_heard_ == nullptr || slot_entry_ == nullptr ||
-        entry_slot_ == nullptr || entry_tenant_ == nullptr || load_slots_ == nullptr ||
-        change_counts_ == nullptr || !session_keys_.allocate(entry_count_)) {
+    const bool is_partial = !options_.table && options_.cache_lines != 0;
+    if (is_partial) {
+        partial_table_ = RouteTable::create_partial(options_.cache_lines, qsbr_, options_.socket);
+    }
+    if ((is_partial && partial_table_ == nullptr) || entries_ == nullptr ||
+        last_heard_ == nullptr || slot_entry_ == nullptr || entry_slot_ == nullptr ||
+        entry_tenant_ == nullptr || load_slots_ == nullptr || change_counts_ == nullptr ||
+        !session_keys_.allocate(entry_count_)) {
         rte_errno = ENOMEM;
         return false;
     }
@@ -164,7 +158,7 @@ Fib::IndexMaker Fib::index_maker(const KeyHash::Key& key) {
     FibIndexOptions options;
     options.name = options_.name;
     options.capacity = capacity_;
-    options.stripes = options_.stripes;
+    options.partial_table = partial_table_.get();
     options.table = options_.table;
     options.socket = options_.socket;
     options.version = ++indexes_made_;
@@ -228,6 +222,7 @@ const FibEntry* Fib::put(const FibEntry& entry, std::uint32_t last_heard_ms) {
     std::atomic_ref<std::uint32_t>(slot_entry_[agent_slot])
         .store(index + 1, std::memory_order_release);
     if (old != nullptr) {
+        change_in_cache(slot.agent, &slot);
         retire(*old, kNoSlot);
     } else {
         loads_.set(agent_slot, {});
@@ -254,6 +249,7 @@ bool Fib::remove(const AgentId& agent) {
         return false;
     }
     const AgentId id = agent;  // a copy, since `agent` may refer to the entry
+    change_in_cache(id, nullptr);
     owned_index_->remove(id);
     if (next_ != nullptr && next_->find(id) != nullptr) {
         next_->remove(id);
@@ -266,6 +262,21 @@ bool Fib::remove(const AgentId& agent) {
     retire(*old, old->agent_slot);
     --count_;
     return true;
+}
+
+// If the partial table holds the agent, it gets the new entry. Null: it loses the agent.
+void Fib::change_in_cache(const AgentId& agent, const FibEntry* entry) {
+    RouteTable::Place place{};
+    if (partial_table_ == nullptr ||
+        !partial_table_->find(agent, owned_index_->key_hash().hash(agent), place)) {
+        return;
+    }
+    ++changed_in_cache_;
+    if (entry != nullptr) {
+        partial_table_->write(place, number_of(*entry), NextHop::of(*entry));
+    } else {
+        partial_table_->evict(place);
+    }
 }
 
 // Call this after the index and the agent slot no longer refer to the entry.
@@ -310,7 +321,7 @@ bool Fib::rekey_with(std::unique_ptr<FibIndex> index) {
         return false;
     }
     next_ = std::move(index);
-    next_done_ = 0;
+    next_done_ = next_emptied_ = 0;
     return next_ != nullptr;
 }
 
@@ -333,10 +344,27 @@ bool Fib::rekey_step(std::uint32_t budget) {
             put_in_next(entries_[next_done_]);
         }
     }
-    if (next_ != nullptr && next_done_ == entry_count_) {
+    if (next_ != nullptr && next_done_ == entry_count_ && empty_cache(budget)) {
         take_over();
     }
     return next_ == nullptr;
+}
+
+// Both indexes share the partial table, so a new key needs no memory for a second one. A reader
+// with the old key then looks into the wrong line, and asks rte_hash. True: the table is empty.
+bool Fib::empty_cache(std::uint32_t budget) {
+    if (partial_table_ == nullptr) {
+        return true;
+    }
+    for (; budget > 0 && partial_table_->count() > 0; --budget, ++next_emptied_) {
+        for (unsigned slot = 0; slot < RouteTable::kSlots; ++slot) {
+            if (partial_table_->number_at({next_emptied_, slot}) != RouteTable::kNone) {
+                partial_table_->evict({next_emptied_, slot});
+            }
+        }
+    }
+    partial_table_->reclaim();
+    return partial_table_->count() == 0;
 }
 
 // Readers may use the old index until their next quiescent state. It leads to the same entries.
@@ -351,21 +379,12 @@ const FibEntry* Fib::find(const AgentId& agent) const noexcept {
     return owned_index_->find(agent);
 }
 
-std::size_t Fib::planned_heap_bytes(std::uint32_t capacity,
-                                    std::uint32_t stripes,
-                                    bool table) noexcept {
+std::size_t Fib::planned_heap_bytes(std::uint32_t capacity, bool table) noexcept {
     const std::size_t entries = std::size_t{capacity} + slack_for(capacity);
     return entries * (sizeof(FibEntry) + kSlotArrays * sizeof(std::uint32_t)) +
            (change_stripes_for(capacity + slack_for(capacity)) + kCapabilityStripes) *
                sizeof(std::uint32_t) +
-           kPieceBytes + rekey_heap_bytes(capacity, stripes, table);
-}
-
-std::size_t Fib::rekey_heap_bytes(std::uint32_t capacity,
-                                  std::uint32_t stripes,
-                                  bool table) noexcept {
-    const std::uint32_t count = stripes == 0 ? stripes_for(capacity) : stripes;
-    return FibIndex::planned_heap_bytes(capacity, count, table);
+           kPieceBytes + FibIndex::planned_heap_bytes(capacity, table);
 }
 
 std::size_t Fib::memory_bytes() const noexcept {

@@ -9,9 +9,9 @@
 // from the entries, so that a heartbeat writes to no cache line that lookups read. An agent keeps
 // its slot when its entry is replaced, so no heartbeat is lost.
 //
-// All memory is allocated in create(): about 292 bytes a route (index 209, of which the RouteTable
-// takes 128; entry 64; agent slots 16; the rest free lists). A change of the hash key needs a
-// second index meanwhile.
+// All memory is allocated in create(): about 291 bytes a route (index 208, of which a full
+// RouteTable takes 128; entry 64; agent slots 16; the rest free lists). A change of the hash key
+// needs a second index meanwhile.
 #pragma once
 
 #include <atomic>
@@ -46,7 +46,7 @@ namespace posthaste::routing {
 // Capabilities have entries, too, under capability_key() (routing/capability/capability_name.h).
 enum class RouteKind : std::uint8_t { local = 1, remote = 2, capability = 3 };
 
-// How often an agent moves. Route caches keep stable agents longer.
+// How often an agent moves. A partial route table keeps stable agents longer.
 enum class Stability : std::uint8_t { normal = 0, stable = 1, unstable = 2 };
 
 // One route: 64 bytes, one cache line.
@@ -159,10 +159,10 @@ struct FibOptions {
     std::string name = "fib";    // for logs; need not be unique
     std::uint32_t capacity = 0;  // routes, 1 .. Fib::kCapacityMax
     KeyHash::Key key;
-    int socket = -1;  // NUMA node, -1: any
-    // version counters for route caches, a power of two; 0: chosen by capacity
-    std::uint32_t stripes = 0;
-    bool table = true;  // false: no RouteTable, rte_hash answers all lookups
+    int socket = -1;    // NUMA node, -1: any
+    bool table = true;  // a RouteTable with all routes
+    // Without it: lines of a partial RouteTable. 0: rte_hash answers all lookups.
+    std::uint32_t cache_lines = 0;
 };
 
 class Fib {
@@ -227,7 +227,7 @@ class Fib {
     void dispose_indexes_by(IndexDisposal dispose) noexcept { dispose_ = std::move(dispose); }
 
     // True when done or nothing to do. If not all entries fit under the new key, the change is
-    // abandoned.
+    // abandoned. The last steps empty a partial table, which the new index then takes over.
     bool rekey_step(std::uint32_t budget);
 
     [[nodiscard]] bool rekeying() const noexcept { return next_ != nullptr; }
@@ -261,8 +261,6 @@ class Fib {
     [[nodiscard]] std::uint32_t slack_count() const noexcept { return entry_count_ - capacity_; }
 
     [[nodiscard]] static std::uint32_t slack_for(std::uint32_t capacity) noexcept;
-    // The number of stripes that FibOptions::stripes = 0 selects.
-    [[nodiscard]] static std::uint32_t stripes_for(std::uint32_t capacity) noexcept;
 
     [[nodiscard]] std::size_t retired_count() const noexcept { return retired_.size(); }
 
@@ -271,14 +269,21 @@ class Fib {
 
     // heap_bytes() and the lists on the normal heap.
     [[nodiscard]] std::size_t memory_bytes() const noexcept;
-    // Upper bound of heap_bytes(), for planning; at most a few pages above it.
+    // Upper bound of heap_bytes() without a partial table; at most a few pages above it.
     [[nodiscard]] static std::size_t planned_heap_bytes(std::uint32_t capacity,
-                                                        std::uint32_t stripes,
                                                         bool table) noexcept;
-    // Additional heap bytes while the hash key changes.
-    [[nodiscard]] static std::size_t rekey_heap_bytes(std::uint32_t capacity,
-                                                      std::uint32_t stripes,
-                                                      bool table) noexcept;
+
+    // For CacheAdmission. The Fib keeps the routes in this table current. Null: there is none, or
+    // rekey_step() is emptying it.
+    [[nodiscard]] RouteTable* partial_table() noexcept {
+        return next_ != nullptr && next_done_ == entry_count_ ? nullptr : partial_table_.get();
+    }
+
+    // Routes that were changed or removed while the partial table held them.
+    [[nodiscard]] std::uint64_t changed_in_cache() const noexcept { return changed_in_cache_; }
+
+    // Number of the counters behind version_near().
+    [[nodiscard]] std::uint32_t version_count() const noexcept { return changes_->count(); }
 
     // --- any lcore ---
     // The current index. Valid until the reader's next quiescent state: call this anew for each
@@ -419,6 +424,8 @@ class Fib {
     void seed_slot(std::uint32_t agent_slot, std::uint32_t last_heard_ms, bool keep_later) noexcept;
     void retire(const FibEntry& entry, std::uint32_t agent_slot);
     void put_in_next(const FibEntry& entry);
+    void change_in_cache(const AgentId& agent, const FibEntry* entry);
+    [[nodiscard]] bool empty_cache(std::uint32_t budget);
     void take_over();
 
     FibOptions options_;
@@ -457,6 +464,9 @@ class Fib {
     std::uint64_t old_token_ = 0;
     std::uint64_t rekeyed_ = 0;
     std::uint64_t indexes_made_ = 0;  // source of the indexes' version numbers
+    std::unique_ptr<RouteTable> partial_table_;
+    std::uint32_t next_emptied_ = 0;  // its lines that were emptied for the new key
+    std::uint64_t changed_in_cache_ = 0;
     IndexDisposal dispose_;
     SlotWatcher* watcher_ = nullptr;
 };

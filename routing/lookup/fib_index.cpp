@@ -3,7 +3,6 @@
 
 #include <rte_errno.h>
 #include <rte_hash.h>
-#include <rte_malloc.h>
 #include <rte_version.h>
 
 #include <algorithm>
@@ -21,9 +20,8 @@ namespace {
 
 // A bulk lookup of 64 keys triggers a bug in rte_hash: it compares `hits == (1 << keys) - 1` to see
 // whether all keys were found, and with 64 keys the shift wraps. A lookup without any hit then
-// counts as complete, and is not repeated if keys moved meanwhile. So 64 ids are looked up in two
-// bulks.
-constexpr std::size_t kBulkMax = 32;
+// counts as complete, and is not repeated if keys moved meanwhile.
+constexpr std::size_t kBulkMax = 63;
 
 // Highest load of rte_hash, which rounds the buckets up to a power of two; above it we double them.
 // In tables of 1 k to 1 M places, the first insertion failed at a load of 0.976 or later, and none
@@ -69,28 +67,22 @@ std::uint32_t signature(std::uint64_t hash) noexcept {
 }  // namespace
 
 FibIndex::FibIndex(const FibIndexOptions& options, const FibEntry* entries)
-    : key_hash_(options.key), entries_(entries), index_version_(options.version) {}
+    : key_hash_(options.key),
+      entries_(entries),
+      index_version_(options.version),
+      table_(options.partial_table) {}
 
 std::unique_ptr<FibIndex> FibIndex::create(const FibIndexOptions& options,
                                            const FibEntry* entries,
                                            QsbrDomain& qsbr) {
     std::unique_ptr<FibIndex> index(new FibIndex(options, entries));
-    using Version = std::atomic<std::uint32_t>;
-    static_assert(sizeof(Version) == sizeof(std::uint32_t));
-    index->versions_ = static_cast<Version*>(rte_zmalloc_socket(
-        "stripes", sizeof(Version) * options.stripes, RTE_CACHE_LINE_SIZE, options.socket));
-    if (index->versions_ == nullptr) {
-        rte_errno = ENOMEM;
-        return nullptr;
-    }
-    index->stripes_ =
-        std::make_unique<VersionStripes>(std::span(index->versions_, options.stripes));
     if (!index->add_hash(options, qsbr)) {
         return nullptr;
     }
     if (options.table) {
-        index->table_ =
+        index->full_table_ =
             RouteTable::create(options.capacity, index->key_hash_, qsbr, options.socket);
+        index->table_ = index->full_table_.get();
         if (index->table_ == nullptr) {
             rte_errno = ENOMEM;
             return nullptr;
@@ -121,16 +113,12 @@ bool FibIndex::add_hash(const FibIndexOptions& options, QsbrDomain& qsbr) {
 
 FibIndex::~FibIndex() {
     rte_hash_free(hash_);
-    rte_free(versions_);
 }
 
-std::size_t FibIndex::planned_heap_bytes(std::uint32_t capacity,
-                                         std::uint32_t stripes,
-                                         bool table) noexcept {
+std::size_t FibIndex::planned_heap_bytes(std::uint32_t capacity, bool table) noexcept {
     const std::size_t keys = hash_entries_for(capacity);
     return (keys + 1) * kKeySlotBytes + std::bit_ceil(keys) * kPlaceBytes +
            std::bit_ceil(keys + 1) * kFreeSlotBytes + std::bit_ceil(keys + 2) * kDeferredBytes +
-           stripes * sizeof(std::uint32_t) +
            (table ? RouteTable::planned_heap_bytes(capacity) : 0) + kFixedBytes;
 }
 
@@ -140,11 +128,10 @@ bool FibIndex::put(const FibEntry& entry, std::uint64_t hash, bool known) {
     if (rte_hash_add_key_with_hash_data(hash_, &entry.agent, signature(hash), data) != 0) {
         return false;
     }
-    if (table_ != nullptr) {
+    if (full_table_ != nullptr) {
         const auto number = static_cast<std::uint32_t>(&entry - entries_) + 1;
-        static_cast<void>(table_->put(entry.agent, hash, number, NextHop::of(entry), known));
+        static_cast<void>(full_table_->put(entry.agent, hash, number, NextHop::of(entry), known));
     }
-    stripes_->bump(hash);
     return true;
 }
 
@@ -159,33 +146,31 @@ void FibIndex::prefetch_puts(std::span<const AgentId* const> agents) const noexc
             if (table_ != nullptr) {
                 table_->prefetch_put(hashes[i]);
             }
-            stripes_->prefetch(hashes[i]);
         }
-        lookup_authority(some, hashes.data(), RouteTable::Hashes::given, numbers.data());
+        lookup_authority(some, hashes.data(), numbers.data());
     }
 }
 
 void FibIndex::remove(const AgentId& agent) {
     const std::uint64_t hash = key_hash_.hash(agent);
-    if (table_ != nullptr) {
-        table_->remove(agent, hash);
+    if (full_table_ != nullptr) {
+        full_table_->remove(agent, hash);
     }
     rte_hash_del_key_with_hash(hash_, &agent, signature(hash));
-    stripes_->bump(hash);
 }
 
 void FibIndex::reclaim() {
-    if (table_ != nullptr) {
-        table_->reclaim();
+    if (full_table_ != nullptr) {
+        full_table_->reclaim();
     }
 }
 
 std::uint32_t FibIndex::spilled_count() const noexcept {
-    return table_ != nullptr ? table_->spilled_count() : 0;
+    return full_table_ != nullptr ? full_table_->spilled_count() : 0;
 }
 
 double FibIndex::spilled_by_chance() const noexcept {
-    return table_ != nullptr ? table_->spilled_by_chance() : 0;
+    return full_table_ != nullptr ? full_table_->spilled_by_chance() : 0;
 }
 
 const FibEntry* FibIndex::find(const AgentId& agent) const noexcept {
@@ -198,67 +183,70 @@ const FibEntry* FibIndex::find(const AgentId& agent, std::uint64_t hash) const n
     return position >= 0 ? static_cast<const FibEntry*>(data) : nullptr;
 }
 
-void FibIndex::lookup(std::span<const AgentId* const> agents,
-                      std::uint64_t* hashes,
-                      RouteTable::Hashes are,
-                      std::uint32_t* numbers,
-                      NextHop* hops) const noexcept {
+std::size_t FibIndex::lookup_cached(std::span<const AgentId* const> agents,
+                                    std::uint64_t* hashes,
+                                    RouteTable::Hashes are,
+                                    std::uint32_t* numbers,
+                                    NextHop* hops) const noexcept {
+    if (caches_all()) [[likely]] {
+        return table_->lookup(agents, hashes, are, numbers, hops);
+    }
+    if (are == RouteTable::Hashes::wanted) {
+        key_hash_.hash_bulk(agents, hashes);
+        are = RouteTable::Hashes::given;
+    }
     if (table_ == nullptr) {
-        lookup_authority(agents, hashes, are, numbers);
+        std::fill_n(numbers, agents.size(), RouteTable::kInOverflow);
         if (hops != nullptr) {
             std::fill_n(hops, agents.size(), NextHop::not_inlined());
         }
-        return;
+        return agents.size();
     }
-    if (table_->lookup(agents, hashes, are, numbers, hops) == 0) [[likely]] {
-        return;
+    table_->lookup(agents, hashes, are, numbers, hops);
+    std::uint32_t lacking = 0;
+    for (std::uint32_t& number : std::span(numbers, agents.size())) {
+        lacking += number == RouteTable::kNone ? 1 : 0;
+        number = number == RouteTable::kNone ? RouteTable::kInOverflow : number;
     }
-    for (std::size_t i = 0; i < agents.size(); ++i) {
-        if (numbers[i] == RouteTable::kInOverflow) {
-            numbers[i] = number_of(find(*agents[i], hashes[i]));
-        }
-    }
+    return lacking;
 }
 
-std::uint32_t FibIndex::lookup_one(const AgentId& agent, std::uint64_t hash) const noexcept {
-    if (table_ != nullptr) {
-        const std::uint32_t number = table_->lookup_one(agent, hash);
-        if (number != RouteTable::kInOverflow) [[likely]] {
-            return number;
-        }
-    }
-    return number_of(find(agent, hash));
+std::uint32_t FibIndex::lookup_cached(const AgentId& agent, std::uint64_t hash) const noexcept {
+    const std::uint32_t number =
+        table_ != nullptr ? table_->lookup_one(agent, hash) : RouteTable::kNone;
+    return number != RouteTable::kNone || caches_all() ? number : RouteTable::kInOverflow;
 }
 
-std::uint32_t FibIndex::number_of(const FibEntry* entry) const noexcept {
-    return entry == nullptr ? 0 : static_cast<std::uint32_t>(entry - entries_) + 1;
-}
-
-void FibIndex::lookup_authority(std::span<const AgentId* const> agents,
-                                std::uint64_t* hashes,
-                                RouteTable::Hashes are,
-                                std::uint32_t* numbers) const noexcept {
-    if (are == RouteTable::Hashes::wanted) {
-        key_hash_.hash_bulk(agents, hashes);
-    }
-    for (std::size_t first = 0; first < agents.size(); first += kBulkMax) {
-        const std::size_t count = std::min(kBulkMax, agents.size() - first);
+// Each bulk waits for memory twice, for its buckets and for its keys. So there are as few bulks as
+// possible, of equal size. The entries of one bulk arrive during the next.
+std::size_t FibIndex::lookup_authority(std::span<const AgentId* const> agents,
+                                       const std::uint64_t* hashes,
+                                       std::uint32_t* numbers) const noexcept {
+    const FibEntry* const entries = entries_;
+    std::size_t found = 0;
+    std::size_t first = 0;
+    for (std::size_t bulks = (agents.size() + kBulkMax - 1) / kBulkMax; bulks > 0; --bulks) {
+        const auto count = static_cast<std::uint32_t>((agents.size() - first) / bulks);
         std::array<std::uint32_t, kBulkMax> signatures;
         std::array<void*, kBulkMax> data;
-        for (std::size_t i = 0; i < count; ++i) {
-            signatures[i] = signature(hashes[first + i]);
-        }
+        std::transform(hashes + first, hashes + first + count, signatures.begin(), signature);
         auto** const keys =
             const_cast<const void**>(reinterpret_cast<const void* const*>(agents.data() + first));
         std::uint64_t hits = 0;
-        rte_hash_lookup_with_hash_bulk_data(
-            hash_, keys, signatures.data(), static_cast<std::uint32_t>(count), &hits, data.data());
-        for (std::size_t i = 0; i < count; ++i) {
+        found += static_cast<std::size_t>(rte_hash_lookup_with_hash_bulk_data(
+            hash_, keys, signatures.data(), count, &hits, data.data()));
+        for (std::size_t i = 0; i < count; ++i, hits >>= 1) {
+            if ((hits & 1) == 0) [[unlikely]] {
+                numbers[first + i] = 0;
+                continue;
+            }
             const auto* const entry = static_cast<const FibEntry*>(data[i]);
-            numbers[first + i] =
-                (hits >> i & 1) != 0 ? static_cast<std::uint32_t>(entry - entries_) + 1 : 0;
+            prefetch_line(entry);
+            numbers[first + i] = static_cast<std::uint32_t>(entry - entries) + 1;
         }
+        first += count;
     }
+    return found;
 }
 
 }  // namespace posthaste::routing

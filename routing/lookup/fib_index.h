@@ -2,12 +2,12 @@
 // FibIndex: maps an agent id to its Fib entry, under one hash key. The Fib owns it, and fills a
 // second one when the key changes.
 //
-// rte_hash (RW_CONCURRENCY_LF) holds all ids. The RouteTable in front of it answers most lookups
-// from one cache line; the few ids that do not fit there are looked up in rte_hash. The version
-// counters of the route caches are here, too. One writer (control thread), lock-free readers
-// (lcores).
+// rte_hash (RW_CONCURRENCY_LF) holds all ids. The RouteTable in front of it is its cache, and
+// answers from one cache line. The ids that the table lacks are looked up in rte_hash, in bulk. One
+// writer (control thread), lock-free readers (lcores).
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -18,7 +18,6 @@
 #include "routing/base/qsbr_domain.h"
 #include "routing/lookup/key_hash.h"
 #include "routing/lookup/route_table.h"
-#include "routing/lookup/version_stripes.h"
 
 struct rte_hash;
 
@@ -29,8 +28,8 @@ struct FibEntry;
 struct FibIndexOptions {
     std::string name;
     std::uint32_t capacity = 0;
-    std::uint32_t stripes = 2;  // a power of two
-    bool table = true;          // false: rte_hash answers all lookups
+    bool table = true;                          // the index has a full RouteTable
+    const RouteTable* partial_table = nullptr;  // without one; the Fib owns and writes it
     int socket = -1;
     std::uint64_t version = 0;  // unique among the indexes of this Fib
     KeyHash::Key key;
@@ -63,7 +62,6 @@ class FibIndex {
     [[nodiscard]] std::uint32_t spilled_count() const noexcept;
     [[nodiscard]] double spilled_by_chance() const noexcept;
     [[nodiscard]] static std::size_t planned_heap_bytes(std::uint32_t capacity,
-                                                        std::uint32_t stripes,
                                                         bool table) noexcept;
 
     // --- readers, within one quiescent period ---
@@ -74,9 +72,24 @@ class FibIndex {
                 std::uint64_t* hashes,
                 RouteTable::Hashes are,
                 std::uint32_t* numbers,
-                NextHop* hops) const noexcept;
-    // Looks up one agent whose hash is known.
-    [[nodiscard]] std::uint32_t lookup_one(const AgentId& agent, std::uint64_t hash) const noexcept;
+                NextHop* hops) const noexcept {
+        lookup_with(agents, hashes, are, numbers, hops, [this](auto... lacking) {
+            lookup_authority(lacking...);
+        });
+    }
+
+    // The same, but `ask` is called in the place of lookup_authority().
+    template <typename Ask>
+    void lookup_with(std::span<const AgentId* const> agents,
+                     std::uint64_t* hashes,
+                     RouteTable::Hashes are,
+                     std::uint32_t* numbers,
+                     NextHop* hops,
+                     Ask ask) const noexcept;
+
+    // Looks up one agent in the table only. RouteTable::kInOverflow: rte_hash must be asked.
+    [[nodiscard]] std::uint32_t lookup_cached(const AgentId& agent,
+                                              std::uint64_t hash) const noexcept;
 
     // Prefetches the first line that a lookup with this hash will read.
     void prefetch(std::uint64_t hash) const noexcept {
@@ -85,36 +98,69 @@ class FibIndex {
         }
     }
 
-    // Like lookup(), but uses rte_hash only.
-    void lookup_authority(std::span<const AgentId* const> agents,
-                          std::uint64_t* hashes,
-                          RouteTable::Hashes are,
-                          std::uint32_t* numbers) const noexcept;
+    // Like lookup(), but uses rte_hash only. Prefetches the entries found, and returns their count.
+    std::size_t lookup_authority(std::span<const AgentId* const> agents,
+                                 const std::uint64_t* hashes,
+                                 std::uint32_t* numbers) const noexcept;
 
     // Null: rte_hash answers all lookups.
-    [[nodiscard]] const RouteTable* table() const noexcept { return table_.get(); }
+    [[nodiscard]] const RouteTable* table() const noexcept { return table_; }
 
     // Whether table() is meant to hold every route.
-    [[nodiscard]] bool caches_all() const noexcept { return table_ != nullptr; }
+    [[nodiscard]] bool caches_all() const noexcept { return full_table_ != nullptr; }
+
+    // Whether table() is a partial table.
+    [[nodiscard]] bool caches_some() const noexcept { return table_ != full_table_.get(); }
 
     [[nodiscard]] const KeyHash& key_hash() const noexcept { return key_hash_; }
-
-    [[nodiscard]] const VersionStripes& stripes() const noexcept { return *stripes_; }
 
     [[nodiscard]] std::uint64_t version() const noexcept { return index_version_; }
 
   private:
     FibIndex(const FibIndexOptions& options, const FibEntry* entries);
     [[nodiscard]] bool add_hash(const FibIndexOptions& options, QsbrDomain& qsbr);
-    [[nodiscard]] std::uint32_t number_of(const FibEntry* entry) const noexcept;
+    // Batch form of lookup_cached(). Returns how many results are RouteTable::kInOverflow.
+    [[nodiscard]] std::size_t lookup_cached(std::span<const AgentId* const> agents,
+                                            std::uint64_t* hashes,
+                                            RouteTable::Hashes are,
+                                            std::uint32_t* numbers,
+                                            NextHop* hops) const noexcept;
 
     KeyHash key_hash_;
     const FibEntry* entries_;
     std::uint64_t index_version_;
     rte_hash* hash_ = nullptr;
-    std::unique_ptr<RouteTable> table_;  // may be null
-    std::atomic<std::uint32_t>* versions_ = nullptr;
-    std::unique_ptr<VersionStripes> stripes_;
+    const RouteTable* table_;  // full, partial or null
+    std::unique_ptr<RouteTable> full_table_;
 };
+
+template <typename Ask>
+void FibIndex::lookup_with(std::span<const AgentId* const> agents,
+                           std::uint64_t* hashes,
+                           RouteTable::Hashes are,
+                           std::uint32_t* numbers,
+                           NextHop* hops,
+                           Ask ask) const noexcept {
+    constexpr std::size_t kLackingMax = 126;  // two bulks of rte_hash
+    std::size_t lacking = lookup_cached(agents, hashes, are, numbers, hops);
+    for (std::size_t next = 0; lacking > 0;) {
+        std::array<const AgentId*, kLackingMax> ids;
+        std::array<std::uint64_t, kLackingMax> their_hashes;
+        std::array<std::uint32_t*, kLackingMax> results;
+        std::array<std::uint32_t, kLackingMax> answers;
+        std::size_t count = 0;
+        do {
+            ids[count] = agents[next];
+            their_hashes[count] = hashes[next];
+            results[count] = numbers + next;
+            count += numbers[next++] == RouteTable::kInOverflow ? 1 : 0;
+        } while (count < kLackingMax && count < lacking);
+        ask(std::span(ids).first(count), their_hashes.data(), answers.data());
+        for (std::size_t i = 0; i < count; ++i) {
+            *results[i] = answers[i];
+        }
+        lacking -= count;
+    }
+}
 
 }  // namespace posthaste::routing

@@ -23,18 +23,28 @@ struct Log2Histogram {
     }
 };
 
-// `cache`: an agent from the route cache. `local`, `remote`: an agent from the Fib.
+// `cache`: an agent from a partial route table. `local`, `remote`: any other agent.
 enum class LookupAnswer : std::uint8_t { cache, local, remote, unknown, capability };
 
 inline constexpr std::array<std::string_view, 5> kLookupAnswerNames = {
     "cache", "local", "remote", "unknown", "capability"};
 
+// The steps of a lookup that run on the lcore, in their order.
+enum class LookupStep : std::uint8_t { route_cache, rte_hash, negative_cache };
+
+inline constexpr std::size_t kLookupSteps = 3;
+
 // Times of single lookups.
 struct LookupTimes {
-    static constexpr unsigned kBuckets = 16;
+    static constexpr unsigned kBuckets = 32;
 
     Log2Histogram<kBuckets> ns;
     Counter sum_ns;
+
+    void add(std::uint64_t time_ns) noexcept {
+        ns.add(time_ns);
+        sum_ns.add(time_ns);
+    }
 };
 
 // hit_positive + found + unknown == lookups. An id counts each time it is looked up: twice if the
@@ -44,7 +54,8 @@ struct LookupCounters {
     Counter batches;
     Counter hit_positive;  // found in the route cache
     Counter hit_negative;  // part of `unknown`: in the negative cache, so no router is asked
-    Counter found;         // found in the Fib
+    Counter hash_lookups;  // ids that rte_hash was asked for
+    Counter found;         // found in rte_hash
     Counter unknown;       // not in the Fib
     Counter local;         // destinations that are attached here
     Counter remote;
@@ -60,23 +71,12 @@ struct LookupCounters {
     Counter misrouted_limited;  // not reported: above the rate limit
     Counter misrouted_dropped;  // not reported: the ring was full
 
-    Counter cache_inserted_positive;
     Counter cache_inserted_negative;
-    Counter cache_replaced;
-    Counter cache_invalidated;
-    Counter cache_expired;
-    Counter cache_cleared;
-    Counter cache_warmed;  // inserted in advance by warm()
-    Counter cache_on;      // gauge: 1 while the cache is in use
-    Counter cache_turns;   // times the cache was switched on or off
+    Counter timed;  // single lookups that were made only to time them; not part of `lookups`
 
-    Log2Histogram<16> batch_sizes;  // ids per call
-    // TSC cycles per lookup, times 16, of one call in kLatencySampling. For resolve_announced()
-    // this excludes hashing and prefetching, which announce() has done.
-    Log2Histogram<20> batch_cycles;
+    Log2Histogram<16> batch_sizes;                             // ids per call
     std::array<LookupTimes, kLookupAnswerNames.size()> times;  // by LookupAnswer
+    std::array<LookupTimes, kLookupSteps> step_times;          // by LookupStep
 };
-
-inline constexpr unsigned kLatencySampling = 16;
 
 }  // namespace posthaste::routing

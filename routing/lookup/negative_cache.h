@@ -7,11 +7,11 @@
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <vector>
 
 #include "routing/base/agent_id.h"
 #include "routing/base/mix.h"
@@ -20,7 +20,8 @@ namespace posthaste::routing {
 
 class NegativeCache {
   public:
-    static constexpr std::size_t kEntries = 4'096;  // a power of two; 96 KiB
+    static constexpr std::size_t kEntries = 4'096;  // by default
+    static constexpr std::size_t kEntryBytes = 24;
     // After this time the agent may have registered at another router, so others are asked again.
     static constexpr std::uint32_t kTtlMaxMs = 1'000;
 
@@ -30,7 +31,13 @@ class NegativeCache {
         nowhere,  // no router has it
     };
 
-    explicit NegativeCache(std::uint32_t ttl_ms) noexcept { set_ttl(ttl_ms); }
+    explicit NegativeCache(std::uint32_t ttl_ms, std::size_t entries = kEntries)
+        : entries_(entries) {
+        set_ttl(ttl_ms);
+    }
+
+    // Any thread.
+    [[nodiscard]] std::size_t capacity() const noexcept { return entries_.size(); }
 
     // Any thread. 0: nothing is kept.
     void set_ttl(std::uint32_t ttl_ms) noexcept {
@@ -54,14 +61,16 @@ class NegativeCache {
         Known known = Known::nothing;
     };
 
-    [[nodiscard]] static std::size_t place_of(const AgentId& id) noexcept {
+    static_assert(sizeof(Entry) == kEntryBytes);
+
+    [[nodiscard]] std::size_t place_of(const AgentId& id) const noexcept {
         std::uint64_t half[2];
         std::memcpy(half, id.bytes.data(), sizeof half);
-        return mix(half[0] ^ mix(half[1])) % kEntries;
+        return (mix(half[0] ^ mix(half[1])) >> 32) * entries_.size() >> 32;
     }
 
     std::atomic<std::uint32_t> ttl_ms_{0};
-    std::array<Entry, kEntries> entries_{};
+    std::vector<Entry> entries_;
 };
 
 }  // namespace posthaste::routing

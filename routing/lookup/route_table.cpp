@@ -76,11 +76,13 @@ double RouteTable::spilled_by_chance(std::uint32_t lines, std::size_t ids) noexc
     return above * groups;
 }
 
-RouteTable::RouteTable(std::uint32_t lines, const KeyHash& hash, QsbrDomain& qsbr)
+RouteTable::RouteTable(std::uint32_t lines, const KeyHash* hash, QsbrDomain& qsbr, int socket)
     : hash_(hash),
       qsbr_(qsbr),
       lines_count_(lines),
       isa_(has_avx2() ? Isa::avx2 : Isa::scalar),
+      lines_(static_cast<Line*>(
+          rte_zmalloc_socket("route_table", sizeof(Line) * lines, kAlignment, socket))),
       taken_(lines_count_) {}
 
 std::unique_ptr<RouteTable> RouteTable::create(std::uint32_t capacity,
@@ -88,9 +90,15 @@ std::unique_ptr<RouteTable> RouteTable::create(std::uint32_t capacity,
                                                QsbrDomain& qsbr,
                                                int socket) {
     CHECK(capacity > 0);
-    std::unique_ptr<RouteTable> table(new RouteTable(lines_for(capacity), hash, qsbr));
-    table->lines_ = static_cast<Line*>(
-        rte_zmalloc_socket("route_table", sizeof(Line) * table->lines_count_, kAlignment, socket));
+    std::unique_ptr<RouteTable> table(new RouteTable(lines_for(capacity), &hash, qsbr, socket));
+    return table->lines_ != nullptr ? std::move(table) : nullptr;
+}
+
+std::unique_ptr<RouteTable> RouteTable::create_partial(std::uint32_t lines,
+                                                       QsbrDomain& qsbr,
+                                                       int socket) {
+    CHECK(lines > 0);
+    std::unique_ptr<RouteTable> table(new RouteTable(lines, nullptr, qsbr, socket));
     return table->lines_ != nullptr ? std::move(table) : nullptr;
 }
 
@@ -106,10 +114,10 @@ std::size_t RouteTable::heap_bytes() const noexcept {
     return std::size_t{lines_count_} * sizeof(Line);
 }
 
-// Finds the slot in which readers see the id.
 bool RouteTable::find(const AgentId& id, std::uint64_t hash, Place& place) const noexcept {
     const std::uint32_t home = home_of(hash);
-    for (std::uint32_t step = 0; step < kGroup; ++step) {
+    const std::uint32_t lines = hash_ != nullptr ? kGroup : 1;
+    for (std::uint32_t step = 0; step < lines; ++step) {
         const Line& line = lines_[home ^ step];
         for (unsigned slot = 0; slot < kSlots; ++slot) {
             if (line.number(slot) != kNone && line.id[slot] == id) {
@@ -122,10 +130,9 @@ bool RouteTable::find(const AgentId& id, std::uint64_t hash, Place& place) const
 }
 
 bool RouteTable::find_free(std::uint32_t home, Place& place) const noexcept {
-    constexpr std::uint8_t kAllTaken = (1U << kSlots) - 1;
     for (std::uint32_t step = 0; step < kGroup; ++step) {
         const std::uint32_t at = home ^ step;
-        if (taken_[at] != kAllTaken) {
+        if (has_room(at)) {
             place = {at, static_cast<unsigned>(std::countr_one(taken_[at]))};
             return true;
         }
@@ -153,6 +160,32 @@ void RouteTable::set_away(std::uint32_t home, unsigned slot, bool away) noexcept
     store(word, away ? word | kAway : word & ~kAway);
 }
 
+void RouteTable::occupy(Place place,
+                        const AgentId& id,
+                        std::uint32_t number,
+                        const NextHop& hop) noexcept {
+    taken_[place.line] |= static_cast<std::uint8_t>(1U << place.slot);
+    store_id(lines_[place.line].id[place.slot], id);
+    write(place, number, hop);
+}
+
+void RouteTable::admit(const AgentId& id,
+                       std::uint64_t hash,
+                       std::uint32_t number,
+                       const NextHop& hop) noexcept {
+    const std::uint32_t home = home_of(hash);
+    DCHECK(has_room(home));
+    occupy({home, static_cast<unsigned>(std::countr_one(taken_[home]))}, id, number, hop);
+    ++count_;
+}
+
+void RouteTable::evict(Place place) {
+    Word& word = lines_[place.line].word[place.slot];
+    store(word, word & kAway);
+    retired_.push_back({qsbr_.start(), place});
+    --count_;
+}
+
 bool RouteTable::put(
     const AgentId& id, std::uint64_t hash, std::uint32_t number, const NextHop& hop, bool known) {
     DCHECK(number != kNone && number <= kNumberMax);
@@ -172,9 +205,7 @@ bool RouteTable::put(
         set_away(home, Line::away_slot(hash), true);
         return false;
     }
-    taken_[place.line] |= static_cast<std::uint8_t>(1U << place.slot);
-    store_id(lines_[place.line].id[place.slot], id);
-    write(place, number, hop);
+    occupy(place, id, number, hop);
     if (place.line != home) {
         set_away(home, Line::away_slot(hash), true);
     }
@@ -183,15 +214,13 @@ bool RouteTable::put(
 
 void RouteTable::remove(const AgentId& id, std::uint64_t hash) {
     Place place{};
-    --count_;
     const std::uint32_t home = home_of(hash);
     const bool here = find(id, hash, place);
     if (here) {
-        Word& word = lines_[place.line].word[place.slot];
-        store(word, word & kAway);
-        retired_.push_back({qsbr_.start(), place});
+        evict(place);
     } else {
         forget_spilled(hash);
+        --count_;
     }
     if (!here || place.line != home) {
         summarise(home);
@@ -222,7 +251,7 @@ void RouteTable::summarise(std::uint32_t home) {
             if (line.number(slot) == kNone) {
                 continue;
             }
-            const std::uint64_t hash = hash_.hash(line.id[slot]);
+            const std::uint64_t hash = hash_->hash(line.id[slot]);
             away[Line::away_slot(hash)] = away[Line::away_slot(hash)] || home_of(hash) == home;
         }
     }
@@ -237,6 +266,8 @@ void RouteTable::summarise(std::uint32_t home) {
 void RouteTable::reclaim() {
     while (!retired_.empty() && qsbr_.elapsed(retired_.front().token)) {
         const Place place = retired_.front().place;
+        // The id may return in the other slot, and find_here() fails if both slots match.
+        store_id(lines_[place.line].id[place.slot], AgentId{});
         taken_[place.line] &= static_cast<std::uint8_t>(~(1U << place.slot));
         retired_.pop_front();
     }

@@ -9,6 +9,9 @@
 // of this home lie in another line. Where it is not set, an id lies in its home line or nowhere, so
 // a miss reads one line, too.
 //
+// The table is the route cache. A full table has room for every route. A partial table holds only
+// the ids that were admitted (cache_admission.h), each in its home line.
+//
 // Readers need no lock:
 // - The writer stores a slot's number (release) after its id; readers load the number (acquire)
 //   before the id. Number 0 marks an empty slot. A freed slot is reused only after a grace period.
@@ -57,11 +60,38 @@ class RouteTable {
                                                             const KeyHash& hash,
                                                             QsbrDomain& qsbr,
                                                             int socket);
+    // A partial table. It has no hash function, so lookups must pass the hashes.
+    [[nodiscard]] static std::unique_ptr<RouteTable> create_partial(std::uint32_t lines,
+                                                                    QsbrDomain& qsbr,
+                                                                    int socket);
     ~RouteTable();
     RouteTable(const RouteTable&) = delete;
     RouteTable& operator=(const RouteTable&) = delete;
 
-    // --- the writer ---
+    struct Place {
+        std::uint32_t line;
+        unsigned slot;
+    };
+
+    // --- the writer of a partial table ---
+    // Adds an id that is not in the table. has_room() must hold for its home line.
+    void admit(const AgentId& id,
+               std::uint64_t hash,
+               std::uint32_t number,
+               const NextHop& hop) noexcept;
+    // Empties a slot that holds an id. reclaim() frees the slot after a grace period.
+    void evict(Place place);
+
+    [[nodiscard]] bool has_room(std::uint32_t line) const noexcept {
+        return taken_[line] != (1U << kSlots) - 1;
+    }
+
+    // kNone: the slot is free, or waits for its grace period.
+    [[nodiscard]] std::uint32_t number_at(Place place) const noexcept {
+        return taken_[place.line] == 0 ? kNone : lines_[place.line].number(place.slot);
+    }
+
+    // --- the writer of a full table ---
     // Adds the id, or gives a `known` id another number atomically. False if there is no room near
     // its home line. Readers then fall back to rte_hash, which must have the id already.
     bool put(const AgentId& id,
@@ -71,6 +101,21 @@ class RouteTable {
              bool known);
     // The id must have been put in and not removed since.
     void remove(const AgentId& id, std::uint64_t hash);
+
+    // --- the writer of either kind ---
+    // Finds the slot in which readers see the id.
+    [[nodiscard]] bool find(const AgentId& id, std::uint64_t hash, Place& place) const noexcept;
+    // Gives the id in this slot another number and next hop, atomically.
+    void write(Place place, std::uint32_t number, const NextHop& hop) noexcept;
+
+    [[nodiscard]] std::uint32_t home_of(std::uint64_t hash) const noexcept {
+        return static_cast<std::uint32_t>(home(hash) - lines_);
+    }
+
+    [[nodiscard]] std::uint32_t line_count() const noexcept { return lines_count_; }
+
+    // Ids in the lines.
+    [[nodiscard]] std::uint32_t count() const noexcept { return count_ - spilled_count(); }
 
     // Prefetches the memory that put() will need.
     void prefetch_put(std::uint64_t hash) const noexcept {
@@ -96,7 +141,7 @@ class RouteTable {
 
     [[nodiscard]] std::size_t retired_count() const noexcept { return retired_.size(); }
 
-    // Includes the writer's own lists.
+    // Of DPDK's heap.
     [[nodiscard]] std::size_t heap_bytes() const noexcept;
     [[nodiscard]] static std::size_t planned_heap_bytes(std::uint32_t capacity) noexcept;
 
@@ -159,11 +204,6 @@ class RouteTable {
     static constexpr Word kAway = Line::kAway;
     static constexpr unsigned kWhereShift = Line::kWhereShift;
 
-    struct Place {
-        std::uint32_t line;
-        unsigned slot;
-    };
-
     struct Retired {
         std::uint64_t token;
         Place place;
@@ -171,23 +211,18 @@ class RouteTable {
 
     struct Probe;  // the readers' code, in route_table_probe.cpp
 
-    RouteTable(std::uint32_t lines, const KeyHash& hash, QsbrDomain& qsbr);
+    RouteTable(std::uint32_t lines, const KeyHash* hash, QsbrDomain& qsbr, int socket);
 
-    [[nodiscard]] std::uint32_t home_of(std::uint64_t hash) const noexcept {
-        return static_cast<std::uint32_t>(home(hash) - lines_);
-    }
-
-    [[nodiscard]] bool find(const AgentId& id, std::uint64_t hash, Place& place) const noexcept;
+    void occupy(Place place, const AgentId& id, std::uint32_t number, const NextHop& hop) noexcept;
     [[nodiscard]] bool find_free(std::uint32_t home, Place& place) const noexcept;
     [[nodiscard]] std::vector<std::uint64_t> spilled_near(std::uint32_t home) const;
     void forget_spilled(std::uint64_t hash);
     void summarise(std::uint32_t home);
-    void write(Place place, std::uint32_t number, const NextHop& hop) noexcept;
     void set_away(std::uint32_t home, unsigned slot, bool away) noexcept;
 
-    const KeyHash& hash_;
+    const KeyHash* hash_;  // null: the table is partial
     QsbrDomain& qsbr_;
-    std::uint32_t lines_count_;  // a multiple of kGroup; every line is a home line
+    std::uint32_t lines_count_;  // in a full table a multiple of kGroup; every line is a home line
     Isa isa_;
     Line* lines_ = nullptr;  // hugepages
     // What only the writer uses lies in other cache lines than what lookups read.

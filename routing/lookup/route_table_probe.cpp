@@ -46,7 +46,7 @@ struct RouteTable::Probe {
     void ask(std::size_t first, Lines& lines) const noexcept {
         const std::size_t count = std::min(kStep, ids.size() - first);
         if (are == Hashes::wanted) {
-            table.hash_.hash_bulk(ids.subspan(first, count), hashes + first);
+            table.hash_->hash_bulk(ids.subspan(first, count), hashes + first);
         }
         const Line** const line = lines.data() + first % kLines;
         home_lines(hashes + first, line, count);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// VersionStripes: version counters that invalidate the entries of route caches.
+// VersionStripes: version counters that invalidate the entries of flow caches.
 //
 // The top bits of an id's hash select its counter ("stripe"). The control thread changes the route
 // first and increments the counter afterwards. A cache reads the counter before it looks the route
@@ -16,7 +16,6 @@
 #include <span>
 
 #include "routing/base/check.h"
-#include "routing/base/prefetch.h"
 
 namespace posthaste::routing {
 
@@ -42,12 +41,6 @@ class VersionStripes {
     }
 
     [[nodiscard]] std::uint32_t count() const noexcept { return 1U << (64U - shift_); }
-
-    void prefetch(std::uint64_t hash) const noexcept { prefetch_line(address(hash)); }
-
-    [[nodiscard]] const void* address(std::uint64_t hash) const noexcept {
-        return &versions_[hash >> shift_];
-    }
 
   private:
     unsigned shift_;

@@ -36,15 +36,23 @@ bool Discovery::want(const AgentId& agent, std::uint64_t now_ms, std::size_t use
         ++counts_.rate_limited;
         return false;
     }
-    counts_.displaced += waiting_.put(agent, {}, now_ms_) ? 0 : 1;
+    const Asked request{.at_ns = options_.now_ns != nullptr ? options_.now_ns() : 0};
+    counts_.displaced += waiting_.put(agent, request, now_ms_) ? 0 : 1;
     ++counts_.requested;
     return true;
 }
 
-bool Discovery::end(const AgentId& agent) {
-    const bool waited = waiting_.erase(agent);
-    counts_.answered += waited ? 1 : 0;
-    return waited;
+bool Discovery::end(const AgentId& agent, bool is_found) {
+    const Asked* const request = waiting_.find(agent);
+    if (request == nullptr) {
+        return false;
+    }
+    if (options_.now_ns != nullptr) {
+        answer_times_.add(options_.now_ns() - request->at_ns);
+    }
+    ++counts_.answered;
+    counts_.found += is_found ? 1 : 0;
+    return waiting_.erase(agent);
 }
 
 void Discovery::asked(const AgentId& agent, std::size_t routers) {
@@ -61,7 +69,7 @@ void Discovery::asked(const AgentId& agent, std::size_t routers) {
 }
 
 void Discovery::answered(const AgentId& agent) {
-    if (!end(agent)) {
+    if (!end(agent, true)) {
         ++counts_.late;
     }
 }
@@ -72,12 +80,12 @@ bool Discovery::denied(const AgentId& agent) {
         return false;
     }
     nowhere_.put(agent, {}, now_ms_);
-    return end(agent);
+    return end(agent, false);
 }
 
 void Discovery::known(const AgentId& agent) {
     if (!waiting_.empty()) {
-        static_cast<void>(end(agent));
+        static_cast<void>(end(agent, true));
     }
     if (!nowhere_.empty()) {
         nowhere_.erase(agent);

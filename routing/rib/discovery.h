@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "routing/base/shared_rate.h"
+#include "routing/lookup/lookup_counters.h"
 #include "routing/rib/aging_ids.h"
 
 namespace posthaste::routing {
@@ -25,6 +26,8 @@ struct DiscoveryOptions {
     std::uint32_t timeout_ms = 1'000;
     // Ports share the requests per second; `places` is ignored.
     ShareLimits sharing{};
+    // Only for answer_times(), since most answers take less than a millisecond. Null: no times.
+    std::uint64_t (*now_ns)() noexcept = nullptr;
 };
 
 // wanted == requested + suppressed + rate_limited + refused. requested == in flight + answered +
@@ -36,6 +39,7 @@ struct DiscoveryCounts {
     std::uint64_t rate_limited = 0;  // may be requested later
     std::uint64_t refused = 0;       // no valid agent id, or requests are disabled
     std::uint64_t answered = 0;
+    std::uint64_t found = 0;  // part of `answered`: the agent exists
     std::uint64_t unanswered = 0;
     std::uint64_t displaced = 0;  // the table was full
     std::uint64_t late = 0;       // answers that came when the agent was not waited for
@@ -82,15 +86,19 @@ class Discovery {
 
     [[nodiscard]] const DiscoveryCounts& counts() const noexcept { return counts_; }
 
+    // From a request to its answer.
+    [[nodiscard]] const LookupTimes& answer_times() const noexcept { return answer_times_; }
+
   private:
     struct Asked {
         bool taken = false;       // returned by take_requests()
         std::size_t routers = 0;  // asked routers that have not denied it yet
+        std::uint64_t at_ns = 0;
     };
 
     struct Nothing {};
 
-    bool end(const AgentId& agent);
+    bool end(const AgentId& agent, bool is_found);
 
     DiscoveryOptions options_;
     SharedRate rate_;
@@ -98,6 +106,7 @@ class Discovery {
     AgingIds<Nothing> nowhere_;  // denied by all routers
     std::uint64_t now_ms_ = 0;
     DiscoveryCounts counts_;
+    LookupTimes answer_times_;
 };
 
 }  // namespace posthaste::routing

@@ -49,8 +49,8 @@ def test_a_full_table_says_so_and_loses_nothing(lab, space):
     assert router.command("show", "memory")["routes"]["times_full"] == 2
 
 
-@pytest.mark.parametrize("lookup", [{"cache_kb": 64}, {"cache_kb": 0}, {"table": "no"}],
-                         ids=["cache", "no cache", "no table"])
+@pytest.mark.parametrize("lookup", [{}, {"table": "no", "cache_kb": 0}, {"table": "no"}],
+                         ids=["full table", "no cache", "partial table"])
 def test_lookups_are_counted_by_what_came_of_them(lab, space, lookup):
     router, new_agent = started(lab, space, ("lookup", lookup))
     sender, receiver = new_agent(), new_agent()
@@ -72,9 +72,15 @@ def test_lookups_are_counted_by_what_came_of_them(lab, space, lookup):
     assert after["local"] - before["local"] >= 20
     assert shown["table"] == (lookup.get("table") != "no")
     worker = shown["workers"][0]
-    assert worker["cache_bytes"] == 1024 * lookup.get("cache_kb", 1024)
+    assert shown["table"] or worker["cache_bytes"] == 1024 * lookup.get("cache_kb", 1024)
     assert (worker["cache"] == "none") == (lookup.get("cache_kb") == 0)
     assert 0 < after["p50_ns"] <= after["p90_ns"] <= after["p99_ns"] <= after["p999_ns"]
+    cache, rte_hash, negative, _ = shown["steps"]
+    has_cache = lookup.get("cache_kb") != 0
+    assert (cache["hits"], rte_hash["hits"]) == (after["hit_positive"], after["found"])
+    assert (rte_hash["hits"] == 0) == shown["table"] and negative["asked"] >= 20
+    assert (cache["asked"] > 0) == (cache["p50_ns"] is not None) == has_cache
+    assert rte_hash["p50_ns"] > 0 and negative["p50_ns"] > 0
 
 
 def test_how_long_caches_keep_answers_is_read_again_but_their_size_is_not(lab, space):
@@ -86,7 +92,7 @@ def test_how_long_caches_keep_answers_is_read_again_but_their_size_is_not(lab, s
     router.configure([port("edge1", "edge", EDGE), ("lookup", keys)])
     changes = router.command("reload")["changes"]
     assert changes == ["[lookup] local_ttl_ms: 60000 -> 0", "[lookup] remote_ttl_ms: 30000 -> 0",
-                       "[lookup] negative_ttl_ms: 2000 -> 0"]
+                       "[lookup] negative_ttl_ms: 1000 -> 0"]
     sender.send(receiver.id, b"looked up anew")
     assert receiver.receive(2.0) is not None
     keys["cache_kb"] = 128
@@ -108,7 +114,9 @@ def test_memory_is_planned_as_it_is_taken(lab, space):
     process = shown["process"]
     assert process["eal_bytes"] <= process["eal_planned_bytes"] <= 128 * 2**20
     caches = next(row for row in shown["tables"] if row["table"] == "route caches")
-    assert process["capability_share_bytes"] == 0 < caches["bytes"] < 100 * 2**20
+    flows = next(row for row in shown["tables"] if row["table"] == "conversations")
+    assert process["capability_share_bytes"] == flows["bytes"]
+    assert 0 < caches["bytes"] < 100 * 2**20
 
 
 def test_records_of_many_agents_are_planned_as_they_are_taken(lab, space):

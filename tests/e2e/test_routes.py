@@ -133,7 +133,7 @@ def test_a_start_warms_caches_with_those_the_last_run_used_most(lab):
     assert router.command("show", "top")["warmed"] == 0, "nobody is there yet"
     receiver.register()
     wait_until(lambda: router.command("show", "lookup")["all"]["cache_warmed"] == 1,
-               what="the worker took whom it was told to expect")
+               what="the expected agent in the route cache")
     assert router.command("show", "top")["still_to_warm"] == 0
     before = router.command("show", "lookup")["all"]["hit_positive"]
     sender.register()

@@ -12,7 +12,7 @@
 #include "controlplane/config/config.h"
 #include "controlplane/config/config_table.h"
 #include "controlplane/config/ip_routes.h"
-#include "routing/lookup/route_cache.h"
+#include "routing/lookup/cache_admission.h"
 
 namespace {
 
@@ -242,7 +242,7 @@ Config draw_config(Draw& draw) {
     agents.capabilities_max = std::max<std::uint16_t>(agents.capabilities_max, 2);
     agents.agents_per_port_max = std::min(agents.agents_per_port_max, agents.agents_max);
     for (std::uint32_t* ttl : {&config.lookup.local_ttl_ms, &config.lookup.remote_ttl_ms}) {
-        *ttl = *ttl == 0 ? 0 : std::max(*ttl, routing::RouteCache::kTickMs);
+        *ttl = *ttl == 0 ? 0 : std::max(*ttl, routing::CacheLifetimes::kMinMs);
     }
     config.neighbours.held_per_neighbour =
         std::min(config.neighbours.held_per_neighbour, config.neighbours.held_max);

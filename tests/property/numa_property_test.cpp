@@ -79,6 +79,7 @@ Server any_server() {
     config.dataplane.tx_descriptors = static_cast<std::uint16_t>(1U << from_to(7, 11));
     config.agents.agents_max = 1U << from_to(8, 22);
     config.lookup.cache_kb = one_in(3) ? 1U << from_to(4, 16) : 0;
+    config.lookup.table = config.lookup.cache_kb == 0U;
     config.eal.memory_mb = one_in(4) ? plan_memory(config).total_mb() + from_to(0, 2'000) : 0;
     std::vector<unsigned> order = near_cpus_first(config, server.topology, server.available);
     RC_ASSERT(std::ranges::is_permutation(order, server.available));
@@ -105,13 +106,10 @@ std::map<int, std::int64_t> left_after_start(const Server& server, const NodePla
     const int control = server.topology.node_of_cpu(server.cpus[0]);
     take(control, kMegabyte);  // EAL's own data
     take(nodes.control_pool, server.plan.control_pool);
-    take(nodes.tables, server.plan.fib + server.plan.rekey);
+    take(nodes.tables, server.plan.route_caches + server.plan.fib + server.plan.rekey);
     for (const PortConfig& port : server.config.ports) {
         const int node = server.topology.node_of_card(port.device);
         take(node == kNoNode ? control : node, (port.queues + workers) * kQueueBytes);
-    }
-    for (unsigned worker = 0; worker < workers && server.plan.route_caches > 0; ++worker) {
-        take(nodes.caches.at(worker), server.plan.route_caches / workers);
     }
     return left;
 }

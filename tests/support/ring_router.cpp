@@ -61,14 +61,6 @@ WorkerOptions default_worker_options() {
     return options;
 }
 
-routing::ResolverOptions default_resolver_options() {
-    const controlplane::Config config = small_world_config();
-    routing::ResolverOptions options =
-        controlplane::resolver_options(config, controlplane::plan_memory(config));
-    options.cycles = nullptr;
-    return options;
-}
-
 RingRouter::RingRouter(const RingRouterOptions& options) : qsbr_(options.workers) {
     pool_ = rte_pktmbuf_pool_create(unique_name("frames").c_str(),
                                     options.mbufs,
@@ -85,7 +77,8 @@ RingRouter::RingRouter(const RingRouterOptions& options) : qsbr_(options.workers
     routing::FibOptions table =
         controlplane::fib_options(config, controlplane::plan_memory(config));
     table.key = support::hash_key(1);
-    table.stripes = options.stripes != 0 ? options.stripes : table.stripes;
+    table.table = options.table;
+    table.cache_lines = options.cache_lines;
     auto fib = routing::Fib::create(table, qsbr_);
     CHECK(fib.has_value());
     fib_ = std::move(*fib);
@@ -111,13 +104,7 @@ RingRouter::RingRouter(const RingRouterOptions& options) : qsbr_(options.workers
                 rx.vlans = options.edge_vlans;
             }
         }
-        workers_.push_back(
-            std::make_unique<Worker>(worker,
-                                     *forwarding_,
-                                     *fib_,
-                                     *sets_,
-                                     qsbr_,
-                                     routing::Resolver::create(*fib_, options.resolver)));
+        workers_.push_back(std::make_unique<Worker>(worker, *forwarding_, *fib_, *sets_, qsbr_));
     }
 }
 

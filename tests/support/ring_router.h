@@ -18,10 +18,8 @@ struct rte_ring;
 
 namespace posthaste::test {
 
-// What the router makes of small_world_config(), but the same in every run: the seed is fixed, and
-// lookups are not timed.
+// What the router makes of small_world_config(), but the same in every run: the seed is fixed.
 [[nodiscard]] dataplane::WorkerOptions default_worker_options();
-[[nodiscard]] routing::ResolverOptions default_resolver_options();
 
 struct RingRouterOptions {
     unsigned mbufs = 2047;
@@ -34,8 +32,8 @@ struct RingRouterOptions {
     unsigned workers = 1;  // those beyond the first have no queue on kEdge
     // The rest of the worker's options; rx and tx are filled in.
     dataplane::WorkerOptions worker = default_worker_options();
-    routing::ResolverOptions resolver = default_resolver_options();
-    std::uint32_t stripes = 0;                      // of the Fib; 0: as the router has them
+    bool table = true;  // these two as in FibOptions
+    std::uint32_t cache_lines = 0;
     std::vector<dataplane::VlanPort> edge_vlans{};  // further ports that receive from kEdge's ring
 };
 

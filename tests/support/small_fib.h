@@ -22,8 +22,7 @@ struct SmallFib {
         for (const routing::FibEntry& entry : small_world_routes()) {
             CHECK(fib->set(entry, 0));
         }
-        resolver = routing::Resolver::create(*fib, {});
-        CHECK(resolver != nullptr);
+        resolver = std::make_unique<routing::Resolver>(*fib);
         qsbr.online(0);
     }
 

@@ -29,7 +29,7 @@ def cases_for(nodes: int) -> list[Case]:
         cases.append(Case((node, other), next(agents), cores, gigabyte=gigabyte))
     pair = (last, 0 if last else NO_NODE)
     cases += [Case(pair, count, pages="even") for count in (10_000, 50_000, 1_000_000)]
-    cases += [Case(pair, 100_000, more="[lookup]\ncache_kb = 16384"),
+    cases += [Case(pair, 100_000, more="[lookup]\ntable = no\ncache_kb = 16384"),
               Case(pair, 100_000, more="memory_mb = 600")]
     if last:
         cases.append(Case((0, NO_NODE), 500_000, (0, 1), pages="far"))

@@ -213,6 +213,8 @@ def parse_arguments() -> argparse.Namespace:
                         help="seconds after which a wait fails its row (%(default)s)")
     parser.add_argument("--cores", type=int, nargs=2, default=[cpus[0], cpus[1 % len(cpus)]],
                         help="of the control thread and of the worker (%(default)s)")
+    parser.add_argument("--small-table", action="store_true",
+                        help="table = no, with a route cache for a tenth of the routes")
     parser.add_argument("--set", type=setting, action="append", default=[],
                         metavar="SECTION.KEY=VALUE", help="a further setting of the routers")
     parser.add_argument("--json", action="store_true", help="one JSON object")
@@ -228,7 +230,8 @@ def main() -> int:
     options = parse_arguments()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # takes the laboratory down
     plan = Plan(options.build, options.agents, (options.cores[0], options.cores[1]),
-                options.seconds, options.patience, tuple(options.set))
+                options.seconds, options.patience, tuple(options.set),
+                small_table=options.small_table)
     report = Report(options.json)
     report.say_settings(plan)
     report.say(f"  a cluster with a keyring; a tenant; identity = token on a memif port with rings "

@@ -7,7 +7,6 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
-#include <cmath>
 #include <cstdio>
 #include <ctime>
 #include <fstream>
@@ -18,9 +17,11 @@
 #include "routing/base/mix.h"
 #include "tools/benchmark/eal.h"
 #include "tools/benchmark/generator.h"
+#include "tools/benchmark/lookup_providers.h"
 #include "tools/benchmark/lookup_tables.h"
 #include "tools/benchmark/machine.h"
 #include "tools/benchmark/report.h"
+#include "tools/benchmark/zipf.h"
 
 namespace posthaste::tools {
 
@@ -30,8 +31,8 @@ using routing::AgentId;
 
 constexpr unsigned kUsualBatch = 64;
 constexpr std::size_t kIds = std::size_t{1} << 21;
-constexpr std::uint64_t kEalBytesPerAgent = 384;  // of both tables
-constexpr std::uint64_t kCacheBytesPerAgent = 32;
+constexpr std::uint64_t kEalBytesPerAgent = 384;         // of both tables
+constexpr std::uint64_t kFurtherFibBytesPerAgent = 192;  // without a full table
 constexpr std::uint64_t kEalBytesMore = 56U << 20;
 
 // One stream of ids, asked of tables with so many agents in batches of so many.
@@ -47,27 +48,6 @@ struct LookupTimes {
     std::vector<double> rates;  // churn only: changes a second
 };
 
-// Number k has a share in proportion to (k + 1)^-0.99. Draws from the continuous density by
-// inversion, then rejects what the whole numbers have too much.
-std::uint32_t zipf_number(std::uint32_t count, std::uint64_t random) {
-    constexpr double kRest = 1 - 0.99;
-    const auto area = [](double from, double to) {
-        return (std::pow(to, kRest) - std::pow(from, kRest)) / kRest;
-    };
-    const auto unit = [&random] {
-        random = routing::mix(random + 1);
-        return static_cast<double>(random >> 11) * 0x1p-53;
-    };
-    while (true) {
-        const double rank =
-            std::floor(std::pow(1 + kRest * unit() * area(1, count + 1.0), 1 / kRest));
-        if (rank <= count &&
-            unit() * area(rank, rank + 1) <= std::pow(rank, kRest - 1) * area(1, 2)) {
-            return static_cast<std::uint32_t>(rank) - 1;
-        }
-    }
-}
-
 std::vector<AgentId> stream_of(const std::string& stream,
                                std::uint32_t agents,
                                std::uint64_t seed) {
@@ -78,7 +58,7 @@ std::vector<AgentId> stream_of(const std::string& stream,
         const std::uint64_t place = (seed << 32) + i;
         const std::uint64_t random = routing::mix(place);
         ids[i] = agent_id(misses ? agents + place
-                          : zipf ? zipf_number(agents, random)
+                          : zipf ? zipf_below(agents, random)
                                  : routing::scaled(static_cast<std::uint32_t>(random), agents));
     }
     return ids;
@@ -157,13 +137,19 @@ class LookupRun {
     }
 
     [[nodiscard]] std::uint64_t eal_bytes() const {
-        const auto caches = static_cast<std::uint64_t>(
-            std::ranges::count(chosen_, Contender::Table::cached_fib, &Contender::table));
-        const std::uint64_t each = kEalBytesPerAgent + caches * kCacheBytesPerAgent;
-        return std::ranges::max(options_.agents) * each + kEalBytesMore;
+        const auto further = static_cast<std::uint64_t>(
+            std::ranges::count(chosen_, Contender::Table::cached_fib, &Contender::table) +
+            std::ranges::count(chosen_, Contender::Table::fib_rte_hash, &Contender::table));
+        std::uint64_t bytes = std::ranges::max(options_.agents) *
+                              (kEalBytesPerAgent + further * kFurtherFibBytesPerAgent);
+        for (const std::uint32_t providers : options_.providers) {
+            bytes = std::max(bytes, ProviderLookups::routes_for(providers) * kEalBytesPerAgent);
+        }
+        return bytes + kEalBytesMore;
     }
 
     [[nodiscard]] tl::expected<void, std::string> measure(std::uint32_t agents);
+    [[nodiscard]] tl::expected<void, std::string> measure_capability(std::uint32_t providers);
 
     [[nodiscard]] const Report& report() const { return report_; }
 
@@ -253,8 +239,13 @@ tl::expected<void, std::string> LookupRun::measure(std::uint32_t agents) {
         tables_ = &tables;
         finders_ = finders;
         for (const std::string& stream : streams) {
+            tables.admit(stream_of(stream, agents, options_.seed + 1));
             ids_ = stream_of(stream, agents, options_.seed);
-            for (const unsigned batch : options_.batches) {
+            std::vector<unsigned> batches = options_.batches;
+            if (stream == "hits") {
+                std::ranges::copy(options_.batches_of_hits, std::back_inserter(batches));
+            }
+            for (const unsigned batch : batches) {
                 if (auto done = measure_case({stream, agents, batch}); !done.has_value()) {
                     return done;
                 }
@@ -262,6 +253,29 @@ tl::expected<void, std::string> LookupRun::measure(std::uint32_t agents) {
             std::fprintf(stderr, "lookup: %u agents, %s\n", agents, stream.c_str());
         }
     }
+    return {};
+}
+
+tl::expected<void, std::string> LookupRun::measure_capability(std::uint32_t providers) {
+    constexpr unsigned kBatchesPerClock = 256;
+    ProviderLookups lookups;
+    if (auto filled = lookups.fill(providers); !filled.has_value()) {
+        return filled;
+    }
+    const std::string size = std::to_string(providers);
+    Row row{"capability_" + size, "capability with " + size + " providers", {}};
+    while (row.ns.size() < options_.repeat) {
+        const double start = thread_ns();
+        std::uint64_t batches = 0;
+        do {
+            if (!lookups.run_batch()) {
+                return tl::unexpected("no provider was found among " + size);
+            }
+        } while (++batches % kBatchesPerClock != 0 || thread_ns() - start < options_.seconds * 1e9);
+        row.ns.push_back((thread_ns() - start) /
+                         static_cast<double>(batches * ProviderLookups::kBatch));
+    }
+    report_.rows.push_back(std::move(row));
     return {};
 }
 
@@ -330,8 +344,10 @@ void LookupRun::add_rows(const LookupCase& what, std::vector<LookupTimes>& times
     std::string title = std::to_string(what.agents) + " agents, " + what.stream + ", ";
     if (what.batch != kUsualBatch) {
         key += "_batch_" + std::to_string(what.batch);
-        title += "batches of " + std::to_string(what.batch) + ", ";
+        title += what.batch == 1 ? "single, " : "batches of " + std::to_string(what.batch) + ", ";
     }
+    // The goal is for the bursts of a busy worker.
+    const bool has_goal = what.batch >= kUsualBatch && !chosen_.front().single;
     for (std::size_t who = 0; who < times.size(); ++who) {
         const std::string name(chosen_[who].key);
         Row& row = times[who].row;
@@ -345,7 +361,7 @@ void LookupRun::add_rows(const LookupCase& what, std::vector<LookupTimes>& times
             report_.ratios.push_back({"rate" + key + (name == "rte_hash" ? "" : "_to_" + name),
                                       title + "rate to " + name + "'s",
                                       median_ratio(row, times[0].row),
-                                      1,
+                                      has_goal ? 1.0 : 0.0,
                                       false});
         }
     }
@@ -407,11 +423,32 @@ void add_contender_options(CLI::App& command, LookupOptions& options) {
         "\n\nExit status: 0 done, 1 a measurement failed or an answer was wrong, 2 usage.");
 }
 
+void add_provider_option(CLI::App& command, LookupOptions& options) {
+    command
+        .add_option("--providers",
+                    options.providers,
+                    "providers of each of 100 capabilities, a list; by default none if a stream, a "
+                    "batch or a contender is chosen")
+        ->delimiter(',')
+        ->check(CLI::Range(1U, 10'000U))
+        ->capture_default_str();
+    command.parse_complete_callback([&command, &options] {
+        const auto is_given = [&command](const char* flag) { return command.count(flag) > 0; };
+        if (std::ranges::any_of(std::array{"--stream", "--batch", "--rivals", "--subject"},
+                                is_given)) {
+            options.batches_of_hits.clear();
+            if (!is_given("--providers")) {
+                options.providers.clear();
+            }
+        }
+    });
+}
+
 }  // namespace
 
 void add_lookup(CLI::App& app, LookupOptions& options) {
     CLI::App* const command = app.add_subcommand(
-        "lookup", "Agents found in the router's table, in batches of 64, beside rte_hash");
+        "lookup", "Single, batch and capability lookups by size, beside rte_hash");
     command->add_option("--agents", options.agents, "agents in the table, a list")
         ->delimiter(',')
         ->check(CLI::Range(1U, 50'000'000U))
@@ -430,6 +467,7 @@ void add_lookup(CLI::App& app, LookupOptions& options) {
         ->check(CLI::Range(1U, kLookupBatchMax))
         ->capture_default_str();
     add_contender_options(*command, options);
+    add_provider_option(*command, options);
     command->add_option("--seconds", options.seconds, "length of one repetition")
         ->check(CLI::Range(0.001, 60.0))
         ->capture_default_str();
@@ -457,6 +495,11 @@ tl::expected<std::string, std::string> run_lookup(const LookupOptions& options) 
     }
     for (const std::uint32_t agents : options.agents) {
         if (auto done = run.measure(agents); !done.has_value()) {
+            return tl::unexpected(done.error());
+        }
+    }
+    for (const std::uint32_t providers : options.providers) {
+        if (auto done = run.measure_capability(providers); !done.has_value()) {
             return tl::unexpected(done.error());
         }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The lookup benchmark: finding agents in the router's table, as a worker does it, compared with
-// rte_hash. One thread looks up; for the stream `churn`, a second one changes routes.
+// rte_hash, and finding providers of capabilities. One thread looks up; for the stream `churn`, a
+// second one changes routes.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +20,10 @@ struct LookupOptions {
     std::vector<std::uint32_t> agents = {10'000, 1'000'000};
     std::vector<std::string> streams = {"hits", "misses"};
     std::vector<unsigned> batches = {64};  // as many frames as a worker receives at once
+    // Further rows of a run that chooses no stream, batch or contender: hits in these batches, and
+    // capabilities with so many providers.
+    std::vector<unsigned> batches_of_hits = {1, 10, 100, 1'000};
+    std::vector<std::uint32_t> providers = {10, 100, 1'000};
     std::vector<std::string> rivals = {"rte-hash-bulk"};
     std::string subject = "resolver-uncached";
     double seconds = 0.2;  // for each repetition of a row

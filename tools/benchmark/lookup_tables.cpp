@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/benchmark/lookup_tables.h"
 
-#include <rte_cycles.h>
 #include <rte_hash.h>
 
 #include <algorithm>
@@ -9,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "routing/lookup/cache_admission.h"
 #include "routing/lookup/resolver.h"
 #include "tools/benchmark/generator.h"
 
@@ -50,12 +50,7 @@ void LookupTables::Free::operator()(rte_hash* hash) const noexcept {
 }
 
 bool LookupTables::fill(std::uint32_t agents, bool changing) {
-    auto made = routing::Fib::create(
-        {.name = "bench", .capacity = agents, .key = routing::KeyHash::random_key()}, qsbr_);
-    if (!made.has_value()) {
-        return false;
-    }
-    fib_ = std::move(*made);
+    agents_ = agents;
     // A table with exactly as many entries may refuse the last ones, so users double its size.
     rte_hash_parameters parameters{};
     parameters.name = "rte_hash";
@@ -66,17 +61,43 @@ bool LookupTables::fill(std::uint32_t agents, bool changing) {
     hash_.reset(rte_hash_create(&parameters));
     bool filled = hash_ != nullptr;
     for (std::uint32_t number = 0; filled && number < agents; ++number) {
-        filled = set_in_fib(number) && set_in_hash(number);
+        filled = set_in_hash(number);
     }
     return filled;
 }
 
-bool LookupTables::set_in_fib(std::uint32_t number) {
+bool LookupTables::add_fib(Contender::Table table) {
+    const std::uint32_t tenth = agents_ / 10 / routing::RouteTable::kSlots + 1;
+    auto made =
+        routing::Fib::create({.name = "bench",
+                              .capacity = agents_,
+                              .key = routing::KeyHash::random_key(),
+                              .table = table == Contender::Table::fib,
+                              .cache_lines = table == Contender::Table::cached_fib ? tenth : 0},
+                             qsbr_);
+    bool filled = made.has_value();
+    for (std::uint32_t number = 0; filled && number < agents_; ++number) {
+        filled = set_in_fib(**made, number);
+    }
+    return filled && fibs_.emplace(table, std::move(*made)).second;
+}
+
+void LookupTables::admit(std::span<const routing::AgentId> samples) {
+    if (const auto fib = fibs_.find(Contender::Table::cached_fib); fib != fibs_.end()) {
+        routing::CacheAdmission admission(*fib->second);
+        for (const routing::AgentId& id : samples) {
+            admission.used(std::array{&id}, 0);
+            admission.turn(0);
+        }
+    }
+}
+
+bool LookupTables::set_in_fib(routing::Fib& fib, std::uint32_t number) {
     routing::FibEntry entry;
     entry.agent = agent_id(number);
     entry.endpoint.ip.family = routing::Family::ipv4;
     entry.endpoint.udp_port = static_cast<std::uint16_t>(4'747 + changes_ % 50'000);
-    return fib_->set(entry, 0);
+    return fib.set(entry, 0);
 }
 
 bool LookupTables::set_in_hash(std::uint32_t number) {
@@ -86,45 +107,37 @@ bool LookupTables::set_in_hash(std::uint32_t number) {
 
 bool LookupTables::change(const Contender& contender, std::uint32_t number) {
     ++changes_;
-    return contender.table == Contender::Table::rte_hash ? set_in_hash(number) : set_in_fib(number);
+    return contender.table == Contender::Table::rte_hash
+               ? set_in_hash(number)
+               : set_in_fib(*fibs_.at(contender.table), number);
 }
 
 LookupTables::Find LookupTables::finder(const Contender& contender) {
     if (contender.table != Contender::Table::rte_hash) {
         return fib_finder(contender);
     }
-    return std::bind_front(contender.single ? find_singly : find_in_bulks, hash_.get());
+    return [hash = hash_.get(), single = contender.single](LookupKeys keys) {
+        return single || keys.size() == 1 ? find_singly(hash, keys) : find_in_bulks(hash, keys);
+    };
 }
 
 // A Resolver in front of the Fib, as each worker has it.
 LookupTables::Find LookupTables::fib_finder(const Contender& contender) {
-    constexpr std::uint32_t kCacheLines = 1U << 15;  // 2 MiB
-    routing::ResolverOptions options;
-    options.cycles = []() noexcept -> std::uint64_t { return rte_rdtsc(); };
-    options.authority_only = contender.table == Contender::Table::fib_rte_hash;
-    if (contender.table == Contender::Table::cached_fib) {
-        options.cache_lines = std::max(kCacheLines, fib_->index().stripes().count());
-    }
-    std::shared_ptr<routing::Resolver> resolver = routing::Resolver::create(*fib_, options);
-    if (resolver == nullptr) {
+    if (!fibs_.contains(contender.table) && !add_fib(contender.table)) {
         return {};
     }
     return
         [this,
-         resolver,
+         resolver = std::make_shared<routing::Resolver>(*fibs_.at(contender.table)),
          single = contender.single,
-         cycles_per_ms = rte_get_tsc_hz() / 1'000,
          found = std::vector<const routing::FibEntry*>(kLookupBatchMax)](LookupKeys keys) mutable {
-            const auto now_ms = static_cast<std::uint32_t>(rte_rdtsc() / cycles_per_ms);
-            if (single) {
-                routing::Outcome outcome{};
+            if (single || keys.size() == 1) {
                 for (std::size_t i = 0; i < keys.size(); ++i) {
-                    found[i] = resolver->resolve(*keys[i], now_ms, outcome);
+                    found[i] = resolver->resolve(*keys[i]);
                 }
             } else {
-                resolver->resolve(keys, found.data(), now_ms);
+                resolver->resolve(keys, found.data());
             }
-            resolver->turn(now_ms);
             qsbr_.quiescent(0);
             const auto unknown = std::ranges::count(std::span(found).first(keys.size()), nullptr);
             return keys.size() - static_cast<std::size_t>(unknown);

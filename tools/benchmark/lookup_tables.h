@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -34,9 +35,9 @@ inline constexpr std::array<Contender, 6> kContenders = {{
     {"resolver-uncached", "router", Contender::Table::fib, false,
      "the router's table, asked as a worker asks it"},
     {"resolver", "router_cached", Contender::Table::cached_fib, false,
-     "the same, with a route cache while that is faster"},
-    {"resolver-single", "router_single", Contender::Table::cached_fib, true,
-     "the same with the cache, one id a call"},
+     "the same with table = no, and a cache for a tenth of the routes"},
+    {"resolver-single", "router_single", Contender::Table::fib, true,
+     "the router's table, one id a call"},
     {"fib-rte-hash", "router_rte_hash", Contender::Table::fib_rte_hash, false,
      "only the router's keyed hash and its rte_hash"},
     {"rte-hash-bulk", "rte_hash", Contender::Table::rte_hash, false,
@@ -55,7 +56,8 @@ inline constexpr std::array<std::string_view, 7> kRemovedContenders = {"unordere
                                                                        "one-line",
                                                                        "reading"};
 
-// The router's Fib and an rte_hash, both with the agents agent_id(0) to agent_id(agents - 1).
+// A Fib for each kind of route table, and an rte_hash. All have the agents agent_id(0) to
+// agent_id(agents - 1).
 class LookupTables {
   public:
     // Takes at most kLookupBatchMax ids, and returns how many it found.
@@ -65,6 +67,8 @@ class LookupTables {
     [[nodiscard]] bool fill(std::uint32_t agents, bool changing);
     // Empty if there is no memory. It must not outlive this object.
     [[nodiscard]] Find finder(const Contender& contender);
+    // Fills the partial table, if there is one, as if workers had sampled these ids.
+    void admit(std::span<const routing::AgentId> samples);
     // Replaces the route of an agent in the contender's table. False: try again later.
     [[nodiscard]] bool change(const Contender& contender, std::uint32_t number);
 
@@ -78,12 +82,14 @@ class LookupTables {
         void operator()(rte_hash* hash) const noexcept;
     };
 
-    [[nodiscard]] bool set_in_fib(std::uint32_t number);
+    [[nodiscard]] bool set_in_fib(routing::Fib& fib, std::uint32_t number);
     [[nodiscard]] bool set_in_hash(std::uint32_t number);
+    [[nodiscard]] bool add_fib(Contender::Table table);
     [[nodiscard]] Find fib_finder(const Contender& contender);
 
     routing::QsbrDomain qsbr_ = routing::QsbrDomain(1);
-    std::unique_ptr<routing::Fib> fib_;
+    std::uint32_t agents_ = 0;
+    std::map<Contender::Table, std::unique_ptr<routing::Fib>> fibs_;
     std::unique_ptr<rte_hash, Free> hash_;
     std::uint32_t changes_ = 0;
 };

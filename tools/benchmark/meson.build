@@ -25,6 +25,7 @@ benchmark_lib = static_library(
     'instructions.cpp',
     'l3fwd.cpp',
     'lookup_bench.cpp',
+    'lookup_providers.cpp',
     'lookup_tables.cpp',
     'machine.cpp',
     'matched_names.cpp',

@@ -329,7 +329,9 @@ tl::expected<void, std::string> Rig::add_router(std::size_t index) {
         options.pool = pool_.get();
 #ifndef POSTHASTE_REFERENCE_RELEASE
         options.vector_lanes = scenario.vector_lanes;
-#endif
+        router.workers.push_back(std::make_unique<dataplane::Worker>(
+            options, *router.forwarding, router.tables->fib(), router.tables->sets(), qsbr_));
+#else
         auto resolver = routing::Resolver::create(
             router.tables->fib(),
             controlplane::resolver_options(config, controlplane::plan_memory(config)));
@@ -342,6 +344,7 @@ tl::expected<void, std::string> Rig::add_router(std::size_t index) {
                                                                      router.tables->sets(),
                                                                      qsbr_,
                                                                      std::move(resolver)));
+#endif
         frames.seed = id;
         router.generators.push_back(std::make_unique<Generator>(frames));
     }

@@ -68,11 +68,14 @@ constexpr std::array kDrops{
 constexpr std::array kDropTotals{Key{"frames"}};
 
 constexpr std::array kLookup{
+    Key{"step"},
     Key{"worker"},
     Key{"lcore"},
     Key{"cache"},
     Key{"cache_bytes"},
     Key{"lookups"},
+    Key{"asked"},
+    Key{"hits"},
     Key{"hit_percent"},
     Key{"unknown"},
     Key{"ids_per_batch"},

@@ -202,7 +202,7 @@ void add_top_talkers(Shapes& shapes, LiveRouter& router) {
             .agent_slot = router.module<Tables>().fib().find(agent)->agent_slot,
             .frames = 1,
             .is_extra = true,
-            .sender = agent};
+            .id = agent};
         ASSERT_TRUE(router.module<Workers>()[0].sample_ring().push(use));
     }
     router.turn();

@@ -247,11 +247,11 @@ Json network_settings(LiveRouter& router) {
 Json worker_settings(LiveRouter& router) {
     const dataplane::ForwardingState& state = router.module<Publisher>().state();
     const dataplane::Worker& worker = router.module<Workers>()[0];
-    Json all = {{"state", {state.local_first, state.fan_out_max}},
-                {"ttls",
-                 {worker.resolver_->local_ttl_ms_.load(),
-                  worker.resolver_->remote_ttl_ms_.load(),
-                  worker.negatives_.ttl_ms_.load()}}};
+    const routing::CacheLifetimes& lifetimes =
+        router.module<LookupModule>().fib_maintenance().admission().lifetimes_;
+    Json all = {
+        {"state", {state.local_first, state.fan_out_max}},
+        {"ttls", {lifetimes.local_ms, lifetimes.remote_ms, worker.negatives_.ttl_ms_.load()}}};
     for (const dataplane::PortView& port : state.ports) {
         all["ports"].push_back({port.rules.ipv4[0].to_text(),
                                 port.rules.ipv6_count,

@@ -39,10 +39,7 @@ class RealBox {
   public:
     explicit RealBox(RouteCluster& cluster) : cluster_(cluster) {
         qsbr_.online(0);
-        routing::ResolverOptions options;
-        options.cache_lines = 1'024;
-        options.cache_always = true;
-        resolver_ = routing::Resolver::create(*fib, options);
+        resolver_ = std::make_unique<routing::Resolver>(*fib);
     }
 
     ~RealBox() { qsbr_.offline(0); }
@@ -82,8 +79,7 @@ class RealBox {
     // As the pipeline sees it.
     [[nodiscard]] std::string way_to(const AgentId& agent) {
         const auto now = static_cast<std::uint32_t>(cluster_.planes.now_ms);
-        routing::Outcome outcome;
-        const FibEntry* const entry = resolver_->resolve(agent, now, outcome);
+        const FibEntry* const entry = resolver_->resolve(agent);
         if (entry == nullptr) {
             return "nothing";
         }
@@ -109,8 +105,8 @@ class RealBox {
     routing::QsbrDomain qsbr_{1};
 
   public:
-    std::unique_ptr<Fib> fib = std::move(
-        *Fib::create({.capacity = 10'000, .key = support::hash_key(1), .stripes = 1'024}, qsbr_));
+    std::unique_ptr<Fib> fib =
+        std::move(*Fib::create({.capacity = 10'000, .key = support::hash_key(1)}, qsbr_));
     Config config = support::route_box_config();
     routing::Rib rib{{.routes_max = 5'000}, support::hash_key(2)};
     routing::RealFib table{*fib};

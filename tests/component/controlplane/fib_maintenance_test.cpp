@@ -29,7 +29,11 @@ using posthaste::support::numbered_id;
 namespace {
 
 struct Rig {
-    Rig() : fib(std::move(*Fib::create({.capacity = 5'000, .key = hash_key(1)}, qsbr))) {
+    // `table` false: with a partial table.
+    explicit Rig(bool table = true)
+        : fib(std::move(*Fib::create(
+              {.capacity = 5'000, .key = hash_key(1), .table = table, .cache_lines = 8'192},
+              qsbr))) {
         qsbr.online(0);
     }
 
@@ -53,13 +57,17 @@ struct Rig {
         fib->reclaim();
     }
 
+    [[nodiscard]] bool is_cached(std::uint32_t number) const {
+        const AgentId id = numbered_id(number);
+        return fib->index().table()->lookup_one(id, fib->index().key_hash().hash(id)) != 0;
+    }
+
     QsbrDomain qsbr{1};
     std::unique_ptr<Fib> fib;
     SpscRing<AgentId> wanted{63};
     SpscRing<Misrouted> misrouted{63};
     SpscRing<RouteUse> uses{63};
-    SpscRing<AgentId> expected{63};
-    FibMaintenance maintenance{*fib, {LcoreRings{&wanted, &misrouted, &uses, &expected}}};
+    FibMaintenance maintenance{*fib, {LcoreRings{&wanted, &misrouted, &uses}}};
 };
 
 }  // namespace
@@ -156,44 +164,38 @@ TEST(fib_maintenance, the_most_used_come_first_and_a_gone_agent_not_at_all) {
     EXPECT_EQ(rig.maintenance.most_used_agents(10), (std::vector{numbered_id(2), numbered_id(1)}));
 }
 
-TEST(fib_maintenance, expected_agents_reach_the_lcore_as_its_ring_has_room) {
-    Rig rig;
+TEST(fib_maintenance, expected_agents_are_warmed_over_several_cycles) {
+    Rig rig(false);
     std::vector<AgentId> agents;
-    for (std::uint32_t number = 0; number < 100; ++number) {
+    for (std::uint32_t number = 0; number < 200; ++number) {
+        rig.add(number);
         agents.push_back(numbered_id(number));
     }
-    rig.maintenance.warm(agents);
-    std::vector<AgentId> came;
-    for (std::uint64_t cycle = 0; cycle < 10; ++cycle) {
-        rig.turn(cycle);
-        std::array<AgentId, 64> some;
-        const unsigned count = rig.expected.pop(some);
-        came.insert(came.end(), some.begin(), some.begin() + count);
-    }
-    EXPECT_EQ(came, agents);
+    rig.maintenance.expect(agents);
+    rig.turn(1);
+    EXPECT_GT(rig.maintenance.still_to_warm(), 0U);
+    rig.turn(2);
     EXPECT_EQ(rig.maintenance.still_to_warm(), 0U);
+    EXPECT_EQ(rig.maintenance.admission().counts().warmed, 200U);
 }
 
 TEST(fib_maintenance, who_was_used_in_the_last_run_is_warmed_on_coming_back) {
-    Rig rig;
+    Rig rig(false);
     rig.add(1);
     rig.maintenance.expect({numbered_id(2), numbered_id(1)});
     rig.turn(1);
-    std::array<AgentId, 4> came;
-    ASSERT_EQ(rig.expected.pop(came), 1U);
-    EXPECT_EQ(came[0], numbered_id(1));
+    EXPECT_TRUE(rig.is_cached(1));
     rig.add(3);  // nobody expects it
     rig.add(2);
     rig.turn(2);
-    ASSERT_EQ(rig.expected.pop(came), 1U);
-    EXPECT_EQ(came[0], numbered_id(2));
+    EXPECT_TRUE(rig.is_cached(2));
+    EXPECT_FALSE(rig.is_cached(3));
     rig.add(2);  // moved: it is warmed once
-    rig.turn(3);
-    EXPECT_EQ(rig.expected.pop(came), 0U);
+    EXPECT_EQ(rig.maintenance.still_to_warm(), 0U);
 }
 
 TEST(fib_maintenance, a_new_key_is_built_in_steps_and_the_caches_are_warmed_after_it) {
-    Rig rig;
+    Rig rig(false);
     for (std::uint32_t number = 0; number < 5'000; ++number) {
         rig.add(number);
     }
@@ -214,9 +216,8 @@ TEST(fib_maintenance, a_new_key_is_built_in_steps_and_the_caches_are_warmed_afte
     for (std::uint32_t number = 0; number < 5'000; ++number) {
         ASSERT_NE(rig.fib->find(numbered_id(number)), nullptr) << number;
     }
-    AgentId warmed;
-    EXPECT_EQ(rig.expected.pop(std::span(&warmed, 1)), 1U);
-    EXPECT_EQ(warmed, numbered_id(7));
+    rig.turn(200);
+    EXPECT_TRUE(rig.is_cached(7));
 }
 
 // Somebody knows the key, and has chosen ids that all have their home in the first line.

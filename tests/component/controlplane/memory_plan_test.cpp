@@ -13,7 +13,6 @@
 #include "dataplane/ports/pool.h"
 #include "dataplane/ports/port.h"
 #include "routing/lookup/fib.h"
-#include "routing/lookup/resolver.h"
 #include "tests/support/eal_fixture.h"
 
 namespace posthaste::controlplane {
@@ -74,7 +73,7 @@ TEST(memory_plan, everything_it_counts_fits_the_memory_it_asks_for) {
     routing::FibOptions table;
     table.capacity = fib_capacity(config);
     table.key = routing::KeyHash::random_key();
-    table.stripes = plan.stripes;
+    table.cache_lines = plan.cache_lines;
     table.table = config.lookup.table;
     const auto fib = routing::Fib::create(table, qsbr);
     ASSERT_TRUE(fib) << fib.error();
@@ -88,17 +87,8 @@ TEST(memory_plan, everything_it_counts_fits_the_memory_it_asks_for) {
         const std::size_t now = heap_in_use();
         return static_cast<double>(now - std::exchange(before, now));
     };
-    EXPECT_NEAR(taken_since(), static_cast<double>(plan.fib), 0.05 * static_cast<double>(plan.fib));
-
-    std::vector<std::unique_ptr<routing::Resolver>> resolvers;
-    routing::ResolverOptions cached;
-    cached.cache_lines = plan.cache_lines;
-    for (unsigned worker = 0; worker < config.dataplane.workers; ++worker) {
-        resolvers.push_back(routing::Resolver::create(**fib, cached));
-        ASSERT_NE(resolvers.back(), nullptr);
-    }
-    const auto caches = static_cast<double>(plan.route_caches);
-    EXPECT_NEAR(taken_since(), caches, 0.05 * caches);
+    const auto tables = static_cast<double>(plan.fib + plan.route_caches);
+    EXPECT_NEAR(taken_since(), tables, 0.05 * tables);
 
     ASSERT_TRUE((*fib)->rekey_start(routing::KeyHash::random_key()));
     const auto rekey = static_cast<double>(plan.rekey);

@@ -84,3 +84,47 @@ TEST(route_use, nobody_unknown_none_of_all_and_no_capability) {
     EXPECT_TRUE(
         uses_of(router, [](unsigned i) { return to_capability(kDetect, To::all, i); }).empty());
 }
+
+TEST(route_use, a_partial_table_admits_and_keeps_sender_receiver_capability_and_provider) {
+    for (const bool fast_path : {false, true}) {
+        RingRouterOptions options;
+        options.table = false;
+        options.cache_lines = 1'024;
+        options.worker.fast_path = fast_path;
+        CapabilityRouter router(options);
+        router.provide(kDetect, {kReceiverTagged});
+        routing::CacheAdmission admission(router.fib());
+        std::uint64_t from_hash = 0;
+        for (std::uint32_t ms = 5'000; ms <= 200'000; ms += 5'000) {
+            from_hash = router.worker().lookups().found.read();
+            router.set_ms(ms);
+            router.arrive(kEdge, build(to_agent(kReceiver)));
+            router.arrive(kEdge, build(to_capability(kDetect, To::any, ms)));
+            router.turn();
+            std::array<RouteUse, 64> uses;
+            const unsigned count = router.worker().sample_ring().pop(uses);
+            pass_cache_samples(std::span(uses).first(count), admission, ms);
+            admission.turn(ms);
+        }
+        EXPECT_EQ(admission.counts().admitted, 4U);
+        EXPECT_EQ(admission.counts().expired, 0U);
+        EXPECT_EQ(router.worker().lookups().found.read(), from_hash);
+        admission.turn(400'000);
+        EXPECT_EQ(admission.counts().expired, 4U);
+    }
+}
+
+TEST(route_use, samples_for_a_partial_table_leave_room_in_the_ring) {
+    RingRouterOptions options;
+    options.table = false;
+    options.cache_lines = 1;
+    RingRouter router(options);
+    for (std::uint32_t ms = 1; ms < 400; ++ms) {
+        router.set_ms(ms);
+        router.arrive(kEdge, build(to_agent(kReceiver)));
+        router.turn();
+    }
+    const SpscRing<RouteUse>& ring = router.worker().sample_ring();
+    EXPECT_GT(ring.size(), ring.capacity() / 4);
+    EXPECT_LT(ring.size(), ring.capacity() * 3 / 4);
+}

@@ -86,8 +86,8 @@ class Rekeyed {
         std::vector<std::uint64_t> hashes(numbers);
         std::vector<std::uint32_t> position(numbers);
         fib->lookup(keys, found.data());
-        fib->index().lookup_authority(
-            keys, hashes.data(), RouteTable::Hashes::wanted, position.data());
+        fib->index().key_hash().hash_bulk(keys, hashes.data());
+        fib->index().lookup_authority(keys, hashes.data(), position.data());
         for (std::uint32_t number = 0; number < numbers; ++number) {
             const auto in = model.find(number);
             ASSERT_EQ(found[number] != nullptr, in != model.end()) << number;
@@ -254,7 +254,8 @@ TEST(fib_rekey, its_memory_is_as_planned_and_comes_back) {
             for (std::uint64_t key = 2; key < 6; ++key) {
                 const std::size_t before = heap_allocated();
                 ASSERT_TRUE(one.fib->rekey_start(hash_key(key)));
-                EXPECT_LE(heap_allocated() - before, Fib::rekey_heap_bytes(5'000, 0, table));
+                EXPECT_LE(heap_allocated() - before,
+                          posthaste::routing::FibIndex::planned_heap_bytes(5'000, table));
                 one.remove(7);
                 one.set(7);
                 ASSERT_TRUE(one.fib->rekey_step(1'000'000));

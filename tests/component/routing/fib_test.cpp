@@ -333,8 +333,8 @@ TEST(fib, the_plan_of_its_memory_holds_and_is_close) {
     QsbrDomain qsbr(1);
     for (const std::uint32_t capacity : {1U, 1000U, 7000U, 14'000U, 30'000U, 60'000U, 100'000U}) {
         const auto fib = make_fib(qsbr, capacity);
-        EXPECT_LE(fib->heap_bytes(), Fib::planned_heap_bytes(capacity, 0, true)) << capacity;
-        EXPECT_GE(fib->heap_bytes() + 16 * 1024, Fib::planned_heap_bytes(capacity, 0, true))
+        EXPECT_LE(fib->heap_bytes(), Fib::planned_heap_bytes(capacity, true)) << capacity;
+        EXPECT_GE(fib->heap_bytes() + 16 * 1024, Fib::planned_heap_bytes(capacity, true))
             << capacity;
     }
 }

@@ -13,7 +13,6 @@
 
 #include "routing/capability/provider_sets.h"
 #include "routing/lookup/fib.h"
-#include "routing/lookup/resolver.h"
 #include "routing/rib/access_log.h"
 #include "routing/rib/rib.h"
 #include "tests/support/eal_fixture.h"
@@ -70,12 +69,12 @@ class memory_estimate : public ::testing::TestWithParam<Size> {};
 TEST_P(memory_estimate, is_within_five_percent_of_what_the_tables_take) {
     const Size size = GetParam();
     const MemoryEstimate estimate = estimate_memory(
-        {.local = size.agents, .table = size.table, .workers = 2, .cache_lines = size.cache_lines});
+        {.local = size.agents, .table = size.table, .cache_lines = size.cache_lines});
     QsbrDomain qsbr(2);
     FibOptions options;
     options.capacity = size.agents;
     options.key = KeyHash::random_key();
-    options.stripes = stripes_beside(size.agents, size.cache_lines);
+    options.cache_lines = size.cache_lines;
     options.table = size.table;
     const std::uint64_t heap = heap_taken();
     std::uint64_t before = dpdk_taken();
@@ -86,7 +85,7 @@ TEST_P(memory_estimate, is_within_five_percent_of_what_the_tables_take) {
         entry.agent = numbered(i);
         ASSERT_TRUE((*fib)->set(entry, 0)) << "route " << i;
     }
-    expect_near("routes", estimate.fib_bytes(), dpdk_taken() - before);
+    expect_near("routes", estimate.fib_bytes() + estimate.caches, dpdk_taken() - before);
     EXPECT_EQ(dpdk_taken() - before, (*fib)->heap_bytes()) << "filling it takes nothing more";
     expect_near("lists", estimate.lists, heap_taken() - heap);
 
@@ -94,16 +93,6 @@ TEST_P(memory_estimate, is_within_five_percent_of_what_the_tables_take) {
     ASSERT_TRUE((*fib)->rekey_start(KeyHash::random_key()));
     expect_near("second index", estimate.rekey, dpdk_taken() - before);
     EXPECT_TRUE((*fib)->rekey_step(~0U));
-
-    if (size.cache_lines != 0) {
-        before = dpdk_taken();
-        ResolverOptions cached;
-        cached.cache_lines = size.cache_lines;
-        const auto first = Resolver::create(**fib, cached);
-        const auto second = Resolver::create(**fib, cached);
-        ASSERT_TRUE(first && second);
-        expect_near("route caches", estimate.caches, dpdk_taken() - before);
-    }
 }
 
 INSTANTIATE_TEST_SUITE_P(sizes,

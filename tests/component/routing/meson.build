@@ -3,14 +3,13 @@ test(
   executable(
     'component-routing',
     [
+      'cache_admission_test.cpp',
       'capability_index_test.cpp',
       'crc_flood_test.cpp',
       'fib_rekey_test.cpp',
       'fib_test.cpp',
-      'resolver_admission_test.cpp',
       'resolver_announce_test.cpp',
       'resolver_test.cpp',
-      'resolver_ttl_test.cpp',
       'route_table_test.cpp',
     ],
     dependencies: [crc_colliding_ids, eal_fixture, gtest_main, routing],

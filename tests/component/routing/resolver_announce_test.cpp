@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Goal: lookups in two steps give the answers of those in one and of the Fib, whatever happens to
 // the table in between. Method: a Fib that changes at random, of whose agents random lists are
-// announced in pieces and resolved, by every kind of resolver; answers and next hops are compared.
+// announced in pieces and resolved, with every kind of table; answers and next hops are compared.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -19,7 +19,6 @@
 namespace posthaste::routing {
 namespace {
 
-using support::even_clock;
 using support::hash_key;
 using support::numbered_id;
 
@@ -27,52 +26,9 @@ constexpr std::uint32_t kSteps = 2'000;
 constexpr std::uint32_t kMany = 600;  // ids in a call, at most: several chunks
 constexpr std::uint32_t kStrangers = 100'000;
 
-struct AnnouncedWay {
-    const char* name;
-    ResolverOptions options;
-    bool table = true;
-    bool hops = true;  // whether some are given
-};
-
-std::vector<AnnouncedWay> announced_ways() {
-    ResolverOptions cached;
-    cached.cache_lines = 1'024;
-    cached.cache_always = true;
-    ResolverOptions sampled = cached;
-    sampled.cache_always = false;
-    ResolverOptions trials = sampled;
-    trials.cycles = even_clock;
-    ResolverOptions authority;
-    authority.authority_only = true;
-    ResolverOptions cached_authority = cached;
-    cached_authority.authority_only = true;
-    return {{"plain", {}},
-            {"cached", cached, true, true},
-            {"sampled", sampled, true, true},
-            {"trials", trials, true, true},
-            {"authority only", authority, true, false},
-            {"authority and cache", cached_authority, true, false},
-            {"no table", {}, false, false}};
-}
-
-class Announcing {
+class Announcing : support::ResolvedFib {
   public:
-    explicit Announcing(const AnnouncedWay& way) : way_(way), random_(7) {
-        FibOptions of_fib;
-        of_fib.name = way.name;
-        of_fib.capacity = 1'000;
-        of_fib.key = hash_key(1);
-        of_fib.table = way.table;
-        fib_ = std::move(*Fib::create(of_fib, qsbr_));
-        resolver_ = Resolver::create(*fib_, way.options);
-        at_once_ = Resolver::create(*fib_, way.options);
-        qsbr_.online(0);
-    }
-
-    ~Announcing() { qsbr_.offline(0); }
-
-    Announcing(const Announcing&) = delete;
-    Announcing& operator=(const Announcing&) = delete;
+    explicit Announcing(const support::TableKind& way) : ResolvedFib(way), way_(way), random_(7) {}
 
     void run() {
         for (std::uint32_t step = 1; step <= kSteps && !testing::Test::HasFailure(); ++step) {
@@ -81,15 +37,12 @@ class Announcing {
             announce_and_resolve();
             compare();
             now_ms_ += random_() % 300;
-            resolver_->turn(now_ms_);
-            at_once_->turn(now_ms_);
-            qsbr_.quiescent(0);
-            fib_->reclaim();
+            turn(now_ms_);
         }
-        EXPECT_GT(fib_->rekeyed_count(), 2U);
-        EXPECT_EQ(hops_ > 0, way_.hops);
+        EXPECT_GT(fib->rekeyed_count(), 2U);
+        EXPECT_EQ(hops_ > 0, way_.table || way_.cache_lines != 0);
         EXPECT_GT(unknown_, kSteps);
-        EXPECT_EQ(resolver_->counters().lookups.read(), at_once_->counters().lookups.read());
+        EXPECT_EQ(resolver.counters().lookups.read(), at_once_.counters().lookups.read());
     }
 
   private:
@@ -117,15 +70,15 @@ class Announcing {
     void change(std::uint32_t step) {
         const auto number = static_cast<std::uint32_t>(random_() % 1'200);
         if (random_() % 3 == 0) {
-            fib_->remove(numbered_id(number));
+            fib->remove(numbered_id(number));
         } else {
-            static_cast<void>(fib_->set(entry_of(number, step), 0));  // or it is full
+            static_cast<void>(fib->set(entry_of(number, step), 0));  // or it is full
         }
         if (step % 300 == 0) {
-            EXPECT_TRUE(fib_->rekey_start(hash_key(step)));
+            EXPECT_TRUE(fib->rekey_start(hash_key(step)));
         }
         if (step % 7 == 0) {
-            static_cast<void>(fib_->rekey_step(100));
+            static_cast<void>(fib->rekey_step(100));
         }
     }
 
@@ -153,22 +106,22 @@ class Announcing {
         for (std::size_t first = 0; first < keys.size();) {
             const std::size_t count =
                 std::min<std::size_t>(1 + random_() % 16, keys.size() - first);
-            resolver_->announce(keys.subspan(first, count), hashes.data() + first);
+            resolver.announce(keys.subspan(first, count), hashes.data() + first);
             first += count;
             if (random_() % 4 == 0) {
-                static_cast<void>(fib_->rekey_step(300));
+                static_cast<void>(fib->rekey_step(300));
             }
         }
-        resolver_->resolve_announced(keys, hashes.data(), found_.data(), hops_of_.data(), now_ms_);
+        resolver.resolve_announced(keys, hashes.data(), found_.data(), hops_of_.data());
     }
 
     void compare() {
         ASSERT_EQ(found_.back(), &poison_);
         ASSERT_EQ(hops_of_.back(), NextHop::of(poison_));
         std::vector<const FibEntry*> at_once(keys_.size() + 1);
-        at_once_->resolve(keys_, at_once.data(), now_ms_);
+        at_once_.resolve(keys_, at_once.data());
         for (std::size_t i = 0; i < keys_.size(); ++i) {
-            ASSERT_EQ(found_[i], fib_->find(ids_[i])) << way_.name << ", " << i;
+            ASSERT_EQ(found_[i], fib->find(ids_[i])) << way_.name << ", " << i;
             ASSERT_EQ(found_[i], at_once[i]) << way_.name << ", " << i;
             unknown_ += found_[i] == nullptr ? 1 : 0;
             if (!hops_of_[i].is_not_inlined()) {
@@ -179,12 +132,9 @@ class Announcing {
         }
     }
 
-    const AnnouncedWay& way_;
+    const support::TableKind& way_;
     std::mt19937 random_;
-    QsbrDomain qsbr_{1};
-    std::unique_ptr<Fib> fib_;
-    std::unique_ptr<Resolver> resolver_;
-    std::unique_ptr<Resolver> at_once_;
+    Resolver at_once_{*fib};
     std::uint32_t now_ms_ = 0xfffe0000;  // goes round on the way
     std::vector<AgentId> ids_;
     std::vector<const AgentId*> keys_;
@@ -196,7 +146,7 @@ class Announcing {
 };
 
 TEST(resolver_announce, gives_the_answers_of_one_step_and_of_the_fib) {
-    for (const AnnouncedWay& way : announced_ways()) {
+    for (const support::TableKind& way : support::kTableKinds) {
         SCOPED_TRACE(way.name);
         Announcing(way).run();
     }

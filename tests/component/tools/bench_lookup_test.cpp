@@ -20,8 +20,15 @@ TEST(bench_lookup, prints_hits_and_misses_of_both_tables) {
     const test::Finished run = lookup_bench({"--agents", "10,1000", "--json"});
     ASSERT_EQ(run.status, 0) << run.err;
     const nlohmann::json report = nlohmann::json::parse(run.out);
-    for (const char* const row :
-         {"router_hits_10", "rte_hash_hits_10", "router_misses_1000", "rte_hash_misses_1000"}) {
+    for (const char* const row : {"router_hits_10",
+                                  "rte_hash_hits_10",
+                                  "router_misses_1000",
+                                  "rte_hash_misses_1000",
+                                  "router_hits_1000_batch_1",
+                                  "router_hits_1000_batch_100",
+                                  "capability_10",
+                                  "capability_100",
+                                  "capability_1000"}) {
         ASSERT_TRUE(report["rows"].contains(row)) << row;
         EXPECT_GT(report["rows"][row]["ns_per_lookup"].get<double>(), 0) << row;
     }

@@ -10,7 +10,6 @@ test(
       'provider_set_property_test.cpp',
       'provider_updates_test.cpp',
       'rib_property_test.cpp',
-      'route_cache_property_test.cpp',
     ],
     include_directories: root,
     dependencies: [routing, gtest_main, rapidcheck],
@@ -24,7 +23,6 @@ test(
 property_large = executable(
   'property-large',
   [
-    'cache_interleavings_test.cpp',
     'key_hash_statistics_test.cpp',
     'next_hop_interleavings_test.cpp',
     'pattern_counts_test.cpp',

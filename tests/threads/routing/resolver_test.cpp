@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Resolvers, with caches and without, beside a writer that changes routes and the key of the hash.
+// Resolvers, with each kind of table, beside a writer that changes routes and the key of the hash.
 // More agents come and go than fit, so that places are other agents' soon.
 #include "routing/lookup/resolver.h"
 
@@ -16,6 +16,7 @@
 #include <thread>
 #include <vector>
 
+#include "routing/lookup/cache_admission.h"
 #include "tests/support/hash_key.h"
 #include "tests/support/numbered_id.h"
 
@@ -28,7 +29,6 @@ using posthaste::routing::LookupCounters;
 using posthaste::routing::NextHop;
 using posthaste::routing::QsbrDomain;
 using posthaste::routing::Resolver;
-using posthaste::routing::ResolverOptions;
 using posthaste::routing::RouteKind;
 using posthaste::support::hash_key;
 using posthaste::support::numbered_id;
@@ -105,8 +105,8 @@ struct Faults {
 
 // How lookups are made.
 struct Way {
-    bool table = true;  // else by rte_hash alone
-    bool cache = true;  // which keeps every answer
+    bool table = true;
+    std::uint32_t cache_lines = 0;  // few, so that routes replace each other
     bool in_two_steps = false;
 };
 
@@ -115,18 +115,13 @@ class Lcore {
   public:
     Lcore(const Fib& fib, const Board& board, std::uint32_t seed, const Way& way)
         : way_(way), board_(board), random_(seed) {
-        ResolverOptions options;
-        options.cache_lines = way.cache ? 1024 : 0;
-        options.cache_always = true;
-        options.authority_only = !way.table;
-        resolver_ = Resolver::create(fib, options);
+        resolver_ = std::make_unique<Resolver>(fib);
         for (std::size_t i = 0; i < kBatchMax; ++i) {
             keys_[i] = &ids_[i];
         }
     }
 
-    void run_once(std::uint32_t now_ms) {
-        resolver_->turn(now_ms);
+    void run_once() {
         const std::uint32_t count = 1 + random_() % kBatchMax;
         for (std::uint32_t i = 0; i < count; ++i) {
             // A few agents often, so that they are in the cache; the others now and then.
@@ -134,7 +129,7 @@ class Lcore {
             ids_[i] = numbered_id(numbers_[i]);
             over_[i] = board_[numbers_[i]].over.load(std::memory_order_acquire);
         }
-        look_up(count, now_ms);
+        look_up(count);
         for (std::uint32_t i = 0; i < count; ++i) {
             judge(numbers_[i], Word::of(over_[i]), found_[i]);
             if (way_.in_two_steps && !hops_[i].is_not_inlined()) {
@@ -151,17 +146,17 @@ class Lcore {
     Faults faults;
 
   private:
-    void look_up(std::uint32_t count, std::uint32_t now_ms) {
+    void look_up(std::uint32_t count) {
         const std::span<const AgentId* const> keys = std::span(keys_).first(count);
         if (!way_.in_two_steps) {
-            resolver_->resolve(keys, found_.data(), now_ms);
+            resolver_->resolve(keys, found_.data());
             return;
         }
         for (std::uint32_t first = 0; first < count; first += kAnnounced) {
             resolver_->announce(keys.subspan(first, std::min(kAnnounced, count - first)),
                                 hashes_.data() + first);
         }
-        resolver_->resolve_announced(keys, hashes_.data(), found_.data(), hops_.data(), now_ms);
+        resolver_->resolve_announced(keys, hashes_.data(), found_.data(), hops_.data());
     }
 
     void judge(std::uint32_t number, Word over, const FibEntry* found) {
@@ -204,6 +199,7 @@ class Writer {
 
     void run() {
         std::vector<bool> there(kAgents);
+        posthaste::routing::CacheAdmission admission(fib_);
         std::uint64_t key = 100;
         for (std::uint32_t version = 1; version <= kChanges; ++version) {
             const std::uint32_t number = random_() % 2 == 0 ? random_() % 40 : random_() % kAgents;
@@ -220,6 +216,9 @@ class Writer {
                 there[number] = true;
                 end(number, {version, true});
             }
+            const AgentId sample = numbered_id(random_() % 80);
+            admission.turn(std::uint64_t{version} * 500);
+            admission.used(std::array{&sample}, std::uint64_t{version} * 500);
             if (version % kChangesPerKey == 0) {
                 fib_.reclaim();
                 started += fib_.rekey_start(hash_key(++key)) ? 1 : 0;
@@ -261,7 +260,7 @@ void run(const Way& way) {
     options.name = "resolvers";
     options.capacity = kSmallCapacity;
     options.key = hash_key(1);
-    options.stripes = 64;  // few, so that changes of others touch what is kept
+    options.cache_lines = way.cache_lines;
     options.table = way.table;
     auto created = Fib::create(options, qsbr);
     ASSERT_TRUE(created.has_value()) << created.error();
@@ -278,9 +277,8 @@ void run(const Way& way) {
         threads.emplace_back([&, &lcore = *lcores.back(), id] {
             qsbr.online(id);
             ready.arrive_and_wait();
-            std::uint32_t now_ms = 0;
             do {
-                lcore.run_once(++now_ms);
+                lcore.run_once();
                 qsbr.quiescent(id);
                 if (batches.fetch_add(1, std::memory_order_relaxed) % 4 == 0) {
                     std::this_thread::yield();  // there may be fewer cores than threads
@@ -305,10 +303,10 @@ void run(const Way& way) {
         EXPECT_EQ(faults.hidden, 0U);
         EXPECT_EQ(faults.lingering, 0U);
         EXPECT_EQ(faults.astray, 0U);
-        EXPECT_EQ(faults.hops > 0, way.table && way.in_two_steps);
+        const bool has_table = way.table || way.cache_lines != 0;
+        EXPECT_EQ(faults.hops > 0, has_table && way.in_two_steps);
         const LookupCounters& counters = lcore->resolver().counters();
-        EXPECT_EQ(counters.hit_positive.read() > 0, way.cache);
-        EXPECT_EQ(counters.cache_cleared.read() > 1, way.cache);
+        EXPECT_EQ(counters.hit_positive.read() > 0, has_table);
     }
     fib.reclaim();
     EXPECT_EQ(fib.retired_count(), 0U);
@@ -324,8 +322,8 @@ TEST(resolver_threads, the_same_in_two_steps) {
     run({.in_two_steps = true});
 }
 
-TEST(resolver_threads, the_same_without_a_cache_and_next_hops_are_those_of_the_entries) {
-    run({.cache = false, .in_two_steps = true});
+TEST(resolver_threads, the_same_with_a_partial_table_and_next_hops_are_those_of_the_entries) {
+    run({.table = false, .cache_lines = 16, .in_two_steps = true});
 }
 
 TEST(resolver_threads, the_same_by_rte_hash_alone) {

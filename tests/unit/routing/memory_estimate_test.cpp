@@ -6,7 +6,6 @@
 
 #include "routing/base/malloc_bytes.h"
 #include "routing/lookup/fib.h"
-#include "routing/lookup/route_cache.h"
 #include "routing/rib/rib.h"
 
 namespace posthaste::routing {
@@ -26,21 +25,20 @@ TEST(memory_estimate, an_agent_with_a_route_has_one_place_and_two_records) {
 
 TEST(memory_estimate, its_parts_are_what_the_fib_itself_says) {
     const MemoryEstimate estimate = estimate_memory({.local = 1'000'000, .cache_lines = 1'024});
-    EXPECT_EQ(estimate.fib_bytes(), Fib::planned_heap_bytes(1'000'000, 1'024, true));
-    EXPECT_EQ(estimate.rekey, Fib::rekey_heap_bytes(1'000'000, 1'024, true));
+    EXPECT_EQ(estimate.fib_bytes(), Fib::planned_heap_bytes(1'000'000, true));
+    EXPECT_EQ(estimate.rekey, FibIndex::planned_heap_bytes(1'000'000, true));
     EXPECT_NEAR(static_cast<double>(estimate.table), 128.0e6, 0.1e6);
-    EXPECT_EQ(estimate.stripes, 4U * 1'024);
+    EXPECT_EQ(estimate.caches, 0U);
 }
 
 TEST(memory_estimate, without_the_table_or_a_cache_there_is_nothing_for_them) {
     const MemoryEstimate estimate = estimate_memory({.local = 1'000'000, .table = false});
     EXPECT_EQ(estimate.table, 0U);
     EXPECT_EQ(estimate.caches, 0U);
-    EXPECT_EQ(estimate.stripes, 2U * sizeof(std::uint32_t));
 }
 
-TEST(memory_estimate, every_worker_has_a_cache_of_its_own) {
-    EXPECT_EQ(estimate_memory({.local = 1, .workers = 3, .cache_lines = 16}).caches, 3U * 16 * 64);
+TEST(memory_estimate, a_partial_table_takes_its_lines) {
+    EXPECT_EQ(estimate_memory({.local = 1, .table = false, .cache_lines = 16}).caches, 16U * 64);
 }
 
 TEST(memory_estimate, no_agents_at_all_take_what_the_smallest_table_takes) {
@@ -49,8 +47,7 @@ TEST(memory_estimate, no_agents_at_all_take_what_the_smallest_table_takes) {
 }
 
 TEST(memory_estimate, ten_million_agents_are_reached_in_24_gigabytes) {
-    const MemoryEstimate estimate =
-        estimate_memory({.local = 10'000'000, .workers = 8, .cache_lines = 1U << 20});
+    const MemoryEstimate estimate = estimate_memory({.local = 10'000'000});
     EXPECT_LT(estimate.dpdk_bytes() + estimate.heap_bytes(), 24 * kGigabyte);
     EXPECT_GT(estimate.dpdk_bytes() + estimate.heap_bytes(), 8 * kGigabyte);
 }
@@ -63,13 +60,6 @@ TEST(memory_estimate, more_agents_never_take_less) {
         EXPECT_GE(estimate.heap_bytes(), before.heap_bytes()) << agents;
         before = estimate;
     }
-}
-
-TEST(stripes_beside, are_no_more_than_the_cache_has_lines) {
-    EXPECT_EQ(stripes_beside(1'000'000, 0), 2U);
-    EXPECT_EQ(stripes_beside(1'000'000, 16), 16U);
-    EXPECT_EQ(stripes_beside(1'000'000, 1U << 24), Fib::stripes_for(1'000'000));
-    EXPECT_EQ(stripes_beside(1, 1U << 24), Fib::stripes_for(1));
 }
 
 TEST(malloc_bytes, are_the_classes_of_jemalloc) {

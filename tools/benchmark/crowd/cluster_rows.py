@@ -122,5 +122,5 @@ def remote(scene: Scene) -> Iterator[Figure]:
     providers = guest.command("show", "capabilities", limit=1)["providers"]
     yield Figure(TIME, took, None, f"{guest.control_seconds() - control:.2f} s of the guest's "
                  f"control thread; it has {guest.routes()} routes and {providers} providers")
-    yield bytes_of_agent(guest, scene.plan, 600, "remote")
+    yield bytes_of_agent(guest, scene.plan, 730 if scene.plan.small_table else 600, "remote")
     yield longest_cycle(guest)

@@ -11,6 +11,7 @@ PLANNED_AGENTS = 1_000_000  # by production.ini
 HOSTS_MAX, AGENTS_OF_HOST = 50_000, 20  # as in hosts.cpp
 TABLE_MIN = 1_024
 CLAIMS_MAX = 2**24  # the highest value of claims_max
+ROUTES_PER_KB = 8  # in a full route table
 Settings = dict[str, dict[str, Any]]
 
 
@@ -40,6 +41,7 @@ class Plan:
     changes: tuple[tuple[str, str, str], ...] = ()  # section, key and value
     # The memory plan takes all agents for local ones. Ten million and a third would not fit 24 GB.
     tight: bool = False
+    small_table: bool = False  # the route cache has a tenth of the memory of a full one
 
     def settings(self) -> Settings:
         """All that differs from the defaults, but for names, addresses and paths."""
@@ -48,6 +50,8 @@ class Plan:
             settings["agents"]["agents_max"] = max(TABLE_MIN, self.agents * 51 // 50)
         settings["eal"] = {"hugepages": "no", "share_cores": "yes", "cores": list(self.cores)}
         settings["dataplane"]["idle_sleep_us"] = 250
+        if self.small_table:
+            settings["lookup"] = {"table": "no", "cache_kb": self.agents // 10 // ROUTES_PER_KB}
         for section, key, value in self.changes:
             settings.setdefault(section, {})[key] = value
         return settings

@@ -6,7 +6,6 @@
 
 #include "gossip/claims/claim_store.h"
 #include "routing/capability/flow_cache.h"
-#include "routing/lookup/route_cache.h"
 #include "routing/memory_estimate.h"
 #include "tests/support/numbered_id.h"
 
@@ -116,42 +115,55 @@ TEST(memory_plan, too_little_memory_is_refused_with_where_it_goes) {
 
 TEST(memory_plan, a_cache_is_the_power_of_two_below_what_is_asked_for) {
     Config config = two_ports("net_null0");
+    EXPECT_EQ(plan_memory(config).route_caches, 0U) << "the full table is the cache";
+    config.lookup.table = false;
     const auto with_kb = [&config](std::uint32_t kilobytes) {
         config.lookup.cache_kb = kilobytes;
         return plan_memory(config);
     };
     EXPECT_EQ(with_kb(0).cache_lines, 0U);
-    EXPECT_EQ(with_kb(0).stripes, 2U);
-    EXPECT_EQ(with_kb(1).cache_lines, 16U);
-    EXPECT_EQ(with_kb(1).stripes, 16U);
-    EXPECT_EQ(with_kb(1'023).cache_lines, 8'192U);
-    EXPECT_EQ(with_kb(1'024).cache_lines, 16'384U);
+    EXPECT_EQ(with_kb(1).cache_lines, 3U * 16);
+    EXPECT_EQ(with_kb(1'023).cache_lines, 3U * 8'192);
     EXPECT_EQ(with_kb(1'024).route_caches, 3U * 1'024 * 1'024);
-    EXPECT_EQ(with_kb(1'048'576).cache_lines, 1U << 24);
+    EXPECT_EQ(with_kb(1'024).rekey, with_kb(0).rekey);
+    EXPECT_EQ(with_kb(1'048'576).cache_lines, 3U << 24);
 }
 
-TEST(memory_plan, automatic_caches_are_the_largest_that_fit_the_memory) {
-    Config config = two_ports("net_null0");
-    config.lookup.cache_kb = 0;
-    const std::uint32_t bare_mb = plan_memory(config).total_mb();
-    config.lookup.cache_kb = std::nullopt;
-    constexpr std::uint32_t kLinesPerKilobyte = 1024 / sizeof(routing::RouteCache::Line);
+Config with_automatic_caches(std::uint32_t memory_mb, const std::string& more = "") {
+    return parse_config("[eal]\nmemory_mb = " + std::to_string(memory_mb) +
+                            "\n[lookup]\ntable = no\ncache_kb = auto\n"
+                            "[port a]\ndevice = net_null0\naddresses = 10.0.0.1/24\n" +
+                            more,
+                        "test.ini")
+        .value();
+}
+
+TEST(memory_plan, automatic_caches_fit_the_memory) {
     std::uint32_t lines = 0;
-    for (std::uint32_t mb = bare_mb; mb < 100'000; mb += mb / 3) {
-        config.eal.memory_mb = mb;
+    for (std::uint32_t mb = 81; mb < 100'000; mb += mb / 3) {
+        const Config config = with_automatic_caches(mb);
         const MemoryPlan plan = plan_memory(config);
-        EXPECT_LE(plan.total_mb(), mb);
         EXPECT_TRUE(check_plan(config, plan)) << mb;
-        EXPECT_GE(plan.cache_lines, lines) << mb;
-        EXPECT_LE(plan.stripes, std::max(plan.cache_lines, 2U));
-        if (plan.cache_lines >= kLinesPerKilobyte && plan.cache_lines < 1U << 24) {
-            Config twice = config;
-            twice.lookup.cache_kb = 2 * plan.cache_lines / kLinesPerKilobyte;
-            EXPECT_GT(plan_memory(twice).total_mb(), mb);
-        }
-        lines = plan.cache_lines;
+        EXPECT_GE(plan.cache_lines, std::exchange(lines, plan.cache_lines)) << mb;
     }
     EXPECT_EQ(lines, 1U << 24);
+}
+
+TEST(memory_plan, automatic_caches_have_shares_and_routes_get_the_rest) {
+    const MemoryPlan tight = plan_memory(with_automatic_caches(90));
+    const auto budget = static_cast<double>(tight.cache_budget);
+    EXPECT_NEAR(static_cast<double>(tight.route_caches) / budget, 0.60, 0.001);
+    EXPECT_NEAR(static_cast<double>(tight.negative_caches) / budget, 0.25, 0.001);
+
+    const MemoryPlan ample = plan_memory(with_automatic_caches(256));
+    EXPECT_LE(ample.conversations, ample.cache_budget * 15 / 100);
+    EXPECT_GT(2 * ample.conversations, ample.cache_budget * 15 / 100);
+    EXPECT_LT(ample.cache_budget - ample.route_caches - ample.negative_caches - ample.conversations,
+              64U);
+
+    const Config own = with_automatic_caches(256, "[capabilities]\nconversations = 131072\n");
+    EXPECT_EQ(own.capabilities.conversations, 131'072U);
+    EXPECT_GT(plan_memory(own).route_caches, ample.route_caches);
 }
 
 TEST(memory_plan, automatic_caches_with_too_little_memory_for_the_rest_are_refused) {

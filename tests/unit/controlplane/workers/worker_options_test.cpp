@@ -15,7 +15,7 @@ Config two_workers_on_two_ports() {
     return parse_config(
                "[dataplane]\nworkers = 2\nburst = 16\ntx_backlog = 128\nshed = no\n"
                "udp_port = 5000\n"
-               "[lookup]\ntable = no\ncache_kb = 64\nlocal_ttl_ms = 7000\n"
+               "[lookup]\ntable = no\ncache_kb = 64\n"
                "[capabilities]\nconversations = 4096\nfan_out_max = 9\nlocal_first = yes\n"
                "[port a]\ndevice = net_null0\nrole = edge\naddresses = 10.0.0.1/24, fd00::1/64\n"
                "queues = 3\nvlan = 7\nsource_check = tag\nerror_rate = 900\n"
@@ -39,8 +39,7 @@ TEST(worker_options, have_the_keys_of_the_file) {
     EXPECT_FALSE(worker.shed);
     EXPECT_NE(worker.conversation_seed, worker_options(config).conversation_seed);
     const MemoryPlan plan = plan_memory(config);
-    EXPECT_EQ(resolver_options(config, plan).cache_lines, 1'024U);
-    EXPECT_EQ(resolver_options(config, plan).local_ttl_ms, 7'000U);
+    EXPECT_EQ(fib_options(config, plan).cache_lines, 2 * 1'024U);
     EXPECT_FALSE(fib_options(config, plan).table);
     EXPECT_EQ(fib_options(config, plan).capacity, fib_capacity(config));
 }

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Samples of ids for a partial route table (routing/lookup/cache_admission.h), and their way from a
+// worker to the control thread.
+//
+// In each period a worker reports the ids of its first frames, and the first ids that the table
+// lacked. So slow traffic is seen in full, and fast traffic costs the control thread no more. The
+// samples share the ring of route_use.h, and leave about half of it free.
+#pragma once
+
+#include <cstdint>
+#include <span>
+
+#include "dataplane/burst/burst.h"
+#include "dataplane/burst/forwarding_state.h"
+#include "dataplane/stages/route_use.h"
+#include "routing/lookup/cache_admission.h"
+#include "routing/lookup/resolver.h"
+
+namespace posthaste::dataplane {
+
+// Owned by one lcore.
+class CacheSampler {
+  public:
+    static constexpr unsigned kFramesPerPeriod = 32;
+
+    // `period_ms` 0: takes no samples.
+    CacheSampler(std::uint32_t period_ms, SpscRing<RouteUse>& ring) noexcept
+        : period_ms_(period_ms), ring_(ring) {}
+
+    // Call it when the time has changed. At the end of a period it reports the resolver's misses.
+    void turn(routing::Resolver& resolver, std::uint32_t now_ms) noexcept;
+
+    // Reports sender, destination and provider. `lanes`: messages that the fast path has finished,
+    // or live ones after capability().
+    void sample(const Burst& burst, LaneMask lanes, const ForwardingState& forwarding) noexcept {
+        if (frames_left_ != 0) [[unlikely]] {
+            report_frames(burst, lanes, forwarding.ports[burst.ingress]);
+        }
+    }
+
+  private:
+    void report_frames(const Burst& burst, LaneMask lanes, const PortView& port) noexcept;
+    void report(RouteUse::Kind kind, const routing::AgentId& id) noexcept;
+
+    std::uint32_t period_ms_;
+    SpscRing<RouteUse>& ring_;
+    std::uint32_t began_ms_ = 0;
+    unsigned frames_left_ = 0;
+};
+
+// Control thread. Gives `admission` those of `uses` that a CacheSampler has reported.
+void pass_cache_samples(std::span<const RouteUse> uses,
+                        routing::CacheAdmission& admission,
+                        std::uint64_t now_ms);
+
+}  // namespace posthaste::dataplane

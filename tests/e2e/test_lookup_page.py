@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The session of configs/lookup.md. Where the page shows a figure above 0, so must the router."""
+import functools
+import os
+import re
+
+from lab.laboratory import ROOT, Laboratory
+from lab.namespaces import wait_until
+from lab.page import code_blocks
+from lab.timing import HANG_SECONDS
+
+FIGURE = r"(?<!\S)[-+]?\d[\d.,]*(?: ?(?:[nµum]?s|[KMG]?i?B|%)(?!\S))?"
+
+
+def is_like(printed: str, shown: str) -> bool:
+    def words(text: str) -> list[str]:
+        return re.sub(FIGURE, lambda figure: "1" if re.search("[1-9]", figure[0]) else "0",
+                      text).split()
+    return len(words(printed)) == len(words(shown)) and all(
+        got == wanted or (got, wanted) == ("1", "0")
+        for got, wanted in zip(words(printed), words(shown)))
+
+
+def test_each_command_shows_its_part_at_work(lab: Laboratory) -> None:
+    space = lab.namespace("box")
+    ini, *blocks = code_blocks(ROOT / "configs/lookup.md", "Each step at work")
+    (lab.folder / "a.ini").write_text(ini.replace("[system]", f"[system]\nrun_dir = {lab.folder}"))
+    session = "".join(blocks).replace("/run/posthaste", str(lab.folder))
+    session = session.replace("posthaste-agent", "python3 -m posthaste")
+    shell = ["env", "-C", str(lab.folder), f"PYTHONPATH={ROOT / 'tools/client'}",
+             f"PATH={lab.build / 'tools'}:{lab.build / 'controlplane'}:{os.defpath}"]
+
+    def shows(command: str, shown: str, cause: str) -> bool:
+        printed = space.run(*shell, "sh", "-c", command, check=False, timeout=HANG_SECONDS).stdout
+        print(f"$ {command}\n{printed}")
+        if is_like(printed, shown):
+            return True
+        # On a busy machine the traffic may have been too slow to be sampled or cached.
+        space.run(*shell, "sh", "-c", cause, check=False, timeout=HANG_SECONDS)
+        return False
+
+    cause = ""
+    for command, shown in re.findall(r"^\$ (.*)\n([^$]*)", session, re.MULTILINE):
+        if command.startswith("export "):
+            shell.append(command.removeprefix("export "))
+        elif command.endswith("&"):
+            log = lab.folder / f"{len(lab.processes)}.log"
+            with open(log, "wb") as output:
+                lab.spawn(space.command(*shell, "sh", "-c", f"exec {command[:-1]}"), output)
+            wait_until(lambda log=log: re.search("ready:|registered", log.read_text()),
+                       what=f"the start of {command}")
+        elif shown:
+            wait_until(functools.partial(shows, command, shown, cause), what=command, pause=0.2)
+            cause = ""
+        else:
+            space.run(*shell, "sh", "-c", command, timeout=HANG_SECONDS)
+            cause += command + "\n"
