@@ -1,8 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Runs `posthaste-bench forward`. With `--traffic requests`, it then runs the program posthaste
-itself on a capture of that traffic, in turn with dpdk-testpmd."""
+"""Runs `posthaste-bench forward`, with the rivals that must be compiled first. With `--traffic
+requests`, it then runs the program posthaste itself: on a capture, on memif and on AF_XDP."""
 import argparse
+import dataclasses
 import json
 import os
 import pathlib
@@ -11,12 +12,21 @@ import sys
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from benchmark import rival_builds  # noqa: E402
 from lab.findings import Findings  # noqa: E402
 from lab.heartbeat_bench import measure_heartbeats  # noqa: E402
 from lab.laboratory import Laboratory  # noqa: E402
 from lab.namespaces import run  # noqa: E402
+from lab.ports_bench import KINDS, measure_ports  # noqa: E402
 from lab.replay_bench import ReplayOptions, measure_replay  # noqa: E402
 from testing import earlier_release  # noqa: E402
+
+
+def port_kinds(text: str) -> list[str]:
+    kinds = list(dict.fromkeys(text.split(",")))
+    if not set(kinds) <= {"pcap", *KINDS}:
+        raise argparse.ArgumentTypeError(f"allowed: pcap, {', '.join(KINDS)}")
+    return kinds
 
 
 def parser_of_own_options() -> argparse.ArgumentParser:
@@ -24,6 +34,11 @@ def parser_of_own_options() -> argparse.ArgumentParser:
                                      add_help=False, allow_abbrev=False)
     parser.add_argument("--build", default="build-release", help="build folder (%(default)s)")
     parser.add_argument("--no-replay", action="store_true", help="do not run the program itself")
+    parser.add_argument("--ports", type=port_kinds, default=",".join(("pcap", *KINDS)),
+                        metavar="KIND,...", help="on which the program itself runs (%(default)s)")
+    parser.add_argument("--reference", nargs="?", const="", metavar="BUILD",
+                        help=f"compare each row with release {rival_builds.REFERENCE_RELEASE} "
+                        f"({rival_builds.REFERENCE[:7]}), or with this build folder")
     parser.add_argument("--earlier", nargs="?", const="", metavar="BUILD",
                         help=f"also run the release {earlier_release.RELEASE[:7]}, or the program "
                         "of this build folder: on the capture, and as root on heartbeats with tags")
@@ -38,8 +53,34 @@ def peek(words: list[str]) -> argparse.Namespace:
     parser.add_argument("-h", "--help", action="store_true")
     parser.add_argument("--json", action="store_true")
     parser.add_argument("--traffic")
+    parser.add_argument("--variants", nargs="*")
+    parser.add_argument("--l3fwd")
     parser.add_argument("--testpmd", default="dpdk-testpmd")
     return parser.parse_known_args(words)[0]
+
+
+def rival_options(own: argparse.Namespace, known: argparse.Namespace) -> list[str]:
+    """Compiles the rivals, and returns the options that name them to posthaste-bench."""
+    words = []
+    if own.reference is not None:
+        worker = (pathlib.Path(own.reference) / rival_builds.WORKER if own.reference
+                  else rival_builds.reference_worker())
+        words.append(f"--reference-worker={worker}")
+    if known.l3fwd is None and (known.traffic == "requests" or known.variants is not None):
+        if program := rival_builds.l3fwd():
+            words.append(f"--l3fwd={program}")
+        else:
+            print(f"forward: l3fwd is left out: no sources in {rival_builds.L3FWD_SOURCES} "
+                  "(Debian: dpdk-doc)", file=sys.stderr)
+    return words
+
+
+def builds_for_ports(own: argparse.Namespace) -> dict[str, pathlib.Path]:
+    builds = {"posthaste": pathlib.Path(own.build)}
+    if own.reference is not None:
+        builds["reference"] = pathlib.Path(own.reference
+                                           or earlier_release.build_of(rival_builds.REFERENCE))
+    return builds
 
 
 def measure_program(bench: list[str], own: argparse.Namespace, testpmd: str) -> Findings:
@@ -58,7 +99,11 @@ def measure_program(bench: list[str], own: argparse.Namespace, testpmd: str) -> 
             frames=given["replay_frames"], repeat=given["repeat"], seconds=given["seconds"],
             core=given["core"], other_core=others[0] if others else given["core"],
             earlier_name=own.earlier or earlier_release.RELEASE[:7])
-        measure_replay(lab, options, findings)
+        if kinds := [kind for kind in own.ports if kind in KINDS]:
+            measure_ports(lab.folder, dataclasses.replace(options, builds=builds_for_ports(own)),
+                          kinds, findings)
+        if "pcap" in own.ports:
+            measure_replay(lab, options, findings)
     if "earlier" in builds and os.geteuid() != 0:
         findings.notes.append("heartbeats are left out: their veth pairs need root")
     elif "earlier" in builds:
@@ -77,12 +122,13 @@ def main() -> int:
         parser.error("--earlier needs --traffic requests, without --no-replay")
     if known.help:
         print(parser.format_help(), flush=True)
-    if known.help or not replays:
-        os.execv(bench[0], bench)
-    done = subprocess.run(bench, stdout=subprocess.PIPE if known.json else None, check=False)
-    if done.returncode != 0:
-        return done.returncode
     try:
+        bench += [] if known.help else rival_options(own, known)
+        if known.help or not replays:
+            os.execv(bench[0], bench)
+        done = subprocess.run(bench, stdout=subprocess.PIPE if known.json else None, check=False)
+        if done.returncode != 0:
+            return done.returncode
         findings = measure_program(bench, own, known.testpmd)
     except (RuntimeError, OSError, AssertionError, earlier_release.MissingCommit,
             earlier_release.BuildFailure) as error:

@@ -63,7 +63,7 @@ posthaste_bench = executable(
   override_options: lcore_optimization,
   build_by_default: false,
 )
-forward_worker = executable(
+executable(
   'forward-worker',
   'forward_worker.cpp',
   dependencies: benchmark_parts,

@@ -15,7 +15,10 @@ void have_malloc_use_hugepages(char** argv) {
     if (now != nullptr && std::strstr(now, "glibc.malloc.hugetlb") != nullptr) {
         return;
     }
-    constexpr const char* kMadvise = "glibc.malloc.hugetlb=1";  // glibc 2.35 and later
+    // glibc 2.35 and later. The ends of each mapping have small pages, so all comes from one heap,
+    // which grows by 64 MiB at a time.
+    constexpr const char* kMadvise =
+        "glibc.malloc.hugetlb=1:glibc.malloc.mmap_max=0:glibc.malloc.top_pad=67108864";
     const std::string all = now == nullptr ? kMadvise : std::string(now) + ":" + kMadvise;
     setenv("GLIBC_TUNABLES", all.c_str(), 1);
     execv("/proc/self/exe", argv);

@@ -2,8 +2,13 @@
 """Rows and ratios of a benchmark, in the forms in which posthaste-bench prints its own."""
 import dataclasses
 import statistics
-from collections.abc import Iterable
+import sys
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
+
+SLICE_SECONDS = 0.02
+WARM_UP_SHARE = 0.5  # of a slice; a row runs untimed for that long before it
+Slice = Callable[[float], float]  # runs for so many seconds, and returns nanoseconds per frame
 
 
 @dataclasses.dataclass
@@ -37,6 +42,20 @@ class Findings:
         self.rows: dict[str, Row] = {}
         self.ratios: dict[str, Ratio] = {}
         self.notes: list[str] = []
+
+    def measure_in_turn(self, turns: Mapping[str, Slice], repeat: int,
+                        seconds: float) -> dict[str, list[float]]:
+        """Alternates the rows with these keys in slices. Each row gets the median slice of each
+        repetition. Returns the times of all slices, for ratios."""
+        count = max(1, round(seconds / SLICE_SECONDS))
+        slices: dict[str, list[float]] = {key: [] for key in turns}
+        for number in range(1, repeat + 1):
+            for key in [*turns] * count:
+                slices[key].append(turns[key](seconds / count))
+            for key in turns:
+                self.rows[key].ns.append(statistics.median(slices[key][-count:]))
+            print(f"forward: {next(iter(turns))}, repetition {number} of {repeat}", file=sys.stderr)
+        return slices
 
     def table(self) -> str:
         lines = ["the program itself, 4 KiB pages"]

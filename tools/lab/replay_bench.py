@@ -14,10 +14,10 @@ import signal
 import statistics
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
-from lab.findings import Findings, Ratio, Row, median_ratio
+from lab.findings import WARM_UP_SHARE, Findings, Ratio, Row, Slice, median_ratio
 from lab.laboratory import Laboratory, program
 from lab.namespaces import Namespace, wait_until
 from lab.replay import BOX_MAC
@@ -32,7 +32,7 @@ SINK = "net_null1,no-rx=1"
 
 @dataclasses.dataclass
 class ReplayOptions:
-    builds: dict[str, pathlib.Path]  # folders of "posthaste", and perhaps of "earlier"
+    builds: dict[str, pathlib.Path]  # folders of "posthaste", and perhaps of "earlier" or "reference"
     earlier_name: str
     testpmd: str  # "off": without
     ini: str  # empty: none
@@ -45,6 +45,9 @@ class ReplayOptions:
 
     def name_of(self, build: str) -> str:
         return self.earlier_name if build == "earlier" else build
+
+    def testpmd_path(self) -> str | None:
+        return None if self.testpmd == "off" else shutil.which(self.testpmd)
 
 
 class MeasuredRouter(Router):
@@ -111,15 +114,23 @@ def capture_device(lab: Laboratory) -> str:
     return f"net_pcap0,rx_pcap={lab.folder / 'frames.pcap'},infinite_rx=1"
 
 
-def start_replay(lab: Laboratory, options: ReplayOptions, build: str) -> MeasuredRouter:
-    print(f"forward: starting {options.name_of(build)}", file=sys.stderr)
+def stored_settings(store: pathlib.Path, options: ReplayOptions, build: str,
+                    devices: list[str]) -> Settings:
+    """For a router with the recorded agents, which are on two ports with these devices."""
     settings = worker_settings(options, build)
-    settings.setdefault("dataplane", {})["mbufs"] = options.frames + SPARE_MBUFS
     settings["agents"] = {"agents_max": max(options.agents + 1, 100_000)}
-    settings["store"] = {"path": shutil.copy(lab.folder / "agents.db", lab.folder / f"{build}.db")}
-    for number, device in enumerate((capture_device(lab), SINK)):
+    settings["store"] = {"path": store}
+    for number, device in enumerate(devices):
         settings[f"port port{number}"] = {"device": device, "role": "edge", "mac": BOX_MAC,
                                           "addresses": f"10.0.{number}.1/24"}
+    return settings
+
+
+def start_replay(lab: Laboratory, options: ReplayOptions, build: str) -> MeasuredRouter:
+    print(f"forward: starting {options.name_of(build)}", file=sys.stderr)
+    store = shutil.copy(lab.folder / "agents.db", lab.folder / f"{build}.db")
+    settings = stored_settings(store, options, build, [capture_device(lab), SINK])
+    settings.setdefault("dataplane", {})["mbufs"] = options.frames + SPARE_MBUFS
     return MeasuredRouter(lab, options, build, settings)
 
 
@@ -128,7 +139,7 @@ def forwarding_ns(router: MeasuredRouter, seconds: float) -> float:
         return router.ports()["port1"]["transmitted"], time.monotonic()
 
     with router.running_now():
-        let_pass(seconds / 8)
+        let_pass(seconds * WARM_UP_SHARE)
         first, began = transmitted()
         let_pass(seconds)
         last, ended = transmitted()
@@ -136,8 +147,8 @@ def forwarding_ns(router: MeasuredRouter, seconds: float) -> float:
     return (ended - began) * 1e9 / max(last - first, 1)
 
 
-def add_ratios(options: ReplayOptions, findings: Findings) -> None:
-    ns = {key.removeprefix("replay_"): row.ns for key, row in findings.rows.items()}
+def add_ratios(options: ReplayOptions, slices: dict[str, list[float]], findings: Findings) -> None:
+    ns = {key.removeprefix("replay_"): times for key, times in slices.items()}
     for mode in ("io", "csum"):
         if f"testpmd_{mode}" in ns:
             findings.ratios[f"replay_rate_to_{mode}"] = Ratio(
@@ -158,21 +169,17 @@ def add_ratios(options: ReplayOptions, findings: Findings) -> None:
 def measure_replay(lab: Laboratory, options: ReplayOptions, findings: Findings) -> None:
     """The folder of the laboratory has the files of `posthaste-bench forward --record`."""
     routers = {build: start_replay(lab, options, build) for build in options.builds}
-    turns: dict[str, Callable[[float], float]] = {}
+    turns: dict[str, Slice] = {}
     for build, router in routers.items():
         findings.rows[f"replay_{build}"] = Row(f"{options.name_of(build)} on the capture")
         turns[f"replay_{build}"] = functools.partial(forwarding_ns, router)
-    if path := options.testpmd != "off" and shutil.which(options.testpmd):
+    if path := options.testpmd_path():
         testpmd = Testpmd(lab, path, [capture_device(lab), SINK], options.frames + SPARE_MBUFS,
                           (options.other_core, options.core))
         for mode in ("io", "csum"):
             findings.rows[f"replay_testpmd_{mode}"] = Row(f"testpmd {mode} on the capture")
             turns[f"replay_testpmd_{mode}"] = functools.partial(testpmd.ns_per_frame, mode)
-    for number in range(options.repeat):
-        for key, turn in turns.items():
-            findings.rows[key].ns.append(turn(options.seconds))
-        print(f"forward: replay {number + 1} of {options.repeat}", file=sys.stderr)
-    add_ratios(options, findings)
+    add_ratios(options, findings.measure_in_turn(turns, options.repeat, options.seconds), findings)
     findings.notes.append(f"net_pcap copies each of the {options.frames} frames of the capture "
                           "from memory; this is part of every row on the capture.")
     for build, router in routers.items():

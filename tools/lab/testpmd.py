@@ -1,15 +1,17 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""dpdk-testpmd between two devices, with one forwarding core. It forwards only while it is asked
-for a rate."""
+"""dpdk-testpmd with one forwarding core, between pairs of devices. It forwards only on demand."""
+import contextlib
 import os
 import pty
 import re
 import select
 import subprocess
 import time
+from collections.abc import Iterator
 
+from lab.findings import WARM_UP_SHARE
 from lab.laboratory import Laboratory
-from lab.namespaces import wait_until
+from lab.namespaces import Namespace, wait_until
 from lab.timing import HANG_SECONDS
 
 PROMPT = b"testpmd> "
@@ -19,21 +21,26 @@ MBUF_BYTES = 2_600  # with its header, and its place in rings
 
 def let_pass(seconds: float) -> None:
     end = time.monotonic() + seconds
-    wait_until(lambda: time.monotonic() >= end, seconds + HANG_SECONDS, pause=seconds / 4)
+    wait_until(lambda: time.monotonic() >= end, seconds + HANG_SECONDS, pause=seconds)
 
 
 class Testpmd:
     """Ends with the laboratory. `cores`: of its command line, and the forwarding one."""
 
     def __init__(self, lab: Laboratory, program: str, devices: list[str], mbufs: int,
-                 cores: tuple[int, int]) -> None:
+                 cores: tuple[int, int], namespace: Namespace | None = None) -> None:
+        # Both pools have their buffers side by side. The af_xdp driver needs them within the mbufs.
+        pool = (["--mp-alloc=anon", "--no-iova-contig"]
+                if any("af_xdp" in each for each in devices) else ["--mp-alloc=xbuf"])
         self.output, terminal = pty.openpty()  # it prints to a terminal without buffering
         self.process = subprocess.Popen(
-            [program, "--no-pci", "--no-telemetry", "--no-huge", "--no-shconf",
+            [*(namespace.command(program) if namespace else [program]),
+             "--no-pci", "--no-telemetry", "--no-huge", "--no-shconf",
              "-m", str(256 + mbufs * MBUF_BYTES // 2**20), "--file-prefix", lab.prefix,
              "--lcores", f"0@{cores[0]},1@{cores[1]}", *(f"--vdev={each}" for each in devices),
              "--", "-i", "--nb-cores=1", "--burst=64", f"--total-num-mbufs={mbufs}",
-             "--no-lsc-interrupt", "--no-flush-rx", "--no-mlockall", "--mp-alloc=xbuf"],
+             "--no-lsc-interrupt", "--no-flush-rx", "--no-mlockall", "--disable-link-check",
+             *pool],
             stdin=subprocess.PIPE, stdout=terminal, stderr=terminal, bufsize=0)
         os.close(terminal)
         lab.processes.append(self.process)
@@ -64,16 +71,24 @@ class Testpmd:
         self.process.stdin.write(f"{line}\n".encode())
         return self.until_prompt()
 
-    def ns_per_frame(self, mode: str, seconds: float) -> float:
-        """Of the frames that the first device receives."""
+    @contextlib.contextmanager
+    def running_now(self, mode: str = "io") -> Iterator[None]:
         self.command(f"set fwd {mode}")
         self.command("start")
-        let_pass(seconds / 8)
-        self.command("show port stats 0")
-        let_pass(seconds)
-        shown = self.command("show port stats 0")  # the rate since the last time
+        yield
         self.command("stop")
-        found = re.search(r"Rx-pps:\s*([1-9]\d*)", shown)
-        if found is None:
-            raise RuntimeError(f"dpdk-testpmd told no rate: {shown}")
-        return 1e9 / int(found[1])
+
+    def ns_per_frame(self, mode: str, seconds: float, device: int = 0) -> float:
+        """Of the frames that a device receives. Measures again while none come."""
+        def rate() -> int:
+            let_pass(seconds * WARM_UP_SHARE)
+            self.command(f"show port stats {device}")
+            let_pass(seconds)
+            shown = self.command(f"show port stats {device}")  # the rate since the last time
+            found = re.search(r"Rx-pps:\s*(\d+)", shown)
+            if found is None:
+                raise RuntimeError(f"dpdk-testpmd told no rate: {shown}")
+            return int(found[1])
+
+        with self.running_now(mode):
+            return 1e9 / int(wait_until(rate, what=f"frames on port {device} of dpdk-testpmd"))

@@ -85,7 +85,7 @@ class Build:
 PYTHON_SUITE = "python"
 # What only slow and timed tests run.
 BENCH = "tools/benchmark/posthaste-bench"
-BENCHMARKS = (BENCH, "tools/benchmark/request-timer",
+BENCHMARKS = (BENCH, "tools/benchmark/forward-worker", "tools/benchmark/request-timer",
               "tools/benchmark/messages/message-load", "tools/benchmark/client-agents",
               "tools/benchmark/path-relay", "tools/benchmark/crowd/posthaste-crowd",
               "tools/benchmark/crowd/crowd-peer")

@@ -18,8 +18,9 @@ namespace {
 using Json = nlohmann::json;
 using test::Finished;
 
+// Counting instructions takes seconds, so a test must ask for it.
 Finished bench(const std::vector<std::string>& words) {
-    return test::run_bench({"forward"}, words);
+    return test::run_bench({"forward", "--counted-frames", "0"}, words);
 }
 
 Finished forward_bench(std::vector<std::string> words) {
@@ -47,7 +48,8 @@ Json figures_to_any(std::vector<std::string> words) {
 }
 
 TEST(bench_forward, prints_json_with_rows_ratios_options_and_machine) {
-    const Json report = figures({});
+    const Json report = figures({"--counted-frames", "64"});
+    EXPECT_GT(report["ratios"].at("own_instructions")["value"].get<double>(), 10);
     for (const char* const row : {"router", "io", "generator"}) {
         ASSERT_TRUE(report["rows"].contains(row)) << row;
         EXPECT_GT(report["rows"][row]["ns_per_frame"].get<double>(), 0) << row;
@@ -104,11 +106,22 @@ TEST(bench_forward, forwards_the_mix_of_requests_and_all_its_variants) {
                                    "tags",
                                    "access",
                                    "ways_back",
-                                   "some_heartbeats"}) {
+                                   "some_heartbeats",
+                                   "from_router",
+                                   "avx2",
+                                   "cold",
+                                   "changes",
+                                   "zipf",
+                                   "small_table",
+                                   "hash_alone"}) {
         EXPECT_GT(report["ratios"].at(name + std::string("_rate"))["value"].get<double>(), 0);
         EXPECT_TRUE(report["rows"].at(name)["fast_path"].is_number()) << name;
     }
-    EXPECT_EQ(report["ratios"].at("burst_1_time")["goal_is"], "at most");
+    for (const char* const ratio : {"burst_1_time", "rate_to_hash_loop", "rate_to_memory_limit"}) {
+        EXPECT_GT(report["ratios"].at(ratio)["value"].get<double>(), 0) << ratio;
+        EXPECT_FALSE(report["ratios"][ratio].contains("goal")) << ratio;
+    }
+    EXPECT_EQ(report["ratios"].at("hash_alone_fast_path")["goal"], 0.99);
     EXPECT_TRUE(report["ratios"].contains("heartbeats_time"));
     EXPECT_EQ(report["added_settings"]["tags"], Json({"[port port0] source_check = tag"}));
     EXPECT_LT(report["flow_cache_hits_per_frame"].at("router").get<double>(), 0.001);
@@ -195,7 +208,8 @@ TEST(bench_forward, leaves_testpmd_out_where_there_is_none) {
 
 // With what the machine has: one repetition, which runs each mode once.
 TEST(bench_forward, measures_an_installed_testpmd_that_answers_in_time) {
-    const Finished run = bench({"--agents", "1000", "--seconds", "0.2", "--repeat", "1", "--json"});
+    const Finished run =
+        bench({"--agents", "1000", "--seconds", "0.04", "--repeat", "1", "--json"});
     ASSERT_EQ(run.status, 0) << run.err;
     const Json report = Json::parse(run.out);
     if (report["notes"].dump().find("no dpdk-testpmd here") != std::string::npos) {
@@ -210,10 +224,23 @@ TEST(bench_forward, measures_an_installed_testpmd_that_answers_in_time) {
     EXPECT_GT(report["ratios"]["rate_to_csum"]["value"].get<double>(), 0);
 }
 
+TEST(bench_forward, says_why_l3fwd_is_left_out) {
+    const Json report = figures({"--l3fwd", "/bin/echo"});
+    EXPECT_FALSE(report["rows"].contains("l3fwd_exact"));
+    EXPECT_NE(report["notes"].dump().find("/bin/echo does not answer"), std::string::npos);
+}
+
+TEST(bench_forward, fails_if_the_reference_does_not_answer) {
+    const Finished run = forward_bench({"--reference-worker", "/bin/false"});
+    EXPECT_EQ(run.status, 1);
+    EXPECT_NE(run.err.find("/bin/false does not answer"), std::string::npos) << run.err;
+}
+
 TEST(bench_forward, refuses_what_it_does_not_know) {
     EXPECT_EQ(forward_bench({"--ingress", "sideways"}).status, 2);
     EXPECT_EQ(forward_bench({"--payload", "1401"}).status, 2);
     EXPECT_EQ(forward_bench({"--variants", "tags,other"}).status, 2);
+    EXPECT_EQ(forward_bench({"--vector-lanes", "4"}).status, 2);
     EXPECT_EQ(bench({"--no-such-option"}).status, 2);
     EXPECT_EQ(bench({"--help"}).status, 0);
 }

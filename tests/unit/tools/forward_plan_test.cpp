@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "tools/benchmark/clocked_ring.h"
+#include "tools/benchmark/forward_json.h"
+#include "tools/benchmark/slices.h"
 #include "tools/benchmark/variants.h"
 
 namespace posthaste::tools {
@@ -63,6 +65,41 @@ TEST(forward_plan, a_variant_brings_the_scenario_that_it_is_compared_with) {
 TEST(forward_plan, refuses_options_that_do_not_go_together) {
     EXPECT_FALSE(plan_forward({.traffic = "requests", .address = "all"}).has_value());
     EXPECT_FALSE(plan_forward({.variants = {"tags"}, .ingress = "fabric"}).has_value());
+}
+
+TEST(forward_plan, the_options_as_json_give_another_process_the_same_scenarios) {
+    const ForwardPlan plan =
+        plan_forward({.agents = 200'000, .variants = {"small_table"}, .burst = 8, .identity = true})
+            .value();
+    const ForwardPlan other = plan_forward(options_from(options_of(plan.options))).value();
+    ASSERT_EQ(keys_in(other), keys_in(plan));
+    EXPECT_EQ(settings_of(other.rig.scenarios.back().config),
+              settings_of(plan.rig.scenarios.back().config));
+}
+
+TEST(forward_plan, goals_follow_the_vector_width_of_each_scenario) {
+    const auto goals = [](unsigned lanes) {
+        const ForwardPlan plan =
+            plan_forward({.variants = {"tags", "burst_1", "avx2"}, .vector_lanes = lanes}).value();
+        std::vector<double> all(plan.rig.scenarios.size());
+        std::ranges::transform(plan.rig.scenarios, all.begin(), goal_to_reference);
+        return all;
+    };
+    EXPECT_EQ(goals(16), (std::vector{1.5, 1.55, 1.0, 1.35}));
+    EXPECT_EQ(goals(8), (std::vector{1.35, 1.2, 1.0, 1.35}));
+}
+
+TEST(slices, a_ratio_holds_while_the_core_changes_its_speed) {
+    unsigned taken = 0;
+    const auto costing = [&taken](double ns) {
+        return [&taken, ns](double) { return ++taken > 9 ? 3 * ns : ns; };
+    };
+    const Schedule schedule = Schedule::sliced(2, 0.1);
+    const auto rows =
+        measure_in_turn({{"slow", "", costing(20)}, {"fast", "", costing(10)}}, schedule).value();
+    EXPECT_EQ(taken, 20U);
+    EXPECT_EQ(median_ratio(rows[0], rows[1]), 2);
+    EXPECT_EQ(by_repetition(rows[1], schedule).ns, (std::vector{10.0, 30.0}));
 }
 
 TEST(ring_fill, rises_with_the_clock_and_misses_what_does_not_fit) {

@@ -106,6 +106,18 @@ TEST(generator, every_agent_and_no_other_is_a_destination) {
     EXPECT_EQ(seen, known);
 }
 
+TEST(generator, by_zipfs_law_the_tenth_agent_gets_a_tenth_of_the_first_ones_frames) {
+    GeneratorOptions options = small();
+    options.traffic.zipf = true;
+    options.frames = 30'000;
+    Generator generator(options);
+    std::map<routing::AgentId, double> frames;
+    while (generator.frames_left() > 0) {
+        ++frames[header_in(generator.next_frame()).destination];
+    }
+    EXPECT_NEAR(frames[agent_id(9)] / frames[agent_id(0)], 0.1, 0.02);
+}
+
 TEST(generator, the_mix_has_equal_parts_from_all_senders) {
     GeneratorOptions options = small(request_mix(100));
     options.population.many_senders = true;
