@@ -222,6 +222,13 @@ void ForwardRun::add_counters(std::size_t scenario) {
         report_.ratios.push_back(
             {of.key + "_fast_path", of.title + ": the fast path's share", share, 0.99});
     }
+    if (of.has_partial_table()) {
+        const routing::LookupCounters& lookups = rig_.lookups(scenario);
+        report_.ratios.push_back({of.key + "_hits",
+                                  of.title + ": hits in the table, since it was empty",
+                                  static_cast<double>(lookups.hit_positive.read()) /
+                                      static_cast<double>(lookups.lookups.read())});
+    }
     add_stages(scenario);
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // forward-worker: runs the scenarios of `posthaste-bench forward` in slices for that program, so
 // that two builds of the router can be compared. rival_builds.py links it with the libraries of
-// release 0.2.0, and defines POSTHASTE_REFERENCE_RELEASE for the few calls that differ there.
+// release 0.2.0; see release_calls.h.
 //
 // Its argument has the options as JSON. It speaks slice_protocol.h, with two more commands:
 // "load KEY" chooses the scenario, and "close" checks that no frame was lost.

@@ -70,6 +70,14 @@ executable(
   override_options: control_optimization,
   build_by_default: false,
 )
+# For the compiler's checks. rival_builds.py links the source with DPDK's l3fwd.
+static_library(
+  'l3fwd_ports',
+  'l3fwd_ports.cpp',
+  dependencies: dpdk,
+  include_directories: root,
+  build_by_default: false,
+)
 # On kernel sockets, without DPDK.
 request_timer = executable(
   'request-timer',

@@ -29,6 +29,7 @@ namespace {
 constexpr unsigned kTurnsPerClockRead = 64;
 constexpr double kControlCycleSeconds = 0.001;
 constexpr unsigned kMovesPerControlCycle = 10;
+constexpr double kAdmissionSecondsPerAgent = 5e-6;  // of forwarding, to fill a partial table
 
 bool share_tables(const Scenario& a, const Scenario& b) {
     return a.layout == b.layout && a.config.lookup == b.config.lookup &&
@@ -217,6 +218,10 @@ tl::expected<void, std::string> Rig::load(const std::vector<std::size_t>& wanted
         if (auto added = add_router(i); !added.has_value()) {
             return added;
         }
+        if (scenarios()[i].has_partial_table()) {
+            select(i);
+            forward(cycles_in(kAdmissionSecondsPerAgent * options_.population.agents));
+        }
     }
     return {};
 }
@@ -320,31 +325,20 @@ tl::expected<void, std::string> Rig::add_router(std::size_t index) {
             queues.back().rx_ring_frames = ring_->fill().capacity();
         }
     }
-    const dataplane::CoarseClock clock = controlplane::start_clock();
     GeneratorOptions frames = generator_options(scenario, options_.population);
     for (unsigned id = 0; id < config.dataplane.workers; ++id) {
         dataplane::WorkerOptions options = controlplane::worker_options(config);
         controlplane::assign_queues(options, id, config, queues);
-        options.clock = clock;
+        options.clock = clock_;
         options.pool = pool_.get();
-#ifndef POSTHASTE_REFERENCE_RELEASE
-        options.vector_lanes = scenario.vector_lanes;
-        router.workers.push_back(std::make_unique<dataplane::Worker>(
-            options, *router.forwarding, router.tables->fib(), router.tables->sets(), qsbr_));
-#else
-        auto resolver = routing::Resolver::create(
-            router.tables->fib(),
-            controlplane::resolver_options(config, controlplane::plan_memory(config)));
-        if (resolver == nullptr) {
-            return tl::unexpected(std::string("no memory for a route cache"));
+        auto worker =
+            make_worker(scenario,
+                        options,
+                        {*router.forwarding, router.tables->fib(), router.tables->sets(), qsbr_});
+        if (worker == nullptr) {
+            return tl::unexpected(std::string("no memory for a worker"));
         }
-        router.workers.push_back(std::make_unique<dataplane::Worker>(options,
-                                                                     *router.forwarding,
-                                                                     router.tables->fib(),
-                                                                     router.tables->sets(),
-                                                                     qsbr_,
-                                                                     std::move(resolver)));
-#endif
+        router.workers.push_back(std::move(worker));
         frames.seed = id;
         router.generators.push_back(std::make_unique<Generator>(frames));
     }
@@ -378,6 +372,12 @@ void Rig::control_cycle() noexcept {
             selected_->tables->move_receiver();
         }
         selected_->tables->replace_provider();
+    }
+    if (selected_->scenario->has_partial_table()) {
+        for (const auto& worker : selected_->workers) {
+            selected_->tables->admission().turn(
+                *worker, selected_->scenario->config.lookup, clock_.ms(rte_rdtsc()));
+        }
     }
 }
 

@@ -105,6 +105,10 @@ class Rig {
         return routers_.at(scenario).workers[0]->counters();
     }
 
+    [[nodiscard]] const routing::LookupCounters& lookups(std::size_t scenario) const noexcept {
+        return routers_.at(scenario).workers[0]->lookups();
+    }
+
     // Mean of the first scenario.
     [[nodiscard]] unsigned frame_bytes() const noexcept {
         return routers_.at(0).generators[0]->mean_frame_bytes();
@@ -138,6 +142,7 @@ class Rig {
     unsigned pass_burst(const BurstWork& work) noexcept;
 
     RigOptions options_;
+    dataplane::CoarseClock clock_ = controlplane::start_clock();
     routing::QsbrDomain qsbr_;
     dataplane::Mempool pool_;
     std::vector<FrameSource> filling_;                                 // by receive queue

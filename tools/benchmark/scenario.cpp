@@ -132,6 +132,10 @@ GeneratorOptions generator_options(const Scenario& scenario, const Population& p
                                       .tags = edge && ingress.wants_tags(),
                                       .partial_checksums = scenario.partial_checksums},
                              .frames = tape_frames_for(population.agents)};
+    if (scenario.traffic.zipf) {
+        // A short tape lacks most of the rare ids, and so flatters a cache.
+        options.frames = tape_frames_for(4 * population.agents);
+    }
     if (options.link.tags && scenario.traffic.has(Purpose::request)) {
         // A tag covers the conversation id, so every lap has the same ones. The requests of a lap
         // must fill the flow cache several times: then it has forgotten each when it comes again.

@@ -30,6 +30,10 @@ struct Scenario {
     // The ports of the paths to the other router, if there are several. A port may have more than
     // one.
     std::vector<std::uint16_t> path_ports{};
+
+    [[nodiscard]] bool has_partial_table() const noexcept {
+        return !config.lookup.table && config.lookup.cache_kb != 0U;
+    }
 };
 
 // The defaults, or the settings of an ini file, which need not have ports. Its first port becomes

@@ -14,6 +14,7 @@
 #include "routing/capability/provider_updates.h"
 #include "routing/lookup/fib.h"
 #include "tools/benchmark/population.h"
+#include "tools/benchmark/release_calls.h"
 
 namespace posthaste::tools {
 
@@ -36,6 +37,8 @@ class Tables {
 
     [[nodiscard]] routing::Fib& fib() noexcept { return *fib_; }
 
+    [[nodiscard]] SampledAdmission& admission() noexcept { return admission_; }
+
     [[nodiscard]] const routing::ProviderSets& sets() const noexcept { return sets_; }
 
   private:
@@ -50,6 +53,7 @@ class Tables {
     Population population_;
     Layout layout_;
     std::unique_ptr<routing::Fib> fib_;
+    SampledAdmission admission_{*fib_};
     routing::ProviderSets sets_;
     std::vector<std::uint32_t> sender_slots_;
     std::vector<std::uint32_t> set_numbers_;         // by capability

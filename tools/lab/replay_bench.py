@@ -32,7 +32,7 @@ SINK = "net_null1,no-rx=1"
 
 @dataclasses.dataclass
 class ReplayOptions:
-    builds: dict[str, pathlib.Path]  # folders of "posthaste", and perhaps of "earlier" or "reference"
+    builds: dict[str, pathlib.Path]  # of "posthaste", and perhaps of "earlier" or "reference"
     earlier_name: str
     testpmd: str  # "off": without
     ini: str  # empty: none

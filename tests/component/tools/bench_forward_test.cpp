@@ -121,6 +121,7 @@ TEST(bench_forward, forwards_the_mix_of_requests_and_all_its_variants) {
         EXPECT_GT(report["ratios"].at(ratio)["value"].get<double>(), 0) << ratio;
         EXPECT_FALSE(report["ratios"][ratio].contains("goal")) << ratio;
     }
+    EXPECT_GT(report["ratios"].at("small_table_hits")["value"].get<double>(), 0);
     EXPECT_EQ(report["ratios"].at("hash_alone_fast_path")["goal"], 0.99);
     EXPECT_TRUE(report["ratios"].contains("heartbeats_time"));
     EXPECT_EQ(report["added_settings"]["tags"], Json({"[port port0] source_check = tag"}));
