@@ -296,13 +296,10 @@ inline void Worker::run_burst(const ForwardingState& forwarding,
     ++bursts_;
     timer.lap(Stage::receive, burst_.received.count());
     if (lookup_timed_ms_ != now_ms_) [[unlikely]] {
-        lookup_timed_ms_ = now_ms_;
-        time_lookup(burst_,
-                    forwarding.ports[burst_.ingress],
-                    fib_,
-                    negatives_,
-                    resolver_->counters(),
-                    options_.clock);
+        const PortView& port = forwarding.ports[burst_.ingress];
+        if (time_lookup(burst_, port, fib_, negatives_, resolver_->counters(), options_.clock)) {
+            lookup_timed_ms_ = now_ms_;
+        }
     }
     if (forwarding.recordings.empty()) [[likely]] {
         (this->*pipeline)(forwarding, timer);

@@ -74,7 +74,7 @@ void time_steps(const routing::AgentId& id,
 
 }  // namespace
 
-void time_lookup(const Burst& burst,
+bool time_lookup(const Burst& burst,
                  const PortView& port,
                  const routing::Fib& fib,
                  const routing::NegativeCache& negatives,
@@ -85,10 +85,11 @@ void time_lookup(const Burst& burst,
     const routing::ParseResult parsed = routing::parse_frame(
         first_segment(frame), frame->pkt_len, port.rules, routing::ChecksumHint::good, view);
     if (parsed.drop != routing::Drop::none || view.kind != routing::FrameKind::message) {
-        return;
+        return false;
     }
     const routing::WireHeader& header = routing::header_of(bytes_of(frame), view);
     time_steps(destination_key(header), fib, negatives, counters, clock);
+    return true;
 }
 
 }  // namespace posthaste::dataplane

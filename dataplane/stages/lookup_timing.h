@@ -12,14 +12,14 @@
 
 namespace posthaste::dataplane {
 
-// Looks up the destination of the burst's first frame, if that is a message. Call it before the
-// pipeline brings the id's table line into the CPU cache. Now and then it also times the steps that
-// the id does not need, so that each step has times.
-void time_lookup(const Burst& burst,
-                 const PortView& port,
-                 const routing::Fib& fib,
-                 const routing::NegativeCache& negatives,
-                 routing::LookupCounters& counters,
-                 const CoarseClock& clock) noexcept;
+// Looks up the destination of the burst's first frame. False: that is no message. Call it before
+// the the pipeline brings the id's table line into the CPU cache. Now and then it also times the
+// steps that the id does not need, so that each step has times.
+[[nodiscard]] bool time_lookup(const Burst& burst,
+                               const PortView& port,
+                               const routing::Fib& fib,
+                               const routing::NegativeCache& negatives,
+                               routing::LookupCounters& counters,
+                               const CoarseClock& clock) noexcept;
 
 }  // namespace posthaste::dataplane

@@ -9,6 +9,9 @@ from lab.namespaces import wait_until
 from lab.page import code_blocks
 from lab.timing import HANG_SECONDS
 
+# The tests do not need curl.
+CURL = "python3 -c 'import sys, urllib.request as r; print(r.urlopen(sys.argv[1]).read().decode())'"
+READINGS = 20  # of a result, before its traffic is repeated
 FIGURE = r"(?<!\S)[-+]?\d[\d.,]*(?: ?(?:[nµum]?s|[KMG]?i?B|%)(?!\S))?"
 
 
@@ -26,15 +29,17 @@ def test_each_command_shows_its_part_at_work(lab: Laboratory) -> None:
     ini, *blocks = code_blocks(ROOT / "configs/lookup.md", "Each step at work")
     (lab.folder / "a.ini").write_text(ini.replace("[system]", f"[system]\nrun_dir = {lab.folder}"))
     session = "".join(blocks).replace("/run/posthaste", str(lab.folder))
-    session = session.replace("posthaste-agent", "python3 -m posthaste")
+    session = session.replace("posthaste-agent -", "python3 -m posthaste -")
+    session = session.replace("curl -s", CURL)
     shell = ["env", "-C", str(lab.folder), f"PYTHONPATH={ROOT / 'tools/client'}",
              f"PATH={lab.build / 'tools'}:{lab.build / 'controlplane'}:{os.defpath}"]
 
     def shows(command: str, shown: str, cause: str) -> bool:
-        printed = space.run(*shell, "sh", "-c", command, check=False, timeout=HANG_SECONDS).stdout
-        print(f"$ {command}\n{printed}")
-        if is_like(printed, shown):
-            return True
+        for _ in range(READINGS):
+            done = space.run(*shell, "sh", "-c", command, check=False, timeout=HANG_SECONDS)
+            print(f"$ {command}\n{done.stdout}")
+            if is_like(done.stdout, shown):
+                return True
         # On a busy machine the traffic may have been too slow to be sampled or cached.
         space.run(*shell, "sh", "-c", cause, check=False, timeout=HANG_SECONDS)
         return False
@@ -51,7 +56,7 @@ def test_each_command_shows_its_part_at_work(lab: Laboratory) -> None:
                        what=f"the start of {command}")
         elif shown:
             wait_until(functools.partial(shows, command, shown, cause), what=command, pause=0.2)
-            cause = ""
+            cause = "" if "| grep" in command else command + "\n"
         else:
             space.run(*shell, "sh", "-c", command, timeout=HANG_SECONDS)
             cause += command + "\n"
