@@ -5,6 +5,7 @@
 
 #include <rte_mbuf.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 #include <vector>
@@ -19,8 +20,9 @@ class ColdFrames {
 
     // The pool must have kFrames mbufs to spare.
     ColdFrames(rte_mempool* pool, Generator& generator) : queue_(kFrames) {
+        std::ranges::generate(queue_, [pool] { return rte_pktmbuf_alloc(pool); });
+        std::ranges::sort(queue_);  // else the time depends on how the pool was used before
         for (rte_mbuf*& frame : queue_) {
-            frame = rte_pktmbuf_alloc(pool);
             generator.fill(&frame, 1);
         }
     }

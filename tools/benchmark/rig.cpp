@@ -433,6 +433,11 @@ Rig::Turned Rig::forward(std::uint64_t cycles) noexcept {
 }
 
 double Rig::slice(std::size_t scenario, double seconds) noexcept {
+    // A variant alternates with its baseline, but runs alone in the reference. A switch disturbs
+    // the processor's caches, so both processes must make it.
+    if (scenario != 0) {
+        selected_ = nullptr;
+    }
     select(scenario);
     forward(cycles_in(seconds * kWarmUpShare));
     return forward(cycles_in(seconds)).ns_per_frame();
