@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// TagBatch: verifies the tags of up to 64 messages, eight at once in vector registers. libcrypto
-// hashes one message at a time (TagHash), which is the reference for this code. Needs AVX2, and
-// uses the rotations of AVX-512 where the CPU has them. Allocates nothing.
+// TagBatch: verifies the tags of up to 64 messages, eight at once with AVX2 and sixteen with
+// AVX-512. libcrypto hashes one message at a time (TagHash), which is the reference for this code.
+// Allocates nothing.
 #pragma once
 
 #include <array>
@@ -26,7 +26,12 @@ class TagBatch {
     // The CPU must have `isa`.
     explicit TagBatch(Isa isa = best_isa()) noexcept : isa_(isa) {}
 
-    void set(unsigned number, const Item& item) noexcept { items_[number] = item; }
+    // Field by field: a CPU is slow to read in one piece what it has just written in several.
+    void set(unsigned number, const Item& item) noexcept {
+        items_[number].key = item.key;
+        items_[number].message = item.message;
+        items_[number].bytes = item.bytes;
+    }
 
     // `numbers` has a bit for each item to verify. Returns those whose tag is right.
     [[nodiscard]] std::uint64_t verify(std::uint64_t numbers) const noexcept;

@@ -10,6 +10,7 @@
 #include <random>
 #include <vector>
 
+#include "routing/identity/sip_vectors.h"
 #include "routing/identity/tag_hash.h"
 
 using posthaste::routing::kAuthTagAt;
@@ -18,11 +19,23 @@ using posthaste::routing::TagHash;
 
 namespace {
 
+// The code for AVX-512, in vectors that the compiler divides.
+struct PortableWideBatch {
+    void set(unsigned number, const TagBatch::Item& item) { items[number] = item; }
+
+    [[nodiscard]] std::uint64_t verify(std::uint64_t numbers) const {
+        namespace sip = posthaste::routing::sip;
+        return sip::verify<sip::Eight>(items.data(), numbers);
+    }
+
+    std::array<TagBatch::Item, TagBatch::kMax> items{};
+};
+
 // Each message has a buffer of its own length, so that a sanitizer sees a byte too far.
-void expect_verdicts_of_libcrypto(TagBatch::Isa isa) {
+template <typename Batch>
+void expect_verdicts_of_libcrypto(Batch batch) {
     std::mt19937_64 random(7);
     TagHash hash;
-    TagBatch batch(isa);
     for (unsigned round = 0; round < 200; ++round) {
         std::vector<std::vector<std::uint8_t>> messages(TagBatch::kMax);
         const std::uint64_t asked = random() >> round % 64;
@@ -57,12 +70,16 @@ TEST(tag_batch, with_avx2_agrees_with_libcrypto) {
     if (!__builtin_cpu_supports("avx2")) {
         GTEST_SKIP() << "this CPU has no AVX2";
     }
-    expect_verdicts_of_libcrypto(TagBatch::Isa::avx2);
+    expect_verdicts_of_libcrypto(TagBatch(TagBatch::Isa::avx2));
 }
 
 TEST(tag_batch, with_avx512_agrees_with_libcrypto) {
     if (TagBatch::best_isa() != TagBatch::Isa::avx512) {
         GTEST_SKIP() << "this CPU has no AVX-512";
     }
-    expect_verdicts_of_libcrypto(TagBatch::Isa::avx512);
+    expect_verdicts_of_libcrypto(TagBatch(TagBatch::Isa::avx512));
+}
+
+TEST(tag_batch, sixteen_at_once_agree_with_libcrypto_on_any_cpu) {
+    expect_verdicts_of_libcrypto(PortableWideBatch{});
 }
