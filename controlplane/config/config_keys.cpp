@@ -301,7 +301,7 @@ constexpr KeyRow kGeneralKeys[] = {
         {.name = "conversations",
          .min = 1'024,
          .max = 16'777'216,
-         .help = "Entries in each worker's flow cache, 32 bytes each. An entry stores the agent "
+         .help = "Entries in each worker's flow cache, 40 bytes each. An entry stores the agent "
                  "that serves a conversation. Nearly all conversations stay cached if there are "
                  "four entries for each concurrent one."}),
 

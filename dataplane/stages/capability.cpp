@@ -337,7 +337,7 @@ void count_choices(const CapabilityTables& tables, const Chosen& chosen) noexcep
     const routing::FlowCacheStats& stats = tables.conversations.stats();
     tables.counters.remembered.set(stats.hit);
     tables.counters.kept.set(stats.kept);
-    tables.counters.held.set(stats.held);
+    tables.counters.held.set(tables.conversations.held());
     tables.counters.names_hashed.set(tables.names.hashed());
 }
 

@@ -11,22 +11,28 @@ namespace posthaste::routing {
 
 namespace {
 
-constexpr std::size_t kSetsMax = std::size_t{1} << 32;  // half of the hash selects the set
+constexpr std::size_t kSetsMax = std::size_t{1} << 23;  // for the journal
 
 }  // namespace
 
+std::size_t FlowCache::sets_for(std::size_t entries) noexcept {
+    return std::bit_ceil(std::max<std::size_t>(1, (entries + kPlaces - 1) / kPlaces));
+}
+
 std::size_t FlowCache::planned_bytes(std::size_t entries) noexcept {
-    return std::bit_ceil(std::max<std::size_t>(1, (entries + kPlaces - 1) / kPlaces)) * sizeof(Set);
+    return sets_for(entries) * (sizeof(Set) + kRecords * FlowJournal::kBytesPerRecord);
 }
 
 FlowCache::FlowCache(std::size_t entries, std::uint64_t seed)
-    : sets_count_(planned_bytes(entries) / sizeof(Set)),
+    : sets_count_(sets_for(entries)),
       seed_(seed),
-      factor_(mix(seed + kMixStep) | 1) {
+      factor_(mix(seed + kMixStep) | 1),
+      journal_(sets_count_ * kRecords) {
     CHECK(sets_count_ <= kSetsMax);
+    const std::size_t bytes = sets_count_ * sizeof(Set);
     // The kernel chooses the size of a page when it is first written.
-    sets_.reset(static_cast<Set*>(::operator new (memory_bytes(), std::align_val_t{alignof(Set)})));
-    advise_hugepages(sets_.get(), memory_bytes());
+    sets_.reset(static_cast<Set*>(::operator new (bytes, std::align_val_t{alignof(Set)})));
+    advise_hugepages(sets_.get(), bytes);
     std::uninitialized_default_construct_n(sets_.get(), sets_count_);
 }
 
@@ -45,7 +51,12 @@ std::uint32_t FlowCache::find(std::uint64_t key) noexcept {
     Set& set = set_of(hashed);
     const unsigned place = place_of(set, static_cast<std::uint32_t>(hashed));
     if (place == kPlaces || set.agent_slot[place] == kNone) {
-        return kNone;
+        const bool is_recent = journal_.size() != 0 && journal_.seems_recent(hashed);
+        const std::uint32_t journaled = is_recent ? journal_.find(hashed) : kNone;
+        if (journaled != kNone) {
+            replay(hashed, journaled);
+        }
+        return journaled;
     }
     ++stats_.hit;
     const std::uint32_t agent_slot = set.agent_slot[place];
@@ -53,6 +64,30 @@ std::uint32_t FlowCache::find(std::uint64_t key) noexcept {
         put_first(set, place);
     }
     return agent_slot;
+}
+
+// If the sets have another provider, the journal may be newer.
+bool FlowCache::uses(std::uint64_t key, std::uint32_t agent_slot) noexcept {
+    if (find(key) == agent_slot) {
+        return true;
+    }
+    const bool is_journaled = journal_.find(hash(key)) == agent_slot;
+    if (is_journaled) {
+        replay(hash(key), agent_slot);
+    }
+    return is_journaled;
+}
+
+void FlowCache::replay(std::uint64_t hash, std::uint32_t agent_slot) noexcept {
+    const auto tag = static_cast<std::uint32_t>(hash);
+    Set& set = set_of(hash);
+    const std::uint64_t kept = stats_.kept;  // journal() has counted it
+    if (const unsigned place = keep_in(set, place_of(set, tag), tag, agent_slot);
+        place >= kUnordered) {
+        put_first(set, place);
+    }
+    stats_.kept = kept;
+    ++stats_.hit;
 }
 
 unsigned FlowCache::keep_in(Set& set,

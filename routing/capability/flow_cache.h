@@ -11,6 +11,9 @@
 // again moves to the front. The first two places lie in the first line and are not reordered at
 // each use. No conversation that was used within the last two changes of its set is displaced.
 // Entries do not expire: the caller checks whether they are still valid.
+//
+// While most conversations are new, the fast path appends sticky ones to a FlowJournal instead. A
+// record is replayed into the sets when its conversation continues, or meets a draining provider.
 #pragma once
 
 #include <emmintrin.h>
@@ -25,6 +28,7 @@
 
 #include "routing/base/mix.h"
 #include "routing/base/prefetch.h"
+#include "routing/capability/flow_journal.h"
 #include "routing/frame/next_hop.h"
 
 namespace posthaste::routing {
@@ -34,12 +38,12 @@ struct FlowCacheStats {
     std::uint64_t kept = 0;       // new, or with another provider than before
     std::uint64_t hit = 0;        // found
     std::uint64_t displaced = 0;  // displaced by another conversation
-    std::uint64_t held = 0;       // gauge: conversations held now
+    std::uint64_t held = 0;       // gauge: conversations in the sets
 };
 
 class FlowCache {
   public:
-    static constexpr std::uint32_t kNone = 0xffffffff;  // no agent slot
+    static constexpr std::uint32_t kNone = FlowJournal::kNone;  // no agent slot
 
     // The next hop of a conversation's last frame. `validity_tag` is a fingerprint of everything
     // that this decision depended on: while it is unchanged, the next frame takes the same way. The
@@ -91,7 +95,7 @@ class FlowCache {
     };
 
     // Has room for at least `entries` conversations, rounded up to a power of two sets of four.
-    // Allocates all memory, 32 bytes each. Conversations are assigned to sets by the seed: if it is
+    // Allocates all memory, 40 bytes each. Conversations are assigned to sets by the seed: if it is
     // secret, remote senders cannot choose which conversations they displace.
     explicit FlowCache(std::size_t entries, std::uint64_t seed = 0);
 
@@ -111,6 +115,9 @@ class FlowCache {
 
     // The provider's agent slot, or kNone.
     [[nodiscard]] std::uint32_t find(std::uint64_t key) noexcept;
+
+    // Whether the conversation uses this provider. Unlike find(), it searches the whole journal.
+    [[nodiscard]] bool uses(std::uint64_t key, std::uint32_t agent_slot) noexcept;
 
     // Stores the provider's agent slot for a conversation. If it was another agent slot, the cached
     // next hop is discarded. `agent_slot` must not be kNone.
@@ -155,6 +162,37 @@ class FlowCache {
         set.way[place].write(way);
     }
 
+    // Whether three of four messages in the last count began a conversation.
+    [[nodiscard]] bool prefers_journal() const noexcept { return prefers_journal_; }
+
+    void count_messages(std::uint64_t count) noexcept {
+        messages_ += count;
+        if (messages_ >= kMessagesCounted) [[unlikely]] {
+            const std::uint64_t begun = stats_.kept - std::exchange(kept_before_, stats_.kept);
+            prefers_journal_ = 4 * begun > 3 * std::exchange(messages_, 0);
+        }
+    }
+
+    void prefetch_journal(std::uint64_t hash) const noexcept { journal_.prefetch(hash); }
+
+    // Appends a conversation to the journal. False: it continues, and needs replay() instead.
+    [[nodiscard]] bool journal(std::uint64_t hash, std::uint32_t agent_slot) noexcept {
+        if (journal_.seems_recent(hash)) [[unlikely]] {
+            return false;
+        }
+        journal_.append(hash, agent_slot);
+        ++stats_.kept;
+        return true;
+    }
+
+    // Stores a conversation of the journal among those that continue, and counts a hit.
+    void replay(std::uint64_t hash, std::uint32_t agent_slot) noexcept;
+
+    // Conversations in the sets and in the journal, up to capacity().
+    [[nodiscard]] std::uint64_t held() const noexcept {
+        return std::min<std::uint64_t>(stats_.held + journal_.size(), capacity());
+    }
+
     // Counts `count` results of recall() that were still valid as hits.
     void confirm(std::uint64_t count) noexcept { stats_.hit += count; }
 
@@ -162,12 +200,15 @@ class FlowCache {
 
     [[nodiscard]] std::size_t capacity() const noexcept { return sets_count_ * kPlaces; }
 
-    [[nodiscard]] std::size_t memory_bytes() const noexcept { return sets_count_ * sizeof(Set); }
+    [[nodiscard]] std::size_t memory_bytes() const noexcept { return planned_bytes(capacity()); }
 
   private:
     static constexpr std::size_t kPlaces = 4;
     static constexpr unsigned kUnordered = 2;  // places that are not reordered at each use
     static constexpr unsigned kEntrance = 2;   // place of a new conversation
+    // Records of the journal for each set. In a set, too, a new conversation outlasts two others.
+    static constexpr std::size_t kRecords = kPlaces - kEntrance;
+    static constexpr std::uint64_t kMessagesCounted = 1'024;
 
     using Row = std::array<std::uint32_t, kPlaces>;
 
@@ -184,6 +225,8 @@ class FlowCache {
             ::operator delete (sets, std::align_val_t{alignof(Set)});
         }
     };
+
+    [[nodiscard]] static std::size_t sets_for(std::size_t entries) noexcept;
 
     [[nodiscard]] Set& set_of(std::uint64_t hash) const noexcept {
         return sets_[hash >> 32 & (sets_count_ - 1)];
@@ -221,6 +264,10 @@ class FlowCache {
     std::uint64_t factor_;  // odd, derived from the seed
     std::unique_ptr<Set[], FreeSets> sets_;
     FlowCacheStats stats_;
+    FlowJournal journal_;
+    bool prefers_journal_ = false;
+    std::uint64_t messages_ = 0;     // of the present count
+    std::uint64_t kept_before_ = 0;  // when it began
 };
 
 }  // namespace posthaste::routing

@@ -149,7 +149,7 @@ const Provider* ProviderChoice::sticky_in(bool local_only) noexcept {
         provider = nearest(local_only, Among::available);
     }
     if (provider == nullptr || provider->state == AgentState::running ||
-        context_.conversations.find(memory_key_) == provider->agent_slot) [[likely]] {
+        context_.conversations.uses(memory_key_, provider->agent_slot)) [[likely]] {
         return provider;
     }
     return nearest(local_only, Among::running);

@@ -51,8 +51,40 @@ TEST(conversations, as_many_as_there_is_room_for_rounded_up) {
     EXPECT_EQ(FlowCache(1).capacity(), 4U);
     EXPECT_EQ(FlowCache(5).capacity(), 8U);
     EXPECT_EQ(FlowCache(1'000).capacity(), 1'024U);
-    EXPECT_EQ(FlowCache(1'000).memory_bytes(), 32U * 1'024);
-    EXPECT_EQ(FlowCache::planned_bytes(1'000), 32U * 1'024);
+    EXPECT_EQ(FlowCache(1'000).memory_bytes(), 40U * 1'024);
+    EXPECT_EQ(FlowCache::planned_bytes(1'000), 40U * 1'024);
+}
+
+TEST(conversations, the_journal_has_exactly_its_newest_records) {
+    FlowJournal journal(256);
+    for (std::uint32_t i = 1; i <= 1'000; ++i) {
+        journal.append(mix(i), i);
+    }
+    for (std::uint32_t i = 1; i <= 1'000; ++i) {
+        EXPECT_EQ(journal.find(mix(i)), i > 1'000 - 256 ? i : FlowJournal::kNone);
+    }
+    journal.append(mix(900), 7);
+    EXPECT_EQ(journal.find(mix(900)), 7U);
+}
+
+TEST(conversations, the_journal_counts_although_the_sets_have_an_older_provider) {
+    FlowCache table(64);
+    table.keep(7, 70);
+    ASSERT_TRUE(table.journal(table.hash(7), 71));
+    EXPECT_FALSE(table.uses(7, 72));
+    EXPECT_TRUE(table.uses(7, 71));
+    EXPECT_EQ(table.find(7), 71U);
+}
+
+TEST(conversations, the_journal_is_preferred_only_while_most_are_new) {
+    FlowCache table(4'096);
+    for (const std::uint64_t different : {2'000U, 10U}) {
+        for (std::uint64_t i = 0; i < 2'000; ++i) {
+            table.keep(mix(i % different), 1);
+        }
+        table.count_messages(2'000);
+        EXPECT_EQ(table.prefers_journal(), different == 2'000);
+    }
 }
 
 // One set: four have room.
