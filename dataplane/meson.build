@@ -2,6 +2,41 @@
 # Under a sanitizer it keeps RTTI: UBSan takes an object without it for one of the wrong type.
 dataplane_args = sanitized ? ['-fno-exceptions'] : ['-fno-exceptions', '-fno-rtti']
 
+# One source gives the steps of the fast path for each number of frames in a vector.
+vector_sources = files(
+  'fast_path/vector/checksums.cpp',
+  'fast_path/vector/egress.cpp',
+  'fast_path/vector/headers.cpp',
+  'fast_path/vector/rings.cpp',
+  'fast_path/vector/search.cpp',
+  'fast_path/vector/senders.cpp',
+  'fast_path/vector/steps.cpp',
+)
+# g++ 12 builds each constant vector in three instructions unless it is tuned otherwise. It warns
+# of its own intrinsics for AVX-512.
+load_constants = compiler.get_supported_arguments('-mtune-ctrl=^inter_unit_moves_to_vec')
+vector_args = {
+  '8': load_constants,
+  '16': load_constants + compiler.get_supported_arguments(
+    '-Wno-maybe-uninitialized',
+    '-Wno-uninitialized',
+  ),
+  '1': [],
+}
+# g++ 12 joins neighbouring words into vectors, which then wait for the stores of those words.
+pipeline_args = [dataplane_args, lcore_tuning, steering, '-fno-tree-slp-vectorize']
+vector_libs = []
+foreach lanes, args : vector_args
+  vector_libs += static_library(
+    'vector' + lanes,
+    vector_sources,
+    include_directories: root,
+    dependencies: dpdk,
+    cpp_args: [pipeline_args, args, '-DPOSTHASTE_LANES=' + lanes],
+    override_options: lcore_optimization,
+  )
+endforeach
+
 # Code that runs on lcores. Rings use acquire and release instead of compiler barriers:
 # the same instructions on x86, and ThreadSanitizer understands them.
 pipeline_lib = static_library(
@@ -10,15 +45,13 @@ pipeline_lib = static_library(
     'burst/forwarding_state.cpp',
     'burst/path_spread.cpp',
     'burst/prepared_port.cpp',
-    'fast_path/checksums.cpp',
-    'fast_path/egress.cpp',
     'fast_path/fast_path.cpp',
-    'fast_path/headers.cpp',
     'fast_path/heartbeats.cpp',
     'fast_path/providers.cpp',
     'fast_path/rates.cpp',
     'fast_path/rights.cpp',
-    'fast_path/senders.cpp',
+    'fast_path/routes.cpp',
+    'fast_path/tags.cpp',
     'idle_wait.cpp',
     'overload/rx_backlog.cpp',
     'overload/shed.cpp',
@@ -70,11 +103,11 @@ pipeline_lib = static_library(
   ],
   include_directories: root,
   dependencies: dpdk,
-  cpp_args: [dataplane_args + '-DRTE_USE_C11_MEM_MODEL', lcore_tuning, steering],
+  cpp_args: [pipeline_args, '-DRTE_USE_C11_MEM_MODEL'],
   override_options: lcore_optimization,
 )
 pipeline = declare_dependency(
-  link_with: pipeline_lib,
+  link_with: [pipeline_lib, vector_libs],
   include_directories: root,
   dependencies: [dpdk, routing],
 )

@@ -46,6 +46,13 @@ void free_all(Ring& ring) noexcept {
     }
 }
 
+unsigned vector_lanes_of(const WorkerOptions& options) noexcept {
+    if (!options.fast_path || !has_fast_path()) {
+        return 0;
+    }
+    return options.vector_lanes != 0 ? options.vector_lanes : widest_vector_lanes();
+}
+
 std::vector<TxBacklog> make_backlogs(const WorkerOptions& options) {
     std::vector<TxBacklog> backlogs;
     backlogs.reserve(options.tx.size());
@@ -86,7 +93,7 @@ Worker::Worker(const WorkerOptions& options,
       not_here_ring_(options.not_here_ring),
       sample_ring_(options.sample_ring),
       cache_sampler_(fib.index().caches_some() ? options.cache_sample_ms : 0, sample_ring_),
-      fast_path_(options.fast_path, fib, *resolver_, flows_, tx_) {
+      fast_path_(vector_lanes_of(options), fib, *resolver_, flows_, tx_) {
     for (const RxQueue& queue : options.rx) {
         rx_.emplace_back(options.shed ? queue.frames : 0);
         sorters_.push_back(queue.vlans.empty() ? nullptr : std::make_unique<Sorters>(queue));

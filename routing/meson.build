@@ -27,7 +27,6 @@ routing_lib = static_library(
     'frame/basic_report.cpp',
     'frame/checksum.cpp',
     'frame/detour.cpp',
-    'frame/header_pattern.cpp',
     'frame/header_template.cpp',
     'frame/message.cpp',
     'frame/own_frame.cpp',

@@ -8,6 +8,22 @@
 
 namespace posthaste::dataplane {
 
+namespace {
+
+PreparedPath resolved_path(const Adjacency& to, const routing::PortRules& rules) noexcept {
+    return {.endpoint = {.ip = to.ip,
+                         .source = source_for(rules, to.ip, 0),
+                         .udp_port = to.udp_port,
+                         .mac = to.mac,
+                         .port = to.port},
+            .bytes_max = to.udp_source == 0 ? to.bytes_max : std::uint16_t{0},
+            .detour = to.detour,
+            .is_resolved = true,
+            .is_spread = to.path_count != 0};
+}
+
+}  // namespace
+
 std::uint32_t ForwardingState::bytes_max_to(std::uint16_t port,
                                             const routing::IpAddress& host) const noexcept {
     std::uint32_t mtu = ports[port].mtu;
@@ -21,10 +37,12 @@ std::uint32_t ForwardingState::bytes_max_to(std::uint16_t port,
 }
 
 void ForwardingState::prepare() {
-    CHECK(ports.size() <= 64);
+    CHECK(ports.size() <= 32);  // a word of a vector has a bit for each
     prepared.clear();
     prepared.reserve(ports.size());
-    open_ports = direct_ports = direct_ipv6_ports = one_source_ports = edge_ports = 0;
+    templates.clear();
+    templates.reserve(ports.size() * kTemplatesOfPort);
+    open_ports = edge_ports = 0;
     has_detours = std::ranges::any_of(
         adjacencies, [](const Adjacency& to) { return to.detour != routing::kNoDetour; });
     has_other_udp_ports = std::ranges::any_of(adjacencies, [this](const Adjacency& to) {
@@ -40,15 +58,25 @@ void ForwardingState::prepare() {
         for (; host != host_mtus.end() && host->port == i; ++host) {
             least_mtu = std::min(least_mtu, host->mtu);
         }
-        PreparedPort& port = prepared.emplace_back(ports[i].rules, least_mtu);
+        const routing::PortRules& rules = ports[i].rules;
+        for (const routing::Family family : {routing::Family::ipv4, routing::Family::ipv6}) {
+            for (std::uint8_t source = 0; source < kTemplatesOfFamily; ++source) {
+                templates.emplace_back(rules, address_of_source(rules, family, source), least_mtu);
+            }
+        }
+        PreparedPort& port = prepared.emplace_back(rules);
         port.has_ingress_policy = has_policy(routing::PolicyDirection::in);
         port.has_egress_policy = has_policy(routing::PolicyDirection::out);
         const std::uint64_t bit = std::uint64_t{1} << i;
         open_ports |= ports[i].up && !port.has_egress_policy ? bit : 0;
-        direct_ports |= port.vlan_tag == 0 && port.has_one_ipv4_source ? bit : 0;
-        direct_ipv6_ports |= port.vlan_tag == 0 && port.ipv6_source_mask != 0 ? bit : 0;
-        one_source_ports |= port.has_one_ipv4_source ? bit : 0;
         edge_ports |= ports[i].role == Role::edge ? bit : 0;
+    }
+    prepared_paths.clear();
+    prepared_paths.reserve(adjacencies.size());
+    for (const Adjacency& to : adjacencies) {
+        const bool is_resolved = to.used && to.resolved && to.port < ports.size();
+        prepared_paths.push_back(is_resolved ? resolved_path(to, ports[to.port].rules)
+                                             : PreparedPath{});
     }
 }
 

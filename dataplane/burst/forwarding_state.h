@@ -173,11 +173,11 @@ struct ForwardingState {
     }
 
     // For the fast path; set by prepare().
-    std::vector<PreparedPort> prepared;  // by port
-    std::uint64_t open_ports = 0;    // up, and without a policy for frames that leave; a bit each
-    std::uint64_t direct_ports = 0;  // untagged, and has_one_ipv4_source
-    std::uint64_t direct_ipv6_ports = 0;  // untagged, and with ipv6_sources
-    std::uint64_t one_source_ports = 0;   // has_one_ipv4_source, tagged or not
+    std::vector<PreparedPort> prepared;        // by port
+    std::vector<PreparedPath> prepared_paths;  // by adjacency
+    // By template_number(). Their limit is that of the host with the least MTU.
+    std::vector<routing::HeaderTemplate> templates;
+    std::uint64_t open_ports = 0;  // up, and without a policy for frames that leave; a bit each
     std::uint64_t edge_ports = 0;
 
     // Call it before publishing.

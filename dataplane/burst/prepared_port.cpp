@@ -2,6 +2,7 @@
 #include "dataplane/burst/prepared_port.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 
 namespace posthaste::dataplane {
@@ -14,57 +15,46 @@ std::uint64_t mac_word(const routing::Mac& mac) noexcept {
     return word;
 }
 
-std::uint32_t ipv4_word(const routing::IpAddress& ip) noexcept {
-    return routing::outer::load<std::uint32_t>(ip.bytes.data());
+int common_bits(const routing::IpAddress& a, const routing::IpAddress& b) noexcept {
+    const auto differ = [&](std::size_t at) {
+        return __builtin_bswap64(routing::outer::load<std::uint64_t>(&a.bytes[at]) ^
+                                 routing::outer::load<std::uint64_t>(&b.bytes[at]));
+    };
+    return differ(0) != 0 ? std::countl_zero(differ(0)) : 64 + std::countl_zero(differ(8));
 }
 
 }  // namespace
 
-PreparedPort::PreparedPort(const routing::PortRules& rules, std::uint16_t mtu) noexcept
-    : ipv4_pattern(rules, routing::Family::ipv4),
-      ipv6_pattern(rules, routing::Family::ipv6),
-      accepted_macs{mac_word(rules.mac),
+PreparedPort::PreparedPort(const routing::PortRules& rules) noexcept
+    : accepted_macs{mac_word(rules.mac),
                     mac_word(rules.mac_of(rules.shared_ip)),
-                    mac_word(rules.mac_of(rules.shared_ip6))} {
-    namespace outer = routing::outer;
-    const auto source = [&rules](const routing::Mac& mac, const routing::IpAddress& ip) {
-        return routing::MessageSource{
-            mac, ip, rules.udp_source(), rules.edge ? std::uint16_t{0} : routing::flag::relayed};
-    };
-    const auto room_behind = [mtu](std::uint32_t ip_bytes) {
-        return mtu - std::min<std::uint32_t>(mtu, ip_bytes + outer::kUdpBytes);
-    };
-    for (const routing::IpAddress& ip : rules.own_addresses(routing::Family::ipv4)) {
-        own_ipv4_address[own_ipv4_count] = __builtin_bswap32(ipv4_word(ip));
-        own_ipv4[own_ipv4_count++] = routing::Ipv4Template(source(rules.mac, ip));
+                    mac_word(rules.mac_of(rules.shared_ip6))},
+      vlan_tag(routing::vlan_tag_of(rules)) {}
+
+const routing::IpAddress* address_of_source(const routing::PortRules& rules,
+                                            routing::Family family,
+                                            std::uint8_t source) noexcept {
+    if (source < kFirstOwnSource) {
+        return rules.source_address(family, source);
     }
-    const auto own6 = rules.own_addresses(routing::Family::ipv6);
-    for (std::size_t i = 0; i < own6.size(); ++i) {
-        own_ipv6[i] = routing::Ipv6Template(source(rules.mac, own6[i]));
+    const auto own = rules.own_addresses(family);
+    return source - kFirstOwnSource < own.size() ? &own[source - kFirstOwnSource] : nullptr;
+}
+
+std::uint8_t source_for(const routing::PortRules& rules,
+                        const routing::IpAddress& to,
+                        std::uint8_t source) noexcept {
+    const auto own = rules.own_addresses(to.family);
+    if (own.empty() || address_of_source(rules, to.family, source) != nullptr) {
+        return source;
     }
-    for (std::uint8_t number = 0; number <= routing::kAnySource; ++number) {
-        const auto bit = static_cast<std::uint16_t>(1U << number);
-        if (const auto* const ip = rules.source_address(routing::Family::ipv4, number)) {
-            ipv4_sources[number] = routing::Ipv4Template(source(rules.mac_of(*ip), *ip));
-            ipv4_source_mask |= bit;
-        }
-        if (const auto* const ip = rules.source_address(routing::Family::ipv6, number)) {
-            ipv6_sources[number] = routing::Ipv6Template(source(rules.mac_of(*ip), *ip));
-            ipv6_source_mask |= bit;
-        }
-    }
-    usual_ipv4 = ipv4_sources[0];
-    has_one_ipv4_source = (ipv4_source_mask & 1) != 0;
-    const bool sends_ipv4 = !rules.shared_ip.is_none() || own_ipv4_count > 0;
-    const bool sends_ipv6 = !rules.shared_ip6.is_none() || !own6.empty();
-    ipv4_bytes_max = sends_ipv4 ? room_behind(outer::kIpv4Bytes) : 0;
-    ipv6_bytes_max = sends_ipv6 ? room_behind(outer::kIpv6Bytes) : 0;
-    if (rules.vlan != 0) {
-        vlan_tag = __builtin_bswap32(std::uint32_t{outer::kEthertypeTag} << 16 | rules.vlan);
-    }
-    for (unsigned i = 0; i < accepted_ipv4.size(); ++i) {
-        accepted_ipv4[i] = ipv4_word(rules.ipv4[i < rules.ipv4_count ? i : 0]);
-    }
+    return static_cast<std::uint8_t>(kFirstOwnSource + nearest_address(own, to));
+}
+
+std::size_t nearest_address(std::span<const routing::IpAddress> own,
+                            const routing::IpAddress& to) noexcept {
+    const auto shared_bits = [&to](const routing::IpAddress& ip) { return common_bits(ip, to); };
+    return static_cast<std::size_t>(std::ranges::max_element(own, {}, shared_bits) - own.begin());
 }
 
 }  // namespace posthaste::dataplane

@@ -19,7 +19,7 @@ enum class SlowReason : std::uint8_t {
     egress,       // the port is down or full, or has too small an MTU or no source address
     shed,         // dropped under overload
     traced,       // a trace follows it through the stages
-    unavailable,  // no route table; a CPU without AVX2 and AES; heartbeats whose acks have TLVs
+    unavailable,  // a CPU without AVX2 and AES; heartbeats whose acks have TLVs
     access,       // an access rule does not allow it, or the sender's tenant is not known
     over_limit,   // refused by a rate limit
     count

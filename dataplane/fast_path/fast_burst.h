@@ -6,140 +6,120 @@
 #include <rte_mbuf.h>
 
 #include <array>
-#include <bit>
 #include <cstdint>
 
 #include "dataplane/burst/burst.h"
+#include "dataplane/fast_path/routes.h"
+#include "dataplane/fast_path/vector_steps.h"
 #include "dataplane/stages/capability_tables.h"
 #include "routing/base/simd.h"
 #include "routing/frame/outer_layout.h"
-#include "routing/lookup/key_hash_aes.h"
+#include "routing/lookup/resolver.h"
 
 // For the parts of a loop over lanes.
 #define POSTHASTE_IN_LOOP [[gnu::always_inline]] POSTHASTE_AVX2_AES inline
-#define POSTHASTE_LAMBDA __attribute__((always_inline)) POSTHASTE_AVX2_AES
 
 namespace posthaste::dataplane {
 
 struct FastBurst {
-    FastBurst(Burst& of, const CapabilityTables& in, const routing::FibIndex& by) noexcept
+    FastBurst(Burst& of,
+              const CapabilityTables& in,
+              routing::Resolver& by,
+              const VectorSteps& with) noexcept
         : burst(of),
           tables(in),
           forwarding(in.forwarding),
           port(in.forwarding.ports[of.ingress]),
-          index(by) {}
+          index(in.fib.index()),
+          resolver(by),
+          steps(with),
+          lines(index),
+          count(of.received.count()),
+          open(of.live) {}
 
-    // The stages handle these lanes. Their frames must be as they came, but for a completed
-    // checksum.
+    // The stages handle those of these lanes that are open. Their frames must be as they came.
     void leave(LaneMask lanes, SlowReason why) noexcept {
-        for (const unsigned lane : lanes) {
+        for (const unsigned lane : (lanes & open)) {
             burst.slow_reason[lane] = why;
         }
         open = open - lanes;
     }
 
-    [[nodiscard]] const routing::WireHeader& header(unsigned lane) const noexcept {
+    [[nodiscard]] const routing::WireHeader& header(std::size_t lane) const noexcept {
         return *reinterpret_cast<const routing::WireHeader*>(burst.message[lane]);
     }
 
-    // The open lanes whose sender's key must be looked at.
-    [[nodiscard]] LaneMask with_tags() const noexcept {
-        return port.wants_tags() ? open : open & heartbeats;
+    [[nodiscard]] bool checks_sources() const noexcept {
+        return port.role == Role::edge && port.source_check != SourceCheck::off;
     }
 
-    // The first lane of the run that a lane continues.
-    [[nodiscard]] unsigned run_before(unsigned lane) const noexcept {
-        const LaneMask of_family = ipv6.has(lane) ? runs & ipv6 : runs - ipv6;
-        return static_cast<unsigned>(std::bit_width((of_family & LaneMask::first(lane)).bits())) -
-               1;
+    // Otherwise only the senders of heartbeats are looked up.
+    [[nodiscard]] bool finds_all_senders() const noexcept {
+        return checks_sources() || forwarding.access != nullptr;
+    }
+
+    // Looks up ids that are hashed. Other work should lie between the two halves.
+    void begin_lookup(Routes& routes, LaneMask lanes) noexcept {
+        if (lines.homes.count != 0) [[likely]] {
+            steps.search_lines(routes, lanes);
+            ids_cached += routes.found.count();
+        }
+        if (routes.found != lanes) {
+            ask_for_missing(*this, routes, lanes - routes.found);
+        }
+    }
+
+    void end_lookup(Routes& routes) noexcept {
+        if ((routes.away | routes.unread).any()) {
+            take_missing(*this, routes);
+        }
     }
 
     Burst& burst;
     const CapabilityTables& tables;
     const ForwardingState& forwarding;
     const PortView& port;
-    const routing::FibIndex& index;  // it has a route table
+    const routing::FibIndex& index;
+    routing::Resolver& resolver;
+    const VectorSteps& steps;
+    const HomeLines lines;
+    const unsigned count;  // of the frames that came
 
     LaneMask open;  // not left to the stages so far
+    // A bit for each port whose backlog has room for the whole burst.
+    std::uint64_t ports_with_room = 0;
+    // False: most conversations continue, so the flow cache is asked first.
+    bool finds_capabilities = true;
+    unsigned ids_cached = 0;  // found in the route cache
+    LaneMask to_routers;      // rewritten for another router
 
     // --- set by check_headers() ---
+    bool has_one_sender = false;  // in several groups; only the first one is hashed
     LaneMask ipv6;
     LaneMask to_agents;
     LaneMask anycast;
     LaneMask sticky;  // subset of anycast
     LaneMask named;   // subset of anycast: with the capability's name
     LaneMask heartbeats;
-    // The first lanes of runs: frames in a row of one family, with the same sender, source MAC
-    // address and source IP address.
-    LaneMask runs;
-    std::array<std::uint16_t, kBurstMax> bytes;  // of the message, with its header
-    // The first lines of ids in the route table, prefetched. That of the sender is set for `runs`,
-    // if the port checks sources. Later steps set that of the destination.
-    std::array<const routing::RouteLine*, kBurstMax> destination_line;
-    std::array<const routing::RouteLine*, kBurstMax> sender_line;
+    alignas(64) std::array<std::uint8_t*, kBurstMax> start;  // of the frame
+    Column bytes;                                            // of the message, with its header
+    Column device_flags;  // the lower half of the mbuf's ol_flags
+    Column name_at;       // offset of the name's TLV in the message
+    // Fields as they lie in the frame.
+    Column source_mac;
+    Column source_mac_end;
+    Column source_ipv4;
+    Column traffic_class;
+    Column address_sum;  // of both IP addresses, not folded
+    Column udp_ports;
+    Column udp_length_checksum;
 
-    // --- set by check_senders(), for `runs` ---
-    std::array<std::uint32_t, kBurstMax> sender_entry;  // number of the Fib entry
+    std::array<std::array<std::uint8_t, 16>, kBurstMax> keys;  // of the destinations in the Fib
 
-    // --- set by verify_tags() ---
-    std::array<std::uint32_t, kBurstMax> sender_slot;
-
-    // --- with access rules only ---
-    std::array<std::uint16_t, kBurstMax> sender_router;       // of relayed messages
-    std::array<const routing::AgentId*, kBurstMax> provider;  // of anycast messages
-
-    // Number of the Fib entry that burst.dst_nexthop belongs to.
-    std::array<std::uint32_t, kBurstMax> entry;
-
-    unsigned ids_found = 0;  // in the route table
+    Routes senders;
+    Routes destinations;  // the provider takes the place of a capability
+    Column sender_slot;   // set by prefetch_keys()
+    std::array<std::uint16_t, kBurstMax> sender_tenant;  // set by find_tenants()
 };
-
-// Hashes ids for the route table. A local variable, so that the compiler keeps it in registers.
-class HomeLines {
-  public:
-    explicit HomeLines(const routing::FibIndex& index) noexcept
-        : keys_(index.key_hash().key()), homes_(index.table()->homes()) {}
-
-    // Returns the first line that a lookup reads, and prefetches it.
-    [[nodiscard]] POSTHASTE_IN_LOOP const routing::RouteLine* fetch(__m128i id) const noexcept {
-        const routing::RouteLine* const line = homes_.of(routing::hash_aes(id, keys_));
-        routing::prefetch_line(line);
-        return line;
-    }
-
-  private:
-    routing::AesKeys keys_;
-    routing::RouteTable::Homes homes_;
-};
-
-// Looks up an id for each lane, whose home line is in `lines`. Calls `use(lane, route)` for those
-// that it finds, and returns the others. The stages ask rte_hash for these.
-template <typename IdOf, typename Use>
-[[nodiscard]] POSTHASTE_IN_LOOP LaneMask
-for_each_route(LaneMask lanes,
-               const std::array<const routing::RouteLine*, kBurstMax>& lines,
-               const IdOf& id_of,
-               const Use& use) noexcept {
-    LaneMask away;
-    for (const unsigned lane : lanes) {
-        routing::RouteLine::Copy route;
-        if (lines[lane]->find_here(id_of(lane), route)) [[likely]] {
-            use(lane, route);
-        } else {
-            routing::prefetch_line(routing::RouteTable::beside(lines[lane]));
-            away.set(lane);
-        }
-    }
-    LaneMask unknown;
-    for (const unsigned lane : away) {
-        routing::RouteLine::Copy route;
-        if (routing::RouteTable::find_beyond(lines[lane], id_of(lane), route)) {
-            use(lane, route);
-        } else {
-            unknown.set(lane);
-        }
-    }
-    return unknown;
-}
 
 }  // namespace posthaste::dataplane

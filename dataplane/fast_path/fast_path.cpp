@@ -1,17 +1,102 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/fast_path/fast_path.h"
 
-#include "dataplane/fast_path/checksums.h"
-#include "dataplane/fast_path/egress.h"
 #include "dataplane/fast_path/fast_burst.h"
-#include "dataplane/fast_path/headers.h"
 #include "dataplane/fast_path/heartbeats.h"
 #include "dataplane/fast_path/providers.h"
 #include "dataplane/fast_path/rates.h"
 #include "dataplane/fast_path/rights.h"
-#include "dataplane/fast_path/senders.h"
+#include "dataplane/fast_path/tags.h"
+#include "routing/base/check.h"
 
 namespace posthaste::dataplane {
+
+namespace {
+
+// A group takes the same time however few frames it has.
+const VectorSteps& steps_for(unsigned frames, unsigned widest) noexcept {
+    if (frames == 1) {
+        return lanes_1::kSteps;
+    }
+    return frames <= 8 || widest == 8 ? lanes_8::kSteps : lanes_16::kSteps;
+}
+
+constexpr unsigned kQuarter = kBurstMax / 4;
+
+// Verifies the checksums in the next quarter of the burst.
+POSTHASTE_IN_LOOP void verify_next(FastBurst& fast, LaneMask& unverified) noexcept {
+    if (unverified.any()) {
+        const LaneMask quarter =
+            LaneMask::range(*unverified.begin() / kQuarter * kQuarter, kQuarter);
+        fast.steps.verify_checksums(fast, unverified & quarter);
+        unverified = unverified - quarter;
+    }
+}
+
+// Each step for providers needs a cache line that the step before has asked for. So checksums and
+// senders are checked between them.
+POSTHASTE_IN_LOOP void check_and_choose(FastBurst& fast,
+                                        Providers& providers,
+                                        LaneMask tagged) noexcept {
+    const bool chooses = providers.any();
+    LaneMask unverified = fast.open;
+    if (chooses) {
+        providers.begin();
+    }
+    if (fast.count <= kQuarter) {  // their routes are still on the way
+        verify_next(fast, unverified);
+    }
+    fast.begin_lookup(
+        fast.destinations,
+        fast.finds_capabilities ? fast.open - fast.heartbeats : fast.open & fast.to_agents);
+    const LaneMask senders = fast.finds_all_senders() ? fast.open : tagged;
+    fast.begin_lookup(fast.senders, fast.has_one_sender ? LaneMask::of(0) : senders);
+    fast.end_lookup(fast.destinations);
+    if (chooses) {
+        providers.find_sets();
+    }
+    fast.end_lookup(fast.senders);
+    if (fast.has_one_sender && fast.senders.found.any()) {
+        fast.senders.copy_first_to(senders);
+    }
+    if (tagged.any()) {
+        prefetch_slots(fast, tagged & fast.senders.found);
+    }
+    if (chooses) {
+        providers.fetch_buckets();
+    }
+    verify_next(fast, unverified);
+    if (chooses) {
+        providers.fetch_points();
+    }
+    verify_next(fast, unverified);
+    if (chooses) {
+        providers.choose();
+    }
+    if (tagged.any()) {
+        prefetch_keys(fast, tagged & fast.senders.found);
+    }
+    verify_next(fast, unverified);
+    if (chooses) {
+        providers.fetch_routes();
+    }
+    verify_next(fast, unverified);
+    if (chooses) {
+        providers.find_routes();
+    }
+    fast.steps.check_senders(fast);
+    DCHECK(!unverified.any());
+}
+
+// For lanes whose destination was found. Returns those that it has rewritten.
+POSTHASTE_IN_LOOP LaneMask forward_lanes(FastBurst& fast, LaneMask lanes) noexcept {
+    if (fast.forwarding.access != nullptr) {
+        lanes = check_rights(fast, lanes);
+    }
+    return lanes.any() ? fast.steps.rewrite(fast, lanes) : lanes;
+}
+
+}  // namespace
 
 bool has_fast_path() noexcept {
     return routing::RouteTable::has_avx2() && routing::KeyHash::has(routing::KeyHash::Variant::aes);
@@ -34,73 +119,64 @@ std::uint64_t FastPath::ports_with_room(unsigned frames) const noexcept {
 }
 
 void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
-    FastBurst fast(burst, tables, fib_.index());
-    if (!enabled_ || fast.index.table() == nullptr) [[unlikely]] {
+    FastBurst fast(burst, tables, resolver_, steps_for(burst.received.count(), lanes_));
+    if (lanes_ == 0) [[unlikely]] {
         return fast.leave(burst.live, SlowReason::unavailable);
     }
     if (tables.forwarding.prepared[burst.ingress].has_ingress_policy) {
         return fast.leave(burst.live, SlowReason::policy);
     }
-    fast.open = burst.live;
     fast.leave(burst.traced, SlowReason::traced);
-    check_headers(fast);
-    Providers providers(fast, flows_);
-    if (const LaneMask anycast = fast.anycast & fast.open; anycast.any()) {
-        providers.prefetch(anycast);
-    }
-    verify_checksums(fast);
-    check_senders(fast);
-    if (const LaneMask tagged = fast.with_tags(); tagged.any()) {
-        verify_tags(fast, tagged, tags_);
-    }
-    const routing::RateLimits* const limits = tables.forwarding.rate_limits.get();
-    if (limits != nullptr && limits->is_limited(burst.ingress)) [[unlikely]] {
-        charge_senders(fast, *limits);
-    }
+    fast.ports_with_room = ports_with_room(burst.received.count());
+    run_steps(fast);
 
-    const bool has_rules = tables.forwarding.access != nullptr;
-    if (has_rules) {
-        find_entries(fast);
-    }
-    const std::uint64_t with_room = ports_with_room(burst.received.count());
-    LaneMask heartbeats = fast.heartbeats & fast.open;
-    if (heartbeats.any()) {
-        // Before providers are chosen, since a heartbeat may report a load.
-        heartbeats =
-            answer_heartbeats(fast, heartbeats, (with_room >> burst.ingress & 1) != 0, fib_);
-    }
-    Egress egress(fast, with_room);
-    LaneMask messages;
-    if (const LaneMask to_agents = fast.to_agents & fast.open; to_agents.any() && !has_rules) {
-        messages = egress.to_agents(to_agents);
-    }
-    const LaneMask anycast = fast.anycast & fast.open;
-    if (anycast.any()) {
-        providers.choose(anycast);
-    }
-    if (has_rules) {  // their tenants have come from memory by now; those of providers are coming
-        messages |= forward_by_rights(fast, fast.to_agents & fast.open, egress);
-    }
-    if (anycast.any()) {
-        messages |= providers.forward(egress);
-    }
-    if (limits != nullptr) [[unlikely]] {
-        credit_receivers(fast, messages, *limits);
-    }
-
-    burst.messages = messages;
-    burst.heartbeats = heartbeats;
-    burst.fast = burst.finished = messages | heartbeats;
+    burst.fast = burst.finished = burst.messages | burst.heartbeats;
     burst.live = burst.live - burst.fast;
     if (burst.fast.any()) {
-        resolver_.count_cached(fast.ids_found);
-        resolver_.counters().local.add(messages.count() - egress.remote_count());
-        resolver_.counters().remote.add(egress.remote_count());
+        resolver_.count_cached(fast.ids_cached);
+        resolver_.counters().local.add((burst.messages - fast.to_routers).count());
+        resolver_.counters().remote.add(fast.to_routers.count());
     }
     if (burst.fast != burst.received) {
         for (const unsigned lane : burst.fast) {
             tx_[burst.egress[lane]].reserve(1);
         }
+    }
+}
+
+POSTHASTE_AVX2_AES void FastPath::run_steps(FastBurst& fast) noexcept {
+    Burst& burst = fast.burst;
+    fast.finds_capabilities = flows_.mostly_new || fast.tables.conversations.prefers_journal();
+    fast.steps.check_headers(fast);
+    const LaneMask tagged = fast.port.wants_tags() ? fast.open : fast.open & fast.heartbeats;
+    Providers providers(fast, flows_);
+    check_and_choose(fast, providers, tagged);
+    if (tagged.any()) {
+        verify_tags(fast, tagged & fast.open, tags_);
+    }
+    const routing::RateLimits* const limits = fast.forwarding.rate_limits.get();
+    if (limits != nullptr && limits->is_limited(burst.ingress)) [[unlikely]] {
+        charge_senders(fast, *limits);
+    }
+    if (fast.forwarding.access != nullptr) {
+        find_tenants(fast);
+    }
+    // Before the stage chooses providers, since a heartbeat may report a load.
+    if (const LaneMask heartbeats = fast.heartbeats & fast.open; heartbeats.any()) {
+        burst.heartbeats = answer_heartbeats(fast, heartbeats, fib_);
+    }
+    fast.leave(fast.to_agents - fast.destinations.found, SlowReason::destination);
+    const LaneMask chosen = providers.any() ? providers.take_routes() : LaneMask();
+    burst.messages = forward_lanes(fast, (fast.to_agents & fast.open) | chosen);
+    if (providers.any()) {
+        providers.remember(burst.messages);
+        if (const LaneMask by_stage = providers.choose_by_stage(); by_stage.any()) {
+            burst.messages |= forward_lanes(fast, by_stage);
+            burst.routed = by_stage - burst.messages;
+        }
+    }
+    if (limits != nullptr) [[unlikely]] {
+        credit_receivers(fast, burst.messages, *limits);
     }
 }
 

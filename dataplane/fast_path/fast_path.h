@@ -12,10 +12,13 @@
 #include "dataplane/burst/tx_backlog.h"
 #include "dataplane/stages/capability_tables.h"
 #include "dataplane/stages/flow_lookup.h"
+#include "routing/base/simd.h"
 #include "routing/identity/tag_batch.h"
 #include "routing/lookup/resolver.h"
 
 namespace posthaste::dataplane {
+
+struct FastBurst;
 
 // Whether this CPU has the instructions that the fast path uses.
 [[nodiscard]] bool has_fast_path() noexcept;
@@ -25,18 +28,19 @@ namespace posthaste::dataplane {
 
 class FastPath {
   public:
-    // `enabled` false: it leaves all frames to the stages. `tx` is indexed by port. All arguments
-    // belong to the worker, and outlive this.
-    FastPath(bool enabled,
+    // `lanes`: 8 or 16, which the CPU must have; 0: it leaves all frames to the stages. `tx` is
+    // indexed by port. All arguments belong to the worker, and outlive this.
+    FastPath(unsigned lanes,
              routing::Fib& fib,
              routing::Resolver& resolver,
              BurstFlows& flows,
              std::span<TxBacklog> tx) noexcept
-        : enabled_(enabled && has_fast_path()),
+        : lanes_(lanes),
           fib_(fib),
           resolver_(resolver),
           flows_(flows),
-          tx_(tx) {}
+          tx_(tx),
+          tags_(lanes == 16 ? routing::TagBatch::best_isa() : routing::TagBatch::Isa::avx2) {}
 
     // For a burst that was just received. The lanes that it takes are `fast` and `finished`; the
     // others have a slow_reason. If there are others, it reserves the slots of its own in `tx`.
@@ -44,8 +48,9 @@ class FastPath {
 
   private:
     [[nodiscard]] std::uint64_t ports_with_room(unsigned frames) const noexcept;
+    POSTHASTE_AVX2_AES void run_steps(FastBurst& fast) noexcept;
 
-    bool enabled_;
+    unsigned lanes_;
     routing::Fib& fib_;
     routing::Resolver& resolver_;
     BurstFlows& flows_;

@@ -3,7 +3,6 @@
 
 #include <bit>
 
-#include "dataplane/fast_path/sums.h"
 #include "dataplane/stages/heartbeat.h"
 #include "dataplane/stages/segments.h"
 #include "routing/frame/answer_flags.h"
@@ -11,6 +10,26 @@
 namespace posthaste::dataplane {
 
 namespace {
+
+// Adds the fixed message header, the UDP header, and the eight bytes of IP addresses before it to a
+// sum. In assembler, since g++ 12 stores each partial result of _addcarry_u64().
+std::uint64_t add_headers(const std::uint8_t* message, std::uint64_t sum) noexcept {
+    asm("addq -16(%1), %0\n\t"
+        "adcq -8(%1), %0\n\t"
+        "adcq (%1), %0\n\t"
+        "adcq 8(%1), %0\n\t"
+        "adcq 16(%1), %0\n\t"
+        "adcq 24(%1), %0\n\t"
+        "adcq 32(%1), %0\n\t"
+        "adcq 40(%1), %0\n\t"
+        "adcq 48(%1), %0\n\t"
+        "adcq 56(%1), %0\n\t"
+        "adcq $0, %0"
+        : "+&r"(sum)
+        : "r"(message), "m"(*reinterpret_cast<const std::array<std::uint8_t, 80>*>(message - 16))
+        : "cc");
+    return sum;
+}
 
 // Swaps the IP addresses. Returns their sum, but for the last eight bytes.
 std::uint64_t turn_ip_header(std::uint8_t* message, bool ipv6, std::uint16_t udp_bytes) noexcept {
@@ -79,8 +98,9 @@ std::uint32_t write_ack(std::uint8_t* frame,
 
 LaneMask answer_heartbeats(FastBurst& fast,
                            LaneMask lanes,
-                           bool has_room,
+
                            routing::Fib& fib) noexcept {
+    const bool has_room = (fast.ports_with_room >> fast.burst.ingress & 1) != 0;
     if (!has_room || fast.forwarding.has_news_for_heartbeats())
         [[unlikely]] {  // acks have TLVs then
         fast.leave(lanes, has_room ? SlowReason::unavailable : SlowReason::egress);

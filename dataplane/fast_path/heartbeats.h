@@ -7,10 +7,10 @@
 namespace posthaste::dataplane {
 
 // For lanes that have passed verify_tags(). Renews their leases and turns them into acks, in place.
-// Returns them, or leaves all to the stages. `has_room`: the backlog of the ingress port has room.
+// Returns them, or leaves all to the stages.
 [[nodiscard]] LaneMask answer_heartbeats(FastBurst& fast,
                                          LaneMask lanes,
-                                         bool has_room,
+
                                          routing::Fib& fib) noexcept;
 
 }  // namespace posthaste::dataplane

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/fast_path/providers.h"
 
-#include "dataplane/fast_path/rights.h"
-#include "routing/capability/capability_name.h"
 #include "routing/capability/nearest_avx2.h"
 
 namespace posthaste::dataplane {
@@ -12,16 +10,6 @@ namespace {
 using routing::Provider;
 using routing::ProviderSet;
 using routing::RingPoint;
-
-// As capability_key(). Its bytes would be written one by one and then read at once, which takes the
-// CPU longer.
-[[nodiscard]] POSTHASTE_IN_LOOP __m128i key_of_capability(const routing::AgentId& id) noexcept {
-    const __m128i bytes = routing::load_128(&id);
-    const __m128i variant_bit =
-        _mm_and_si128(_mm_srli_si128(bytes, 2), _mm_set_epi64x(0, 0x20LL << 48));
-    return _mm_or_si128(_mm_or_si128(bytes, _mm_set_epi64x(0xe0, 0)),
-                        _mm_slli_epi64(variant_bit, 2));
-}
 
 // What parse() would have made of a message.
 routing::FrameView view_of(const FastBurst& fast, unsigned lane) noexcept {
@@ -39,63 +27,157 @@ routing::FrameView view_of(const FastBurst& fast, unsigned lane) noexcept {
 
 }  // namespace
 
-POSTHASTE_AVX2_AES void Providers::prefetch(LaneMask lanes) noexcept {
-    for (const unsigned lane : lanes) {
+POSTHASTE_AVX2_AES void Providers::begin() noexcept {
+    journaled_ = tables_.conversations.prefers_journal() ? lanes_ & fast_.sticky : LaneMask();
+    for (const unsigned lane : journaled_) {
+        const routing::WireHeader& header = fast_.header(lane);
+        flows_.key[lane] = routing::conversation_key(header.conversation, header.destination);
+    }
+    for (const unsigned lane : lanes_ - journaled_) {
         prefetch_flow(fast_.header(lane), lane, flows_, tables_);
     }
-    // Where most conversations are new, their capabilities are found while the flow cache is
-    // fetched.
-    if (flows_.mostly_new) {
-        asked_ = lanes;
-        known_ = find_capabilities(lanes);
+}
+
+void Providers::follow_conversations() noexcept {
+    using Way = routing::FlowCache::PackedEntry;
+    Burst& burst = fast_.burst;
+    flows_.validator.begin(tables_, fast_.port.role == Role::fabric);
+    const routing::Fib& fib = tables_.fib;
+    LaneMask recalled = lanes_ - journaled_;
+    std::array<std::array<std::uint8_t, sizeof(Way)>, kBurstMax>
+        ways;  // copies: recall() moves entries
+    for (const unsigned lane : recalled) {
+        const Way* const way = tables_.conversations.recall(flows_.hash[lane]);
+        if (way == nullptr) {
+            recalled.clear(lane);
+            continue;
+        }
+        routing::outer::store(ways[lane].data(), *way);
+        tables_.sets.prefetch(way->set());
+        fib.prefetch_version_near(way->entry());
+        if (way->mark() == mark_of(fast_.header(lane).source)) [[unlikely]] {
+            routing::prefetch_line(fib.entry(way->entry()));
+        }
+    }
+    for (const unsigned lane : recalled) {
+        const auto way = std::bit_cast<Way>(ways[lane]);
+        if (is_valid_flow(way, fast_.header(lane), lane, flows_, tables_, burst.now_ms)) {
+            fast_.destinations.set(lane, way.to(), way.entry());
+            fast_.destinations.id[lane] = &fib.entry(way.entry())->agent;
+            followed_.set(lane);
+        }
+    }
+    flows_.mostly_new = 2 * followed_.count() < lanes_.count();
+}
+
+// For the few new conversations among those that continue.
+POSTHASTE_AVX2_AES void Providers::find_capabilities(LaneMask lanes) noexcept {
+    Routes capabilities;
+    unsigned count = 0;
+    for (const unsigned lane : lanes) {
+        capabilities.id[count++] = fast_.destinations.id[lane];
+    }
+    fast_.steps.hash_ids(fast_, capabilities, count);
+    fast_.begin_lookup(capabilities, LaneMask::first(count));
+    fast_.end_lookup(capabilities);
+    unsigned at = 0;
+    for (const unsigned lane : lanes) {
+        if (capabilities.found.has(at)) {
+            fast_.destinations.set(lane, capabilities.next_hop(at), capabilities.entry[at]);
+            fast_.destinations.found.set(lane);
+        }
+        ++at;
     }
 }
 
-POSTHASTE_AVX2_AES LaneMask Providers::find_capabilities(LaneMask lanes) noexcept {
-    const HomeLines lines(fast_.index);
-    const std::uint32_t now_ms = fast_.burst.now_ms;
-    for (const unsigned lane : lanes) {
-        fast_.destination_line[lane] =
-            lines.fetch(key_of_capability(fast_.header(lane).destination));
+POSTHASTE_AVX2_AES void Providers::find_sets() noexcept {
+    if (journaled_ != lanes_) {
+        follow_conversations();
     }
-    LaneMask unusable;
-    const auto key = [this](unsigned lane) POSTHASTE_LAMBDA {
-        return std::bit_cast<routing::AgentId>(key_of_capability(fast_.header(lane).destination));
-    };
+    if (!fast_.finds_capabilities && followed_ != lanes_) {
+        find_capabilities(lanes_ - followed_);
+    }
+    const LaneMask found = (lanes_ & fast_.destinations.found) - followed_;
     const routing::ProviderSets& sets = tables_.sets;
-    const auto find_set = [&](unsigned lane,
-                              const routing::RouteLine::Copy& route) POSTHASTE_LAMBDA {
-        const routing::NextHop hop = route.hop();
-        capability_[lane] = hop;
-        if (!routing::is_capability_id(fast_.header(lane).destination) || !hop.is_capability() ||
-            hop.provider_set() == 0 || !hop.fresh(now_ms)) [[unlikely]] {
-            unusable.set(lane);
-            return;
-        }
+    LaneMask unknown;
+    LaneMask for_stage;
+    for (const unsigned lane : found) {
+        const routing::NextHop hop = fast_.destinations.next_hop(lane);
+        set_number_[lane] = hop.provider_set();
         set_version_[lane] = sets.set_version(hop.provider_set());
-        const ProviderSet* const set = sets.read(hop.provider_set());
-        set_[lane] = set;
-        routing::prefetch_line(set);
-    };
-    const LaneMask known = lanes - for_each_route(lanes, fast_.destination_line, key, find_set);
-    for (const unsigned lane : (known - unusable) & fast_.sticky) {
-        const ProviderSet* const set = set_[lane];
-        if (set != nullptr && set->ring(local_only_).count() != 0 && capability_[lane].lasts())
-            [[likely]] {
-            set->prefetch(flows_.key[lane], local_only_);
-            on_ring_.set(lane);
+        const ProviderSet* const set = set_[lane] = sets.read(hop.provider_set());
+        if (hop.is_capability() && hop.lasts() && set != nullptr) [[likely]] {
+            routing::prefetch_line(set);
+        } else {
+            const bool leads_on =
+                hop.is_capability() && hop.provider_set() != 0 && hop.fresh(fast_.burst.now_ms);
+            (leads_on ? for_stage : unknown).set(lane);
         }
     }
-    return known - unusable;
+    known_ = found - unknown;
+    nearest_ = (known_ & fast_.sticky) - for_stage;
 }
 
-// Finds the provider that a sticky choice tries first.
-POSTHASTE_AVX2_AES LaneMask Providers::find_nearest(LaneMask lanes) noexcept {
-    for (const unsigned lane : lanes) {
+// A few rings are searched faster one by one.
+POSTHASTE_AVX2_AES void Providers::fetch_buckets() noexcept {
+    const bool are_few = nearest_.count() < 4;
+    const bool local_only = local_only_;
+    LaneMask single;
+    unsigned count = 0;
+    for (const unsigned lane : nearest_) {
+        const ProviderSet& set = *set_[lane];
+        const routing::ProviderRing ring = set.ring(local_only);
+        const std::uint64_t key = flows_.key[lane];
+        if (ring.count() == 0) [[unlikely]] {
+            nearest_.clear(lane);
+        } else if (are_few || set.differs_from_base()) [[unlikely]] {
+            set.prefetch(key, local_only);
+            if (are_few) {  // there is no other work while the bucket comes
+                ring.prefetch_likely_points(key);
+            }
+            single.set(lane);
+        } else {
+            ring.prefetch_bucket(key);
+            rings_.position[count] = routing::RingKey(key).position;
+            rings_.salt[count] = routing::RingKey(key).salt;
+            rings_.bits[count] = ring.bits();
+            rings_.starts[count] = ring.starts_at(key);
+            rings_.points[count++] = ring.words();
+            provider_[lane] = set.numbered(0);
+        }
+    }
+    rings_.count = count;
+    grouped_ = nearest_ - single;
+}
+
+POSTHASTE_AVX2_AES void Providers::fetch_points() noexcept {
+    for (unsigned at = 0; at < rings_.count; ++at) {
+        const std::uint32_t* const first = rings_.points[at] += *rings_.starts[at];
+        routing::prefetch_line(first);
+        routing::prefetch_line(first + routing::ProviderRing::kWindow - 1);
+    }
+    for (const unsigned lane : nearest_ - grouped_) {
         set_[lane]->prefetch_points(flows_.key[lane], local_only_);
     }
+}
+
+POSTHASTE_AVX2_AES void Providers::choose() noexcept {
+    if (grouped_.any()) {
+        // Again, since a CPU drops the prefetches for which it has no room.
+        for (const std::uint32_t* const first : std::span(rings_.points).first(rings_.count)) {
+            routing::prefetch_line(first);
+            routing::prefetch_line(first + routing::ProviderRing::kWindow - 1);
+        }
+        fast_.steps.search_rings(rings_);
+    }
     LaneMask unsure;
-    for (const unsigned lane : lanes) {
+    unsigned at = 0;
+    for (const unsigned lane : grouped_) {
+        const std::uint32_t row = rings_.row[at++];
+        unsure |= LaneMask(std::uint64_t{row == RingPoint::kEnd} << lane);
+        routing::prefetch_line(provider_[lane] += row == RingPoint::kEnd ? 0 : row);
+    }
+    for (const unsigned lane : nearest_ - grouped_) {
         const ProviderSet& set = *set_[lane];
         const std::uint32_t number = routing::nearest_avx2(set, flows_.key[lane], local_only_);
         if (number == RingPoint::kEnd) [[unlikely]] {
@@ -105,169 +187,175 @@ POSTHASTE_AVX2_AES LaneMask Providers::find_nearest(LaneMask lanes) noexcept {
             routing::prefetch_line(provider_[lane]);
         }
     }
-    LaneMask left;
     for (const unsigned lane : unsure) {
         const std::uint32_t number = set_[lane]->prefetch_choice(flows_.key[lane], local_only_);
         if (number == RingPoint::kEnd) {
-            left.set(lane);  // the providers in the ring were removed
+            nearest_.clear(lane);  // the providers in the ring were removed
         } else {
             provider_[lane] = set_[lane]->numbered(number);
         }
     }
-    return lanes - left;
+    for (const unsigned lane : (fast_.named & lanes_)) {
+        tables_.names.prefetch(fast_.header(lane).destination);
+    }
 }
 
-// Checks that the provider may get a conversation that begins.
-POSTHASTE_AVX2_AES LaneMask Providers::ask_providers(LaneMask lanes) noexcept {
-    const HomeLines lines(fast_.index);
-    LaneMask left;
+// The stage `capability` hashes a name that the worker does not know, and remembers it.
+void Providers::check_names() noexcept {
+    for (const unsigned lane : (fast_.named & fast_.open)) {
+        const std::uint8_t* const tlv = fast_.burst.message[lane] + fast_.name_at[lane];
+        if (!tables_.names.knows(fast_.header(lane).destination,
+                                 {tlv + routing::kTlvHeadBytes, tlv[1]})) [[unlikely]] {
+            fast_.leave(LaneMask::of(lane), SlowReason::destination);
+        }
+    }
+}
+
+POSTHASTE_AVX2_AES void Providers::fetch_routes() noexcept {
+    unsigned count = 0;
+    for (const unsigned lane : nearest_) {
+        routes_.id[count++] = &provider_[lane]->agent;
+    }
+    if (count != 0) {
+        fast_.steps.hash_ids(fast_, routes_, count);
+    }
+    for (const unsigned lane : nearest_ - journaled_) {
+        tables_.fib.prefetch_slot(provider_[lane]->agent_slot);
+    }
+}
+
+POSTHASTE_AVX2_AES void Providers::find_routes() noexcept {
+    const routing::FlowCache& conversations = tables_.conversations;
+    for (const unsigned lane : (nearest_ & journaled_)) {
+        flows_.hash[lane] = conversations.hash(flows_.key[lane]);
+        conversations.prefetch_journal(flows_.hash[lane]);
+    }
+    check_names();
+    fast_.begin_lookup(routes_, LaneMask::first(nearest_.count()));
+}
+
+POSTHASTE_AVX2_AES LaneMask Providers::take_routes() noexcept {
+    const routing::Fib& fib = tables_.fib;
+    FastBurst& fast = fast_;
+    fast.leave(lanes_ - followed_ - known_, SlowReason::destination);
+    fast.end_lookup(routes_);
+    const auto may_take = [&](const Provider& provider, const routing::NextHop& hop) {
+        if (provider.local()) {  // the set may be older than the route
+            return hop.where() <= routing::NextHop::kHost;
+        }
+        return hop.is_remote() && hop.fresh(fast.burst.now_ms) &&
+               !fib.routers().out(hop.router()) && !fib.routers_to_avoid().out(provider.router);
+    };
+    unsigned at = 0;
+    for (const unsigned lane : nearest_) {
+        const Provider& provider = *provider_[lane];
+        if (routes_.found.has(at) && provider.state == routing::AgentState::running &&
+            may_take(provider, routes_.next_hop(at)) &&
+            !routing::same_128(routing::load_128(&provider.agent),
+                               routing::load_128(&fast.header(lane).source))) [[likely]] {
+            fast.destinations.set(lane, routes_.next_hop(at), routes_.entry[at]);
+            fast.destinations.id[lane] = &provider.agent;
+        } else {
+            nearest_.clear(lane);
+        }
+        ++at;
+    }
+    return (nearest_ | followed_) & fast.open;
+}
+
+void Providers::write_journal(LaneMask lanes) noexcept {
+    routing::FlowCache& conversations = tables_.conversations;
+    LaneMask continuing;
+    for (const unsigned lane : lanes) {
+        if (!conversations.journal(flows_.hash[lane], provider_[lane]->agent_slot)) [[unlikely]] {
+            conversations.prefetch(flows_.hash[lane]);
+            continuing.set(lane);
+        }
+    }
+    for (const unsigned lane : continuing) {
+        conversations.replay(flows_.hash[lane], provider_[lane]->agent_slot);
+    }
+}
+
+void Providers::write_flow_cache(LaneMask lanes) noexcept {
+    const routing::Fib& fib = tables_.fib;
     for (const unsigned lane : lanes) {
         const Provider& provider = *provider_[lane];
-        const __m128i id = routing::load_128(&provider.agent);
-        fast_.destination_line[lane] = lines.fetch(id);
-        if (provider.state != routing::AgentState::running ||
-            tables_.fib.routers_to_avoid().out(provider.router) ||
-            routing::same_128(id, routing::load_128(&fast_.header(lane).source))) [[unlikely]] {
-            left.set(lane);
-        }
-    }
-    return lanes - left;
-}
-
-POSTHASTE_AVX2_AES LaneMask Providers::find_routes(LaneMask lanes) noexcept {
-    const routing::Fib& fib = tables_.fib;
-    LaneMask left;
-    Burst& burst = fast_.burst;
-    const auto id = [this](unsigned lane) -> const routing::AgentId& {
-        return provider_[lane]->agent;
-    };
-    const auto take = [&](unsigned lane, const routing::RouteLine::Copy& route) POSTHASTE_LAMBDA {
-        const routing::NextHop& hop = burst.dst_nexthop[lane] = route.hop();
-        fast_.entry[lane] = route.number();
-        entry_version_[lane] = fib.version_near(route.number());
-        // The set may be older than the route.
-        const bool usable = provider_[lane]->local() ? route.where() <= routing::NextHop::kHost
-                                                     : hop.is_remote() && hop.fresh(burst.now_ms) &&
-                                                           !fib.routers().out(hop.router());
-        if (!usable || !route.is_current()) [[unlikely]] {
-            left.set(lane);
-        }
-    };
-    const LaneMask unknown = for_each_route(lanes, fast_.destination_line, id, take);
-    // An index that was replaced does not see later changes, so the versions might be too new.
-    return &fib.index() == &fast_.index ? lanes - unknown - left : LaneMask();
-}
-
-POSTHASTE_AVX2_AES void Providers::remember(LaneMask lanes) noexcept {
-    for (const unsigned lane : lanes) {
-        const FlowChoice choice{.set = capability_[lane].provider_set(),
+        const std::uint32_t entry = fast_.destinations.entry[lane];
+        const FlowChoice choice{.set = set_number_[lane],
                                 .set_version = set_version_[lane],
-                                .entry = fast_.entry[lane],
-                                .entry_version = entry_version_[lane],
-                                .provider = &provider_[lane]->agent,
-                                .hop = fast_.burst.dst_nexthop[lane]};
-        tables_.conversations.store(flows_.hash[lane],
-                                    provider_[lane]->agent_slot,
-                                    flow_entry(fast_.header(lane), lane, flows_, choice));
-    }
-}
-
-POSTHASTE_AVX2_AES LaneMask Providers::follow_conversations(LaneMask lanes) noexcept {
-    Burst& burst = fast_.burst;
-    flows_.validator.begin(tables_, fast_.port.role == Role::fabric);
-    LaneMask followed;
-    for (const unsigned lane : lanes) {
-        if (const auto* const way =
-                valid_flow(fast_.header(lane), lane, flows_, tables_, burst.now_ms)) {
-            burst.dst_nexthop[lane] = way->to();
-            fast_.entry[lane] = way->entry();
-            followed.set(lane);
+                                .entry = entry,
+                                .entry_version = fib.version_near(entry),
+                                .provider = &provider.agent,
+                                .hop = fast_.destinations.next_hop(lane)};
+        // As in flow_cache_store(), the versions must not be newer than what was looked up. An
+        // agent that came back may have another slot than in the set.
+        const bool is_current = fib.entry_of_slot(provider.agent_slot) == fib.entry(entry) ||
+                                fib.entry_of_slot(fib.slot_of_entry(entry)) == fib.entry(entry);
+        if (is_current && &fib.index() == &fast_.index) [[likely]] {
+            tables_.conversations.store(flows_.hash[lane],
+                                        provider.agent_slot,
+                                        flow_entry(fast_.header(lane), lane, flows_, choice));
+        } else {
+            tables_.conversations.keep(flows_.key[lane], provider.agent_slot);
         }
     }
-    flows_.mostly_new = 2 * followed.count() < lanes.count();
-    return followed;
 }
 
-void Providers::note_providers(LaneMask others, LaneMask nearest) noexcept {
-    if (fast_.forwarding.access == nullptr) [[likely]] {
+POSTHASTE_AVX2_AES void Providers::remember(LaneMask forwarded) noexcept {
+    Burst& burst = fast_.burst;
+    const LaneMask done = forwarded & lanes_;
+    tables_.conversations.count_messages((lanes_ & fast_.open).count());
+    if (!done.any()) {
         return;
     }
-    const std::uint16_t* const tenants = tables_.fib.tenants();
-    for (const unsigned lane : others) {
-        fast_.provider[lane] = &tables_.fib.entry(fast_.entry[lane])->agent;
-        routing::prefetch_line(tenants + fast_.entry[lane]);
-    }
-    for (const unsigned lane : nearest) {
-        fast_.provider[lane] = &provider_[lane]->agent;
-        routing::prefetch_line(tenants + fast_.entry[lane]);
-    }
-}
-
-POSTHASTE_AVX2_AES LaneMask Providers::allowed(LaneMask lanes) noexcept {
-    return fast_.forwarding.access == nullptr ? lanes : check_rights(fast_, lanes);
-}
-
-// capability() counts its choices and stores them in the flow cache.
-LaneMask Providers::forward_by_stage(LaneMask lanes, Egress& egress) noexcept {
-    Burst& burst = fast_.burst;
-    for (const unsigned lane : lanes) {
-        burst.view[lane] = view_of(fast_, lane);
-        burst.dst_nexthop[lane] = capability_[lane];
-    }
-    const LaneMask others = burst.live - lanes;
-    burst.live = lanes;
-    burst.anycast |= lanes;
-    burst.to_capability |= lanes;
-    flows_.index_version = fast_.index.version();
-    capability(burst, flows_, tables_);
-    const LaneMask chosen = burst.live;
-    fast_.leave(lanes - chosen, SlowReason::destination);
-    for (const unsigned lane : chosen) {
-        burst.dst_nexthop[lane] = routing::NextHop::of(*burst.dst_route[lane]);
-        fast_.entry[lane] = tables_.fib.number_of(*burst.dst_route[lane]);
-    }
-    note_providers(chosen, {});
-    const LaneMask done = egress.to_next_hops(allowed(chosen));
-    burst.routed = chosen - done;
-    burst.live = others | done;
-    return done;
-}
-
-POSTHASTE_AVX2_AES void Providers::choose(LaneMask lanes) noexcept {
-    followed_ = follow_conversations(lanes);
-    fresh_ = lanes - followed_;
-    if (fresh_.any()) {
-        const LaneMask known = asked_.any() ? known_ : find_capabilities(fresh_);
-        fast_.leave(fresh_ - known, SlowReason::destination);
-        fresh_ = fresh_ & known;
-        fast_.ids_found += fresh_.count();
-        nearest_ = find_routes(ask_providers(find_nearest(fresh_ & on_ring_)));
-    }
-    note_providers(followed_, nearest_);
-}
-
-POSTHASTE_AVX2_AES LaneMask Providers::forward(Egress& egress) noexcept {
-    Burst& burst = fast_.burst;
-    LaneMask done = egress.to_next_hops(allowed(followed_ | nearest_));
-    remember(nearest_ & done);
-
+    write_journal(done & journaled_);
+    write_flow_cache((done & nearest_) - journaled_);
     Chosen chosen{};
     chosen[static_cast<std::size_t>(routing::Strategy::sticky)] = (done & fast_.sticky).count();
     for (const unsigned lane : done - fast_.sticky) {
         ++chosen[fast_.header(lane).strategy()];
     }
     for (const unsigned lane : done) {
-        burst.dst_route[lane] = tables_.fib.entry(fast_.entry[lane]);
+        burst.dst_route[lane] = tables_.fib.entry(fast_.destinations.entry[lane]);
     }
     tables_.conversations.confirm((followed_ & done).count());
     tables_.counters.names.add((done & fast_.named).count());
     count_choices(tables_, chosen);
     burst.anycast = burst.to_capability = done;
-    if (const LaneMask rest = fresh_ - nearest_; rest.any()) {
-        done |= forward_by_stage(rest, egress);
-    }
     burst.followed = followed_ & done;
-    return done;
+}
+
+// capability() counts its choices and stores them in the flow cache.
+LaneMask Providers::choose_by_stage() noexcept {
+    const LaneMask lanes = (known_ & fast_.open) - nearest_;
+    if (!lanes.any()) [[likely]] {
+        return lanes;
+    }
+    Burst& burst = fast_.burst;
+    for (const unsigned lane : lanes) {
+        burst.view[lane] = view_of(fast_, lane);
+        burst.dst_nexthop[lane] = fast_.destinations.next_hop(lane);
+        // These are not parsed again, so a completed checksum goes into the frame.
+        routing::outer::store(burst.message[lane] - 4, fast_.udp_length_checksum[lane]);
+    }
+    const LaneMask others = burst.live - lanes;
+    burst.live = lanes;
+    burst.to_capability |= lanes;
+    // The stage stores the next hops of `anycast` lanes, with versions that journaled ones lack.
+    burst.anycast |= lanes - journaled_;
+    flows_.index_version = fast_.index.version();
+    capability(burst, flows_, tables_);
+    burst.anycast |= lanes;
+    const LaneMask chosen = std::exchange(burst.live, others);
+    fast_.leave(lanes - chosen, SlowReason::destination);
+    for (const unsigned lane : chosen) {
+        const routing::FibEntry& entry = *burst.dst_route[lane];
+        burst.dst_nexthop[lane] = routing::NextHop::of(entry);
+        fast_.destinations.set(lane, burst.dst_nexthop[lane], tables_.fib.number_of(entry));
+        fast_.destinations.id[lane] = &entry.agent;
+    }
+    return chosen;
 }
 
 }  // namespace posthaste::dataplane

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Providers: the step of the fast path for messages to any provider of a capability. It serves one
+// Providers: the steps of the fast path for messages to any provider of a capability. It serves one
 // burst.
 //
 // A message takes the next hop of the one before it in its conversation, if that is still valid.
@@ -10,8 +10,8 @@
 #include <array>
 #include <cstdint>
 
-#include "dataplane/fast_path/egress.h"
 #include "dataplane/fast_path/fast_burst.h"
+#include "dataplane/fast_path/ring_searches.h"
 #include "dataplane/stages/capability.h"
 #include "dataplane/stages/flow_lookup.h"
 
@@ -19,54 +19,58 @@ namespace posthaste::dataplane {
 
 class Providers {
   public:
+    // After check_headers().
     Providers(FastBurst& fast, BurstFlows& flows) noexcept
         : fast_(fast),
           flows_(flows),
           tables_(fast.tables),
-          local_only_(fast.forwarding.local_first || fast.port.role == Role::fabric) {}
+          local_only_(fast.forwarding.local_first || fast.port.role == Role::fabric),
+          lanes_(fast.anycast & fast.open) {}
 
-    // Prefetches what choose() reads first, and changes nothing. So senders need not be checked
-    // yet.
-    POSTHASTE_AVX2_AES void prefetch(LaneMask lanes) noexcept;
-    // For some of those lanes. Finds their providers, and prefetches the tenants of these.
-    POSTHASTE_AVX2_AES void choose(LaneMask lanes) noexcept;
-    // After choose(). Returns the lanes that it has rewritten. capability() may drop a lane, and
-    // one for which it has chosen is `routed` if it cannot leave by the fast path.
-    [[nodiscard]] POSTHASTE_AVX2_AES LaneMask forward(Egress& egress) noexcept;
+    [[nodiscard]] bool any() const noexcept { return lanes_.any(); }
+
+    // In this order. Each prefetches what the next one reads, so other work should lie between
+    // them. They store no choice, so senders need not be checked yet.
+    POSTHASTE_AVX2_AES void begin() noexcept;      // before the lookup of the destinations
+    POSTHASTE_AVX2_AES void find_sets() noexcept;  // after it
+    POSTHASTE_AVX2_AES void fetch_buckets() noexcept;
+    POSTHASTE_AVX2_AES void fetch_points() noexcept;
+    POSTHASTE_AVX2_AES void choose() noexcept;
+    POSTHASTE_AVX2_AES void fetch_routes() noexcept;
+    POSTHASTE_AVX2_AES void find_routes() noexcept;
+    // Makes the providers the destinations of their lanes, and returns these.
+    [[nodiscard]] POSTHASTE_AVX2_AES LaneMask take_routes() noexcept;
+    // Stores and counts the choices of the messages that were forwarded.
+    POSTHASTE_AVX2_AES void remember(LaneMask forwarded) noexcept;
+    // Returns the other lanes for which capability() has chosen. It may drop a lane.
+    [[nodiscard]] LaneMask choose_by_stage() noexcept;
 
   private:
-    // Each of these prefetches what the next one reads, and returns the lanes that go on.
-    [[nodiscard]] POSTHASTE_AVX2_AES LaneMask find_capabilities(LaneMask lanes) noexcept;
-    [[nodiscard]] POSTHASTE_AVX2_AES LaneMask find_nearest(LaneMask lanes) noexcept;
-    [[nodiscard]] POSTHASTE_AVX2_AES LaneMask ask_providers(LaneMask lanes) noexcept;
-    [[nodiscard]] POSTHASTE_AVX2_AES LaneMask find_routes(LaneMask lanes) noexcept;
-
-    [[nodiscard]] POSTHASTE_AVX2_AES LaneMask follow_conversations(LaneMask lanes) noexcept;
-    POSTHASTE_AVX2_AES void remember(LaneMask lanes) noexcept;
-    // For access rules. `nearest` have a provider_.
-    void note_providers(LaneMask others, LaneMask nearest) noexcept;
-    // Those that the access rules allow, after note_providers().
-    [[nodiscard]] POSTHASTE_AVX2_AES LaneMask allowed(LaneMask lanes) noexcept;
-    [[nodiscard]] LaneMask forward_by_stage(LaneMask lanes, Egress& egress) noexcept;
+    POSTHASTE_IN_LOOP void follow_conversations() noexcept;
+    POSTHASTE_AVX2_AES void find_capabilities(LaneMask lanes) noexcept;
+    POSTHASTE_IN_LOOP void check_names() noexcept;
+    POSTHASTE_IN_LOOP void write_journal(LaneMask lanes) noexcept;
+    POSTHASTE_IN_LOOP void write_flow_cache(LaneMask lanes) noexcept;
 
     FastBurst& fast_;
     BurstFlows& flows_;
     const CapabilityTables& tables_;
-    bool local_only_;   // sticky choices prefer agents of this router
-    LaneMask asked_;    // prefetch() has looked their capabilities up
-    LaneMask known_;    // subset: found, with a provider set
-    LaneMask on_ring_;  // found, sticky, and with points in the ring of its base
-    // Set by choose().
-    LaneMask followed_;
-    LaneMask fresh_;
-    LaneMask nearest_;  // subset of fresh_
+    const bool local_only_;  // sticky choices prefer agents of this router
+    const LaneMask lanes_;
+    LaneMask journaled_;  // the flow cache is not asked for them
+    LaneMask followed_;   // have a valid entry in the flow cache
+    LaneMask known_;      // not followed, and their capability has a provider set
+    LaneMask nearest_;    // subset: may take the provider that a sticky choice tries first
+    LaneMask grouped_;    // subset: their rings are searched together
+
+    RingSearches rings_;  // of grouped_, without gaps
+    Routes routes_;       // of the providers of nearest_, without gaps
 
     // By lane.
-    std::array<routing::NextHop, kBurstMax> capability_;
-    std::array<const routing::ProviderSet*, kBurstMax> set_;  // null: there are no providers
-    std::array<std::uint32_t, kBurstMax> set_version_;        // read before the set
+    std::array<const routing::ProviderSet*, kBurstMax> set_;
+    std::array<std::uint32_t, kBurstMax> set_number_;
+    std::array<std::uint32_t, kBurstMax> set_version_;  // read before the set
     std::array<const routing::Provider*, kBurstMax> provider_;
-    std::array<std::uint32_t, kBurstMax> entry_version_;
 };
 
 }  // namespace posthaste::dataplane

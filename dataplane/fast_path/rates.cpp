@@ -15,8 +15,7 @@ void charge_senders(FastBurst& fast, const routing::RateLimits& limits) noexcept
     const routing::Fib& fib = fast.tables.fib;
     std::array<routing::RateSender, kBurstMax> senders;
     for (const unsigned lane : lanes) {
-        const std::uint32_t entry = fast.runs.has(lane) ? fast.sender_entry[lane]
-                                                        : fast.sender_entry[fast.run_before(lane)];
+        const std::uint32_t entry = fast.senders.entry[lane];
         senders[lane] = {fib.slot_of_entry(entry), fib.tenants()[entry]};
         routing::prefetch_line(&limits.ledger->meters->at(senders[lane].agent_slot));
     }
@@ -39,26 +38,15 @@ void charge_senders(FastBurst& fast, const routing::RateLimits& limits) noexcept
     fast.leave(refused, SlowReason::over_limit);
 }
 
-// Messages to an agent's id have not kept their entry, so it is found again in its cached line.
 POSTHASTE_AVX2_AES void credit_receivers(FastBurst& fast,
                                          LaneMask messages,
                                          const routing::RateLimits& limits) noexcept {
-    LaneMask lanes;
     for (const unsigned lane : messages) {
         if (limits.is_limited(fast.burst.egress[lane]) &&
             routing::MeteredFrame{fast.header(lane), {}}.asks_for_report()) {
-            lanes.set(lane);
+            limits.allow_report(fast.header(lane),
+                                fast.tables.fib.slot_of_entry(fast.destinations.entry[lane]));
         }
-    }
-    const auto destination = [&fast](unsigned lane) -> const routing::AgentId& {
-        return fast.header(lane).destination;
-    };
-    const auto keep = [&fast](unsigned lane, const routing::RouteLine::Copy& route)
-                          POSTHASTE_LAMBDA { fast.entry[lane] = route.number(); };
-    const LaneMask gone =
-        for_each_route(lanes & fast.to_agents, fast.destination_line, destination, keep);
-    for (const unsigned lane : lanes - gone) {
-        limits.allow_report(fast.header(lane), fast.tables.fib.slot_of_entry(fast.entry[lane]));
     }
 }
 

@@ -11,44 +11,6 @@ namespace {
 using routing::AccessTable;
 using routing::WaysBack;
 
-// For ports on which check_senders() does not look them up.
-POSTHASTE_IN_LOOP void look_up_senders(FastBurst& fast, LaneMask lanes) noexcept {
-    const HomeLines lines(fast.index);
-    for (const unsigned lane : lanes) {
-        fast.sender_line[lane] = lines.fetch(routing::load_128(&fast.header(lane).source));
-    }
-    const bool relayed = fast.port.role == Role::fabric;
-    LaneMask odd;
-    const auto source = [&fast](unsigned lane) -> const routing::AgentId& {
-        return fast.header(lane).source;
-    };
-    const auto take = [&](unsigned lane, const routing::RouteLine::Copy& route) POSTHASTE_LAMBDA {
-        const routing::NextHop hop = route.hop();
-        fast.sender_entry[lane] = route.number();
-        fast.sender_router[lane] = hop.router();
-        routing::prefetch_line(fast.tables.fib.tenants() + route.number());
-        if (relayed ? !hop.is_remote() : hop.where() > routing::NextHop::kHost) [[unlikely]] {
-            odd.set(lane);
-        }
-    };
-    const LaneMask unknown = for_each_route(lanes, fast.sender_line, source, take);
-    fast.leave(unknown | odd, SlowReason::access);
-}
-
-POSTHASTE_IN_LOOP void find_agent_routes(FastBurst& fast, LaneMask lanes) noexcept {
-    const std::uint16_t* const tenants = fast.tables.fib.tenants();
-    const auto destination = [&fast](unsigned lane) -> const routing::AgentId& {
-        return fast.header(lane).destination;
-    };
-    const auto take = [&](unsigned lane, const routing::RouteLine::Copy& route) POSTHASTE_LAMBDA {
-        fast.burst.dst_nexthop[lane] = route.hop();
-        fast.entry[lane] = route.number();
-        routing::prefetch_line(tenants + route.number());
-    };
-    const LaneMask unknown = for_each_route(lanes, fast.destination_line, destination, take);
-    fast.leave(unknown, SlowReason::destination);
-}
-
 // Returns the lanes that may not take the way back.
 POSTHASTE_IN_LOOP LaneMask take_ways_back(const FastBurst& fast, LaneMask lanes) noexcept {
     const WaysBack& ways = fast.forwarding.access->ways();
@@ -58,8 +20,9 @@ POSTHASTE_IN_LOOP LaneMask take_ways_back(const FastBurst& fast, LaneMask lanes)
     std::array<WaysBack::Way, kBurstMax> way;
     for (const unsigned lane : lanes) {
         const routing::WireHeader& header = fast.header(lane);
-        way[lane] = relayed ? namer.from_router(fast.sender_router[lane], header.destination)
-                            : namer.from_agent(header.source, header.destination);
+        way[lane] =
+            relayed ? namer.from_router(fast.senders.next_hop(lane).router(), header.destination)
+                    : namer.from_agent(header.source, header.destination);
         ways.prefetch(way[lane]);
     }
     LaneMask closed;
@@ -86,25 +49,24 @@ POSTHASTE_IN_LOOP void open_ways_back(const FastBurst& fast, LaneMask lanes) noe
     std::array<WaysBack::Way, kBurstMax> way;
     for (const unsigned lane : lanes) {
         const routing::WireHeader& header = fast.header(lane);
-        const routing::NextHop& hop = burst.dst_nexthop[lane];
+        const routing::NextHop hop = fast.destinations.next_hop(lane);
         if (hop.is_remote()) {
             way[lane] = namer.from_router(hop.router(), header.source);
         } else {
-            way[lane] = namer.from_agent(
-                fast.anycast.has(lane) ? *fast.provider[lane] : header.destination, header.source);
+            way[lane] = namer.from_agent(*fast.destinations.id[lane], header.source);
         }
         ways.prefetch(way[lane]);
     }
     const bool relayed = fast.port.role == Role::fabric;
     for (const unsigned lane : lanes) {
         const routing::WireHeader& header = fast.header(lane);
-        const unsigned place = relayed ? 64U + fast.sender_router[lane] : burst.ingress;
-        const routing::TenantIndex from = access.index_of(tenants[fast.sender_entry[lane]]);
+        const unsigned place = relayed ? 64U + fast.senders.next_hop(lane).router() : burst.ingress;
+        const routing::TenantIndex from = access.index_of(fast.sender_tenant[lane]);
         if (routing::way_back::opens_for_answers(header)) {
             ways.open(way[lane], WaysBack::opener(place, from, false), burst.now_ms);
         }
-        if (routing::way_back::opens_conversation(header, tenants[fast.entry[lane]] != 0))
-            [[unlikely]] {
+        if (routing::way_back::opens_conversation(
+                header, tenants[fast.destinations.entry[lane]] != 0)) [[unlikely]] {
             ways.open(namer.within(way[lane], header.conversation),
                       WaysBack::opener(place, from, true),
                       burst.now_ms);
@@ -117,11 +79,10 @@ POSTHASTE_IN_LOOP void open_ways_back(const FastBurst& fast, LaneMask lanes) noe
 POSTHASTE_IN_LOOP LaneMask guarded_for_far_providers(const FastBurst& fast,
                                                      LaneMask lanes) noexcept {
     const AccessTable& access = *fast.forwarding.access;
-    const std::uint16_t* const tenants = fast.tables.fib.tenants();
     LaneMask guarded;
     for (const unsigned lane : lanes) {
-        if (fast.burst.dst_nexthop[lane].is_remote() &&
-            access.rules().is_guarded(access.index_of(tenants[fast.sender_entry[lane]]))) {
+        if (fast.destinations.next_hop(lane).is_remote() &&
+            access.rules().is_guarded(access.index_of(fast.sender_tenant[lane]))) {
             guarded.set(lane);
         }
     }
@@ -130,34 +91,38 @@ POSTHASTE_IN_LOOP LaneMask guarded_for_far_providers(const FastBurst& fast,
 
 }  // namespace
 
-POSTHASTE_AVX2_AES void find_entries(FastBurst& fast) noexcept {
-    if (fast.port.role == Role::fabric || fast.port.source_check == SourceCheck::off) {
-        look_up_senders(fast, fast.open - fast.heartbeats);
-    } else {
-        for (const unsigned lane : fast.open - fast.runs) {
-            fast.sender_entry[lane] = fast.sender_entry[fast.run_before(lane)];
+POSTHASTE_AVX2_AES void find_tenants(FastBurst& fast) noexcept {
+    using routing::NextHop;
+    const Routes& senders = fast.senders;
+    fast.leave(fast.open - senders.found, SlowReason::access);
+    const std::uint16_t* const tenants = fast.tables.fib.tenants();
+    const bool relayed = fast.port.role == Role::fabric;
+    for (const unsigned lane : fast.open) {
+        fast.sender_tenant[lane] = tenants[senders.entry[lane]];
+    }
+    for (const unsigned lane : (fast.destinations.found & fast.to_agents)) {
+        routing::prefetch_line(tenants + fast.destinations.entry[lane]);
+    }
+    for (const unsigned lane : fast.checks_sources() ? LaneMask() : fast.open) {
+        if (relayed ? senders.where[lane] != NextHop::kRemote
+                    : senders.where[lane] > NextHop::kHost) [[unlikely]] {
+            fast.leave(LaneMask::of(lane), SlowReason::access);
         }
     }
-    find_agent_routes(fast, fast.to_agents & fast.open);
-}
-
-POSTHASTE_AVX2_AES LaneMask forward_by_rights(FastBurst& fast,
-                                              LaneMask lanes,
-                                              Egress& egress) noexcept {
-    const LaneMask done = egress.to_next_hops(check_rights(fast, lanes));
-    fast.ids_found += done.count();
-    return done;
 }
 
 POSTHASTE_AVX2_AES LaneMask check_rights(FastBurst& fast, LaneMask lanes) noexcept {
     const AccessTable& access = *fast.forwarding.access;
     const std::uint16_t* const tenants = fast.tables.fib.tenants();
+    std::array<std::uint16_t, kBurstMax> to;
+    for (const unsigned lane : lanes) {  // a short loop, so that many loads wait together
+        to[lane] = tenants[fast.destinations.entry[lane]];
+    }
     std::uint64_t may_send = 0;
     std::uint64_t may_answer = 0;
     for (const unsigned lane : lanes) {
         const std::uint64_t rights =
-            access.rights(access.index_of(tenants[fast.sender_entry[lane]]),
-                          access.index_of(tenants[fast.entry[lane]]));
+            access.rights(access.index_of(fast.sender_tenant[lane]), access.index_of(to[lane]));
         may_send |= (rights & AccessTable::kMaySend) << lane;
         may_answer |= rights / AccessTable::kMayAnswer << lane;
     }

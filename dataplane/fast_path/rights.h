@@ -5,21 +5,16 @@
 // the stages, which refuse or count them.
 #pragma once
 
-#include "dataplane/fast_path/egress.h"
 #include "dataplane/fast_path/fast_burst.h"
 
 namespace posthaste::dataplane {
 
-// Finds the entries of all senders, and the routes of messages to agents. It prefetches their
-// tenants. After check_senders().
-POSTHASTE_AVX2_AES void find_entries(FastBurst& fast) noexcept;
+// Finds the tenants of the senders, and prefetches those of the destinations. Where check_senders()
+// has not looked, it leaves messages from unknown senders, and from those that cannot be behind
+// this kind of port.
+POSTHASTE_AVX2_AES void find_tenants(FastBurst& fast) noexcept;
 
-// In place of Egress::to_agents(), after find_entries().
-[[nodiscard]] POSTHASTE_AVX2_AES LaneMask forward_by_rights(FastBurst& fast,
-                                                            LaneMask lanes,
-                                                            Egress& egress) noexcept;
-
-// For lanes with a dst_nexthop and its entry. Returns those that pass, and opens their ways back.
+// For lanes whose destination was found. Returns those that pass, and opens their ways back.
 [[nodiscard]] POSTHASTE_AVX2_AES LaneMask check_rights(FastBurst& fast, LaneMask lanes) noexcept;
 
 }  // namespace posthaste::dataplane

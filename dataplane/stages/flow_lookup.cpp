@@ -55,9 +55,9 @@ LaneMask flow_cache_lookup(Burst& burst,
     flows.validator.begin(tables, tables.forwarding.ports[burst.ingress].role == Role::fabric);
     LaneMask followed;
     for (const unsigned lane : lanes) {
-        const FlowCache::PackedEntry* const way =
-            valid_flow(header_in(burst, lane), lane, flows, tables, burst.now_ms);
-        if (way != nullptr) {
+        const FlowCache::PackedEntry* const way = tables.conversations.recall(flows.hash[lane]);
+        if (way != nullptr &&
+            is_valid_flow(*way, header_in(burst, lane), lane, flows, tables, burst.now_ms)) {
             burst.dst_route[lane] = tables.fib.entry(way->entry());
             burst.dst_nexthop[lane] = way->to();
             followed.set(lane);

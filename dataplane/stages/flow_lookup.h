@@ -97,35 +97,31 @@ inline void prefetch_flow(const routing::WireHeader& header,
     flows.capability_version[lane] = tables.fib.version_of_capability(header.destination);
 }
 
-// The lane's entry in the flow cache, or null if it has no valid one. Valid until the cache is used
-// again. The validator must have begun the burst.
-[[nodiscard, gnu::always_inline]] inline const routing::FlowCache::PackedEntry* valid_flow(
+// Whether an entry of the flow cache is valid for the lane. The validator must have begun the
+// burst.
+[[nodiscard, gnu::always_inline]] inline bool is_valid_flow(
+    const routing::FlowCache::PackedEntry& way,
     const routing::WireHeader& header,
     unsigned lane,
     const BurstFlows& flows,
     const CapabilityTables& tables,
     std::uint32_t now_ms) noexcept {
-    const routing::FlowCache::PackedEntry* const way =
-        tables.conversations.recall(flows.hash[lane]);
-    if (way == nullptr) {
-        return nullptr;
-    }
     const std::uint32_t now =
         flows.validator.of({.hash = flows.hash[lane],
                             .capability = &header.destination,
                             .capability_version = flows.capability_version[lane],
-                            .set_version = tables.sets.set_version(way->set()),
+                            .set_version = tables.sets.set_version(way.set()),
                             .strategy = header.strategy(),
-                            .entry_version = tables.fib.version_near(way->entry())});
+                            .entry_version = tables.fib.version_near(way.entry())});
     // Only remote routes expire.
-    if (now != way->validity_tag() ||
-        (way->where() == routing::NextHop::kRemote && !way->to().fresh(now_ms))) [[unlikely]] {
-        return nullptr;
+    if (now != way.validity_tag() ||
+        (way.where() == routing::NextHop::kRemote && !way.to().fresh(now_ms))) [[unlikely]] {
+        return false;
     }
     // A message does not go back to its sender.
-    const bool own = mark_of(header.source) == way->mark() &&
-                     tables.fib.entry(way->entry())->agent == header.source;
-    return own ? nullptr : way;
+    const bool own = mark_of(header.source) == way.mark() &&
+                     tables.fib.entry(way.entry())->agent == header.source;
+    return !own;
 }
 
 // Computes keys and hashes of these anycast lanes, and prefetches their flow cache lines. Call it

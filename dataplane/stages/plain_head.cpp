@@ -38,8 +38,10 @@ bool PlainHead::prepare(const Burst& burst,
         return false;
     }
     const PortView& port = forwarding.ports[egress];
-    if (((forwarding.open_ports & forwarding.direct_ports) >> egress & 1) == 0 ||
-        routing::frame_end(view) - view.message > forwarding.prepared[egress].ipv4_bytes_max) {
+    const routing::HeaderTemplate& usual =
+        forwarding.templates[template_number(egress, routing::Family::ipv4, 0)];
+    if ((forwarding.open_ports >> egress & 1) == 0 || usual.vlan_tag != 0 ||
+        routing::frame_end(view) - view.message > usual.bytes_max) {
         return false;
     }
     const std::uint8_t* const bytes = rte_pktmbuf_mtod(frame, const std::uint8_t*);

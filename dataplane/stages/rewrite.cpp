@@ -58,14 +58,6 @@ routing::Hop hop_of(const Burst& burst,
     return hop;
 }
 
-int common_bits(const routing::IpAddress& a, const routing::IpAddress& b) noexcept {
-    const auto differ = [&](std::size_t at) {
-        return __builtin_bswap64(routing::outer::load<std::uint64_t>(&a.bytes[at]) ^
-                                 routing::outer::load<std::uint64_t>(&b.bytes[at]));
-    };
-    return differ(0) != 0 ? std::countl_zero(differ(0)) : 64 + std::countl_zero(differ(8));
-}
-
 // Sets the source address: the one that the agent sends to, if that is known, and otherwise the
 // nearest one. False: the port has no address of that family.
 bool set_source(routing::Hop& hop, const routing::PortRules& rules, std::uint8_t source) noexcept {
@@ -166,12 +158,6 @@ void rewrite(Burst& burst, const ForwardingState& forwarding) noexcept {
     burst.messages |= messages & done;
     burst.finished |= done;
     burst.live = burst.live - done;
-}
-
-std::size_t nearest_address(std::span<const routing::IpAddress> own,
-                            const routing::IpAddress& to) noexcept {
-    const auto shared_bits = [&to](const routing::IpAddress& ip) { return common_bits(ip, to); };
-    return static_cast<std::size_t>(std::ranges::max_element(own, {}, shared_bits) - own.begin());
 }
 
 std::optional<routing::Hop> hop_to_agent(const PortView& port, const Endpoint& agent) noexcept {

@@ -15,11 +15,6 @@ namespace posthaste::dataplane {
 // reference count 1.
 void rewrite(Burst& burst, const ForwardingState& forwarding) noexcept;
 
-// The place of the first address in `own` that has the longest prefix in common with `to` (RFC
-// 6724, rule 8). There must be one.
-[[nodiscard]] std::size_t nearest_address(std::span<const routing::IpAddress> own,
-                                          const routing::IpAddress& to) noexcept;
-
 // The addresses that rewrite() gives a message to a registered agent. nullopt: the port has none.
 [[nodiscard]] std::optional<routing::Hop> hop_to_agent(const PortView& port,
                                                        const routing::Endpoint& agent) noexcept;

@@ -11,6 +11,8 @@
 #define POSTHASTE_AVX2 __attribute__((target("avx2,bmi,bmi2")))
 #define POSTHASTE_AES __attribute__((target("aes")))
 #define POSTHASTE_AVX2_AES __attribute__((target("avx2,bmi,bmi2,aes")))
+#define POSTHASTE_AVX512 \
+    __attribute__((target("avx2,bmi,bmi2,aes,vaes,avx512f,avx512bw,avx512dq,avx512vl")))
 
 namespace posthaste::routing {
 

@@ -184,6 +184,14 @@ class ProviderRing {
         prefetch_line(first + kWindow - 1);
     }
 
+    // Needs no bucket: it takes the points to be evenly spread, as they nearly are in a small ring.
+    void prefetch_likely_points(std::uint64_t key) const noexcept {
+        const std::uint32_t at = scaled(RingKey(key).position, count_);
+        prefetch_line(words() + at - std::min(at, kWindow));
+        prefetch_line(words() + at);
+        prefetch_line(words() + at + kWindow);
+    }
+
   private:
     [[nodiscard]] static std::size_t starts_for(std::uint32_t bits) noexcept {
         return (std::size_t{1} << bits) + kBucketsAhead;

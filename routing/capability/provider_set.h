@@ -180,6 +180,11 @@ class alignas(64) ProviderSet {
         return number < base_rows_ ? rows_ + number : recent_rows_ + (number - base_rows_);
     }
 
+    // Unlike layer(), it reads only the first cache line.
+    [[nodiscard]] bool differs_from_base() const noexcept {
+        return recent_rows_ != nullptr || removed_ != nullptr;
+    }
+
     [[nodiscard]] bool is_removed(std::uint32_t base_row) const noexcept {
         return has_bit(removed_, base_row);
     }

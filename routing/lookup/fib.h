@@ -342,6 +342,10 @@ class Fib {
         return changes_->read(stripe_key(number));
     }
 
+    void prefetch_version_near(std::uint32_t number) const noexcept {
+        changes_->prefetch(stripe_key(number));
+    }
+
     // The entry that uses this agent slot, or null. The agent slot may have been given to another
     // agent since the caller learnt its number: compare entry->agent.
     [[nodiscard]] const FibEntry* entry_of_slot(std::uint32_t agent_slot) const noexcept {

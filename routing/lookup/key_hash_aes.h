@@ -23,13 +23,18 @@ struct AesKeys {
     __m128i round[KeyHash::kRounds + 1];
 };
 
-[[nodiscard]] POSTHASTE_AES inline std::uint64_t hash_aes(__m128i id,
-                                                          const AesKeys& keys) noexcept {
+// The hash is the first half of the result.
+[[nodiscard]] POSTHASTE_AES inline __m128i aes_rounds(__m128i id, const AesKeys& keys) noexcept {
     __m128i state = _mm_xor_si128(id, keys.round[0]);
     for (std::size_t i = 1; i <= KeyHash::kRounds; ++i) {
         state = _mm_aesenc_si128(state, keys.round[i]);
     }
-    return static_cast<std::uint64_t>(_mm_cvtsi128_si64(state));
+    return state;
+}
+
+[[nodiscard]] POSTHASTE_AES inline std::uint64_t hash_aes(__m128i id,
+                                                          const AesKeys& keys) noexcept {
+    return static_cast<std::uint64_t>(_mm_cvtsi128_si64(aes_rounds(id, keys)));
 }
 
 [[nodiscard]] POSTHASTE_AES inline std::uint64_t hash_aes(const AgentId& id,

@@ -16,6 +16,7 @@
 #include <span>
 
 #include "routing/base/check.h"
+#include "routing/base/prefetch.h"
 
 namespace posthaste::routing {
 
@@ -41,6 +42,8 @@ class VersionStripes {
     }
 
     [[nodiscard]] std::uint32_t count() const noexcept { return 1U << (64U - shift_); }
+
+    void prefetch(std::uint64_t hash) const noexcept { prefetch_line(&versions_[hash >> shift_]); }
 
   private:
     unsigned shift_;

@@ -11,7 +11,9 @@
 #include <set>
 
 #include "dataplane/trace/recording.h"
+#include "routing/lookup/cache_admission.h"
 #include "tests/component/dataplane/fast_path_frames.h"
+#include "tests/component/dataplane/fast_path_widths.h"
 #include "tests/component/dataplane/some_tenants.h"
 #include "tests/component/dataplane/worker_reports.h"
 #include "tests/support/fake_mbuf.h"
@@ -303,17 +305,19 @@ std::vector<std::uint64_t> counts(const Worker& worker) {
     return all;
 }
 
-RingRouterOptions options(bool fast_path) {
-    RingRouterOptions made;
+// `lanes` 0: without the fast path.
+RingRouterOptions options(unsigned lanes, RingRouterOptions made) {
     made.tx_ring = 16;  // so that it fills up when nobody empties it
     made.worker.tx_backlog = 128;
-    made.worker.fast_path = fast_path;
+    made.worker.fast_path = lanes != 0;
+    made.worker.vector_lanes = lanes;
     return made;
 }
 
 class TwoRouters {
   public:
-    TwoRouters() {
+    TwoRouters(unsigned lanes, const RingRouterOptions& tables)
+        : fast(options(lanes, tables)), staged(options(0, {})) {
         for (CapabilityRouter* router : both()) {
             for (std::uint32_t i = 0; i < 30; ++i) {
                 EXPECT_TRUE(router->fib().set(edge_agent(kNeighbours + i), 0));
@@ -394,8 +398,8 @@ class TwoRouters {
         EXPECT_EQ(fast.broken_law(), "");
     }
 
-    CapabilityRouter fast{options(true)};
-    CapabilityRouter staged{options(false)};
+    CapabilityRouter fast;
+    CapabilityRouter staged;
     std::array<std::shared_ptr<const routing::AccessTable>, 2> access{some_tenants(),
                                                                       some_tenants()};
 
@@ -436,14 +440,9 @@ class TwoRouters {
     std::uint32_t expiring_set_ = 0;
 };
 
-}  // namespace
-
-TEST(fast_path, gives_what_the_stages_give) {
-    if (!has_fast_path()) {
-        GTEST_SKIP() << "this CPU has no AVX2 or no AES instructions";
-    }
-    TwoRouters routers;
-    for (std::uint32_t round = 0; round < kRounds && !HasFailure(); ++round) {
+void compare_with_stages(TwoRouters& routers, std::uint32_t rounds) {
+    routing::CacheAdmission admission(routers.fast.fib());
+    for (std::uint32_t round = 0; round < rounds && !testing::Test::HasFailure(); ++round) {
         SCOPED_TRACE("round " + std::to_string(round));
         Draw draw(round);
         ForwardingState state = any_state(draw);
@@ -469,10 +468,12 @@ TEST(fast_path, gives_what_the_stages_give) {
         if (draw.one_in(8)) {
             routers.let_expire(draw.one_in(3) ? 0 : now_ms + draw.below(100));
         }
+        admission.turn(now_ms);
+        admission.warm(agent(round % 64), now_ms);
         std::vector<Arrival> burst(1 + draw.below(draw.one_in(3) ? 4 : kBurstMax));
         std::uint32_t sender = first_sender(draw, ingress, with_rules);
         for (Arrival& arrival : burst) {
-            sender = next_sender(draw, sender, with_rules);
+            sender = round % 5 == 0 ? sender : next_sender(draw, sender, with_rules);
             arrival = any_arrival(draw,
                                   {ingress, state.ports[ingress], routers.backlogs_are_short()},
                                   routers.fast.fib().find(agent(sender)),
@@ -487,7 +488,7 @@ TEST(fast_path, gives_what_the_stages_give) {
             << "port " << port;
         EXPECT_EQ(routers.staged.worker().counters().fast_path[port].taken.read(), 0U);
     }
-    EXPECT_GT(routers.access[0]->ways().used(), 100U);
+    EXPECT_GT(routers.access[0]->ways().used(), rounds / 30);
     for (CapabilityRouter* router : routers.both()) {
         for (std::uint16_t port = 0; port < kPortCount; ++port) {
             do {
@@ -497,3 +498,81 @@ TEST(fast_path, gives_what_the_stages_give) {
         EXPECT_EQ(router->in_use(), 0U);
     }
 }
+
+// The frame with each bit of one byte flipped in turn, and then as it is. Checksums hide no other
+// check: the device says that UDP's is right, and that of IPv4 is made right.
+std::vector<Arrival> with_flipped_bits(const FrameSpec& spec, std::size_t at) {
+    const FrameBytes whole = build(spec);
+    const std::size_t ipv4_at = message_offset(whole) - 28;
+    std::vector<Arrival> burst(9, {whole, {}, RTE_MBUF_F_RX_L4_CKSUM_GOOD});
+    for (unsigned bit = 0; bit < 8; ++bit) {
+        FrameBytes& bytes = burst[bit].bytes;
+        bytes[at] ^= static_cast<std::uint8_t>(1U << bit);
+        if (spec.source_ip.family == routing::Family::ipv4) {
+            routing::outer::store_be16(&bytes[ipv4_at + 10], 0);
+            routing::outer::store_be16(
+                &bytes[ipv4_at + 10],
+                routing::fold_checksum(routing::ones_sum({&bytes[ipv4_at], 20})));
+        }
+    }
+    return burst;
+}
+
+using fast_path_frames = AtEachWidth;
+
+}  // namespace
+
+TEST_P(fast_path_frames, are_what_the_stages_give) {
+    TwoRouters routers(GetParam(), {});
+    compare_with_stages(routers, kRounds);
+}
+
+TEST_P(fast_path_frames, are_the_same_with_a_cache_for_some_routes) {
+    TwoRouters routers(GetParam(), {.table = false, .cache_lines = 16});
+    compare_with_stages(routers, kRounds / 3);
+    EXPECT_GT(routers.fast.worker().lookups().hit_positive.read(), 1'000U);
+    EXPECT_GT(routers.fast.worker().lookups().found.read(), 1'000U);
+}
+
+TEST_P(fast_path_frames, are_the_same_with_rte_hash_alone) {
+    TwoRouters routers(GetParam(), {.table = false});
+    compare_with_stages(routers, kRounds / 3);
+    EXPECT_EQ(routers.fast.worker().lookups().hit_positive.read(), 0U);
+}
+
+TEST_P(fast_path_frames, are_the_same_with_any_bit_of_the_headers_flipped) {
+    TwoRouters routers(GetParam(), {});
+    for (unsigned kind = 0; kind < 8; ++kind) {
+        ForwardingState state = small_world();
+        PortView& port = state.ports[kEdge];
+        FrameSpec spec;
+        spec.destination = agent(kReceiver);
+        spec.tlvs = {200, 1, 1};
+        if ((kind & 1) != 0) {
+            const routing::FibEntry& sender = *routers.fast.fib().find(agent(kReceiverIpv6));
+            spec.source = sender.agent;
+            spec.source_mac = sender.endpoint.mac;
+            spec.source_ip = sender.endpoint.ip;
+            spec.destination_ip = port.rules.ipv6[0];
+        }
+        if ((kind & 2) != 0) {
+            spec.tag = port.rules.vlan = 7;
+        }
+        port.source_check = (kind & 4) != 0 ? SourceCheck::off : SourceCheck::strict;
+        routers.fast.publish(state);
+        routers.staged.publish(state);
+        const Counter& taken = routers.fast.worker().counters().fast_path[kEdge].taken;
+        for (std::size_t at = 0, end = build(spec).size(); at < end && !HasFailure(); ++at) {
+            SCOPED_TRACE("kind " + std::to_string(kind) + ", byte " + std::to_string(at));
+            const std::uint64_t before = taken.read();
+            routers.receive(kEdge, with_flipped_bits(spec, at));
+            routers.expect_alike(true);
+            EXPECT_GT(taken.read(), before);
+        }
+    }
+}
+
+INSTANTIATE_TEST_SUITE_P(lanes,
+                         fast_path_frames,
+                         testing::ValuesIn(kVectorWidths),
+                         testing::PrintToStringParamName());

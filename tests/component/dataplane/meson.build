@@ -1,5 +1,6 @@
 # These run twice: with sanitizers, and in the optimised build.
 fast_path_tests = [
+  'fast_path_requests_test.cpp',
   'fast_path_share_test.cpp',
   'fast_path_test.cpp',
 ]
@@ -40,6 +41,31 @@ test(
     'optimized-dataplane',
     ['silence_test.cpp', fast_path_tests],
     cpp_args: computes,
+    dependencies: [eal_fixture, gtest_main, pipeline, ring_router],
+  ),
+  suite: 'optimized',
+  protocol: 'gtest',
+)
+
+# The steps for AVX-512 on any CPU with AVX2. The linker takes them in place of the real ones.
+emulated_steps = static_library(
+  'vector16-emulated',
+  vector_sources,
+  cpp_args: [
+    '-DPOSTHASTE_LANES=16',
+    '-Wno-psabi',
+    '-include' + meson.project_source_root() / 'tests/support/emulated_avx512.h',
+  ],
+  dependencies: routing,
+  override_options: unoptimized,
+)
+test(
+  'emulated-avx512',
+  executable(
+    'emulated-avx512',
+    ['fast_path_requests_test.cpp', 'fast_path_test.cpp'],
+    cpp_args: '-DPOSTHASTE_EMULATED_AVX512',
+    link_whole: emulated_steps,
     dependencies: [eal_fixture, gtest_main, pipeline, ring_router],
   ),
   suite: 'optimized',

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Routes: the lookup of one id for each lane, in the route cache and then in rte_hash.
+#pragma once
+
+#include <array>
+#include <cstdint>
+
+#include "dataplane/burst/lane_mask.h"
+#include "routing/lookup/fib_index.h"
+#include "routing/lookup/key_hash_aes.h"
+
+namespace posthaste::dataplane {
+
+// One word of each lane.
+struct alignas(64) Column : std::array<std::uint32_t, kBurstMax> {};
+
+struct Routes {
+    // A search reads whole groups, so these are set for the other lanes of a group, too.
+    alignas(64) std::array<const routing::AgentId*, kBurstMax> id;
+    std::array<std::uint64_t, kBurstMax> hash;
+    std::array<const routing::RouteLine*, kBurstMax> line;
+
+    // Of the lanes that are `found`: the NextHop, and the number of the Fib entry.
+    std::array<Column, routing::NextHop::kWords> hop;
+    Column where;
+    Column entry;
+
+    LaneMask found;
+    LaneMask away;    // not in their home line; the line beside it is prefetched
+    LaneMask unread;  // rte_hash has given their entry, which is prefetched
+
+    [[nodiscard]] routing::NextHop next_hop(std::size_t lane) const noexcept {
+        return routing::NextHop::of({hop[0][lane], hop[1][lane], hop[2][lane]}, where[lane]);
+    }
+
+    void set(std::size_t lane, const routing::NextHop& to, std::uint32_t number) noexcept {
+        for (unsigned word = 0; word < hop.size(); ++word) {
+            hop[word][lane] = to.words()[word];
+        }
+        where[lane] = to.where();
+        entry[lane] = number;
+    }
+
+    void copy_first_to(LaneMask lanes) noexcept {
+        for (Column* const column : {&hop[0], &hop[1], &hop[2], &where, &entry}) {
+            column->fill(column->front());
+        }
+        found = lanes;
+    }
+};
+
+// Hashes ids for the route cache. Without a cache, the home of all ids is one empty line.
+struct HomeLines {
+    static constexpr routing::RouteLine kEmpty{};
+
+    explicit HomeLines(const routing::FibIndex& index) noexcept
+        : keys(index.key_hash().key()),
+          homes(index.table() != nullptr ? index.table()->homes()
+                                         : routing::RouteTable::Homes{&kEmpty, 0}) {}
+
+    routing::AesKeys keys;
+    routing::RouteTable::Homes homes;
+};
+
+struct FastBurst;
+
+// For lanes whose id is not in its home line. The first prefetches what the second reads.
+POSTHASTE_AVX2_AES void ask_for_missing(FastBurst& fast, Routes& routes, LaneMask lanes) noexcept;
+POSTHASTE_AVX2_AES void take_missing(FastBurst& fast, Routes& routes) noexcept;
+
+}  // namespace posthaste::dataplane

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The steps of the fast path for tags. They accept what check_tags() accepts. Their lanes are
+// heartbeats, or come from a port that wants tags. Each step prefetches what the next one reads.
+#pragma once
+
+#include "dataplane/fast_path/fast_burst.h"
+#include "routing/identity/tag_batch.h"
+
+namespace posthaste::dataplane {
+
+// For lanes whose sender was found.
+POSTHASTE_AVX2_AES void prefetch_slots(const FastBurst& fast, LaneMask lanes) noexcept;
+POSTHASTE_AVX2_AES void prefetch_keys(FastBurst& fast, LaneMask lanes) noexcept;
+POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,
+                                    LaneMask lanes,
+                                    routing::TagBatch& batch) noexcept;
+
+}  // namespace posthaste::dataplane

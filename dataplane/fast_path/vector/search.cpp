@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Hashes ids, and finds them in their home lines of the route cache.
+#include <atomic>
+
+#include "dataplane/fast_path/vector/steps.h"
+
+namespace posthaste::dataplane::POSTHASTE_WIDTH {
+
+POSTHASTE_VECTOR void hash_ids(const FastBurst& fast, Routes& routes, unsigned count) noexcept {
+    const LaneMask lanes = LaneMask::first(count);
+    std::fill(routes.id.begin() + count, routes.id.begin() + end_of_groups(lanes), routes.id[0]);
+    for (const Group group : Groups(lanes)) {
+        hash_group(fast.lines, group.at(routes.id), routes, group);
+    }
+    for (const Group group : Groups(lanes)) {
+        prefetch_routes(routes, group);
+    }
+}
+
+// As RouteLine::find_here(): a slot's word is read before and after its id and next hop. The fences
+// keep that order, since x86 does not reorder loads. ThreadSanitizer does not know this.
+__attribute__((no_sanitize("thread"))) POSTHASTE_VECTOR void search_lines(Routes& routes,
+                                                                          LaneMask lanes) noexcept {
+    using routing::RouteLine;
+    constexpr std::size_t kHops = offsetof(RouteLine, hop);
+    constexpr std::size_t kEnd = offsetof(RouteLine, word) - 8;  // the words are `c` and `d`
+    LaneMask found;
+    for (const Group group : Groups(lanes)) {
+        const auto own = group.copy(routes.line);
+        const Places<const RouteLine> line{own.data()};
+        const FourWords before = gather(line + kEnd);
+        std::atomic_signal_fence(std::memory_order_acquire);
+        const Flags in_first = are_equal(line, group.at(routes.id));
+        const Flags in_second = are_equal(line + sizeof(routing::AgentId), group.at(routes.id)) &
+                                ((before.d & RouteLine::kNumberMax) != 0);
+        const FourWords hops = gather(line + kHops);
+        // With AVX, an aligned load of 16 bytes is atomic (Intel SDM, volume 3, "Guaranteed Atomic
+        // Operations").
+        const FourWords end = kLanes == 1 ? gather(line + kEnd) : before;
+        group[routes.hop[0]] = in_second ? hops.d : hops.a;
+        group[routes.hop[1]] = in_second ? end.a : hops.b;
+        group[routes.hop[2]] = in_second ? end.b : hops.c;
+        std::atomic_signal_fence(std::memory_order_acquire);
+        const FourWords after = gather(line + kEnd);
+        const Words word = in_second ? before.d : before.c;
+        const Words entry = word & RouteLine::kNumberMax;
+        group[routes.where] = word >> RouteLine::kWhereShift;
+        group[routes.entry] = entry;
+        found |= group.lanes((in_first | in_second) & (entry != 0) &
+                             (word == (in_second ? after.d : after.c)));
+    }
+    routes.found = found & lanes;
+    if constexpr (routing::kUnderThreadSanitizer) {
+        for (const unsigned lane : routes.found) {
+            static_cast<void>(routes.line[lane]->words());  // an acquire that it can see
+        }
+    }
+}
+
+}  // namespace posthaste::dataplane::POSTHASTE_WIDTH

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Accepts the senders that source_check() accepts.
+#include "dataplane/fast_path/vector/steps.h"
+
+namespace posthaste::dataplane::POSTHASTE_WIDTH {
+
+namespace {
+
+// What agrees between a frame and the registration of its sender.
+struct Agreement {
+    LaneMask port;
+    LaneMask addresses;
+};
+
+// The lanes whose sender has an id that nobody can register.
+POSTHASTE_VECTOR_INLINE LaneMask with_reserved_id(const FastBurst& fast, LaneMask lanes) noexcept {
+    static constexpr routing::AgentId kNil{};
+    LaneMask reserved;
+    for (const Group group : Groups(lanes)) {
+        const auto id = group.at(fast.burst.message) + offsetof(routing::WireHeader, source);
+        reserved |= group.lanes(are_equal(id, SamePlace{kNil.bytes.data()}) |
+                                are_equal(id, SamePlace{routing::kRouterId.bytes.data()}));
+    }
+    return reserved;
+}
+
+// For senders whose addresses do not fit into a next hop.
+POSTHASTE_VECTOR Agreement compare_hosts(const FastBurst& fast, LaneMask lanes) noexcept {
+    Endpoints hosts;
+    find_hosts(fast.tables.fib, fast.senders, lanes, lanes, hosts);
+    LaneMask same_port;
+    LaneMask same_ip;
+    LaneMask same_mac;
+    LaneMask with_adjacency;
+    for (const Group group : Groups(lanes)) {
+        const EndpointFields host = fields_of(group.at(hosts));
+        if (group.bits(fast.ipv6) != 0) {
+            const auto source = group.at(fast.burst.message) - kIpv6Before + outer::kIpv6Source;
+            same_ip |= group.lanes((host.family == std::uint32_t(routing::Family::ipv6)) &
+                                   are_equal(group.at(hosts), source)) &
+                       fast.ipv6;
+        }
+        if (group.bits(fast.ipv6) != Group::kAll) {
+            same_ip |= group.lanes((host.family == std::uint32_t(routing::Family::ipv4)) &
+                                   (gather(group.at(hosts)).a == group[fast.source_ipv4])) -
+                       fast.ipv6;
+        }
+        same_port |= group.lanes(host.port == std::uint32_t{fast.burst.ingress});
+        same_mac |= group.lanes((host.mac == group[fast.source_mac]) &
+                                (host.mac_end == group[fast.source_mac_end]));
+        with_adjacency |= group.lanes(host.adjacency != std::uint32_t{routing::kNoAdjacency});
+    }
+    same_mac = same_mac - with_adjacency;
+    for (const unsigned lane : with_adjacency) {
+        const routing::Mac* const known = fast.forwarding.mac_of(*hosts[lane]);
+        if (known == nullptr || outer::same_mac(fast.start[lane] + outer::kMacSource, *known)) {
+            same_mac.set(lane);
+        }
+    }
+    return {same_port & lanes, same_ip & same_mac & lanes};
+}
+
+}  // namespace
+
+// Heartbeats are checked strictly on every port.
+POSTHASTE_VECTOR void check_senders(FastBurst& fast) noexcept {
+    using routing::NextHop;
+    const Routes& routes = fast.senders;
+    const LaneMask lanes = fast.checks_sources() ? fast.open : fast.open & fast.heartbeats;
+    const LaneMask found = lanes & routes.found;
+    const std::uint32_t port = fast.burst.ingress <= NextHop::kPortMax ? fast.burst.ingress : ~0U;
+    Agreement same;
+    LaneMask hosts;
+    for (const Group group : Groups(found)) {
+        same.port |= group.lanes(group[routes.where] == port);
+        hosts |= group.lanes(group[routes.where] == NextHop::kHost);
+        if (group.bits(fast.ipv6) != Group::kAll) {
+            same.addresses |=
+                group.lanes((group[routes.hop[0]] == group[fast.source_ipv4]) &
+                            (group[routes.hop[1]] == group[fast.source_mac]) &
+                            ((group[routes.hop[2]] & 0xffff) == group[fast.source_mac_end]));
+        }
+    }
+    same.addresses = same.addresses - fast.ipv6 - hosts;
+    if ((hosts & found).any()) {
+        const Agreement of_hosts = compare_hosts(fast, hosts & found);
+        same = {same.port | of_hosts.port, same.addresses | of_hosts.addresses};
+    }
+    const LaneMask strict = fast.port.source_check == SourceCheck::port ? fast.heartbeats : lanes;
+    fast.leave((lanes - (found & same.port)) | (strict - same.addresses) |
+                   with_reserved_id(fast, fast.open - lanes),
+               SlowReason::sender);
+}
+
+}  // namespace posthaste::dataplane::POSTHASTE_WIDTH

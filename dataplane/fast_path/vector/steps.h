@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The VectorSteps of one width, and what several of them use.
+#pragma once
+
+#include "dataplane/fast_path/vector/words.h"
+
+namespace posthaste::dataplane::POSTHASTE_WIDTH {
+
+namespace outer = routing::outer;
+
+POSTHASTE_VECTOR void check_headers(FastBurst& fast) noexcept;
+POSTHASTE_VECTOR void verify_checksums(FastBurst& fast, LaneMask lanes) noexcept;
+POSTHASTE_VECTOR void hash_ids(const FastBurst& fast, Routes& routes, unsigned count) noexcept;
+POSTHASTE_VECTOR void search_lines(Routes& routes, LaneMask lanes) noexcept;
+POSTHASTE_VECTOR void search_rings(RingSearches& searches) noexcept;
+POSTHASTE_VECTOR void check_senders(FastBurst& fast) noexcept;
+POSTHASTE_VECTOR LaneMask rewrite(FastBurst& fast, LaneMask lanes) noexcept;
+
+// How far headers lie before the message header.
+inline constexpr std::ptrdiff_t kIpv4Before = outer::kIpv4Bytes + outer::kUdpBytes;
+inline constexpr std::ptrdiff_t kIpv6Before = outer::kIpv6Bytes + outer::kUdpBytes;
+inline constexpr std::ptrdiff_t kUdpLengthBefore = outer::kUdpBytes - outer::kUdpLength;
+
+// Sets hash and home line of the ids of a group.
+template <typename At>
+POSTHASTE_VECTOR_INLINE void hash_group(const HomeLines& lines,
+                                        const At& ids,
+                                        Routes& routes,
+                                        Group group) noexcept {
+#if POSTHASTE_LANES == 1
+    routes.hash[group.first] = routing::hash_aes(routing::load_128(ids(0)), lines.keys);
+    routes.line[group.first] = lines.homes.of(routes.hash[group.first]);
+#else
+    const auto count = Register(RegisterLongs{} + lines.homes.count);
+    const auto start = reinterpret_cast<std::uintptr_t>(lines.homes.lines);
+    for (unsigned lane = 0; lane < kLanes; lane += kPointers) {
+        const auto even = [&](unsigned part) { return routing::load_128(ids(lane + 2 * part)); };
+        const auto odd = [&](unsigned part) { return routing::load_128(ids(lane + 2 * part + 1)); };
+        const auto hashes = RegisterLongs(POSTHASTE_INTRINSIC(unpacklo_epi64)(
+            hash_parts(even, lines.keys), hash_parts(odd, lines.keys)));
+        const auto scaled =
+            RegisterLongs(POSTHASTE_INTRINSIC(mul_epu32)(Register(hashes >> 32), count));
+        const RegisterLongs homes = start + (scaled >> 32) * sizeof(routing::RouteLine);
+        std::memcpy(&routes.hash[group.first + lane], &hashes, sizeof hashes);
+        pointers_at(routes.line, group.first + lane) = homes;
+    }
+#endif
+}
+
+POSTHASTE_VECTOR_INLINE void prefetch_routes(const Routes& routes, Group group) noexcept {
+    for (unsigned lane = 0; lane < kLanes; ++lane) {
+        routing::prefetch_line(routes.line[group.first + lane]);
+    }
+}
+
+// An Endpoint for each lane. Each has two more bytes behind it.
+using Endpoints = std::array<const routing::Endpoint*, kBurstMax>;
+
+// Gives all groups of `lanes` an endpoint that can be read, and `hosts` that of their route.
+POSTHASTE_VECTOR_INLINE void find_hosts(const routing::Fib& fib,
+                                        const Routes& routes,
+                                        LaneMask lanes,
+                                        LaneMask hosts,
+                                        Endpoints& found) noexcept {
+    static constexpr PreparedPath kNowhere{};
+    for (const Group group : Groups(lanes)) {
+        std::fill_n(&found[group.first], kLanes, &kNowhere.endpoint);
+    }
+    for (const unsigned lane : hosts) {
+        found[lane] = &fib.host_of(routes.next_hop(lane), routes.entry[lane]);
+        routing::prefetch_line(found[lane]);
+    }
+}
+
+// The fields of endpoints behind the bytes of their IP address.
+struct EndpointFields {
+    Words family, source, udp_port, mac, mac_end, port, adjacency;
+};
+
+POSTHASTE_VECTOR_INLINE EndpointFields fields_of(Places<const routing::Endpoint> places) noexcept {
+    using routing::Endpoint;
+    static_assert(offsetof(Endpoint, source) == 17 && offsetof(Endpoint, udp_port) == 18 &&
+                  offsetof(Endpoint, mac) == 20 && offsetof(Endpoint, port) == 26 &&
+                  offsetof(Endpoint, adjacency) == 28);
+    const auto [a, b, c, d] = gather(places + offsetof(routing::IpAddress, family));
+    return {a & 0xff, a >> 8 & 0xff, a >> 16, b, c & 0xffff, c >> 16, d & 0xffff};
+}
+
+}  // namespace posthaste::dataplane::POSTHASTE_WIDTH

@@ -1,0 +1,326 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Words: 32 bits of each frame of a group, in memory order. The operators of C++ work on all of
+// them at once. A comparison gives Flags, which are for `&`, `|`, `!` and `?:`.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <type_traits>
+
+#include "dataplane/fast_path/fast_burst.h"
+#include "dataplane/fast_path/vector/instructions.h"
+
+namespace posthaste::dataplane::POSTHASTE_WIDTH {
+
+#if POSTHASTE_LANES == 1
+using Words = std::uint32_t;
+using Flags = int;
+using Pointers = std::uint64_t __attribute__((may_alias));
+#else
+using Words = RegisterWords;
+using Flags = std::int32_t __attribute__((vector_size(sizeof(Words))));
+using Pointers = std::uint64_t __attribute__((vector_size(sizeof(Words)), may_alias, aligned(8)));
+#endif
+
+inline constexpr unsigned kPointers = sizeof(Pointers) / sizeof(void*);
+
+// The pointers of kPointers lanes, as numbers.
+template <typename T>
+POSTHASTE_VECTOR_INLINE Pointers& pointers_at(std::array<T*, kBurstMax>& all,
+                                              std::size_t lane) noexcept {
+    return *reinterpret_cast<Pointers*>(&all[lane]);
+}
+
+// `one` in the lanes that have a bit, and `other` in the others.
+POSTHASTE_VECTOR_INLINE Pointers select(std::uint32_t bits,
+                                        Pointers one,
+                                        std::uintptr_t other) noexcept {
+    static constexpr std::uint64_t kBits[] = {1, 2, 4, 8, 16, 32, 64, 128};
+    const Pointers own = *reinterpret_cast<const Pointers*>(kBits);
+    return (own & bits) == 0 ? Pointers{} + other : one;
+}
+
+// Sixteen bytes of each frame.
+struct FourWords {
+    Words a, b, c, d;
+};
+
+POSTHASTE_VECTOR_INLINE Words each(std::uint32_t value) noexcept {
+    return Words{} + value;
+}
+
+// The same 16 bytes for each frame.
+POSTHASTE_VECTOR_INLINE FourWords broadcast(const std::uint8_t* bytes) noexcept {
+    constexpr auto word_at = routing::outer::load<std::uint32_t>;
+    return {each(word_at(bytes)),
+            each(word_at(bytes + 4)),
+            each(word_at(bytes + 8)),
+            each(word_at(bytes + 12))};
+}
+
+// Within each part: word n of register m becomes word m of register n.
+POSTHASTE_VECTOR_INLINE void transpose(Register (&rows)[4]) noexcept {
+    const Register low_01 = POSTHASTE_INTRINSIC(unpacklo_epi32)(rows[0], rows[1]);
+    const Register low_23 = POSTHASTE_INTRINSIC(unpacklo_epi32)(rows[2], rows[3]);
+    const Register high_01 = POSTHASTE_INTRINSIC(unpackhi_epi32)(rows[0], rows[1]);
+    const Register high_23 = POSTHASTE_INTRINSIC(unpackhi_epi32)(rows[2], rows[3]);
+    rows[0] = POSTHASTE_INTRINSIC(unpacklo_epi64)(low_01, low_23);
+    rows[1] = POSTHASTE_INTRINSIC(unpackhi_epi64)(low_01, low_23);
+    rows[2] = POSTHASTE_INTRINSIC(unpacklo_epi64)(high_01, high_23);
+    rows[3] = POSTHASTE_INTRINSIC(unpackhi_epi64)(high_01, high_23);
+}
+
+// Bytes that each frame of a group has a pointer to, or near to.
+template <typename T>
+struct Places {
+    using Byte = std::conditional_t<std::is_const_v<T>, const std::uint8_t, std::uint8_t>;
+
+    T* const* pointers;
+    std::ptrdiff_t offset = 0;
+
+    [[nodiscard, gnu::always_inline]] Byte* operator()(unsigned lane) const noexcept {
+        return reinterpret_cast<Byte*>(pointers[lane]) + offset;
+    }
+
+    [[nodiscard, gnu::always_inline]] Places operator+(std::ptrdiff_t more) const noexcept {
+        return {pointers, offset + more};
+    }
+
+    [[nodiscard, gnu::always_inline]] Places operator-(std::ptrdiff_t less) const noexcept {
+        return {pointers, offset - less};
+    }
+};
+
+// The same bytes for each frame.
+struct SamePlace {
+    const std::uint8_t* bytes;
+
+    [[nodiscard]] const std::uint8_t* operator()(unsigned) const noexcept { return bytes; }
+};
+
+#if POSTHASTE_LANES == 1
+
+// Reads 16 bytes at at(lane), for each lane of a group.
+template <typename At>
+POSTHASTE_VECTOR_INLINE FourWords gather(const At& at) noexcept {
+    return broadcast(at(0));
+}
+
+template <typename At>
+POSTHASTE_VECTOR_INLINE void scatter(const At& at, const FourWords& words) noexcept {
+    using Four = Words __attribute__((vector_size(16)));
+    routing::outer::store(at(0), Four{words.a, words.b, words.c, words.d});
+}
+
+// Compares 16 bytes at two places.
+template <typename One, typename Other>
+POSTHASTE_VECTOR_INLINE Flags are_equal(const One& one, const Other& other) noexcept {
+    return routing::same_128(routing::load_128(one(0)), routing::load_128(other(0)));
+}
+
+// A bit for each lane, and back.
+POSTHASTE_VECTOR_INLINE std::uint32_t bits_of(Flags flags) noexcept {
+    return static_cast<std::uint32_t>(flags);
+}
+
+POSTHASTE_VECTOR_INLINE Flags flags_of(std::uint32_t bits) noexcept {
+    return static_cast<Flags>(bits & 1);
+}
+
+// Stores the lower halves of the words that have a flag.
+POSTHASTE_VECTOR_INLINE void store_shorts(std::uint16_t* to, Words words, Flags where) noexcept {
+    *to = where != 0 ? static_cast<std::uint16_t>(words) : *to;
+}
+
+// Adds up the words of the register of(lane), for each lane.
+template <typename Of>
+POSTHASTE_VECTOR_INLINE Words totals(const Of& of) noexcept {
+    const RegisterWords eight = of(0);
+    const auto four = __builtin_shufflevector(eight, eight, 0, 1, 2, 3) +
+                      __builtin_shufflevector(eight, eight, 4, 5, 6, 7);
+    const auto two = four + __builtin_shufflevector(four, four, 2, 3, 0, 1);
+    return two[0] + two[1];
+}
+
+#else
+
+// The bytes of the lanes `row`, `row` + 4 and so on.
+template <typename At>
+POSTHASTE_VECTOR_INLINE Register row_of(const At& at, unsigned row) noexcept {
+    return join([&](unsigned part)
+                    POSTHASTE_VECTOR_LAMBDA { return routing::load_128(at(row + 4 * part)); });
+}
+
+template <typename At>
+POSTHASTE_VECTOR_INLINE FourWords gather(const At& at) noexcept {
+    Register rows[] = {row_of(at, 0), row_of(at, 1), row_of(at, 2), row_of(at, 3)};
+    transpose(rows);
+    return {Words(rows[0]), Words(rows[1]), Words(rows[2]), Words(rows[3])};
+}
+
+template <typename At>
+POSTHASTE_VECTOR_INLINE void scatter(const At& at, const FourWords& words) noexcept {
+    Register rows[] = {Register(words.a), Register(words.b), Register(words.c), Register(words.d)};
+    transpose(rows);
+    for (unsigned row = 0; row < 4; ++row) {
+        split(rows[row], [&](unsigned part, __m128i bytes) POSTHASTE_VECTOR_LAMBDA {
+            _mm_storeu_si128(reinterpret_cast<__m128i*>(at(row + 4 * part)), bytes);
+        });
+    }
+}
+
+// Packing saturates, so a difference stays one. It takes fewer instructions than a transposition.
+template <typename One, typename Other>
+POSTHASTE_VECTOR_INLINE Flags are_equal(const One& one, const Other& other) noexcept {
+    Register rows[4];
+    for (unsigned row = 0; row < 4; ++row) {
+        rows[row] = row_of(one, row) ^ row_of(other, row);
+    }
+    const Register first = POSTHASTE_INTRINSIC(packs_epi32)(rows[0], rows[1]);
+    const Register second = POSTHASTE_INTRINSIC(packs_epi32)(rows[2], rows[3]);
+    return Words(POSTHASTE_INTRINSIC(packs_epi16)(first, second)) == 0;
+}
+
+POSTHASTE_VECTOR_INLINE std::uint32_t bits_of(Flags flags) noexcept {
+    return sign_bits(Register(flags));
+}
+
+POSTHASTE_VECTOR_INLINE Flags flags_of(std::uint32_t bits) noexcept {
+    Words own{};
+    for (unsigned lane = 0; lane < kLanes; ++lane) {
+        own[lane] = 1U << lane;
+    }
+    return (own & bits) == own;
+}
+
+POSTHASTE_VECTOR_INLINE void store_shorts(std::uint16_t* to, Words words, Flags where) noexcept {
+    using Shorts = std::uint16_t __attribute__((vector_size(2 * kLanes), aligned(2)));
+    Shorts* const all = reinterpret_cast<Shorts*>(to);
+    *all ^=
+        (*all ^ __builtin_convertvector(words, Shorts)) & __builtin_convertvector(where, Shorts);
+}
+
+template <typename Of>
+POSTHASTE_VECTOR_INLINE Words totals(const Of& of) noexcept {
+    __m128i fours[kParts];
+#pragma GCC unroll 1
+    for (unsigned part = 0; part < kParts; ++part) {
+        Register rows[] = {Register(of(4 * part)),
+                           Register(of(4 * part + 1)),
+                           Register(of(4 * part + 2)),
+                           Register(of(4 * part + 3))};
+        transpose(rows);
+        __m128i four{};
+        split(Register(Words(rows[0]) + Words(rows[1]) + Words(rows[2]) + Words(rows[3])),
+              [&](unsigned, __m128i sums) { four = _mm_add_epi32(four, sums); });
+        fours[part] = four;
+    }
+    return Words(join([&](unsigned part) { return fours[part]; }));
+}
+
+#endif
+
+// Ones-complement sums (RFC 1071), as in routing/frame/outer_layout.h.
+POSTHASTE_VECTOR_INLINE Words halves(Words words) noexcept {
+    return (words & 0xffff) + (words >> 16);
+}
+
+POSTHASTE_VECTOR_INLINE Words halves(const FourWords& words) noexcept {
+    return halves(words.a) + halves(words.b) + halves(words.c) + halves(words.d);
+}
+
+POSTHASTE_VECTOR_INLINE Words fold(Words sum) noexcept {
+    return halves(halves(sum));
+}
+
+// The big-endian number in the first two bytes, and that in the last two.
+POSTHASTE_VECTOR_INLINE Words first_be16(Words words) noexcept {
+    return (words << 8 & 0xff00) | (words >> 8 & 0xff);
+}
+
+POSTHASTE_VECTOR_INLINE Words last_be16(Words words) noexcept {
+    return (words >> 8 & 0xff00) | words >> 24;
+}
+
+// For values below 2^31. AVX2 compares only signed numbers.
+POSTHASTE_VECTOR_INLINE Flags is_above(Words one, Words other) noexcept {
+    return Flags(one) > Flags(other);
+}
+
+// kLanes lanes in a row.
+struct Group {
+    static constexpr std::uint32_t kAll = (1U << kLanes) - 1;
+
+    std::size_t first;
+
+    POSTHASTE_VECTOR_INLINE Words& operator[](Column& column) const noexcept {
+        return *reinterpret_cast<Words*>(&column[first]);
+    }
+
+    POSTHASTE_VECTOR_INLINE Words operator[](const Column& column) const noexcept {
+        return *reinterpret_cast<const Words*>(&column[first]);
+    }
+
+    template <typename T>
+    [[nodiscard]] Places<T> at(const std::array<T*, kBurstMax>& pointers) const noexcept {
+        return {&pointers[first]};
+    }
+
+    // A copy stays in registers across fences and stores.
+    template <typename T>
+    [[nodiscard]] POSTHASTE_VECTOR_INLINE std::array<T*, kLanes> copy(
+        const std::array<T*, kBurstMax>& pointers) const noexcept {
+        std::array<T*, kLanes> own;
+#pragma GCC unroll 16
+        for (unsigned lane = 0; lane < kLanes; ++lane) {
+            own[lane] = pointers[first + lane];
+        }
+        return own;
+    }
+
+    [[nodiscard]] std::uint32_t bits(LaneMask lanes) const noexcept {
+        return lanes.bits() >> first & kAll;
+    }
+
+    [[nodiscard]] POSTHASTE_VECTOR_INLINE Flags flags(LaneMask lanes) const noexcept {
+        return flags_of(bits(lanes));
+    }
+
+    [[nodiscard]] POSTHASTE_VECTOR_INLINE LaneMask lanes(Flags flags) const noexcept {
+        return LaneMask(std::uint64_t{bits_of(flags)} << first);
+    }
+};
+
+// The groups that have any of these lanes, for a loop.
+class Groups {
+  public:
+    explicit Groups(LaneMask lanes) noexcept : left_(lanes.bits() & kAllLanes) {}
+
+    [[nodiscard]] Groups begin() const noexcept { return *this; }
+
+    [[nodiscard]] static Groups end() noexcept { return Groups(LaneMask()); }
+
+    Group operator*() const noexcept {
+        return {kLanes == 1 ? 0 : static_cast<unsigned>(std::countr_zero(left_)) / kLanes * kLanes};
+    }
+
+    void operator++() noexcept { left_ &= ~(std::uint64_t{Group::kAll} << (**this).first); }
+
+    friend bool operator==(Groups, Groups) = default;
+
+  private:
+    // The width 1 serves only bursts of one frame. So the compiler removes its loops.
+    static constexpr std::uint64_t kAllLanes = kLanes == 1 ? 1 : ~std::uint64_t{0};
+
+    std::uint64_t left_;
+};
+
+// The end of the last group that has any of these lanes. There must be one.
+[[nodiscard]] inline unsigned end_of_groups(LaneMask lanes) noexcept {
+    return kLanes == 1 ? 1
+                       : (static_cast<unsigned>(std::bit_width(lanes.bits())) + kLanes - 1) /
+                             kLanes * kLanes;
+}
+
+}  // namespace posthaste::dataplane::POSTHASTE_WIDTH
