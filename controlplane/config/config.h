@@ -97,7 +97,7 @@ struct LookupConfig {   // [lookup]
     std::optional<std::uint32_t> cache_kb = 1'024;  // for each worker, 0: none; not set: auto
     std::uint32_t local_ttl_ms = 60'000;
     std::uint32_t remote_ttl_ms = 30'000;
-    std::uint32_t negative_ttl_ms = 1'000;
+    std::uint32_t negative_ttl_ms = 2'000;
 
     friend bool operator==(const LookupConfig&, const LookupConfig&) = default;
 };

@@ -92,7 +92,7 @@ def test_how_long_caches_keep_answers_is_read_again_but_their_size_is_not(lab, s
     router.configure([port("edge1", "edge", EDGE), ("lookup", keys)])
     changes = router.command("reload")["changes"]
     assert changes == ["[lookup] local_ttl_ms: 60000 -> 0", "[lookup] remote_ttl_ms: 30000 -> 0",
-                       "[lookup] negative_ttl_ms: 1000 -> 0"]
+                       "[lookup] negative_ttl_ms: 2000 -> 0"]
     sender.send(receiver.id, b"looked up anew")
     assert receiver.receive(2.0) is not None
     keys["cache_kb"] = 128

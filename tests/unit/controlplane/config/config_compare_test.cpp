@@ -48,7 +48,7 @@ TEST(compare_configs, reloadable_keys_are_changes_with_both_values) {
               (Lines{
                   "[system] log_level: info -> debug",
                   "[agents] lease_max_ms: 3600000 -> 60000",
-                  "[lookup] negative_ttl_ms: 1000 -> 0",
+                  "[lookup] negative_ttl_ms: 2000 -> 0",
                   "[port edge0] gateway: (not set) -> 10.0.0.254",
               }));
 }
