@@ -132,7 +132,7 @@ void FastPath::run(Burst& burst, const CapabilityTables& tables) noexcept {
 
     burst.fast = burst.finished = burst.messages | burst.heartbeats;
     burst.live = burst.live - burst.fast;
-    if (burst.fast.any()) {
+    if (burst.fast.any() || fast.ids_cached != 0) {
         resolver_.count_cached(fast.ids_cached);
         resolver_.counters().local.add((burst.messages - fast.to_routers).count());
         resolver_.counters().remote.add(fast.to_routers.count());

@@ -18,7 +18,7 @@ void Resolver::ask_hash(const FibIndex& index,
                         std::uint32_t* numbers) noexcept {
     const std::size_t found = index.lookup_authority(ids, hashes, numbers);
     counters_.hash_lookups.add(ids.size());
-    count_uncached(found, ids.size() - found);
+    count_uncached(found, 0);  // the stages ask again for an id that the fast path does not find
     if (index.caches_some()) {
         for (std::size_t i = 0; i < ids.size() && miss_count_ < kMissesMax; ++i) {
             misses_[miss_count_] = *ids[i];
@@ -64,7 +64,6 @@ void Resolver::resolve_by(const FibIndex& index,
                           NextHop* hops) noexcept {
     using Hashes = RouteTable::Hashes;
     const std::size_t uncached_before = uncached_;
-    const std::uint64_t unknown_before = counters_.unknown.read();
     std::uint32_t unknown = 0;  // as wide as the numbers, so that the loop is vectorised
     std::array<std::uint64_t, kChunk> own_hashes;
     std::array<std::uint32_t, kChunk> numbers;
@@ -81,8 +80,7 @@ void Resolver::resolve_by(const FibIndex& index,
             unknown += numbers[i] == 0 ? 1 : 0;
         }
     }
-    // A full table knows most unknown ids without rte_hash. ask_hash() has counted the others.
-    count_uncached(0, unknown - (counters_.unknown.read() - unknown_before));
+    count_uncached(0, unknown);
     count_cached(agents.size() - (uncached_ - uncached_before));
 }
 
@@ -92,6 +90,7 @@ const FibEntry* Resolver::resolve(const AgentId& agent) noexcept {
     std::uint32_t number = index.lookup_cached(agent, hash);
     if (number == RouteTable::kInOverflow) {
         ask_hash(index, std::array{&agent}, &hash, &number);
+        count_uncached(0, number == 0 ? 1 : 0);
     } else if (number == RouteTable::kNone) {
         count_uncached(0, 1);
     } else {

@@ -572,6 +572,15 @@ TEST_P(fast_path_frames, are_the_same_with_any_bit_of_the_headers_flipped) {
     }
 }
 
+TEST_P(fast_path_frames, to_an_unknown_id_count_once_without_a_cache) {
+    CapabilityRouter router(options(GetParam(), {.table = false}));
+    FrameSpec spec;
+    spec.destination = agent(kUnknown);
+    router.arrive(kEdge, build(spec));
+    router.turn();
+    EXPECT_EQ(router.worker().lookups().unknown.read(), 1U);
+}
+
 INSTANTIATE_TEST_SUITE_P(lanes,
                          fast_path_frames,
                          testing::ValuesIn(kVectorWidths),
