@@ -99,7 +99,7 @@ std::string too_many_xdp_queues(const DeviceString& device, unsigned queues) {
     }
     const std::string interface = device.value("iface").value_or("");
     const unsigned combined = queues_of_interface(interface).combined;
-    if (queues <= combined) {
+    if (queues <= combined || if_nametoindex(interface.c_str()) == 0) {
         return {};
     }
     return "queues = " + std::to_string(queues) + " is more than the combined queues of " +
