@@ -47,7 +47,8 @@ std::uint64_t turn_ip_header(std::uint8_t* message, bool ipv6, std::uint16_t udp
     std::uint8_t* const ip = udp - outer::kIpv6Bytes;
     const std::uint8_t dscp = outer::traffic_class_of(ip, routing::Family::ipv6) & outer::kDscpBits;
     outer::write_ipv6(ip, &addresses[16], &addresses[0], udp_bytes, dscp);
-    return outer::memory_sum(udp - 32, 24);
+    const auto words = outer::load<std::array<std::uint64_t, 3>>(udp - 32);
+    return outer::halves(outer::add_words(outer::add_words(words[0], words[1]), words[2]));
 }
 
 // Writes the same bytes as answer_in_place(). `told` may be null. Returns the length of the
@@ -96,10 +97,7 @@ std::uint32_t write_ack(std::uint8_t* frame,
 
 }  // namespace
 
-LaneMask answer_heartbeats(FastBurst& fast,
-                           LaneMask lanes,
-
-                           routing::Fib& fib) noexcept {
+LaneMask answer_heartbeats(FastBurst& fast, LaneMask lanes, routing::Fib& fib) noexcept {
     const bool has_room = (fast.ports_with_room >> fast.burst.ingress & 1) != 0;
     if (!has_room || fast.forwarding.has_news_for_heartbeats())
         [[unlikely]] {  // acks have TLVs then

@@ -10,7 +10,6 @@ namespace posthaste::dataplane {
 // Returns them, or leaves all to the stages.
 [[nodiscard]] LaneMask answer_heartbeats(FastBurst& fast,
                                          LaneMask lanes,
-
                                          routing::Fib& fib) noexcept;
 
 }  // namespace posthaste::dataplane

@@ -214,9 +214,10 @@ class Egress {
         const bool has_gaps = kLanes > 1 && lanes != LaneMask::first(end);
         for (std::size_t lane = 0; has_gaps && lane < end; lane += kPointers) {
             const auto bits = static_cast<std::uint32_t>(lanes.bits() >> lane);
-            pointers_at(some_starts, lane) = select(bits, pointers_at(fast_.start, lane), nowhere);
-            pointers_at(some_messages, lane) =
-                select(bits, pointers_at(burst_.message, lane), nowhere + 64);
+            store_pointers(&some_starts[lane],
+                           select(bits, load_pointers(&fast_.start[lane]), nowhere));
+            store_pointers(&some_messages[lane],
+                           select(bits, load_pointers(&burst_.message[lane]), nowhere + 64));
         }
         const auto& starts = has_gaps ? some_starts : fast_.start;
         const auto& messages = has_gaps ? some_messages : burst_.message;

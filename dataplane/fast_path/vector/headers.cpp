@@ -226,7 +226,7 @@ POSTHASTE_VECTOR_INLINE void read_buffers(FastBurst& fast) noexcept {
 POSTHASTE_VECTOR_INLINE void hash_senders(FastBurst& fast, Group group) noexcept {
     constexpr std::size_t kSource = offsetof(WireHeader, source);
     for (std::size_t lane = group.first; lane < group.first + kLanes; lane += kPointers) {
-        pointers_at(fast.senders.id, lane) = pointers_at(fast.burst.message, lane) + kSource;
+        store_pointers(&fast.senders.id[lane], load_pointers(&fast.burst.message[lane]) + kSource);
     }
     hash_group(fast.lines, group.at(fast.burst.message) + kSource, fast.senders, group);
 }
@@ -255,17 +255,18 @@ POSTHASTE_VECTOR_INLINE LaneMask hash_destinations(FastBurst& fast,
     const auto key = [&](unsigned lane) { return fast.keys[group.first + lane].data(); };
     scatter(key, {a, b | (c & added & 0x20) << 18, c | added, d});
     for (unsigned lane = 0; lane < kLanes; lane += kPointers) {
-        pointers_at(fast.destinations.id, group.first + lane) =
-            reinterpret_cast<std::uintptr_t>(key(lane)) +
-            *reinterpret_cast<const Pointers*>(kOffsets);
+        store_pointers(&fast.destinations.id[group.first + lane],
+                       reinterpret_cast<std::uintptr_t>(key(lane)) + load_pointers(kOffsets));
     }
     const std::uint32_t wanted = fast.finds_capabilities ? Group::kAll : bits_of(added == 0);
     if (wanted != 0) {
         hash_group(fast.lines, key, fast.destinations, group);
         for (unsigned lane = 0; wanted != Group::kAll && lane < kLanes; lane += kPointers) {
-            Pointers& lines = pointers_at(fast.destinations.line, group.first + lane);
-            lines =
-                select(wanted >> lane, lines, reinterpret_cast<std::uintptr_t>(&HomeLines::kEmpty));
+            void* const lines = &fast.destinations.line[group.first + lane];
+            store_pointers(lines,
+                           select(wanted >> lane,
+                                  load_pointers(lines),
+                                  reinterpret_cast<std::uintptr_t>(&HomeLines::kEmpty)));
         }
         hashed = true;
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// All that differs between the widths of the fast path. The build defines POSTHASTE_LANES as the
+// What differs between AVX2 and AVX-512 in the fast path. The build defines POSTHASTE_LANES as the
 // number of frames in a vector: 16 (AVX-512), 8 (AVX2) or 1 (ordinary registers).
 //
 // Functions name their instruction set, and the compiler's flags do not. Otherwise the linker might

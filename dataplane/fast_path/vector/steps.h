@@ -42,7 +42,7 @@ POSTHASTE_VECTOR_INLINE void hash_group(const HomeLines& lines,
             RegisterLongs(POSTHASTE_INTRINSIC(mul_epu32)(Register(hashes >> 32), count));
         const RegisterLongs homes = start + (scaled >> 32) * sizeof(routing::RouteLine);
         std::memcpy(&routes.hash[group.first + lane], &hashes, sizeof hashes);
-        pointers_at(routes.line, group.first + lane) = homes;
+        store_pointers(&routes.line[group.first + lane], homes);
     }
 #endif
 }

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <cstring>
 #include <type_traits>
 
 #include "dataplane/fast_path/fast_burst.h"
@@ -16,20 +17,24 @@ namespace posthaste::dataplane::POSTHASTE_WIDTH {
 #if POSTHASTE_LANES == 1
 using Words = std::uint32_t;
 using Flags = int;
-using Pointers = std::uint64_t __attribute__((may_alias));
+using Pointers = std::uint64_t;
 #else
 using Words = RegisterWords;
 using Flags = std::int32_t __attribute__((vector_size(sizeof(Words))));
-using Pointers = std::uint64_t __attribute__((vector_size(sizeof(Words)), may_alias, aligned(8)));
+using Pointers = RegisterLongs;
 #endif
 
 inline constexpr unsigned kPointers = sizeof(Pointers) / sizeof(void*);
 
-// The pointers of kPointers lanes, as numbers.
-template <typename T>
-POSTHASTE_VECTOR_INLINE Pointers& pointers_at(std::array<T*, kBurstMax>& all,
-                                              std::size_t lane) noexcept {
-    return *reinterpret_cast<Pointers*>(&all[lane]);
+// kPointers pointers in a row, as numbers.
+POSTHASTE_VECTOR_INLINE Pointers load_pointers(const void* first) noexcept {
+    Pointers all;
+    std::memcpy(&all, first, sizeof all);
+    return all;
+}
+
+POSTHASTE_VECTOR_INLINE void store_pointers(void* first, Pointers all) noexcept {
+    std::memcpy(first, &all, sizeof all);
 }
 
 // `one` in the lanes that have a bit, and `other` in the others.
@@ -37,7 +42,7 @@ POSTHASTE_VECTOR_INLINE Pointers select(std::uint32_t bits,
                                         Pointers one,
                                         std::uintptr_t other) noexcept {
     static constexpr std::uint64_t kBits[] = {1, 2, 4, 8, 16, 32, 64, 128};
-    const Pointers own = *reinterpret_cast<const Pointers*>(kBits);
+    const Pointers own = load_pointers(kBits);
     return (own & bits) == 0 ? Pointers{} + other : one;
 }
 
@@ -195,10 +200,11 @@ POSTHASTE_VECTOR_INLINE Flags flags_of(std::uint32_t bits) noexcept {
 }
 
 POSTHASTE_VECTOR_INLINE void store_shorts(std::uint16_t* to, Words words, Flags where) noexcept {
-    using Shorts = std::uint16_t __attribute__((vector_size(2 * kLanes), aligned(2)));
-    Shorts* const all = reinterpret_cast<Shorts*>(to);
-    *all ^=
-        (*all ^ __builtin_convertvector(words, Shorts)) & __builtin_convertvector(where, Shorts);
+    using Shorts = std::uint16_t __attribute__((vector_size(2 * kLanes)));
+    Shorts all;
+    std::memcpy(&all, to, sizeof all);
+    all ^= (all ^ __builtin_convertvector(words, Shorts)) & __builtin_convertvector(where, Shorts);
+    std::memcpy(to, &all, sizeof all);
 }
 
 template <typename Of>

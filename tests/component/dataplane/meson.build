@@ -68,7 +68,9 @@ test(
     link_whole: emulated_steps,
     dependencies: [eal_fixture, gtest_main, pipeline, ring_router],
   ),
-  suite: 'optimized',
+  # Under a sanitizer, the comparisons of 1 000 rounds stand for that of 3 000.
+  args: sanitized ? ['--gtest_filter=-*are_what_the_stages_give*'] : [],
+  suite: 'component',
   protocol: 'gtest',
 )
 
