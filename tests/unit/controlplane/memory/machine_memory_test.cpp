@@ -85,7 +85,8 @@ TEST(machine_memory, a_limit_on_the_process_is_named_if_it_is_too_low) {
     const Config config = small(false);
     const MemoryPlan plan = plan_memory(config);
     MachineMemory capped = machine(0, 100'000);
-    capped.caps = {{.name = "the limit", .available = plan.total_bytes() + plan.heap + kMegabyte}};
+    capped.caps = {
+        {.name = "the limit", .available = (plan.total_mb() + 1) * kMegabyte + plan.heap}};
     EXPECT_TRUE(check_machine(config, plan, capped));
     // The same is too little as address space, which programs and stacks need as well.
     capped.caps[0].counts = MemoryCap::Counts::address_space;
