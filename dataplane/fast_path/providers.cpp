@@ -44,8 +44,8 @@ void Providers::follow_conversations() noexcept {
     flows_.validator.begin(tables_, fast_.port.role == Role::fabric);
     const routing::Fib& fib = tables_.fib;
     LaneMask recalled = lanes_ - journaled_;
-    std::array<std::array<std::uint8_t, sizeof(Way)>, kBurstMax>
-        ways;  // copies: recall() moves entries
+    // Copies, since recall() moves entries.
+    std::array<std::array<std::uint8_t, sizeof(Way)>, kBurstMax> ways;
     for (const unsigned lane : recalled) {
         const Way* const way = tables_.conversations.recall(flows_.hash[lane]);
         if (way == nullptr) {

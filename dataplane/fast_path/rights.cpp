@@ -23,6 +23,8 @@ POSTHASTE_IN_LOOP LaneMask take_ways_back(const FastBurst& fast, LaneMask lanes)
         way[lane] =
             relayed ? namer.from_router(fast.senders.next_hop(lane).router(), header.destination)
                     : namer.from_agent(header.source, header.destination);
+    }
+    for (const unsigned lane : lanes) {
         ways.prefetch(way[lane]);
     }
     LaneMask closed;
@@ -55,6 +57,8 @@ POSTHASTE_IN_LOOP void open_ways_back(const FastBurst& fast, LaneMask lanes) noe
         } else {
             way[lane] = namer.from_agent(*fast.destinations.id[lane], header.source);
         }
+    }
+    for (const unsigned lane : lanes) {
         ways.prefetch(way[lane]);
     }
     const bool relayed = fast.port.role == Role::fabric;

@@ -56,9 +56,18 @@ POSTHASTE_AVX2_AES void take_missing(FastBurst& fast, Routes& routes) noexcept {
     if (const LaneMask spilled = routes.away - routes.found; spilled.any()) [[unlikely]] {
         ask_rte_hash(fast, routes, spilled);
     }
+    // This short loop waits for many entries at once, and spares the next one a branch by kind.
+    const routing::Fib& fib = fast.tables.fib;
+    std::uint64_t local = 0;
     for (const unsigned lane : routes.unread) {
-        const std::uint32_t number = routes.entry[lane];
-        routes.set(lane, routing::NextHop::of(*fast.tables.fib.entry(number)), number);
+        const bool is_local = fib.entry(routes.entry[lane])->kind == routing::RouteKind::local;
+        local |= std::uint64_t{is_local} << lane;
+    }
+    for (const LaneMask alike : {LaneMask(local), routes.unread - LaneMask(local)}) {
+        for (const unsigned lane : alike) {
+            const std::uint32_t number = routes.entry[lane];
+            routes.set(lane, routing::NextHop::of(*fib.entry(number)), number);
+        }
     }
     routes.found |= routes.unread;
 }

@@ -19,7 +19,8 @@ POSTHASTE_AVX2_AES void prefetch_keys(FastBurst& fast, LaneMask lanes) noexcept 
     for (const unsigned lane : lanes) {
         fib.session_keys().prefetch(fast.sender_slot[lane]);
     }
-    for (const unsigned lane : (lanes & fast.heartbeats)) {
+    // The leases of a few heartbeats wait together with their keys; verify_tags() asks for all.
+    for (const unsigned lane : lanes.count() <= 8 ? lanes & fast.heartbeats : LaneMask()) {
         fib.prefetch_lease(fast.sender_slot[lane]);
     }
 }
