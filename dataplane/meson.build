@@ -21,7 +21,7 @@ vector_args = {
     '-Wno-maybe-uninitialized',
     '-Wno-uninitialized',
   ),
-  '1': [],
+  '1': compiler.get_supported_arguments('-Wno-bitwise-instead-of-logical'), # flags are bools there
 }
 # g++ 12 joins neighbouring words into vectors, which then wait for the stores of those words.
 pipeline_args = [dataplane_args, lcore_tuning, steering, '-fno-tree-slp-vectorize']
