@@ -47,6 +47,20 @@ class Settling {
         note_router(now_ms);
     }
 
+    // A router that has given its agents away learns of their moves only from the claims of others.
+    // It reaches those routers before it has their claims; `lacks_claims` is that time.
+    void note_service(bool gives_agents_away, bool lacks_claims, std::uint64_t now_ms) noexcept {
+        misses_moves_ = gives_agents_away || (misses_moves_ && lacks_claims);
+        if (misses_moves_) {
+            knows_moves_at_ms_ = now_ms + kSettleMs;
+            note_router(now_ms);
+        }
+    }
+
+    [[nodiscard]] bool may_have_missed_moves(std::uint64_t now_ms) const noexcept {
+        return now_ms < knows_moves_at_ms_;
+    }
+
     [[nodiscard]] bool is_unsettled(std::uint64_t now_ms) const noexcept {
         return !began_ms_ || now_ms < settled_at_ms_ ||
                now_ms < *began_ms_ + (awaits_claims_ ? kFirstClaimsMs : kSettleMs);
@@ -56,7 +70,9 @@ class Settling {
     std::optional<std::uint64_t> began_ms_;
     std::optional<std::size_t> agents_;  // when they last counted as many more
     std::uint64_t settled_at_ms_ = 0;
+    std::uint64_t knows_moves_at_ms_ = 0;
     bool awaits_claims_ = false;
+    bool misses_moves_ = false;
 };
 
 }  // namespace posthaste::controlplane

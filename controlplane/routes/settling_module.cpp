@@ -13,9 +13,9 @@ bool SettlingModule::poll(Phase phase, std::uint64_t now_ms) {
         settling_.note_agents(parts_.rib.agents().size(), kManyAgents, now_ms);
     } else if (phase == Phase::next_hops) {
         watch_routers(now_ms);
-        if (parts_.publisher.state().gives_agents_away) {
-            settling_.note_router(now_ms);  // agents move there, and this router may not learn it
-        }
+        const dataplane::ForwardingState& state = parts_.publisher.state();
+        settling_.note_service(
+            state.gives_agents_away, state.condition == routing::RouterCondition::no_moves, now_ms);
         update(now_ms);
     }
     return false;
@@ -23,11 +23,14 @@ bool SettlingModule::poll(Phase phase, std::uint64_t now_ms) {
 
 void SettlingModule::contribute(dataplane::ForwardingState& state) const {
     state.unsettled = unsettled_;
+    state.missed_moves = missed_moves_;
 }
 
 void SettlingModule::update(std::uint64_t now_ms) {
     const bool unsettled = settling_.is_unsettled(now_ms);
     parts_.publisher.invalidate_if(std::exchange(unsettled_, unsettled) != unsettled);
+    const bool missed = settling_.may_have_missed_moves(now_ms);
+    parts_.publisher.invalidate_if(std::exchange(missed_moves_, missed) != missed);
 }
 
 void SettlingModule::watch_routers(std::uint64_t now_ms) {

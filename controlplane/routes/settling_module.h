@@ -29,7 +29,7 @@ class SettlingModule final : public Module {
     // Call update() after a change.
     [[nodiscard]] Settling& settling() noexcept { return settling_; }
 
-    // Invalidates the ForwardingState if the workers' flag is out of date.
+    // Invalidates the ForwardingState if the workers' flags are out of date.
     void update(std::uint64_t now_ms);
 
   private:
@@ -38,6 +38,7 @@ class SettlingModule final : public Module {
     Parts parts_;
     Settling settling_;
     bool unsettled_ = true;
+    bool missed_moves_ = false;
     std::vector<bool> in_use_;  // by slot of the router, as seen last
     std::uint64_t router_changes_ = 0;
 };

@@ -88,8 +88,9 @@ std::uint16_t error_flags(const Burst& burst,
     }
     if (why == Drop::agent_stopped) {
         // To a router that is cut off, an agent that has moved away looks like one that has ended.
-        const bool is_cut_off = forwarding.condition == routing::RouterCondition::cut_off;
-        return is_cut_off && forwarding.unsettled ? answer_flag::unsettled : 0;
+        const bool may_have_moved =
+            forwarding.condition == routing::RouterCondition::cut_off || forwarding.missed_moves;
+        return may_have_moved && forwarding.unsettled ? answer_flag::unsettled : 0;
     }
     return (is_unreachable(burst, lane, tables) ? answer_flag::unreachable : 0) |
            (forwarding.unsettled ? answer_flag::unsettled : 0);

@@ -9,6 +9,8 @@ from lab.site import R1, R2, SHARED
 from site_echoes import ALL, NEW, PATIENCE
 from steady_cluster import steady_cluster
 
+ROUTE_PORT = 7947
+
 
 def readiness(site):
     return [router.http("/readyz")[0] for router in site.routers.values()]
@@ -80,16 +82,28 @@ def test_a_router_outside_its_cluster_takes_neither_the_address_nor_agents(echoe
 @pytest.mark.timed
 def test_a_router_outside_its_cluster_does_not_deny_the_agents_of_others(echoes):
     site = echoes.site
+
+    def uptime_ms():
+        return site.routers[1].command("show", "version")["uptime_ms"]
+
+    def wait_for_uptime(ms):
+        wait_until(lambda: any(call.done() for call in calls) or uptime_ms() > ms, PATIENCE,
+                   pause=0.1)
+
     listed = echoes.start(["earlier-c"], R1, R2)  # it closes its socket when it moves
     with site.faults.start_without(1, "mgmt"):
         echoes.await_at(2, listed)
         stranded = site.agent(R1, host=2)
         calls = [ThreadPoolExecutor().submit(stranded.request, each.id, b"x", timeout=60)
                  for each in (*listed, echoes.asker.echo())]
-        # For longer than a router waits for its first claims.
-        wait_until(lambda: any(call.done() for call in calls) or
-                   site.routers[1].command("show", "version")["uptime_ms"] > 11_500,
-                   PATIENCE, pause=0.1)
+        wait_for_uptime(11_500)  # longer than a router waits for its first claims
+        no_claims = site.faults.drop(*(f'{way} "{name}" tcp dport {ROUTE_PORT}'
+                                       for way in ("iifname", "oifname")
+                                       for name in site.ports_of(1, "mgmt")))
+    # A router is a member, and reaches the others, before it has read their claims.
+    with no_claims:
+        wait_until(lambda: "cut_off" not in codes(site.routers[1]), PATIENCE, pause=0.1)
+        wait_for_uptime(uptime_ms() + 3_500)  # longer than it is unsettled by a new member
     assert [call.result().data for call in calls] == [b"x"] * len(calls)
 
 

@@ -125,6 +125,10 @@ TEST_F(flags_in_errors, an_unsettled_router_says_so_of_destinations_that_it_does
     forwarding.condition = routing::RouterCondition::cut_off;
     router.publish(forwarding);
     EXPECT_EQ(reasons(to(kStopped)), kUnsettled);
+    forwarding.condition = routing::RouterCondition::well;
+    forwarding.missed_moves = true;
+    router.publish(forwarding);
+    EXPECT_EQ(reasons(to(kStopped)), kUnsettled);
 }
 
 TEST_F(flags_in_errors, an_id_is_taken_also_if_the_sentence_has_no_room) {

@@ -40,6 +40,19 @@ TEST(settling, begins_again_with_every_router_that_comes) {
     EXPECT_FALSE(state.is_unsettled(62'500));
 }
 
+TEST(settling, a_router_that_gave_agents_away_misses_moves_until_it_has_the_claims) {
+    Settling state;
+    state.note_serving(0);
+    state.note_service(false, true, 10'000);
+    EXPECT_FALSE(state.may_have_missed_moves(10'000) || state.is_unsettled(10'000));
+    state.note_service(true, false, 20'000);
+    state.note_service(false, true, 30'000);
+    state.note_service(false, false, 30'001);
+    state.note_service(false, true, 30'002);
+    EXPECT_TRUE(state.may_have_missed_moves(32'499) && state.is_unsettled(32'499));
+    EXPECT_FALSE(state.may_have_missed_moves(32'500) || state.is_unsettled(32'500));
+}
+
 }  // namespace posthaste::controlplane
 
 TEST(settling, lasts_while_many_agents_return_and_does_not_begin_again_for_them) {
