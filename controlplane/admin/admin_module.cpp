@@ -130,6 +130,7 @@ Outcome AdminModule::show_log(unsigned count) {
 
 Outcome AdminModule::show_version() {
     return Json{{"name", parts_.config.system.name},
+                {"node", cluster_node(parts_.config)},
                 {"version", version()},
                 {"dpdk", rte_version()},
                 {"wire_version", routing::kVersion},
