@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The session of configs/lookup.md. Where the page shows a figure above 0, so must the router."""
+"""The session of the lookup's page. Where the page shows a figure above 0, so must the router."""
 import functools
 import os
 import re
@@ -26,7 +26,7 @@ def is_like(printed: str, shown: str) -> bool:
 
 def test_each_command_shows_its_part_at_work(lab: Laboratory) -> None:
     space = lab.namespace("box")
-    ini, *blocks = code_blocks(ROOT / "configs/lookup.md", "Each step at work")
+    ini, *blocks = code_blocks(ROOT / "routing/lookup/steps.md", "Each step at work")
     (lab.folder / "a.ini").write_text(ini.replace("[system]", f"[system]\nrun_dir = {lab.folder}"))
     session = "".join(blocks).replace("/run/posthaste", str(lab.folder))
     session = session.replace("posthaste-agent -", "python3 -m posthaste -")

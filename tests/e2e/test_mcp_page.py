@@ -1,75 +1,37 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The commands and entries of configs/mcp.md, as they stand. tests/appliance runs its service."""
+"""The commands and entries of mcp.md, as they stand. tests/appliance runs its service."""
 from __future__ import annotations
 
 import json
-import os
 import re
 import shutil
-import subprocess
 
 import pytest
 
 from lab.laboratory import ROOT, Laboratory
 from lab.link import ID, link_program
-from lab.namespaces import link, wait_until
-from lab.page import code_blocks
+from lab.namespaces import link
+from lab.page import MANUAL, code_blocks
+from terminal import Terminal
 from testing import npm
 
-PAGE = ROOT / "configs/mcp.md"
-# The line for which a user waits after starting a program in the background.
-READY = {"posthaste --listen": "show agents", "posthaste-link expose": "offering ",
-         "posthaste-link connect": "listening on ", "PORT=": "listening on port"}
-# The programs are built and the packages are downloaded already.
-STAND_INS = """mount -t tmpfs none /run
-tools/quickstart() {{ ln -s '{build}' build-release; }}
-npm() {{ ln -s '{packages}' node_modules; }}
-"""
+PAGE = MANUAL / "mcp.md"
 
 
-class Terminal:
-    """A shell on a machine of its own, with the page's section "Install" done. All that it starts
-    ends with it."""
+class McpTerminal(Terminal):
+    """The page's section "Install" is done, and the npm packages are downloaded already."""
 
     def __init__(self, lab: Laboratory, name: str) -> None:
         try:
             self.node, packages = npm.node(), npm.packages()
         except npm.MissingProgram as missing:
             pytest.skip(str(missing))
-        self.lab, self.space, self.home = lab, lab.namespace(name), lab.folder / name
+        super().__init__(lab, name)
         self.sdk = shutil.copytree(npm.SDK, self.home / "sdk",
                                    ignore=shutil.ignore_patterns("node_modules"))
         (self.sdk / "node_modules").symlink_to(packages)
-        self.log = self.home / "terminal.txt"
-        with open(self.log, "ab") as log:
-            self.shell = subprocess.Popen(
-                self.space.command("unshare", "--pid", "--kill-child", "--mount-proc", "bash"),
-                stdin=subprocess.PIPE, stdout=log, stderr=log, bufsize=0, cwd=self.home,
-                env={"HOME": str(self.home), "PATH": f"{self.node.parent}:{os.environ['PATH']}"},
-                start_new_session=True)
-        lab.processes.append(self.shell)
-        self.type(STAND_INS.format(build=lab.build, packages=packages))
+        self.run(f"PATH='{self.node.parent}':$PATH; npm() {{ ln -s '{packages}' node_modules; }}")
         self.type(*code_blocks(PAGE, "Install"))
-
-    def type(self, block: str) -> str:
-        """Runs the commands one by one, and returns their output. Each must succeed."""
-        return "".join(map(self.run, re.split(r"(?<![\\|])\n", block.strip())))
-
-    def run(self, command: str) -> str:
-        begin = self.log.stat().st_size
-
-        def output() -> str:
-            return self.log.read_bytes()[begin:].decode()
-
-        def awaited(pattern: str) -> re.Match[str]:
-            return wait_until(lambda: re.search(pattern, output()), 60,
-                              lambda: f"{pattern!r} after {command}\n{output()}")
-        self.shell.stdin.write(f'{command}\necho "[status $?]"\n'.encode())
-        assert awaited(r"\[status (\d+)]")[1] == "0", output()
-        if command.endswith("&"):
-            line, = (line for start, line in READY.items() if command.startswith(start))
-            awaited(rf"(?m)(?<!not ){line}.*\n")
-        return output()
 
     def use(self, way: dict[str, object]) -> object:
         """The outcome of a session of the official SDK's client."""
@@ -102,9 +64,10 @@ def test_the_link_has_the_failure_lines_of_the_page() -> None:
 @pytest.mark.slow
 def test_a_first_call(lab: Laboratory) -> None:
     install, start, call, entry, stop = code_blocks(PAGE, "A first call")
-    laptop = Terminal(lab, "laptop")
+    laptop = McpTerminal(lab, "laptop")
     laptop.type(install + start)
     assert "Echo: hello" in laptop.type(call)
+    assert "mcp/everything" in laptop.run("posthastectl show capabilities")
     assert laptop.use_entry(entry) == ["ok"]
     laptop.type(stop + "wait")
 
@@ -112,7 +75,7 @@ def test_a_first_call(lab: Laboratory) -> None:
 @pytest.mark.slow
 def test_two_machines_with_stdio_and_http(lab: Laboratory) -> None:
     make_key, serve, trust, entry = code_blocks(PAGE, "Two machines")
-    server, client = Terminal(lab, "server"), Terminal(lab, "client")
+    server, client = McpTerminal(lab, "server"), McpTerminal(lab, "client")
     link(server.space, "eth0", client.space, "eth0")
     server.space.address("eth0", "192.0.2.1/24")
     client.space.address("eth0", "192.0.2.2/24")

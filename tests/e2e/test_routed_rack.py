@@ -5,7 +5,9 @@ import re
 
 import pytest
 
-from lab.namespaces import link, wait_until
+from lab.laboratory import program
+from lab.namespaces import link, run, wait_until
+from lab.page import MANUAL, code_blocks
 from lab.routed import stream_through
 from lab.routed_site import SERVICE, Bird
 from lab.site_agent import SiteAgent
@@ -43,6 +45,13 @@ def start_router(lab, number, switch):
     return router.launch()
 
 
+def check_as_the_manual_says(lab, router):
+    commands = code_blocks(MANUAL / "network.md", "A service address, by BGP")[1]
+    bird = lab.folder / f"bird-{router.namespace.name}.ctl"
+    return run("sh", "-ec", commands.replace("birdc", f"birdc -s {bird}").replace(
+        "posthastectl", f"{program(lab.build, 'posthastectl')} --socket {router.socket}")).stdout
+
+
 @pytest.mark.slow
 def test_the_routed_rack_outlives_the_loss_of_a_switch_at_one_router(lab):
     switch, host = lab.namespace("switch"), lab.namespace("host")
@@ -62,6 +71,8 @@ def test_the_routed_rack_outlives_the_loss_of_a_switch_at_one_router(lab):
             30.0, f"{router.name} has two paths")
     wait_until(lambda: any(len(route.get("nexthops", [])) == 4 for route in json.loads(
         switch.ip("-j", "route", "show", SERVICE).stdout)), 60.0, "four next hops", 0.1)
+    shown = check_as_the_manual_says(lab, routers[0])
+    assert "offered" in shown and "Established" in shown
 
     def agent_at(router, port):
         for _ in range(100):
