@@ -8,6 +8,7 @@ to a rule is an entry in a table of this file, with its reason, and is reviewed 
 import argparse
 import ast
 import pathlib
+import posixpath
 import re
 import subprocess
 import sys
@@ -113,6 +114,9 @@ WAITS_BY_DESIGN = (
     "tools/ctl/cluster_check.cpp",  # no event tells that a starting router listens
 )
 SHELL_WAITS = ((r"(^|[;&|]|\bdo|\bthen)\s*sleep\s", "waits for a time; wait for the event"),)
+LINK = re.compile(r"\]\((?!\w+:)([^)\s]+)\)")
+PAGE_NAME = re.compile(r"(?<![\w}-])(\w[\w/-]*\.md\b(?:#[\w-]+)?)")
+MADE_UP_PAGES = ("tests/checks/",)  # they write the pages of small repositories
 BANNED_NAMES = (r"\b(?:class|struct|union|enum(?: class)?)\s+"
                 r"(\w*(?:Manager|Handler|Helper|Util|Info))\b")
 
@@ -181,6 +185,12 @@ def function_name(before: str) -> str | None:
     return found.group(1) if found else None
 
 
+def anchors(page: str) -> set[str]:
+    """The names that GitHub gives the headings of a page."""
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
+            for heading in re.findall(r"^#+ (.*)", page, flags=re.M)}
+
+
 class Tree:
     def __init__(self, root: pathlib.Path) -> None:
         self.root = root
@@ -217,6 +227,7 @@ class Tree:
                 continue
             text = self.text(path)
             self.check_text(path, kind, text)
+            self.check_links(path, text)
             if kind == "cpp":
                 self.check_cpp(path, text)
             elif kind == "python":
@@ -252,6 +263,23 @@ class Tree:
         for folder in FOLDERS:
             if f"{folder}/README.md" not in self.files:
                 self.report(f"{folder}/README.md", 1, "layout", "missing")
+
+    def check_links(self, path: str, text: str) -> None:
+        """A page's links are relative. Other files may name a page by the end of its path."""
+        if path.startswith(MADE_UP_PAGES):
+            return
+        is_page = path.endswith(".md")
+        for match in (LINK if is_page else PAGE_NAME).finditer(text):
+            name, _, anchor = match[1].partition("#")
+            if is_page:
+                target = posixpath.normpath(f"{path}/../{name}") if name else path
+                found = [file for file in self.files if f"{file}/".startswith(f"{target}/")]
+            else:
+                found = [file for file in self.files
+                         if f"/{file}".endswith(f"/{name.split('doc/posthaste/')[-1]}")]
+            if not any(not anchor or anchor in anchors(self.text(file)) for file in found):
+                self.report(path, text.count("\n", 0, match.start()) + 1, "link",
+                            f"'{match[1]}' leads to no {'heading' if found else 'file'}")
 
     def check_text(self, path: str, kind: str, text: str) -> None:
         lines = text.split("\n")

@@ -29,6 +29,19 @@ def test_functions_have_a_limit_and_files_have_none(tmp_path: pathlib.Path, name
     assert violations(tree, "size") == [f"{name}:1401: size: f has 71 > 70 lines"]
 
 
+def test_links_and_names_of_pages_lead_to_files_and_headings(tmp_path: pathlib.Path) -> None:
+    tree = Repository(tmp_path)
+    tree.write({"routing/a.md": "## The cluster's `key`\n[x](#the-clusters-key) [x](#gone)\n",
+                "gossip/b.md": "[x](../routing/a.md#the-clusters-key) [x](../routing) [x](a.md)\n"
+                               "[x](https://example.org/c.md) [x](../routing/a.md#key)\n",
+                "gossip/c.h": "// See a.md, routing/a.md#the-clusters-key and gossip/a.md.\n"})
+    assert [line for line in violations(tree, "link") if not line.startswith("tools/")] == [
+        "gossip/b.md:1: link: 'a.md' leads to no file",
+        "gossip/b.md:2: link: '../routing/a.md#key' leads to no heading",
+        "gossip/c.h:1: link: 'gossip/a.md' leads to no file",
+        "routing/a.md:2: link: '#gone' leads to no heading"]
+
+
 def test_the_options_of_meson_may_stand_at_the_top_level(tmp_path: pathlib.Path) -> None:
     tree = Repository(tmp_path)
     tree.write({"meson_options.txt": "", "options.txt": ""})
