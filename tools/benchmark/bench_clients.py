@@ -1,7 +1,29 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Measures the client libraries through a router: on long, lossy and narrow paths, with many
-agents, at a provider's death, and beside the earlier release. Needs root for the namespaces."""
+agents, at a provider's death, and beside the earlier release. Needs root for the namespaces.
+
+The router has af_packet ports (clients/network.py). Caller and provider use the same library, with
+its public interface and default settings. A figure is `-` if its request failed or timed out.
+
+methods:
+  long      The first request of a new agent, with an empty answer, at 200 Mbit/s and with a queue
+            of 100 ms. TCP uses BBR if the kernel has it, else cubic. Its time runs from connect()
+            until the answer to the last byte arrives.
+  overhead  The caller's IP bytes for that request, with a queue of 256 MiB.
+  loss      200 Mbit/s, a queue of 40 ms, and loss in each direction.
+  narrow    No delay, and a queue of 50 ms. TCP begins first. An agent then keeps 16 requests of
+            200 kB in flight for 15 s.
+  senders   The agents of one process send at the same time, with a timeout of 30 s.
+  killed    The provider has had the request for 2 s. Once it is the only provider, and once
+            another one has joined.
+  idle      The processor time of the process over 10 s.
+  age, small, megabyte
+            Two pairs of a caller and a provider alternate. The figure is the median of the ratios
+            of neighbouring rounds. It shows no difference if its quartiles enclose 1.
+
+A line says so if the emulated path missed packets, or was more than 10 ms late.
+"""
 import argparse
 import functools
 import pathlib

@@ -1,7 +1,36 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Runs `posthaste-bench forward`, with the rivals that must be compiled first. With `--traffic
-requests`, it then runs the program posthaste itself: on a capture, on memif and on AF_XDP."""
+requests`, it then runs the program posthaste itself: on a capture, on memif and on AF_XDP.
+
+One worker runs between two net_null ports (rig.h), in turn with its rivals (slices.h, l3fwd.h,
+testpmd.h, plain_loops.h). Each slice follows 10 ms of untimed forwarding, which refills the caches.
+The generator's time is part of each row (generator.h). A lost frame fails the run. The methods for
+the program itself are in tools/lab: replay_bench.py, ports_bench.py and heartbeat_bench.py.
+
+l3fwd is compiled from the unchanged sources in Debian's dpdk-doc, with -O3 -march=native. It has
+bursts of 32, and a flow for each agent, at most 2 097 152. Compare with it on --hugepages: by
+default DPDK gives each small page one buffer, so the buffers share a few sets of the first cache.
+l3fwd keeps that default, while the buffers of the router and of testpmd lie side by side. The first
+run compiles l3fwd and the reference into ~/.cache/posthaste.
+
+Each variant changes one thing, and is compared with the same traffic without it (variants.cpp):
+  cold         each frame waits behind 131 072 others, about 40 MB
+  changes      about each millisecond, ten receivers move and one provider is replaced
+  zipf         senders, receivers and capabilities by Zipf's law; the busiest receivers provide
+  small_table  zipf with `table = no`, and a route cache of at most a tenth of the full table's
+               memory, which fills for 5 s first
+Changes of tables and admission to the route cache run on the worker's core, and are not timed.
+
+--overload offers 30 % low, 60 % normal and 10 % high priority, and then normal priority alone
+(overload.h). A frame that is shed has still cost the generator's time.
+
+With --ini, the first port is the ingress, the second the egress, and further ones are idle. The
+benchmark sets their devices, addresses and queues, the roles of the first two, `workers` and
+`hugepages`. No control thread runs, so [agent], [cluster] and [store] have no effect. The program
+itself gets only [dataplane], [lookup] and [capabilities]. It always has two edge ports, IPv4 and
+pages of 4 KiB.
+"""
 import argparse
 import dataclasses
 import json
@@ -31,6 +60,7 @@ def port_kinds(text: str) -> list[str]:
 
 def parser_of_own_options() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="tools/bench forward", description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter,
                                      add_help=False, allow_abbrev=False)
     parser.add_argument("--build", default="build-release", help="build folder (%(default)s)")
     parser.add_argument("--no-replay", action="store_true", help="do not run the program itself")

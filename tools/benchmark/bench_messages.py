@@ -2,7 +2,29 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Compares Posthaste with nats-server on loopback, each with its own C library.
 
-README.md has the rows and their method. Needs no root.
+The router has one socket port, and it and its clients have default settings. messages/rows.py has
+the loads. Needs no root.
+
+A turn starts one process of receivers and one of senders, with a thread for each client. A rate is
+timed from the first call of a sender until the last message has reached a receiving program. The
+servers take turns. A cell has the median and the range, and the speed ratio is that of the medians.
+
+Each message has a number, and contents that depend on it. Receivers compare every byte. A cell
+names lost, repeated and damaged messages and failed calls, summed over its turns. Any of them on
+Posthaste's side makes the row `missed`. A damaged message also gives exit status 1.
+
+In NATS, a subject stands for an agent, a queue group for a capability, and a subject with 16
+subscriptions for messages to all. Requests and replies use SendAsap. Streams are buffered, and end
+with a flush. Subscriptions have no pending limits. Each turn measures several ways to use libnats,
+and a line shows the way with the best median. The row asyncio uses asyncio_requests.py, which is a
+stand-in for nats.py.
+
+POSTHASTE_SOCKET_BUFFER sets the buffers of the router and its clients. TCP sizes its buffers
+itself, so both tables have the same turns of NATS. If net.core.rmem_max or wmem_max is below 4 MiB,
+the heading has the size that the machine allows.
+
+In JSON, `tables` has each line with its turns, losses, processor times and the way of libnats.
+`messages_per_second` and `request_us` have the medians of agent and asyncio in the first table.
 """
 from __future__ import annotations
 
@@ -45,7 +67,8 @@ def row_names(text: str) -> list[str]:
 
 
 def parse() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("--only", type=row_names, action="extend", metavar="ROW,...",
         help=f"only these of the rows {', '.join(NAMES)}")

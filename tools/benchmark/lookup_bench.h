@@ -2,6 +2,9 @@
 // The lookup benchmark: finding agents in the router's table, as a worker does it, compared with
 // rte_hash, and finding providers of capabilities. One thread looks up; for the stream `churn`, a
 // second one changes routes.
+//
+// Both tables look up the same random ids in turn, and every answer is checked. The figures are
+// processor time of the thread.
 #pragma once
 
 #include <cstdint>

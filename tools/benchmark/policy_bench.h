@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The policy benchmark: the cost of matching all rules against a payload, as a worker does it,
 // compared with Hyperscan alone. One thread.
+//
+// A worker's scan also finds the matching policies, and counts. Long messages have 48 fragments and
+// no match, and 16 of them take turns. Their rows include the digests and the state of a drop
+// policy, but not the forwarding of the frames.
 #pragma once
 
 #include <string>

@@ -1,6 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A host behind a path with delay, loss and a bottleneck. The program path-relay emulates the path
-between two tun devices, so the kernel needs no netem."""
+between two tun devices, so the kernel needs no netem.
+
+Each direction has seeded random loss, then a tail-drop queue in front of the bottleneck, then the
+delay. The relay runs with real-time priority if it may. Under load it moves packets in bursts,
+which adds up to about 0.5 ms.
+"""
 from __future__ import annotations
 
 import dataclasses

@@ -4,6 +4,8 @@
 A dpdk-testpmd on the other core sends recorded frames as fast as it can, and counts those that come
 back. Another testpmd in the router's place shows the limit of the ports and of the sender. Each row
 has its own ports and its own sender, which stand still while another row is measured.
+
+A router that is slower than the sender sheds frames as its defaults say. The report lists them.
 """
 import functools
 import pathlib

@@ -30,7 +30,7 @@ LEFT_OUT = """\
 The frames come from memory and are discarded, so this leaves out a network card, its driver and
 PCIe. They are plain messages without a UDP checksum, and no policy applies. These few routes fit
 the processor's cache; a million do not. The rate is lowered by the pcap port's copy of each frame,
-by pages of 4 KiB, and by other programs on the worker's core. See tools/performance.md."""
+by pages of 4 KiB, and by other programs on the worker's core. See tools/docs/performance.md."""
 
 Delivery = tuple[str, str, int, bytes]  # MAC address, IP address, UDP port, message
 

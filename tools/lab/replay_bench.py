@@ -3,6 +3,11 @@
 
 The agents come from a store. Routers and dpdk-testpmd have the same devices and the same core, and
 run in turn: a router is stopped by a signal while another one is measured.
+
+The capture is so long that the flow cache has forgotten nearly every request when it comes again.
+The port copies each frame, which is part of each row. Release 0.1.0 runs with `shed = no`, since it
+would shed every frame of a port that is never empty. A second ratio to it leaves out the time of
+testpmd's io mode.
 """
 import configparser
 import contextlib

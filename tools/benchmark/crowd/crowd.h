@@ -1,5 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Crowd: runs agents, churn and probes on a link, and obeys the commands in README.md.
+// Crowd: runs agents, churn and probes on a link, and obeys these commands:
+//
+//   resize N WINDOW  agents register or deregister until there are N; at most WINDOW wait at a
+//                    time, or any number with 0
+//   churn RATE       replaces so many agents a second
+//   probe RATE       sends so many probes a second, and counts them anew; 0 stops them
+//   mark             counts served and disturbed agents anew, and the time behind
+//   vanish           all agents end without a deregister
+//   show             changes nothing
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What is measured during every event: cycles, probes, and whether the crowd kept up."""
+"""What is measured during every event: cycles, probes, and whether the crowd kept up.
+
+The longest cycle is from `show cycles`; a process that ends is asked until it no longer answers.
+A timeout of an agent means that it had no answer to a series of requests, and began anew.
+"""
 import contextlib
 import select
 import time

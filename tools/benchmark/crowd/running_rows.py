@@ -121,7 +121,8 @@ def churn(scene: Scene) -> Iterator[Figure]:
 
 
 def provider_rates(scene: Scene, present: int, added: int) -> tuple[float, float]:
-    """Registrations in a second of the control thread, and in a second of the clock."""
+    """Registrations in a second of the control thread, and in a second of the clock.
+    In each turn, `added` more providers register and leave again."""
     control = clock = 0.0
     for _ in range(PROVIDER_TURNS):
         scene.resize(present)
