@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""posthastectl backup on a running router, and the restore as installing.md describes it."""
+"""posthastectl backup on a running router, and the restore as operating.md describes it."""
 import base64
 import concurrent.futures
 import io

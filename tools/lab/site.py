@@ -202,7 +202,7 @@ class Site:
     def _edge_host(self, name: str, address: str) -> Namespace:
         space: Namespace = self.lab.namespace(name)
         space.disable_ipv6()
-        space.sysctl(net__ipv4__icmp_ratelimit=0)  # as configs/security.md advises
+        space.sysctl(net__ipv4__icmp_ratelimit=0)  # as tools/docs/network.md advises
         self.switch.plug(space, "eth0", "edge", name)
         space.address("eth0", f"{address}/24")
         return space
