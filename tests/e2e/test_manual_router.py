@@ -64,7 +64,7 @@ def test_the_commands_beside_the_example_files(lab):
 @pytest.mark.timed
 def test_the_programs_of_the_chapter_on_agents(lab):
     terminal = Terminal(lab, "laptop").install()
-    router, greeter, hello, provider, caller = code_blocks(AGENTS, "Your first agent")
+    router, greeter, hello, provider, caller = code_blocks(AGENTS, "Writing agents")
     words, stream, ticks, on_tick = "\n".join(code_blocks(AGENTS, "Python")).split("\n\n")
     head = "import asyncio, posthaste\n"
     (terminal.home / "provider.py").write_text(
