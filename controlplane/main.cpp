@@ -11,6 +11,7 @@
 #include "controlplane/monitoring/open_metrics.h"
 #include "controlplane/options.h"
 #include "controlplane/process/log.h"
+#include "controlplane/reference.h"
 #include "controlplane/router_catalog.h"
 #include "controlplane/router_process.h"
 #include "controlplane/selftest/selftest.h"
@@ -51,8 +52,13 @@ int main(int argc, char** argv) {
         return say({0, print_defaults(), {}});
     }
     if (options->action == Action::print_commands) {
-        const Names none = [](ValueKind) { return std::vector<std::string>(); };
-        return say({0, to_line(describe_commands(commands(), none)), {}});
+        return say({0, to_line(command_reference()), {}});
+    }
+    if (options->action == Action::print_findings) {
+        return say({0, to_line(finding_reference()), {}});
+    }
+    if (options->action == Action::print_reasons) {
+        return say({0, to_line(reason_reference()), {}});
     }
     if (options->action == Action::print_metrics) {
         return say({0, to_line(describe_metrics(catalog().metrics())), {}});

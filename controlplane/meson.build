@@ -350,7 +350,7 @@ router = declare_dependency(link_with: [router_lib, selftest_load_lib], dependen
 
 posthaste = executable(
   'posthaste',
-  ['main.cpp', 'router_process.cpp', 'small_process.cpp'],
+  ['main.cpp', 'reference.cpp', 'router_process.cpp', 'small_process.cpp'],
   dependencies: router,
   install: true,
   override_options: control_optimization,

@@ -45,6 +45,10 @@ constexpr PrintOption kPrintOptions[] = {
      "Print a configuration file with every key, its help and its default"},
     {"--print-commands", Action::print_commands, "Print the commands of posthastectl as JSON"},
     {"--print-metrics", Action::print_metrics, "Print the names and help of all metrics as JSON"},
+    {"--print-findings", Action::print_findings, "Print all health findings as JSON"},
+    {"--print-reasons",
+     Action::print_reasons,
+     "Print the reasons for refusals and drops, and the capacities, as JSON"},
 };
 
 std::string unknown_word(const std::string& word) {
@@ -55,6 +59,8 @@ std::string unknown_word(const std::string& word) {
                                           "--print-defaults",
                                           "--print-commands",
                                           "--print-metrics",
+                                          "--print-findings",
+                                          "--print-reasons",
                                           "--print-plan",
                                           "--exit-when-idle",
                                           "--replace",
@@ -202,7 +208,8 @@ void declare_options(CLI::App& app, Words& words, bool listens) {
     app.add_option("--listen",
                    words.listen,
                    "Run without a file, on a UDP socket: 127.0.0.1:4747, [::1]:4747, localhost, or "
-                   ":4747 for all addresses; port 0 takes a free one; may be repeated")
+                   ":4747 for all addresses; the defaults are 127.0.0.1 and port 4747; port 0 "
+                   "takes a free one; may be repeated")
         ->allow_extra_args(false)
         ->delimiter(',')
         ->type_name("ADDRESS");

@@ -21,7 +21,9 @@ enum class Action : std::uint8_t {
     print_plan,
     print_defaults,
     print_commands,
-    print_metrics
+    print_metrics,
+    print_findings,
+    print_reasons
 };
 
 struct Options {

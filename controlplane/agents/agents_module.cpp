@@ -429,27 +429,23 @@ bool AgentsModule::expire_leases(std::uint64_t now_ms) {
 
 void AgentsModule::watch_names() {
     const CapabilitiesConfig& config = parts_.config.capabilities;
-    constexpr const char* kRefused = "agents that offer new ones are refused";
     watch_table(alarms_[0],
                 {.name = "table of capabilities",
                  .used = rib_.names_held(),
                  .capacity = config.names_max,
-                 .key = "[capabilities] names_max",
-                 .when_full = kRefused,
+                 .kind = kNamesKind,
                  .advice = "raise names_max and restart"});
     watch_table(alarms_[1],
                 {.name = "table of patterns",
                  .used = rib_.patterns_held(),
                  .capacity = config.patterns_max,
-                 .key = "[capabilities] patterns_max",
-                 .when_full = kRefused,
+                 .kind = kPatternsKind,
                  .advice = "raise patterns_max and restart"});
     watch_table(alarms_[2],
                 {.name = "table of providers",
                  .used = rib_.offers_held(),
                  .capacity = config.providers_max,
-                 .key = "[capabilities] providers_max",
-                 .when_full = "agents with capabilities are refused",
+                 .kind = kProvidersKind,
                  .advice = "raise providers_max and reload"});
 }
 

@@ -9,8 +9,15 @@ namespace posthaste::controlplane {
 namespace {
 
 // A bond without any usable member is also a port that is down, which is critical.
-constexpr FindingKind kBondMemberDown{"bond_member_down", Severity::warning};
-constexpr FindingKind kBondSplit{"bond_split", Severity::critical, Fails::cluster_check};
+constexpr FindingKind kBondMemberDown{"bond_member_down",
+                                      Severity::warning,
+                                      Fails::check_only,
+                                      "A member of a bond cannot carry frames."};
+constexpr FindingKind kBondSplit{
+    "bond_split",
+    Severity::critical,
+    Fails::cluster_check,
+    "The members of an LACP bond lead to different switches or groups."};
 
 }  // namespace
 

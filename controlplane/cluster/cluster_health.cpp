@@ -7,13 +7,36 @@ namespace posthaste::controlplane {
 
 namespace {
 
-constexpr FindingKind kNoFabricRoute{"no_fabric_route", Severity::critical, Fails::cluster_check};
-constexpr FindingKind kMemberFailed{"member_failed", Severity::warning, Fails::cluster_check};
-constexpr FindingKind kRouterAlone{"router_alone", Severity::warning, Fails::cluster_check};
+constexpr FindingKind kNoFabricRoute{"no_fabric_route",
+                                     Severity::critical,
+                                     Fails::cluster_check,
+                                     "A member's fabric address is in no subnet of a fabric port, "
+                                     "and no gateway or route leads to it."};
+constexpr FindingKind kMemberFailed{"member_failed",
+                                    Severity::warning,
+                                    Fails::cluster_check,
+                                    "A member does not answer on the management network."};
+constexpr FindingKind kRouterAlone{
+    "router_alone",
+    Severity::warning,
+    Fails::cluster_check,
+    "The router has seeds but no living peer, or has left the cluster."};
 // `cluster check` has the result "unanswered" for it.
-constexpr FindingKind kNoRouteSession{"no_route_session", Severity::warning};
-constexpr FindingKind kClaimsRefused{"claims_refused", Severity::warning};
-constexpr FindingKind kCapabilitiesLeftOut{"capabilities_left_out", Severity::warning};
+constexpr FindingKind kNoRouteSession{
+    "no_route_session",
+    Severity::warning,
+    Fails::check_only,
+    "A living router has had no route connection with this one for 3 s."};
+constexpr FindingKind kClaimsRefused{"claims_refused",
+                                     Severity::warning,
+                                     Fails::check_only,
+                                     "Claims of other routers were refused for lack of room, "
+                                     "within the last ten intervals of [cluster] digest_ms."};
+constexpr FindingKind kCapabilitiesLeftOut{
+    "capabilities_left_out",
+    Severity::warning,
+    Fails::check_only,
+    "Agents of other routers have used their share of providers_max, names_max or patterns_max."};
 constexpr FindingKind kClusterKinds[] = {kNoFabricRoute,
                                          kMemberFailed,
                                          kRouterAlone,

@@ -470,8 +470,7 @@ bool ClusterModule::serve_sockets(std::uint64_t now_ms) {
                 {.name = "table of claims",
                  .used = cluster_->routes().store().counted(),
                  .capacity = parts_.config.cluster.claims_max,
-                 .key = "[cluster] claims_max",
-                 .when_full = "new agents are refused, except at routers with few agents",
+                 .kind = kClaimsKind,
                  .advice = "raise claims_max at all routers and restart them one by one"});
     return more;
 }

@@ -31,7 +31,9 @@ constexpr KeyRow kGeneralKeys[] = {
          .min = 2,
          .max = 64,
          .rule = TextRule::path,
-         .help = "Directory of the lock file and the sockets. It is created if missing."}),
+         .help = "Directory of the lock file and the sockets. It is created if missing.",
+         .socket_default = "/run/posthaste if the user may write there, else "
+                           "$XDG_RUNTIME_DIR/posthaste or /tmp/posthaste-UID"}),
     field<&SystemConfig::log_level>({.name = "log_level",
                                      .words = "error, warning, notice, info, debug",
                                      .reloadable = true,
@@ -49,7 +51,8 @@ constexpr KeyRow kGeneralKeys[] = {
     field<&EalConfig::hugepages>(
         {.name = "hugepages",
          .help = "Use hugepages. Without them the router runs on any machine, but forwards more "
-                 "slowly and supports software ports (vdevs) only."}),
+                 "slowly and supports sockets and software ports (vdevs) only.",
+         .socket_default = "no"}),
     field<&EalConfig::memory_mb>(
         {.name = "memory_mb",
          .min = 0,
@@ -66,7 +69,9 @@ constexpr KeyRow kGeneralKeys[] = {
                  "Not set: chosen from the cores that the process may use, near the cards."}),
     field<&EalConfig::share_cores>(
         {.name = "share_cores",
-         .help = "Allow several threads on one core. Meant for tests and small machines."}),
+         .help = "Allow several threads on one core. Meant for tests and small machines.",
+         .socket_default = "yes, unless [eal] cores has a core for each thread; without that key "
+                           "the threads run on any core"}),
     field<&EalConfig::extra>(
         {.name = "extra",
          .min = 1,
@@ -125,7 +130,8 @@ constexpr KeyRow kGeneralKeys[] = {
          .max = 10'000,
          .unit = "us",
          .help = "Pause of an idle worker between two polls. A worker whose ports are all "
-                 "af_packet or sockets sleeps until a frame arrives. 0: polls without pause."}),
+                 "af_packet or sockets sleeps until a frame arrives. 0: polls without pause.",
+         .socket_default = "50"}),
     field<&DataplaneConfig::shed>(
         {.name = "shed",
          .help = "While a receive ring is more than half full, drop messages of low priority "
@@ -136,7 +142,8 @@ constexpr KeyRow kGeneralKeys[] = {
          .min = 1,
          .max = 16'000'000,
          .help = "Capacity of the route table: local agents plus agents behind other routers. "
-                 "Static agents and routes count too."}),
+                 "Static agents and routes count too.",
+         .socket_default = "10000"}),
     field<&AgentsConfig::agents_per_port_max>(
         {.name = "agents_per_port_max",
          .min = 0,
@@ -238,7 +245,8 @@ constexpr KeyRow kGeneralKeys[] = {
          .unit = "ms",
          .reloadable = true,
          .help = "Time for which messages to an agent that no router has are refused at once. Then "
-                 "other routers are asked again. More than 1000 counts as 1000."}),
+                 "other routers are asked again. The router waits 1000 ms at most, so only a value "
+                 "below that changes anything."}),
 
     field<&CapabilitiesConfig::names_max>(
         {.name = "names_max",
@@ -387,7 +395,7 @@ constexpr KeyRow kGeneralKeys[] = {
          .min = 2,
          .max = kSocketBytesMax,
          .rule = TextRule::path,
-         .example = "/run/posthaste/monitor.sock",
+         .example = "/run/posthaste-monitor/posthaste.sock",
          .help = "Path of a second socket, for monitoring. It takes only commands that change "
                  "nothing and show neither keys nor payloads. Every user who can enter its folder "
                  "may use it."}),

@@ -66,10 +66,11 @@ constexpr KeyRow kClusterKeys[] = {
          .min = 2,
          .max = kPathBytesMax,
          .rule = TextRule::path,
-         .example = "/etc/posthaste/keyring",
+         .example = "/var/lib/posthaste/keyring",
          .help =
              "File of encryption keys in base64 (16, 24 or 32 bytes), one per line. The first key "
-             "encrypts. Only the file's owner may have access. Not set: nothing is encrypted."}),
+             "encrypts. Only the file's owner may have access. The router saves changed keys "
+             "there, so it must be able to write to the folder. Not set: nothing is encrypted."}),
     field<&ClusterConfig::label>(
         {.name = "label",
          .min = 1,

@@ -209,7 +209,7 @@ constexpr KeyRow kNamedSectionKeys[] = {
         {.name = "shared_address_pseudo_header",
          .reloadable = true,
          .help = "The checksum of VRRP advertisements over IPv4 covers a pseudo header, as "
-                 "keepalived and earlier releases expect. no: it does not, as in RFC 9568. "
+                 "keepalived expects. no: it does not, as in RFC 9568. "
                  "Advertisements of both kinds are accepted."}),
     field<&PortConfig::kernel_interface>(
         {.name = "kernel_interface",

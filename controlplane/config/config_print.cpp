@@ -46,7 +46,11 @@ std::string quoted_if_needed(const std::string& value) {
 
 std::string describe(const KeyRow& key) {
     const std::string initial = key.initial();
-    return comment(key.help) + comment("Allowed: " + allowed_text(key) + ".") +
+    const std::string with_sockets =
+        key.socket_default.empty()
+            ? ""
+            : comment("Default if all ports are sockets: " + std::string(key.socket_default) + ".");
+    return comment(key.help) + with_sockets + comment("Allowed: " + allowed_text(key) + ".") +
            comment((initial.empty()
                         ? std::string(key.required ? "Required." : "Not set by default.")
                         : "Default: " + initial + ".") +

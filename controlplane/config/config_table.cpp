@@ -174,7 +174,7 @@ std::string allowed_text(const KeyRow& key) {
         case TextRule::path:
             return "an absolute path, " + bytes;
         case TextRule::device:
-            return "a PCI address as in 0000:03:00.0, or a vdev as in net_tap0,iface=tap0";
+            return "socket, a PCI address as in 0000:03:00.0, or a vdev as in net_tap0,iface=tap0";
         case TextRule::capability:
             return "a capability name, as in vision/ocr; " + bytes;
         case TextRule::listen:

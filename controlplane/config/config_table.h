@@ -70,7 +70,7 @@ enum class TextRule : std::uint8_t {
     none,
     name,    // [a-z0-9_-], 1 to 32 bytes
     path,    // absolute
-    device,  // a PCI address or a vdev string
+    device,  // a PCI address, a vdev string or socket
     ipv4,    // for addresses: only this family
     ipv6,
     host,         // for addresses: loopback, too
@@ -134,8 +134,9 @@ struct KeyRow {
     TextRule rule = TextRule::none;
     bool required = false;
     bool reloadable = false;
-    std::string_view example{};  // for --print-defaults if there is no default
-    std::string_view help{};     // one or more sentences
+    std::string_view example{};         // for --print-defaults if there is no default
+    std::string_view help{};            // one or more sentences
+    std::string_view socket_default{};  // what apply_socket_defaults() sets, in words
 
     // Reads `text` into the field. Returns the error; empty: none.
     std::string (*read)(const KeyRow& key, std::string_view text, Target target) = nullptr;

@@ -37,6 +37,7 @@ struct FindingKind {
     std::string_view code;  // never changes: programs and alert rules read it
     Severity severity = Severity::warning;
     Fails fails = Fails::check_only;
+    std::string_view cause{};  // for the reference
 };
 
 struct Finding {

@@ -14,8 +14,8 @@ void watch_table(TableAlarm& alarm, const WatchedTable& table) {
     }
     const std::string name = "the " + std::string(table.name);
     const std::string figures = std::to_string(table.used) + " of " +
-                                std::to_string(table.capacity) + " (" + table.key + "); ";
-    const std::string cause_and_cure = std::string(table.when_full) + "; " + table.advice;
+                                std::to_string(table.capacity) + " (" + table.kind.key + "); ";
+    const std::string cause_and_cure = std::string(table.kind.when_full) + "; " + table.advice;
     switch (*change) {
         case TableAlarm::Change::filling:
             log_warning(name + " is " + std::to_string(TableAlarm::kFillingPercent) +

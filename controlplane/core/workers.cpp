@@ -50,7 +50,11 @@ Json worker_values(const Workers& workers,
     return rows;
 }
 
-constexpr FindingKind kWorkerHangs{"worker_hangs", Severity::critical, Fails::readiness};
+constexpr FindingKind kWorkerHangs{"worker_hangs",
+                                   Severity::critical,
+                                   Fails::readiness,
+                                   "A worker has not polled for 1.5 s. The log names it, and the "
+                                   "router triggers systemd's watchdog."};
 constexpr FindingKind kWorkerFindings[] = {kWorkerHangs};
 
 void judge_workers(const Json& snapshot, HealthFindings& found) {

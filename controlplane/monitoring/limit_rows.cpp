@@ -12,6 +12,7 @@
 #include "controlplane/agents/agents_module.h"
 #include "controlplane/cluster/cluster_module.h"
 #include "controlplane/cluster/cluster_options.h"
+#include "controlplane/core/table_watch.h"
 #include "controlplane/core/tables.h"
 #include "controlplane/core/workers.h"
 #include "controlplane/identity/identity_module.h"
@@ -25,6 +26,153 @@ namespace posthaste::controlplane {
 namespace {
 
 using LimitRows = std::vector<LimitRow>;
+
+constexpr LimitKind remote_offers_kind(std::string_view name, const TableKind& table) {
+    return {.name = name,
+            .key = table.key,
+            .note = "Three quarters of it. Local agents count too.",
+            .effect =
+                "further agents of other routers are reached by their id only; show gossip counts "
+                "them as without_offers",
+            .logged = false};
+}
+
+constexpr LimitKind kOpenFilesLimit{
+    .name = "open files",
+    .key = "ulimit -n, or LimitNOFILE of the service",
+    .note =
+        "The service has 65536. A cluster needs twice routers_max plus 1280. The router raises its "
+        "soft limit to that, and warns if the hard one is lower.",
+    .effect = "connections of other routers and of operators fail"};
+constexpr LimitKind kPuntRingLimit{
+    .name = "punt ring",
+    .key = "[dataplane] punt_ring",
+    .note =
+        "At least that many for each worker and kind of frame, 511 by default. Drops count as "
+        "punt_full. Agents that register are told when to come back.",
+    .effect = "requests for the control thread are dropped, and their senders repeat them"};
+constexpr LimitKind kConversationsLimit{
+    .name = "conversations",
+    .key = "[capabilities] conversations",
+    .note = "For each worker.",
+    .effect = "an older conversation is forgotten, and its provider is chosen anew",
+    .logged = false};
+constexpr LimitKind kErrorAnswersLimit{
+    .name = "error answers per second",
+    .key = "[port] error_rate",
+    .note = "For each port.",
+    .effect = "senders are not told why their frames were dropped"};
+constexpr LimitKind kNotHereReportsLimit{
+    .name = "not-here reports per second",
+    .fixed = dataplane::MisroutedReports::kPerSecond,
+    .note = "For each worker.",
+    .effect = "other routers correct their routes later, by the claims"};
+constexpr LimitKind kKnownHostsLimit{
+    .name = "known hosts",
+    .key = kNeighboursKind.key,
+    .effect = "show neighbours lacks further hosts, but their agents work",
+    .logged = false};
+constexpr LimitKind kNextHopsLimit{
+    .name = "next hops", .key = kNeighboursKind.key, .effect = kNeighboursKind.when_full};
+constexpr LimitKind kArpAndNdRepliesLimit{
+    .name = "ARP and ND replies per second",
+    .key = kNeighboursKind.key,
+    .note = "For each port, and at least 1000.",
+    .effect = "hosts must ask again for the MAC address of the router"};
+constexpr LimitKind kPingRepliesLimit{.name = "ping replies per second",
+                                      .fixed = Neighbours::kReplyRate,
+                                      .note = "For each port.",
+                                      .effect = "pings get no answer"};
+constexpr LimitKind kRouterSlotsLimit{.name = "router slots",
+                                      .fixed = routing::RouterMask::kRoutersMax,
+                                      .note = "For [router] sections and the cluster together.",
+                                      .effect = "no message reaches further routers"};
+constexpr LimitKind kChangesForStoreLimit{
+    .name = "changes that wait for the store",
+    .fixed = SavedAgents::kPendingMax,
+    .effect = "registrations are refused until the disk has caught up"};
+constexpr LimitKind kAnswersForStoreLimit{
+    .name = "answers that wait for the store",
+    .fixed = PendingAcks::kHeldMax,
+    .effect = "registrations are refused until the disk has caught up"};
+constexpr LimitKind kPatternTrialsLimit{
+    .name = "pattern trials",
+    .fixed = Patterns::kWaitingMax,
+    .effect = "registrations with new regular expressions are refused"};
+constexpr LimitKind kReleasedIdsLimit{.name = "released ids",
+                                      .fixed = Ownership::kIdsKept,
+                                      .note = "Each agent release counts for 10 minutes.",
+                                      .effect = "a further release cancels the oldest"};
+constexpr LimitKind kTracesLimit{
+    .name = "traces",
+    .fixed = Tracing::kOwnMax,
+    .note = "Captures count too. Other routers may run 4 further traces here.",
+    .effect = "a further trace is refused",
+    .logged = false};
+constexpr LimitKind kRoutersOfTheClusterLimit{.name = "routers of the cluster",
+                                              .key = "[cluster] routers_max",
+                                              .effect = "further routers are refused",
+                                              .logged = false};
+constexpr LimitKind kMembersLimit{.name = "members",
+                                  .fixed = gossip::membership::MembershipLimits{}.members_max,
+                                  .note = "Serf agents count too.",
+                                  .effect = "further members are ignored"};
+constexpr LimitKind kMembershipConnectionsLimit{
+    .name = "membership connections",
+    .fixed = gossip::membership::MembershipLimits{}.accepted_max(),
+    .note = "Only those that other members have opened count.",
+    .effect = "other members must try again to join or to compare their lists"};
+constexpr LimitKind kClusterKeysLimit{.name = "cluster keys",
+                                      .fixed = gossip::seal::kKeysMax,
+                                      .effect = "a further key is refused",
+                                      .logged = false};
+constexpr LimitKind kBytesOfCapabilityListsLimit{.name = "bytes of capability lists",
+                                                 .key = kClaimsKind.key,
+                                                 .note = "The capacity follows from it.",
+                                                 .effect = kListsKind.when_full};
+constexpr LimitKind kWithdrawnClaimsLimit{
+    .name = "withdrawn claims",
+    .key = kClaimsKind.key,
+    .note = "This router keeps claims_max / (2 * routers_max) of its own, at most 65536.",
+    .effect = "the oldest is forgotten; a router that has missed it reads all claims again",
+    .logged = false};
+constexpr LimitKind kProvisionalClaimsLimit{
+    .name = "provisional claims",
+    .fixed = gossip::claims::StoreLimits{}.provisional_max,
+    .note = "These are answers of other routers to questions for an agent.",
+    .effect = "new agents of other routers are reached only when their claims arrive"};
+constexpr LimitKind kProvidersForOtherRoutersLimit =
+    remote_offers_kind("providers for other routers", kProvidersKind);
+constexpr LimitKind kCapabilityNamesForOtherRoutersLimit =
+    remote_offers_kind("capability names for other routers", kNamesKind);
+constexpr LimitKind kPatternsForOtherRoutersLimit =
+    remote_offers_kind("patterns for other routers", kPatternsKind);
+
+constexpr LimitKind kLimitKinds[] = {kOpenFilesLimit,
+                                     kPuntRingLimit,
+                                     kConversationsLimit,
+                                     kErrorAnswersLimit,
+                                     kNotHereReportsLimit,
+                                     kKnownHostsLimit,
+                                     kNextHopsLimit,
+                                     kArpAndNdRepliesLimit,
+                                     kPingRepliesLimit,
+                                     kRouterSlotsLimit,
+                                     kChangesForStoreLimit,
+                                     kAnswersForStoreLimit,
+                                     kPatternTrialsLimit,
+                                     kReleasedIdsLimit,
+                                     kTracesLimit,
+                                     kRoutersOfTheClusterLimit,
+                                     kMembersLimit,
+                                     kMembershipConnectionsLimit,
+                                     kClusterKeysLimit,
+                                     kBytesOfCapabilityListsLimit,
+                                     kWithdrawnClaimsLimit,
+                                     kProvisionalClaimsLimit,
+                                     kProvidersForOtherRoutersLimit,
+                                     kCapabilityNamesForOtherRoutersLimit,
+                                     kPatternsForOtherRoutersLimit};
 
 LimitRow open_files_row() {
     constexpr const char* kFolder = "/proc/self/fd";
@@ -43,11 +191,7 @@ LimitRow open_files_row() {
         }
         used = error == std::errc::too_many_files_open ? limit.rlim_cur : used;
     }
-    return {.name = "open files",
-            .used = used,
-            .capacity = limit.rlim_cur,
-            .key = "ulimit -n, or LimitNOFILE of the service",
-            .effect = "connections of other routers and of operators fail"};
+    return {.kind = kOpenFilesLimit, .used = used, .capacity = limit.rlim_cur};
 }
 
 void add_worker_limits(const Config& config, const Modules& modules, LimitRows& rows) {
@@ -76,100 +220,56 @@ void add_worker_limits(const Config& config, const Modules& modules, LimitRows& 
         }
     }
     rows.push_back(
-        {.name = "punt ring",
-         .used = punted,
-         .capacity = punt_room,
-         .refused = not_punted,
-         .key = "[dataplane] punt_ring",
-         .effect = "requests for the control thread are dropped, and their senders repeat them"});
-    rows.push_back({.name = "conversations",
-                    .used = conversations,
-                    .capacity = conversations_room,
-                    .key = "[capabilities] conversations"});
+        {.kind = kPuntRingLimit, .used = punted, .capacity = punt_room, .refused = not_punted});
     rows.push_back(
-        {.name = "error answers per second",
+        {.kind = kConversationsLimit, .used = conversations, .capacity = conversations_room});
+    rows.push_back(
+        {.kind = kErrorAnswersLimit,
          .capacity =
              std::ranges::max_element(config.ports, {}, &PortConfig::error_rate)->error_rate,
-         .refused = not_answered,
-         .key = "[port] error_rate",
-         .effect = "senders are not told why their frames were dropped"});
-    rows.push_back({.name = "not-here reports per second",
-                    .capacity = dataplane::MisroutedReports::kPerSecond,
-                    .refused = not_reported,
-                    .effect = "other routers correct their routes later, by the claims"});
+         .refused = not_answered});
+    rows.push_back({.kind = kNotHereReportsLimit, .refused = not_reported});
 }
 
 void add_next_hop_limits(const Config& config, const Modules& modules, LimitRows& rows) {
-    constexpr std::string_view kKey = "[neighbours] neighbours_max";
     const Neighbours& neighbours = modules.find<NeighboursModule>()->neighbours();
     const NeighbourCounters& counters = neighbours.counters();
     const std::uint32_t most = config.neighbours.neighbours_max;
-    rows.push_back({.name = "known hosts",
+    rows.push_back({.kind = kKnownHostsLimit,
                     .used = neighbours.count(),
                     .capacity = most,
-                    .refused = counters.learn_refused,
-                    .key = kKey});
-    rows.push_back({.name = "next hops",
+                    .refused = counters.learn_refused});
+    rows.push_back({.kind = kNextHopsLimit,
                     .used = neighbours.next_hops(),
                     .capacity = most,
-                    .refused = counters.next_hops_refused,
-                    .key = kKey,
-                    .effect = "further routers, their further paths, and agents without a MAC "
-                              "address are left out"});
-    rows.push_back({.name = "ARP and ND replies per second",
+                    .refused = counters.next_hops_refused});
+    rows.push_back({.kind = kArpAndNdRepliesLimit,
                     .capacity = neighbours.reply_rate(),
-                    .refused = counters.replies_suppressed - counters.echoes_suppressed,
-                    .key = kKey,
-                    .effect = "hosts must ask again for the MAC address of the router"});
-    rows.push_back({.name = "ping replies per second",
-                    .capacity = Neighbours::kReplyRate,
-                    .refused = counters.echoes_suppressed,
-                    .effect = "pings get no answer"});
+                    .refused = counters.replies_suppressed - counters.echoes_suppressed});
+    rows.push_back({.kind = kPingRepliesLimit, .refused = counters.echoes_suppressed});
     const auto& routers = modules.find<RoutesModule>()->router_table().routers();
     rows.push_back(
-        {.name = "router slots",
-         .used = static_cast<std::uint64_t>(std::ranges::count(routers, true, &RouterSlot::used)),
-         .capacity = routing::RouterMask::kRoutersMax,
-         .effect = "no message reaches further routers"});
+        {.kind = kRouterSlotsLimit,
+         .used = static_cast<std::uint64_t>(std::ranges::count(routers, true, &RouterSlot::used))});
 }
 
 void add_request_limits(const Modules& modules, LimitRows& rows) {
     const StoreModule& store = *modules.find<StoreModule>();
-    rows.push_back({.name = "changes that wait for the store",
-                    .used = store.waiting_changes(),
-                    .capacity = SavedAgents::kPendingMax,
-                    .effect = "registrations are refused until the disk has caught up"});
-    rows.push_back({.name = "answers that wait for the store",
-                    .used = store.in_flight(),
-                    .capacity = PendingAcks::kHeldMax,
-                    .effect = "registrations are refused until the disk has caught up"});
-    rows.push_back({.name = "pattern trials",
-                    .used = modules.find<AgentsModule>()->patterns().waiting(),
-                    .capacity = Patterns::kWaitingMax,
-                    .effect = "registrations with new regular expressions are refused"});
-    rows.push_back({.name = "released ids",
-                    .used = modules.find<IdentityModule>()->ownership().released(),
-                    .capacity = Ownership::kIdsKept,
-                    .effect = "a further release cancels the oldest"});
-    rows.push_back({.name = "traces",
-                    .used = modules.find<TraceModule>()->tracing().own(),
-                    .capacity = Tracing::kOwnMax});
+    rows.push_back({.kind = kChangesForStoreLimit, .used = store.waiting_changes()});
+    rows.push_back({.kind = kAnswersForStoreLimit, .used = store.in_flight()});
+    rows.push_back(
+        {.kind = kPatternTrialsLimit, .used = modules.find<AgentsModule>()->patterns().waiting()});
+    rows.push_back({.kind = kReleasedIdsLimit,
+                    .used = modules.find<IdentityModule>()->ownership().released()});
+    rows.push_back({.kind = kTracesLimit, .used = modules.find<TraceModule>()->tracing().own()});
 }
 
 // The agents of other routers get a place while the last quarter of the table is free.
-LimitRow remote_offers_row(std::string_view name,
-                           std::uint64_t held,
-                           std::uint64_t most,
-                           std::string_view key) {
-    return {.name = name,
-            .used = held,
-            .capacity = routing::Sharing{}.elsewhere(most).places,
-            .key = key};
+LimitRow remote_offers_row(const LimitKind& kind, std::uint64_t held, std::uint64_t most) {
+    return {.kind = kind, .used = held, .capacity = routing::Sharing{}.elsewhere(most).places};
 }
 
 void add_cluster_limits(const Config& config, const Modules& modules, LimitRows& rows) {
-    constexpr std::string_view kClaims = "[cluster] claims_max";
-    constexpr gossip::membership::MembershipLimits kMembership;
     ClusterSource& source = modules.find<ClusterModule>()->commands().source();
     const ClusterCounters sockets = source.sockets();
     const gossip::claims::ClaimStore& store = source.routes().store();
@@ -177,53 +277,39 @@ void add_cluster_limits(const Config& config, const Modules& modules, LimitRows&
     const routing::Rib& rib = modules.find<Tables>()->rib();
     const CapabilitiesConfig& offers = config.capabilities;
     rows.push_back(
-        {.name = "routers of the cluster",
+        {.kind = kRoutersOfTheClusterLimit,
          .used = source.feed().routers + source.feed().routers_waiting + 1,
          .capacity = config.cluster.routers_max,
-         .refused = sockets.members_refused[static_cast<std::size_t>(MemberRefusal::too_many)],
-         .key = "[cluster] routers_max"});
-    rows.push_back({.name = "members",
+         .refused = sockets.members_refused[static_cast<std::size_t>(MemberRefusal::too_many)]});
+    rows.push_back({.kind = kMembersLimit,
                     .used = source.members().size(),
-                    .capacity = kMembership.members_max,
                     .refused = source.counters().refused[static_cast<std::size_t>(
-                        gossip::membership::Refusal::too_many_members)],
-                    .effect = "further members are ignored"});
-    rows.push_back({.name = "membership connections",
-                    .capacity = kMembership.accepted_max(),
-                    .refused = sockets.streams_refused,
-                    .effect = "other members must try again to join or to compare their lists"});
-    rows.push_back(
-        {.name = "cluster keys", .used = source.keys(), .capacity = gossip::seal::kKeysMax});
-    rows.push_back({.name = "bytes of capability lists",
+                        gossip::membership::Refusal::too_many_members)]});
+    rows.push_back({.kind = kMembershipConnectionsLimit, .refused = sockets.streams_refused});
+    rows.push_back({.kind = kClusterKeysLimit, .used = source.keys()});
+    rows.push_back({.kind = kBytesOfCapabilityListsLimit,
                     .used = store.sets().bytes(),
-                    .capacity = limits.sets.bytes_max,
-                    .key = kClaims,
-                    .effect = "agents with a list that no other agent has are refused"});
+                    .capacity = limits.sets.bytes_max});
     const gossip::claims::Keyspace& own = *store.keyspace(store.self());
-    rows.push_back({.name = "withdrawn claims",
+    rows.push_back({.kind = kWithdrawnClaimsLimit,
                     .used = own.gone,
-                    .capacity = plane_options(config.cluster).own.withdrawn_max,
-                    .key = kClaims});
+                    .capacity = plane_options(config.cluster).own.withdrawn_max});
+    rows.push_back({.kind = kProvisionalClaimsLimit,
+                    .used = store.provisional(),
+                    .capacity = limits.provisional_max});
     rows.push_back(
-        {.name = "provisional claims",
-         .used = store.provisional(),
-         .capacity = limits.provisional_max,
-         .effect = "new agents of other routers are reached only when their claims arrive"});
-    rows.push_back(remote_offers_row("providers for other routers",
-                                     rib.offers_held(),
-                                     offers.providers_max,
-                                     "[capabilities] providers_max"));
-    rows.push_back(remote_offers_row("capability names for other routers",
-                                     rib.names_held(),
-                                     offers.names_max,
-                                     "[capabilities] names_max"));
-    rows.push_back(remote_offers_row("patterns for other routers",
-                                     rib.patterns_held(),
-                                     offers.patterns_max,
-                                     "[capabilities] patterns_max"));
+        remote_offers_row(kProvidersForOtherRoutersLimit, rib.offers_held(), offers.providers_max));
+    rows.push_back(remote_offers_row(
+        kCapabilityNamesForOtherRoutersLimit, rib.names_held(), offers.names_max));
+    rows.push_back(
+        remote_offers_row(kPatternsForOtherRoutersLimit, rib.patterns_held(), offers.patterns_max));
 }
 
 }  // namespace
+
+std::span<const LimitKind> limit_kinds() {
+    return kLimitKinds;
+}
 
 std::vector<LimitRow> limit_rows(const Config& config, const Modules& modules) {
     LimitRows rows{open_files_row()};

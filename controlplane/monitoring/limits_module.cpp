@@ -15,10 +15,10 @@ namespace posthaste::controlplane {
 namespace {
 
 std::string reached_text(const LimitRow& row) {
-    return "the limit \"" + std::string(row.name) +
+    return "the limit \"" + std::string(row.kind.name) +
            "\" is reached: " + std::to_string(row.capacity) + " (" +
-           std::string(row.key.empty() ? "fixed" : row.key) + "); " + std::string(row.effect) +
-           "; see show limits";
+           std::string(row.kind.key.empty() ? "fixed" : row.kind.key) + "); " +
+           std::string(row.kind.effect) + "; see show limits";
 }
 
 constexpr std::array kLimitCommands{
@@ -59,7 +59,7 @@ bool LimitsModule::poll(Phase phase, std::uint64_t now_ms) {
                                  ? std::exchange(seen_[i].refused, *row.refused) < *row.refused
                                  : row.used >= row.capacity;
         // An operator who sets a limit to 0 wants it so.
-        if (!reached || row.effect.empty() || row.capacity == 0) {
+        if (!reached || !row.kind.logged || row.capacity == 0) {
             continue;
         }
         const auto before_ms = std::exchange(seen_[i].reached_ms, now_ms);
@@ -76,7 +76,7 @@ void LimitsModule::report(Json& snapshot) {
     Json capacity = Json::object();
     Json refused = Json::object();
     for (const LimitRow& row : limit_rows(parts_.config, parts_.modules)) {
-        const std::string name(row.name);
+        const std::string name(row.kind.name);
         capacity[name] = row.capacity;
         if (row.used) {
             used[name] = *row.used;
@@ -93,11 +93,11 @@ void LimitsModule::report(Json& snapshot) {
 Outcome LimitsModule::show_limits() {
     Json rows = Json::array();
     for (const LimitRow& row : limit_rows(parts_.config, parts_.modules)) {
-        rows.push_back({{"limit", row.name},
+        rows.push_back({{"limit", row.kind.name},
                         {"used", row.used ? Json(*row.used) : Json(nullptr)},
                         {"capacity", row.capacity},
                         {"refused", row.refused ? Json(*row.refused) : Json(nullptr)},
-                        {"key", row.key.empty() ? Json(nullptr) : Json(row.key)}});
+                        {"key", row.kind.key.empty() ? Json(nullptr) : Json(row.kind.key)}});
     }
     return rows;
 }

@@ -261,23 +261,26 @@ Json share_rows(const MemoryModule::Parts& parts) {
     return rows;
 }
 
-// The tables that refuse entries when they are full. Caches are full all the time.
 Json limited_tables(const Json& memory) {
-    constexpr std::array<std::string_view, 6> kLimited = {
-        "providers", "capability names", "patterns", "neighbours", "claims", "capability lists"};
     Json rows = Json::array({memory["routes"]});
-    rows[0]["table"] = "routes";
+    rows[0]["table"] = kRoutesKind.name;
     for (const Json& table : memory["tables"]) {
-        if (std::ranges::count(kLimited, table["table"].get<std::string>()) > 0) {
+        if (std::ranges::count(kTableKinds, table["table"].get<std::string>(), &TableKind::name) >
+            0) {
             rows.push_back(table);
         }
     }
     return rows;
 }
 
-constexpr FindingKind kMemoryShort{"memory_low", Severity::critical, Fails::cluster_check};
-constexpr FindingKind kTableFull{"table_full", Severity::critical, Fails::cluster_check};
-constexpr FindingKind kTableFills{"table_fills", Severity::warning};
+constexpr FindingKind kMemoryShort{"memory_low",
+                                   Severity::critical,
+                                   Fails::cluster_check,
+                                   "Memory is short, so new agents are refused."};
+constexpr FindingKind kTableFull{
+    "table_full", Severity::critical, Fails::cluster_check, "A table refuses new entries."};
+constexpr FindingKind kTableFills{
+    "table_fills", Severity::warning, Fails::check_only, "A table is 80 % full."};
 constexpr std::array kMemoryFindings{kMemoryShort, kTableFull, kTableFills};
 
 void judge_memory(const Json& snapshot, HealthFindings& found) {
@@ -377,8 +380,7 @@ void MemoryModule::watch_lists() {
                     {.name = "table of capability lists",
                      .used = store->sets().count(),
                      .capacity = store->options().limits.sets.sets_max,
-                     .key = "follows from [cluster] claims_max",
-                     .when_full = "agents with a list that no other agent has are refused",
+                     .kind = kListsKind,
                      .advice = "raise claims_max at all routers and restart them one by one"});
     }
 }

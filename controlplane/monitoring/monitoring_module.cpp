@@ -17,7 +17,8 @@ constexpr std::size_t kMetricBytesPerSlice = 64 * 1'024;
 // A JSON object that outgrows its room copies all its values.
 constexpr std::size_t kSnapshotKeysReserved = 64;
 
-constexpr FindingKind kShuttingDown{"shutting_down", Severity::warning, Fails::readiness};
+constexpr FindingKind kShuttingDown{
+    "shutting_down", Severity::warning, Fails::readiness, "The router has received SIGTERM."};
 constexpr std::array kDrainFindings{kShuttingDown};
 
 void judge_drain(const Json& snapshot, HealthFindings& found) {

@@ -121,9 +121,7 @@ bool NeighboursModule::poll(Phase phase, std::uint64_t now_ms) {
                         {.name = "table of next hops",
                          .used = neighbours_.next_hops(),
                          .capacity = parts_.config.neighbours.neighbours_max,
-                         .key = "[neighbours] neighbours_max",
-                         .when_full = "further routers, their further paths, and agents without a "
-                                      "MAC address are left out",
+                         .kind = kNeighboursKind,
                          .advice = "raise neighbours_max and reload"});
             break;
         case Phase::next_hops:

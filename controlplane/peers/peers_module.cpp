@@ -13,11 +13,26 @@ namespace {
 // However many routers ask, the health checks run at most once in this time.
 constexpr std::uint64_t kFindingsPauseMs = 50;
 
-constexpr FindingKind kTenantsDiffer{"tenants_differ", Severity::warning, Fails::cluster_check};
-constexpr FindingKind kSecretsDiffer{"secrets_differ", Severity::warning, Fails::cluster_check};
-constexpr FindingKind kTwoMasters{"two_masters", Severity::warning, Fails::cluster_check};
+constexpr FindingKind kTenantsDiffer{
+    "tenants_differ",
+    Severity::warning,
+    Fails::cluster_check,
+    "Another router has other tenants, or another value of a tenant's ids, capabilities, "
+    "accept_from, exclusive or enforce."};
+constexpr FindingKind kSecretsDiffer{"secrets_differ",
+                                     Severity::warning,
+                                     Fails::cluster_check,
+                                     "Another router has other secrets for a tenant."};
+constexpr FindingKind kTwoMasters{"two_masters",
+                                  Severity::warning,
+                                  Fails::cluster_check,
+                                  "This router and another one both serve a shared address."};
 // An upgrade is the cure, so this must not stop one.
-constexpr FindingKind kRouterTooOld{"router_too_old", Severity::warning};
+constexpr FindingKind kRouterTooOld{
+    "router_too_old",
+    Severity::warning,
+    Fails::check_only,
+    "A living member is too old to enforce a rule that this router has."};
 constexpr FindingKind kPeerFindings[] = {
     kTenantsDiffer, kSecretsDiffer, kTwoMasters, kRouterTooOld};
 

@@ -43,10 +43,19 @@ constexpr Metric kPortMetrics[] = {
 
 // clang-format on
 
-constexpr FindingKind kPortDown{"port_down", Severity::critical, Fails::cluster_check};
-constexpr FindingKind kNoPortUp{"no_port_up", Severity::critical, Fails::readiness};
-constexpr FindingKind kOverloaded{"overloaded", Severity::warning};
-constexpr FindingKind kFramesMissed{"frames_missed", Severity::warning};
+constexpr FindingKind kPortDown{
+    "port_down", Severity::critical, Fails::cluster_check, "A port has no link."};
+constexpr FindingKind kNoPortUp{
+    "no_port_up", Severity::critical, Fails::readiness, "All ports are down."};
+constexpr FindingKind kOverloaded{
+    "overloaded",
+    Severity::warning,
+    Fails::check_only,
+    "Frames were dropped as shed, tx_full, punt_full or no_buffer in the last minute."};
+constexpr FindingKind kFramesMissed{"frames_missed",
+                                    Severity::warning,
+                                    Fails::check_only,
+                                    "A port's receive queue overflowed in the last minute."};
 
 // Other drops are caused by what senders send, and say nothing about the router.
 void judge_overload(const Json& rates, HealthFindings& found) {

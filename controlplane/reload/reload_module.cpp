@@ -60,9 +60,18 @@ void exchange_configs(Config& running, Config& other) {
 }
 
 // A restart would fail, so an upgrade must wait.
-constexpr FindingKind kConfigInvalid{"config_invalid", Severity::warning, Fails::cluster_check};
+constexpr FindingKind kConfigInvalid{
+    "config_invalid",
+    Severity::warning,
+    Fails::cluster_check,
+    "The last reload found errors in the files, so a start would fail."};
 // A restart is often the cure, so this must not stop a rolling restart.
-constexpr FindingKind kReloadRefused{"reload_refused", Severity::warning};
+constexpr FindingKind kReloadRefused{
+    "reload_refused",
+    Severity::warning,
+    Fails::check_only,
+    "The last reload was refused although the files are valid, as when a key needs a restart. The "
+    "next applied reload ends this finding."};
 constexpr std::array kReloadFindings{kConfigInvalid, kReloadRefused};
 
 void judge_reload(const Json& snapshot, HealthFindings& found) {
@@ -83,7 +92,7 @@ constexpr std::array kReloadCommands{
             Access::change,
             {},
             {},
-            "Read the configuration file again and apply the changes.",
+            "Read the configuration file again, and apply all changes or none.",
             call<ReloadModule>([](ReloadModule& module, const Arguments& a) {
                 return module.reload(a.caller.answer_within_ms());
             })},

@@ -8,13 +8,34 @@ namespace posthaste::controlplane {
 namespace {
 
 constexpr FindingKind kRouterUnreachable{
-    "router_unreachable", Severity::critical, Fails::cluster_check};
-constexpr FindingKind kPathDown{"path_down", Severity::warning, Fails::cluster_check};
-constexpr FindingKind kPathPartial{"path_partial", Severity::warning};
-constexpr FindingKind kPathUntested{"path_untested", Severity::warning, Fails::cluster_check};
+    "router_unreachable",
+    Severity::critical,
+    Fails::cluster_check,
+    "No path and no detour leads to another router, or none leads back."};
+constexpr FindingKind kPathDown{
+    "path_down",
+    Severity::warning,
+    Fails::cluster_check,
+    "A fabric path that should work is down; messages take the other paths or a detour."};
+constexpr FindingKind kPathPartial{"path_partial",
+                                   Severity::warning,
+                                   Fails::check_only,
+                                   "A fabric path loses all frames from some UDP source ports, as "
+                                   "when a member of a LAG or ECMP group is dead."};
+constexpr FindingKind kPathUntested{"path_untested",
+                                    Severity::warning,
+                                    Fails::cluster_check,
+                                    "Another router has not answered on the fabric yet."};
 // The operator may have withdrawn it for the upgrade.
-constexpr FindingKind kRouterWithdrawn{"router_withdrawn", Severity::warning};
-constexpr FindingKind kPathNarrow{"path_narrow", Severity::warning};
+constexpr FindingKind kRouterWithdrawn{"router_withdrawn",
+                                       Severity::warning,
+                                       Fails::check_only,
+                                       "An operator has withdrawn a router."};
+constexpr FindingKind kPathNarrow{"path_narrow",
+                                  Severity::warning,
+                                  Fails::check_only,
+                                  "A fabric path has an MTU below 1260 bytes. Clients that do not "
+                                  "adapt their fragments cannot send long messages over it."};
 constexpr FindingKind kPathKinds[] = {
     kRouterUnreachable, kPathDown, kPathPartial, kPathUntested, kPathNarrow, kRouterWithdrawn};
 

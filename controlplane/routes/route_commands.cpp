@@ -206,7 +206,8 @@ constexpr std::array kRouteTarget{
 };
 
 constexpr std::array kRouteOptions{
-    Parameter{"seconds", ValueKind::number, Need::optional, "Lifetime. Default: no limit."},
+    Parameter{
+        "seconds", ValueKind::number, Need::optional, "Lifetime. Default: until the next start."},
 };
 
 constexpr std::array kRouterOnly{

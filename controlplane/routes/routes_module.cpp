@@ -102,15 +102,12 @@ void RoutesModule::add_names(ValueKind kind, std::vector<std::string>& names) co
 }
 
 void RoutesModule::watch_routes() {
-    watch_table(
-        table_alarm_,
-        {.name = "route table",
-         .used = fib_writer_.agents(),
-         .capacity = parts_.config.agents.agents_max,
-         .key = "[agents] agents_max",
-         .when_full = "routes of other routers wait or are removed for local agents, and new "
-                      "agents are refused once no such route is left",
-         .advice = "raise agents_max and restart"});
+    watch_table(table_alarm_,
+                {.name = "route table",
+                 .used = fib_writer_.agents(),
+                 .capacity = parts_.config.agents.agents_max,
+                 .kind = kRoutesKind,
+                 .advice = "raise agents_max and restart"});
 }
 
 }  // namespace posthaste::controlplane

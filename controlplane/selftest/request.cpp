@@ -22,9 +22,9 @@ link.
 
 Options:
   --config FILE  The router's file (default: /etc/posthaste/posthaste.ini)
-  --vlan ID      Try this VLAN in place of those of the file; 0 is untagged; may be repeated
+  --vlan ID      Try this VLAN in place of those of the file; 0 is untagged; up to 32 times
   --mtu BYTES    Try this MTU in place of those of the file
-  --seconds N    Longest time for measuring rates; 0 sends no load (default: 20)
+  --seconds N    Longest time for measuring all rates together; 0 sends no load (default: 20)
   --wait N       Seconds to wait for the links, and then for the first frame (default: 40)
   -j,--json      Print the report and errors as JSON
 
@@ -32,8 +32,9 @@ Examples:
   posthastectl selftest > report.txt
   posthastectl selftest --config new.ini --vlan 0 --mtu 9000 agents routers
 
-Exit status: 0 no check failed (there may be warnings), 1 a check failed, 2 wrong usage, or the
-file is unreadable or invalid, 3 the test could not run or was interrupted.
+Exit status: 0 no check failed (there may be warnings), 1 a check failed, or a driver crashed
+or hung, 2 wrong usage, or the file is unreadable or invalid, 3 the test could not run or was
+interrupted.
 )";
 
 constexpr std::size_t kVlansMax = 32;

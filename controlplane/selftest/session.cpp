@@ -128,7 +128,8 @@ class Session {
         for (const NodeRemark& remark : placement->warnings) {
             progress_.result({Verdict::warning,
                               remark.to_text(),
-                              "see numa.md; the rates below may be lower for it"});
+                              "see /usr/share/doc/posthaste/tools/docs/appliance.md; the rates "
+                              "below may be lower for it"});
         }
         if (placement->warnings.empty()) {
             progress_.result({Verdict::ok, "no card or worker is on the wrong node"});

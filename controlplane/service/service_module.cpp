@@ -23,7 +23,11 @@ constexpr std::string_view kAreYouAble = "S?";
 constexpr std::string_view kAble = "Sy";
 constexpr std::string_view kUnable = "Sn";
 
-constexpr FindingKind kCutOff{"cut_off", Severity::critical, Fails::readiness};
+constexpr FindingKind kCutOff{
+    "cut_off",
+    Severity::critical,
+    Fails::readiness,
+    "The router hands its agents over, since it cannot deliver and another one can."};
 constexpr FindingKind kServiceFindings[] = {kCutOff};
 
 std::string cut_off_text(bool in_cluster) {

@@ -25,8 +25,15 @@ constexpr std::array kSharedAddressCommands{
             call<&SharedAddressModule::show_shared_addresses>()},
 };
 
-constexpr FindingKind kPortDeaf{"port_deaf", Severity::critical, Fails::cluster_check};
-constexpr FindingKind kForeignVrrpGroup{"foreign_vrrp_group"};
+constexpr FindingKind kPortDeaf{
+    "port_deaf",
+    Severity::critical,
+    Fails::cluster_check,
+    "The port of a VRRP master receives nothing, so it has given the address up."};
+constexpr FindingKind kForeignVrrpGroup{"foreign_vrrp_group",
+                                        Severity::warning,
+                                        Fails::check_only,
+                                        "Routers with another shared address use the same VRID."};
 constexpr FindingKind kSharedAddressFindings[] = {kPortDeaf, kForeignVrrpGroup};
 
 void judge_shared_addresses(const Json& snapshot, HealthFindings& found) {

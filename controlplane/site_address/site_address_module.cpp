@@ -28,8 +28,15 @@ constexpr std::array kSiteAddressCommands{
 };
 
 constexpr FindingKind kKernelInterfaceFails{
-    "kernel_interface_fails", Severity::critical, Fails::cluster_check};
-constexpr FindingKind kBgpSilent{"bgp_silent", Severity::warning, Fails::cluster_check};
+    "kernel_interface_fails",
+    Severity::critical,
+    Fails::cluster_check,
+    "The kernel refuses an address or route of a port's kernel interface."};
+constexpr FindingKind kBgpSilent{
+    "bgp_silent",
+    Severity::warning,
+    Fails::cluster_check,
+    "A port offers a service address, but has had no BGP session for 90 s."};
 constexpr FindingKind kSiteAddressFindings[] = {kKernelInterfaceFails, kBgpSilent};
 
 void judge_kernel_interfaces(const Json& snapshot, HealthFindings& found) {

@@ -49,7 +49,8 @@ std::string sessions_path(const Config& config) {
     return config.system.run_dir + "/" + config.system.name + ".agents";
 }
 
-constexpr FindingKind kStoreFails{"store_fails", Severity::critical, Fails::cluster_check};
+constexpr FindingKind kStoreFails{
+    "store_fails", Severity::critical, Fails::cluster_check, "The store cannot be written."};
 constexpr std::array kStoreFindings{kStoreFails};
 
 void judge_store(const Json& snapshot, HealthFindings& found) {

@@ -14,15 +14,29 @@ namespace posthaste::controlplane {
 template <typename... Own>
 constexpr auto frame_options(const Own&... own) {
     return std::array{
-        Parameter{"agent", ValueKind::agent, Need::optional, "Only frames from or to this id."},
+        Parameter{"agent",
+                  ValueKind::agent,
+                  Need::optional,
+                  "Only frames from or to this id. A message to a capability does not name its "
+                  "provider."},
         Parameter{
-            "capability", ValueKind::name, Need::optional, "Only messages to this capability."},
-        Parameter{"port", ValueKind::port, Need::optional, "Only frames of this port."},
+            "capability",
+            ValueKind::name,
+            Need::optional,
+            "Only messages to this capability, or to an id with its name. Answers name none."},
+        Parameter{
+            "port",
+            ValueKind::port,
+            Need::optional,
+            "Only frames that arrive on this port; with capture --sent also those that leave."},
         Parameter{"drop",
                   ValueKind::reason,
                   Need::optional,
                   "Only frames dropped for this reason, with this error, or for any."},
-        Parameter{"flagged", ValueKind::flag, Need::optional, "Only frames with the trace flag."},
+        Parameter{"flagged",
+                  ValueKind::flag,
+                  Need::optional,
+                  "Only frames with the trace flag. A trace follows them through the cluster."},
         Parameter{"seconds", ValueKind::count, Need::optional, "Duration. Default: no limit."},
         Parameter{"write",
                   ValueKind::file,
@@ -39,12 +53,16 @@ inline constexpr std::array kTraceOptions =
                   Parameter{"otlp",
                             ValueKind::flag,
                             Need::optional,
-                            "posthastectl prints OpenTelemetry spans as JSON."});
+                            "posthastectl prints a line of OTLP/JSON for each frame, with an "
+                            "OpenTelemetry span for each router."});
 
 inline constexpr std::array kCaptureOptions = frame_options(
     Parameter{"count", ValueKind::count, Need::optional, "Frames to capture. Default: no limit."},
     Parameter{"bytes", ValueKind::count, Need::optional, "Bytes to keep of a frame. Default: all."},
-    Parameter{"sent", ValueKind::flag, Need::optional, "Also capture frames as they leave."});
+    Parameter{"sent",
+              ValueKind::flag,
+              Need::optional,
+              "Also capture frames as they leave, except the copies of mirror policies."});
 
 // full: too many traces and captures run.
 [[nodiscard]] Reply begin_trace(Tracing& tracing, const Arguments& arguments);

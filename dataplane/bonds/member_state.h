@@ -2,29 +2,38 @@
 // The state of a bond's member, as plain values.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
 
 #include "routing/base/address.h"
+#include "routing/base/term.h"
 
 namespace posthaste::dataplane {
 
 enum class MemberState : std::uint8_t {
-    active,       // carries frames
-    standby,      // has a link, and takes over when the active member fails
-    negotiating,  // the switch speaks LACP, but does not use the link yet
-    no_partner,   // has a link, but no LACP frames arrive
+    active,
+    standby,
+    negotiating,
+    no_partner,
     no_link,
-    failed,  // the device is being reset, or is gone
+    failed,
+};
+
+// In the order of the enum.
+inline constexpr routing::Term kBondMemberStates[] = {
+    {"active", "The member carries frames."},
+    {"standby", "The member has a link, and takes over when the active one fails."},
+    {"negotiating",
+     "The switch speaks LACP, but does not use this link. Check its group and the speed."},
+    {"no_partner", "The member has a link, but no LACP frames arrive."},
+    {"no_link", "The member has no link."},
+    {"failed", "The member's device is being reset, or is gone."},
 };
 
 [[nodiscard]] constexpr std::string_view name_of(MemberState state) noexcept {
-    constexpr std::array<std::string_view, 6> kNames = {
-        "active", "standby", "negotiating", "no_partner", "no_link", "failed"};
-    return kNames[static_cast<std::size_t>(state)];
+    return kBondMemberStates[static_cast<std::size_t>(state)].name;
 }
 
 [[nodiscard]] constexpr bool is_usable(MemberState state) noexcept {

@@ -6,44 +6,62 @@
 #include <cstdint>
 #include <string_view>
 
+#include "routing/base/term.h"
+
 namespace posthaste::dataplane {
 
 enum class SlowReason : std::uint8_t {
-    control,      // no message or heartbeat: a registration, ARP, a path test
-    invalid,      // malformed, or not for this port
-    headers,      // valid, but rare: IP options, several segments, padding, an error of a router
-    sender,       // not registered where the frame came from, or its tag is wrong
-    destination,  // unknown, stopped or not resolved; a capability name that is new to the worker
-    multicast,    // to all providers
-    policy,       // the ingress or the egress port has one
-    egress,       // the port is down or full, or has too small an MTU or no source address
-    shed,         // dropped under overload
-    traced,       // a trace follows it through the stages
-    unavailable,  // a CPU without AVX2 and AES; heartbeats whose acks have TLVs
-    access,       // an access rule does not allow it, or the sender's tenant is not known
-    over_limit,   // refused by a rate limit
+    control,
+    invalid,
+    headers,
+    sender,
+    destination,
+    multicast,
+    policy,
+    egress,
+    shed,
+    traced,
+    unavailable,
+    access,
+    over_limit,
     count
 };
 
 inline constexpr unsigned kSlowReasonCount = static_cast<unsigned>(SlowReason::count);
 
-inline constexpr std::array<std::string_view, kSlowReasonCount> kSlowReasonNames = {
-    "control",
-    "invalid",
-    "headers",
-    "sender",
-    "destination",
-    "multicast",
-    "policy",
-    "egress",
-    "shed",
-    "traced",
-    "unavailable",
-    "access",
-    "over_limit",
+// In the order of the enum.
+inline constexpr routing::Term kSlowReasons[] = {
+    {"control", "Registrations, queries, ARP, VRRP, BGP and path tests."},
+    {"invalid", "Frames that are malformed, or not for this port."},
+    {"headers",
+     "Frames with IP options, padding, several segments or a VLAN tag of 0. Errors from other "
+     "routers. Frames to IPv6 without a UDP checksum. Packs for a capability."},
+    {"sender",
+     "Frames from an agent that is not registered there, or with a wrong tag. All messages of a "
+     "port with rate limits and source_check = off."},
+    {"destination",
+     "Frames to an agent that is unknown, stopped or has moved, or whose next hop is not resolved. "
+     "A worker's first frame with a capability's name."},
+    {"multicast", "Messages to all providers."},
+    {"policy",
+     "Frames whose ingress port has a policy for received frames, or whose egress port has one for "
+     "sent frames. A policy without [policy] ports concerns all ports."},
+    {"egress",
+     "Frames to a port that is down or full, or that has too small an MTU or no source address. "
+     "Frames on a partial path."},
+    {"shed", "Frames that are dropped under overload."},
+    {"traced", "Frames that a trace follows."},
+    {"unavailable",
+     "All frames, on a CPU without AVX2 and AES. Heartbeats while the router shuts down, is cut "
+     "off or has no route connection."},
+    {"access",
+     "Frames that an access rule refuses or counts, or whose first provider refuses the sender. "
+     "With access rules, also frames of senders that are not registered."},
+    {"over_limit", "Frames that a rate limit refuses."},
 };
 
-static_assert(!kSlowReasonNames.back().empty(), "every SlowReason has a name");
+inline constexpr std::array<std::string_view, kSlowReasonCount> kSlowReasonNames =
+    routing::term_names(kSlowReasons);
 
 // Whether frames with this reason count for the fast path's share, which is that of the messages
 // and heartbeats.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// access: enforces who may send to whom (configs/access.md). Runs on the lcore. Without
+// access: enforces who may send to whom (tools/docs/security.md). Runs on the lcore. Without
 // rules a burst pays two branches.
 //
 // Each router on a frame's way judges it by its own rules, and keeps its own ways back.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Which frames open a way back, and which may take it (configs/access.md#the-way-back). Pure
+// Which frames open a way back, and which may take it (routing/access/README.md). Pure
 // functions.
 #pragma once
 

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "routing/base/term.h"
 #include "routing/frame/message.h"
 
 namespace posthaste::routing {
@@ -17,64 +18,64 @@ namespace posthaste::routing {
 enum class Drop : std::uint8_t {
     none = 0,
     // Outer headers.
-    too_short,       // fewer bytes than the headers say
-    segmented,       // headers not contiguous in the first mbuf segment
-    wrong_mac,       // unicast to another MAC address
-    wrong_vlan,      // VLAN tag missing, unexpected, or of another VLAN
-    bad_ethertype,   // neither IPv4, IPv6 nor ARP
-    bad_ip_header,   // version, header length, total length or header checksum
-    ip_fragment,     // an IPv4 fragment
-    ip_extension,    // IPv6 extension header
-    wrong_address,   // IP destination is not an address of the port
-    wrong_protocol,  // neither UDP nor a protocol the router answers itself
-    wrong_udp_port,  // UDP, but not to the port's Posthaste port
-    bad_udp_length,  // UDP length disagrees with the IP length
-    bad_checksum,    // UDP checksum wrong, or absent over IPv6
+    too_short,
+    segmented,
+    wrong_mac,
+    wrong_vlan,
+    bad_ethertype,
+    bad_ip_header,
+    ip_fragment,
+    ip_extension,
+    wrong_address,
+    wrong_protocol,
+    wrong_udp_port,
+    bad_udp_length,
+    bad_checksum,
     // Posthaste header.
-    bad_length,  // header length or payload length disagrees with the UDP length
+    bad_length,
     bad_magic,
     bad_version,
-    bad_type,        // a type this port does not accept
-    bad_agent_id,    // destination or source nil, or both equal
-    bad_addressing,  // unknown addressing or strategy
-    bad_tlv,         // a TLV runs past the header
-    bad_flags,       // relayed from an edge port, or not relayed on a fabric port
+    bad_type,
+    bad_agent_id,
+    bad_addressing,
+    bad_tlv,
+    bad_flags,
     hop_limit,
     lifetime,
     // Decisions.
-    source_unknown,  // edge: the source agent is not registered on this router
-    source_spoofed,  // edge: registered, but at another endpoint
-    source_moved,    // edge: a heartbeat of an agent whose session is at another router now
-    bad_tag,         // edge: the tag is missing, wrong, or of an earlier session
-    rate_limited,    // edge: the sender or its tenant is over a rate limit
+    source_unknown,
+    source_spoofed,
+    source_moved,
+    bad_tag,
+    rate_limited,
     unknown_agent,
     unknown_capability,
-    bad_name,           // no valid name, or not the name that belongs to the id
-    no_provider,        // no provider of the capability is available
-    fan_out,            // more copies than one frame may have
-    policy,             // dropped by a content policy
-    policy_wait,        // a policy has put the fragment aside; a copy may go on later
-    policy_unexamined,  // a policy that could stop the message cannot search it now
-    policy_redirect,    // the sender is told to send the message again, for a redirect
-    access,             // the receiver's tenant does not accept the sender
-    no_way_back,        // the same, for an answer to an agent that has not asked
+    bad_name,
+    no_provider,
+    fan_out,
+    policy,
+    policy_wait,
+    policy_unexamined,
+    policy_redirect,
+    access,
+    no_way_back,
     agent_stopped,
-    not_here,           // relayed and redirected before, and the agent is not attached here either
-    too_large,          // does not fit the egress port's MTU
-    no_source_address,  // egress port has no address of the next hop's family
-    shed,               // overload: frames of lower priority are dropped first
+    not_here,
+    too_large,
+    no_source_address,
+    shed,
     // Resources.
-    neighbour_unresolved,  // held for a neighbour that did not answer
-    hold_full,             // too many frames are held for a neighbour
-    punt_full,             // the control thread is behind: the ring of this class is full
-    tx_full,               // egress backlog full
-    port_down,             // egress port stopped or without link
-    no_headroom,           // no headroom for longer outer headers
-    no_buffer,             // no mbuf for a copy
+    neighbour_unresolved,
+    hold_full,
+    punt_full,
+    tx_full,
+    port_down,
+    no_headroom,
+    no_buffer,
     // Control plane.
-    bad_neighbour,    // malformed ARP, neighbour discovery or echo
-    control_refused,  // a control frame that was answered with an error, or is not for the router
-    draining,         // arrived while the router shuts down
+    bad_neighbour,
+    control_refused,
+    draining,
     count
 };
 
@@ -86,65 +87,114 @@ struct DropReason {
     // For a sender that set want-error. none: no answer is sent, because the header was invalid or
     // because an answer would only add load.
     ErrorCode error;
+    std::string_view meaning;
 };
 
+// clang-format off
 inline constexpr DropReason kDropReasons[] = {
-    {Drop::none, "none", ErrorCode::none},
-    {Drop::too_short, "too_short", ErrorCode::none},
-    {Drop::segmented, "segmented", ErrorCode::none},
-    {Drop::wrong_mac, "wrong_mac", ErrorCode::none},
-    {Drop::wrong_vlan, "wrong_vlan", ErrorCode::none},
-    {Drop::bad_ethertype, "bad_ethertype", ErrorCode::none},
-    {Drop::bad_ip_header, "bad_ip_header", ErrorCode::none},
-    {Drop::ip_fragment, "ip_fragment", ErrorCode::none},
-    {Drop::ip_extension, "ip_extension", ErrorCode::none},
-    {Drop::wrong_address, "wrong_address", ErrorCode::none},
-    {Drop::wrong_protocol, "wrong_protocol", ErrorCode::none},
-    {Drop::wrong_udp_port, "wrong_udp_port", ErrorCode::none},
-    {Drop::bad_udp_length, "bad_udp_length", ErrorCode::none},
-    {Drop::bad_checksum, "bad_checksum", ErrorCode::none},
-    {Drop::bad_length, "bad_length", ErrorCode::none},
-    {Drop::bad_magic, "bad_magic", ErrorCode::none},
-    {Drop::bad_version, "bad_version", ErrorCode::bad_version},
-    {Drop::bad_type, "bad_type", ErrorCode::malformed},
-    {Drop::bad_agent_id, "bad_agent_id", ErrorCode::malformed},
-    {Drop::bad_addressing, "bad_addressing", ErrorCode::malformed},
-    {Drop::bad_tlv, "bad_tlv", ErrorCode::malformed},
-    {Drop::bad_flags, "bad_flags", ErrorCode::malformed},
-    {Drop::hop_limit, "hop_limit", ErrorCode::hop_limit},
-    {Drop::lifetime, "lifetime", ErrorCode::lifetime},
-    {Drop::source_unknown, "source_unknown", ErrorCode::unauthorised},
-    {Drop::source_spoofed, "source_spoofed", ErrorCode::unauthorised},
-    {Drop::source_moved, "source_moved", ErrorCode::superseded},
-    {Drop::bad_tag, "bad_tag", ErrorCode::unauthorised},
-    {Drop::rate_limited, "rate_limited", ErrorCode::rate_limited},
-    {Drop::unknown_agent, "unknown_agent", ErrorCode::unknown_agent},
-    {Drop::unknown_capability, "unknown_capability", ErrorCode::unknown_capability},
-    {Drop::bad_name, "bad_name", ErrorCode::malformed},
-    {Drop::no_provider, "no_provider", ErrorCode::no_available_provider},
-    {Drop::fan_out, "fan_out", ErrorCode::too_large},
-    {Drop::policy, "policy", ErrorCode::unauthorised},
-    {Drop::policy_wait, "policy_wait", ErrorCode::none},
-    {Drop::policy_unexamined, "policy_unexamined", ErrorCode::overloaded},
-    {Drop::policy_redirect, "policy_redirect", ErrorCode::redirected},
-    {Drop::access, "access", ErrorCode::forbidden},
-    {Drop::no_way_back, "no_way_back", ErrorCode::unauthorised},
-    {Drop::agent_stopped, "agent_stopped", ErrorCode::no_available_provider},
-    {Drop::not_here, "not_here", ErrorCode::unknown_agent},
-    {Drop::too_large, "too_large", ErrorCode::too_large},
-    {Drop::no_source_address, "no_source_address", ErrorCode::none},
-    {Drop::shed, "shed", ErrorCode::overloaded},
-    {Drop::neighbour_unresolved, "neighbour_unresolved", ErrorCode::unknown_agent},
-    {Drop::hold_full, "hold_full", ErrorCode::overloaded},
-    {Drop::punt_full, "punt_full", ErrorCode::overloaded},
-    {Drop::tx_full, "tx_full", ErrorCode::overloaded},
-    {Drop::port_down, "port_down", ErrorCode::overloaded},
-    {Drop::no_headroom, "no_headroom", ErrorCode::none},
-    {Drop::no_buffer, "no_buffer", ErrorCode::overloaded},
-    {Drop::bad_neighbour, "bad_neighbour", ErrorCode::none},
-    {Drop::control_refused, "control_refused", ErrorCode::none},
-    {Drop::draining, "draining", ErrorCode::draining},
+    {Drop::none, "none", ErrorCode::none, ""},
+    {Drop::too_short, "too_short", ErrorCode::none,
+     "The frame has fewer bytes than its headers say."},
+    {Drop::segmented, "segmented", ErrorCode::none,
+     "The headers are not all in the first mbuf segment."},
+    {Drop::wrong_mac, "wrong_mac", ErrorCode::none,
+     "The frame is a unicast to another MAC address."},
+    {Drop::wrong_vlan, "wrong_vlan", ErrorCode::none,
+     "The VLAN tag is missing, unexpected, or of another VLAN."},
+    {Drop::bad_ethertype, "bad_ethertype", ErrorCode::none,
+     "The frame is neither IPv4, IPv6 nor ARP."},
+    {Drop::bad_ip_header, "bad_ip_header", ErrorCode::none,
+     "The IP header has a wrong version, length or checksum."},
+    {Drop::ip_fragment, "ip_fragment", ErrorCode::none, "The packet is an IPv4 fragment."},
+    {Drop::ip_extension, "ip_extension", ErrorCode::none,
+     "The packet has an IPv6 extension header."},
+    {Drop::wrong_address, "wrong_address", ErrorCode::none,
+     "The IP destination is not an address of the port."},
+    {Drop::wrong_protocol, "wrong_protocol", ErrorCode::none,
+     "The protocol is neither UDP nor one that the router answers itself."},
+    {Drop::wrong_udp_port, "wrong_udp_port", ErrorCode::none,
+     "The datagram is for another UDP port."},
+    {Drop::bad_udp_length, "bad_udp_length", ErrorCode::none,
+     "The UDP length disagrees with the IP length."},
+    {Drop::bad_checksum, "bad_checksum", ErrorCode::none,
+     "The UDP checksum is wrong, or absent over IPv6."},
+    {Drop::bad_length, "bad_length", ErrorCode::none,
+     "The length of header or payload disagrees with the UDP length."},
+    {Drop::bad_magic, "bad_magic", ErrorCode::none, "The datagram is no Posthaste frame."},
+    {Drop::bad_version, "bad_version", ErrorCode::bad_version,
+     "The version of the wire format is unknown."},
+    {Drop::bad_type, "bad_type", ErrorCode::malformed,
+     "The port does not accept this type of frame."},
+    {Drop::bad_agent_id, "bad_agent_id", ErrorCode::malformed,
+     "Destination or source is nil, or both are equal."},
+    {Drop::bad_addressing, "bad_addressing", ErrorCode::malformed,
+     "The addressing or the strategy is unknown."},
+    {Drop::bad_tlv, "bad_tlv", ErrorCode::malformed, "A TLV runs past the header."},
+    {Drop::bad_flags, "bad_flags", ErrorCode::malformed,
+     "The frame is marked as relayed on an edge port, or is not on a fabric port."},
+    {Drop::hop_limit, "hop_limit", ErrorCode::hop_limit, "The hop limit is used up."},
+    {Drop::lifetime, "lifetime", ErrorCode::lifetime, "The lifetime of the message is over."},
+    {Drop::source_unknown, "source_unknown", ErrorCode::unauthorised,
+     "The sender on an edge port is not registered at this router."},
+    {Drop::source_spoofed, "source_spoofed", ErrorCode::unauthorised,
+     "The sender is registered, but at another endpoint."},
+    {Drop::source_moved, "source_moved", ErrorCode::superseded,
+     "The heartbeat is from an agent whose session is now at another router."},
+    {Drop::bad_tag, "bad_tag", ErrorCode::unauthorised,
+     "The sender's tag is missing, wrong, or of an earlier session."},
+    {Drop::rate_limited, "rate_limited", ErrorCode::rate_limited,
+     "The sender or its tenant is over a rate limit."},
+    {Drop::unknown_agent, "unknown_agent", ErrorCode::unknown_agent,
+     "No route leads to the destination."},
+    {Drop::unknown_capability, "unknown_capability", ErrorCode::unknown_capability,
+     "No agent offers the capability."},
+    {Drop::bad_name, "bad_name", ErrorCode::malformed,
+     "The capability's name is not valid, or does not belong to its id."},
+    {Drop::no_provider, "no_provider", ErrorCode::no_available_provider,
+     "No provider of the capability is available."},
+    {Drop::fan_out, "fan_out", ErrorCode::too_large,
+     "The message has more recipients than fan_out_max."},
+    {Drop::policy, "policy", ErrorCode::unauthorised, "A content policy drops the message."},
+    {Drop::policy_wait, "policy_wait", ErrorCode::none,
+     "A policy has put the fragment aside. A copy may go on later."},
+    {Drop::policy_unexamined, "policy_unexamined", ErrorCode::overloaded,
+     "A policy that could stop the message cannot search it now."},
+    {Drop::policy_redirect, "policy_redirect", ErrorCode::redirected,
+     "A policy redirects the message, so the sender must send it again."},
+    {Drop::access, "access", ErrorCode::forbidden,
+     "The receiver's tenant does not accept the sender."},
+    {Drop::no_way_back, "no_way_back", ErrorCode::unauthorised,
+     "The receiver's tenant does not accept the sender of this answer, and the receiver has not "
+     "asked."},
+    {Drop::agent_stopped, "agent_stopped", ErrorCode::no_available_provider,
+     "The receiver is in the state stopped."},
+    {Drop::not_here, "not_here", ErrorCode::unknown_agent,
+     "The frame was relayed and redirected before, and its receiver is not here either."},
+    {Drop::too_large, "too_large", ErrorCode::too_large,
+     "The frame exceeds the MTU of its way out."},
+    {Drop::no_source_address, "no_source_address", ErrorCode::none,
+     "The egress port has no address of the next hop's family."},
+    {Drop::shed, "shed", ErrorCode::overloaded,
+     "The router is overloaded, and drops frames of low priority first."},
+    {Drop::neighbour_unresolved, "neighbour_unresolved", ErrorCode::unknown_agent,
+     "The next hop did not answer ARP or ND."},
+    {Drop::hold_full, "hold_full", ErrorCode::overloaded, "Too many frames wait for a neighbour."},
+    {Drop::punt_full, "punt_full", ErrorCode::overloaded,
+     "The ring to the control thread is full for this kind of frame."},
+    {Drop::tx_full, "tx_full", ErrorCode::overloaded, "The backlog of the egress port is full."},
+    {Drop::port_down, "port_down", ErrorCode::overloaded,
+     "The egress port is stopped or has no link."},
+    {Drop::no_headroom, "no_headroom", ErrorCode::none,
+     "The mbuf has no headroom for longer outer headers."},
+    {Drop::no_buffer, "no_buffer", ErrorCode::overloaded, "No mbuf is free for a copy."},
+    {Drop::bad_neighbour, "bad_neighbour", ErrorCode::none,
+     "An ARP, ND or echo frame is malformed."},
+    {Drop::control_refused, "control_refused", ErrorCode::none,
+     "A control frame was answered with an error, or is not for the router."},
+    {Drop::draining, "draining", ErrorCode::draining,
+     "The frame arrived while the router shuts down."},
 };
+// clang-format on
 
 static_assert(
     [] {
@@ -158,13 +208,7 @@ static_assert(
     }(),
     "kDropReasons has one row for each Drop, in the order of the enum");
 
-inline constexpr std::array<std::string_view, kDropCount> kDropNames = [] {
-    std::array<std::string_view, kDropCount> names;
-    for (std::size_t i = 0; i < kDropCount; ++i) {
-        names[i] = kDropReasons[i].name;
-    }
-    return names;
-}();
+inline constexpr std::array<std::string_view, kDropCount> kDropNames = term_names(kDropReasons);
 
 [[nodiscard]] constexpr std::string_view name_of(Drop drop) noexcept {
     return kDropReasons[static_cast<std::size_t>(drop)].name;

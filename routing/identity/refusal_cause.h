@@ -8,6 +8,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "routing/base/term.h"
+
 namespace posthaste::routing {
 
 enum class RefusalCause : std::uint8_t {
@@ -36,18 +38,34 @@ enum class RefusalCause : std::uint8_t {
 };
 
 // In the order of the enum.
-inline constexpr std::array<std::string_view, 22> kRefusalCauseNames = {
-    "other",           "no_token",
-    "unknown_secret",  "removed_secret",
-    "wrong_token",     "no_key",
-    "wrong_key",       "wrong_signature",
-    "reserved_id",     "tenant_port",
-    "tenant_id",       "tenant_capability",
-    "tenant_full",     "exclusive_capability",
-    "regex_forbidden", "id_in_use",
-    "not_registered",  "superseded",
-    "malformed",       "rate_limited",
-    "overloaded",      "draining"};
+inline constexpr Term kRefusalCauses[] = {
+    {"other", "The text of the refusal has the cause."},
+    {"no_token", "The agent has no secret, and its port demands one."},
+    {"unknown_secret", "The agent has a secret that no tenant of this router has."},
+    {"removed_secret",
+     "The agent's secret is no longer valid here. Its registration ends with its lease."},
+    {"wrong_token", "The agent's proof of its secret does not hold."},
+    {"no_key", "The agent lacks the key, or the key file, that its port demands."},
+    {"wrong_key", "The agent does not have the key that the id belongs to."},
+    {"wrong_signature", "The agent's proof of its key does not hold."},
+    {"reserved_id", "The agent has no secret, and wants an id of a tenant."},
+    {"tenant_port", "The agent's port is not in [tenant] ports."},
+    {"tenant_id", "The agent wants an id that [tenant] ids does not allow it."},
+    {"tenant_capability", "The agent offers more than [tenant] capabilities allows."},
+    {"tenant_full", "The agent's tenant has reached [tenant] agents_max."},
+    {"exclusive_capability",
+     "The agent offers a name or a pattern that is exclusive to another tenant."},
+    {"regex_forbidden", "The agent offers a regular expression on a port without regex_patterns."},
+    {"id_in_use", "Another agent holds the id."},
+    {"not_registered", "The request is for a registration that is gone."},
+    {"superseded", "The request is for a registration that a later one has replaced."},
+    {"malformed", "The request is not valid, or too large."},
+    {"rate_limited", "The router is busy. Clients try again."},
+    {"overloaded", "The router is full. Clients try again."},
+    {"draining", "The router is shutting down. Clients try again."},
+};
+
+inline constexpr std::array kRefusalCauseNames = term_names(kRefusalCauses);
 
 static_assert(kRefusalCauseNames.size() == static_cast<std::size_t>(RefusalCause::draining) + 1);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Examiner: decides what becomes of each fragment, so that a long message gets the verdict of one
-// search of the whole. One worker uses it. configs/policies.md has the rules.
+// search of the whole. One worker uses it. README.md has the rules.
 //
 // Fragments go on as they come, since senders wait for their receivers' reports. But no receiver
 // can finish a message without its last fragment, and that one waits for the verdict.

@@ -195,7 +195,7 @@ void LookupRun::describe() {
                        {"hugepages", options_.hugepages},
                        {"repeat", options_.repeat},
                        {"seconds", options_.seconds}};
-    // Beside rows and ratios: the keys that the JSON object had at commit c87a9f7.
+    // Beside rows and ratios: released keys of the JSON object, which scripts may read.
     const Machine machine = this_machine();
     report_.more = {{"benchmark", "lookup"},
                     {"machine",

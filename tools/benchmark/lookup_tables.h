@@ -47,7 +47,7 @@ inline constexpr std::array<Contender, 6> kContenders = {{
 }};
 // clang-format on
 
-// Contenders of commit c87a9f7. The options still take their names.
+// Contenders that are not measured. The options still take their names.
 inline constexpr std::array<std::string_view, 7> kRemovedContenders = {"unordered-map",
                                                                        "absl-flat",
                                                                        "sharded-lock",

@@ -41,9 +41,12 @@ constexpr const char* kFooter =
     "  posthastectl events --topic members\n"
     "\n"
     "Exit status: 0 success, 1 refused by the router, 2 wrong usage, 3 router not reachable.\n"
-    "check: 0 ok, 1 warning, 2 critical or router not reachable, 3 unknown.\n"
+    "check: 0 ok, 1 warning, 2 critical or router not reachable, 3 unknown: wrong usage, or no\n"
+    "permission for the socket.\n"
     "cluster check: 0 all is well, 1 routers differ, are missing or are not healthy, 2 not all\n"
-    "answered.";
+    "answered, or this router is in no cluster.\n"
+    "cluster keys: 1 if a member has failed.\n"
+    "policy explain: 0 allowed, 1 refused or redirected, or the result depends on the port.";
 
 struct Line {
     Settings settings;
@@ -62,7 +65,9 @@ void declare(CLI::App& app, Line& line) {
         ->envname(std::string(controlplane::kSocketVariable))
         ->default_str(std::string(controlplane::kDefaultSocket))
         ->type_name("PATH");
-    app.add_option("-t,--timeout", line.timeout_s, "Timeout for an answer")
+    app.add_option("-t,--timeout",
+                   line.timeout_s,
+                   "Timeout for an answer; reload gets at least two minutes")
         ->check(CLI::Range(0.001, 3'600.0))
         ->default_str("5")
         ->type_name("SECONDS");

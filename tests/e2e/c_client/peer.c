@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A provider or a caller that client_peers.py controls; that file describes the lines.
- * With EARLIER_RELEASE it needs only the library of d627855. */
+ * With EARLIER_RELEASE it needs only the library of release 0.1.0. */
 #include <pthread.h>
 
 #include "tests/e2e/c_client/steps.h"
