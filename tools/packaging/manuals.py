@@ -27,7 +27,7 @@ FILES = {"/etc/posthaste/posthaste.ini": "The configuration of posthaste.service
          "/run/posthaste/posthaste.sock": "The admin socket, for the group posthaste.",
          "$XDG_RUNTIME_DIR/posthaste/, /tmp/posthaste-UID/": "Lock and admin socket of --listen.",
          "/var/lib/posthaste/": "The store and the keyring.",
-         "/usr/share/doc/posthaste/": "Examples, and how to install and operate a router."}
+         "/usr/share/doc/posthaste/configs/": "Example configurations."}
 LINK_FILES = {
     "/etc/posthaste-link/INSTANCE.conf": "The settings of posthaste-link@INSTANCE.service.",
     "/etc/posthaste-link/INSTANCE.secret": "The tenant's secret, if the router asks for a token. "
@@ -37,6 +37,11 @@ LINK_FILES = {
     "/usr/share/doc/posthaste-link/": "A guide for MCP and A2A servers, and the reference."}
 LINK_VERBS = ("expose", "connect", "id")
 LOCAL_COMMANDS = ("doctor", "selftest")  # posthastectl runs them without a router
+MANUAL = "/usr/share/doc/posthaste/tools/docs/README.md"
+INI_SYNTAX = (
+    "The file has sections in brackets, and lines of the form KEY = VALUE. Lines that begin with "
+    "'#' or ';' are comments. Values with ';', '#' or a quote in them stand in quotes. Only one "
+    "[port NAME] is required. posthaste --check FILE checks a file.")
 
 
 @dataclasses.dataclass
@@ -122,25 +127,31 @@ def command_help(command: Row) -> Help:
                  for term, each in arguments.items()})
 
 
-def configuration_sections(defaults: str) -> Iterator[str]:
-    yield from (".SH DESCRIPTION", roff(
-        "The file has sections in brackets, and lines of the form KEY = VALUE. Lines that begin "
-        "with '#' or ';' are comments. Values with ';', '#' or a quote in them stand in quotes. "
-        "Only one [port NAME] is required. posthaste --check FILE checks a file. Each key is "
-        "shown with its default, or with an example if it has none."), ".PP", roff(
-        "If all ports have device = socket, some defaults differ: hugepages = no, share_cores = "
-        "yes, idle_sleep_us = 50, agents_max = 10000, and a private run_dir for a user who cannot "
-        "write to /run/posthaste."), ".SH SECTIONS")
+def read_defaults(router: pathlib.Path) -> Iterator[tuple[str, str]]:
+    """Each header and each setting of --print-defaults, with the comment above it."""
     comment: list[str] = []
-    for line in defaults.splitlines():
+    for line in run(router, "--print-defaults").splitlines():
         if line.startswith("#"):
             comment.append(line[1:].strip())
             continue
-        setting, text = line.lstrip(";"), " ".join(comment)
+        if line:
+            yield line.lstrip(";"), " ".join(comment)
         comment = []
+
+
+def read_commands(router: pathlib.Path) -> dict[str, Row]:
+    return {" ".join(each["words"]): each
+            for each in json.loads(run(router, "--print-commands"))["commands"]}
+
+
+def configuration_sections(router: pathlib.Path) -> Iterator[str]:
+    yield from (".SH DESCRIPTION", roff(INI_SYNTAX),
+                "Each key is shown with its default, or with an example if it has none.",
+                ".SH SECTIONS")
+    for setting, text in read_defaults(router):
         if setting.startswith("["):
             yield f".SS {roff(setting)}\n{roff(text)}"
-        elif setting:
+        else:
             yield from items({setting: text})
 
 
@@ -167,7 +178,8 @@ def page(file: str, version: str, body: Iterable[str]) -> str:
               for other in PAGES if other != file]
     return "\n".join([f'.TH {name.upper()} {section} {day} "Posthaste {version}"', ".nh", ".ad l",
                       ".SH NAME", roff(f"{name} - {PAGES[file]}"), *body,
-                      ".SH SEE ALSO", ", ".join(others), ""])
+                      ".SH SEE ALSO", ", ".join(others), ".PP",
+                      roff(f"The manual, in the package posthaste: {MANUAL}"), ""])
 
 
 def completion(program: str, options: Mapping[str, Mapping[str, str]],
@@ -209,8 +221,7 @@ def write_manuals(build: pathlib.Path, output: pathlib.Path) -> None:
     router, ctl = build / "controlplane/posthaste", build / "tools/posthastectl"
     agent = (sys.executable, "-B", HERE / "posthaste-agent")
     router_help, ctl_help, agent_help = read_help(router), read_help(ctl), read_help(*agent)
-    commands = {" ".join(each["words"]): each
-                for each in json.loads(run(router, "--print-commands"))["commands"]}
+    commands = read_commands(router)
     local = {name: read_help(ctl, name) for name in LOCAL_COMMANDS}
     agent_commands = re.findall(r"\{(.*?)\}", agent_help.usage)[-1].split(",")
     agent_help.arguments = {term: text for term, text in agent_help.arguments.items()
@@ -222,7 +233,7 @@ def write_manuals(build: pathlib.Path, output: pathlib.Path) -> None:
             for line in command_entry(told))),
         "posthaste-agent.1": program_sections(agent_help, (
             line for name in agent_commands for line in command_entry(read_help(*agent, name)))),
-        "posthaste.ini.5": configuration_sections(run(router, "--print-defaults")),
+        "posthaste.ini.5": configuration_sections(router),
         "posthaste-metrics.7": metric_sections(json.loads(run(router, "--print-metrics")))}
     (output / "completions").mkdir(parents=True, exist_ok=True)
     version = run(router, "--version").split()[1]
