@@ -30,6 +30,7 @@ KEPT_PACKAGES = (*PACKAGES, "base-files", "busybox", "netbase", "librte-mempool-
 LEFT_OUT = ("usr/lib/*/gconv/*", "usr/lib/systemd/*", "usr/bin/py3*", "usr/share/python3/*",
             "usr/share/bash-completion/*", "usr/share/lintian/*", "usr/share/gdb/*",
             "usr/share/gcc/*", "usr/share/posthaste*", "etc/posthaste*",
+            "usr/share/doc/posthaste/*.*",  # links into the manual, which dpkg does not exclude
             *(f"usr/lib/python3*/lib-dynload/{module}.*"
               for module in ("_curses*", "_dbm", "nis", "readline", "_test*")),
             *(f"usr/lib/python3*/{folder}/*" for folder in ("pydoc_data", "test", "unittest")))
@@ -101,7 +102,7 @@ def image_name(text: str) -> str:
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tools/container", description=__doc__,
-                                     epilog="How to use the image: configs/containers.md")
+                                     epilog="How to use the image: tools/docs/sockets.md")
     parser.add_argument("--output", type=pathlib.Path, metavar="FILE",
                         default=ROOT / "build-container/posthaste.tar",
                         help="the image, a tar file (build-container/posthaste.tar)")

@@ -114,7 +114,7 @@ def configure_system(root: pathlib.Path, options: argparse.Namespace) -> None:
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tools/image", description=__doc__,
-                                     epilog="How to use the image: configs/installing.md")
+                                     epilog="How to use the image: tools/docs/appliance.md")
     parser.add_argument("--output", type=pathlib.Path, metavar="FILE",
                         default=ROOT / "build-image/posthaste.img",
                         help="the image, a raw disk (build-image/posthaste.img)")

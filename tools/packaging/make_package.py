@@ -56,7 +56,7 @@ def write_debian_folder(folder: pathlib.Path, build: pathlib.Path, version: str 
     (folder / "changelog").write_text(
         f"posthaste ({version}) {machine_suite()}; urgency=medium\n"
         f"\n  * Packages of Posthaste {release}."
-        "\n    See /usr/share/doc/posthaste/release-notes.md."
+        "\n    See /usr/share/doc/posthaste/tools/docs/release-notes.md."
         f"\n\n -- {maintainer}  {email.utils.formatdate(changed)}\n")
 
 
@@ -95,7 +95,7 @@ def set_aside(output: pathlib.Path, name: str) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="tools/package", description=__doc__,
-                                     epilog="How to install them: configs/installing.md")
+                                     epilog="How to install them: tools/docs/appliance.md")
     parser.add_argument("--output", type=pathlib.Path, default=OUTPUT, metavar="FOLDER",
                         help="for the packages (build-packages); those that are there already "
                         "move to its subfolder 'earlier'")
