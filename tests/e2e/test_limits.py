@@ -11,7 +11,7 @@ from lab.cluster import Cluster
 from lab.laboratory import port
 from lab.namespaces import link, wait_until
 
-MANUAL = pathlib.Path(__file__).resolve().parents[2] / "configs/limits.md"
+MANUAL = pathlib.Path(__file__).resolve().parents[2] / "tools/docs/reference/reasons.md"
 
 
 @pytest.fixture(name="start")

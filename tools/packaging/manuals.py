@@ -118,13 +118,19 @@ def command_entry(told: Help) -> list[str]:
             *notes(told.notes), ".RE"]
 
 
+def argument_help(argument: Row) -> str:
+    """A range in the help may be narrower than that of the argument's kind."""
+    text: str = argument["help"]
+    if argument["kind"] == "flag" or re.search(r"\d to \d", text):
+        return text
+    return f"{text} Allowed: {argument['allowed']}."
+
+
 def command_help(command: Row) -> Help:
     arguments = {**{each["name"].upper(): each for each in command["parameters"]},
                  **{"--" + each["name"]: each for each in command["options"]}}
     return Help(command["usage"], command["help"],
-                {term: each["help"] + ("" if each["kind"] == "flag" else
-                                       f" Allowed: {each['allowed']}.")
-                 for term, each in arguments.items()})
+                {term: argument_help(each) for term, each in arguments.items()})
 
 
 def read_defaults(router: pathlib.Path) -> Iterator[tuple[str, str]]:
