@@ -7,13 +7,36 @@ import uuid
 import pytest
 
 from lab.bonded import BondedRouter
-from lab.browser import page_of
+from lab.browser import page_of, set_screen
 from lab.cluster import Cluster
 from lab.laboratory import TwoRouters
 from lab.namespaces import wait_until
 from test_monitoring import QUIET_PORT
 
 MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>'
+# Names of the greatest length, in wide letters.
+NODES = {number: f"{'W' * 126}-{number}" for number in (1, 2, 3)}
+UNBROKEN, WORDS = "W" * 255, "long name " * 25 + "ends."
+CAPABILITIES = ["m" * 100, "w" * 100]
+
+LAYOUT_FAULTS = """
+const faults = new Set();
+const all = (selector) => [...document.querySelectorAll(selector)].filter((it) =>
+  it.textContent && it.getClientRects().length);
+const check = (fault, selector, isWrong) => all(selector).filter(isWrong).forEach((it) =>
+  faults.add(`${fault}: ${(it.closest("[id]") ?? it.querySelector("[id]")).id}`));
+const fontSize = (it) => parseFloat(getComputedStyle(it).fontSize) * (it.getCTM?.().a ?? 1);
+check("overflows", "html, body *", (it) => it.clientWidth && it.scrollWidth > it.clientWidth + 1);
+check("small text", "body *", (it) => fontSize(it) < 12);
+check("narrow message", "#log td:last-child", (it) => it.offsetWidth < 280);
+check("narrow name", "td.text", (it) => it.offsetWidth < 100);
+if (document.querySelector("#whole:checked")) {
+  check("cut off", "td, .name", (it) => it.scrollHeight > it.clientHeight + 1);
+} else {
+  check("high row", "#senders tr, #receivers tr", (it) => it.offsetHeight > 160);
+}
+return [...faults];
+"""
 
 
 def await_text(page, part, text, meanwhile=lambda: True):
@@ -101,8 +124,8 @@ def test_the_page_of_a_cluster_has_history_names_links_and_faults(lab):
         page.save_screenshot(str(lab.build / "status-page-cluster.png"))
 
         cluster.spaces[1].ip("link", "set", "fabric", "down")
-        wait_until(lambda: texts(page, "#map polyline.down"), 20.0, pause=0.1)
-        assert texts(page, "#map g.down title") == ["r2: down, by fabric"]
+        wait_until(lambda: texts(page, "#map .down"), 20.0, pause=0.1)
+        assert texts(page, "#map .down .box > *") == ["r2", "down, on port fabric"]
         await_text(page, "capabilities", "no provider is available")
         page.save_screenshot(str(lab.build / "status-page-fault.png"))
 
@@ -122,3 +145,66 @@ def test_the_page_has_the_members_of_a_bond(lab):
         net.switch.set_link("s0", up=False)
         await_text(page, "bonds", "e0no_link")
         await_text(page, "findings", "member e0 has no link")
+        assert_readable(page)
+
+
+def assert_readable(page):
+    for width in (375, 768, 1000, 1280):
+        set_screen(page, width)
+        faults = page.execute_script(LAYOUT_FAULTS)
+        assert not faults, f"at {width} px: {', '.join(faults)}"
+
+
+def cluster_with_long_names(lab):
+    cluster = Cluster(lab, 3, extra=[("http", {"listen": "0.0.0.0"})])
+    for number, router in cluster.routers.items():
+        sections = [(header.ljust(len("port ") + 32, "m") if header.startswith("port ") else header,
+                     keys) for header, keys in router.sections]
+        router.configure([*sections, ("cluster", {"node": NODES[number]})])
+        router.start()
+    wait_until(lambda: cluster.peers(1) == {NODES[2]: "linked", NODES[3]: "linked"})
+    return cluster
+
+
+@pytest.mark.slow
+def test_the_page_names_a_router_as_its_peers_do(lab):
+    first = cluster_with_long_names(lab).routers[1]
+    with page_of(first) as page:
+        await_text(page, "map", NODES[2])
+        assert page.title.startswith(f"{NODES[1]}: ")
+        assert texts(page, "h1, #map .self .name") == [NODES[1]] * 2
+    assert first.command("show", "version")["name"] == "r1"
+
+
+@pytest.mark.slow
+def test_the_longest_names_fit_every_view_at_every_width(lab):
+    cluster = cluster_with_long_names(lab)
+    near = cluster.agent(1, name=UNBROKEN, capabilities=CAPABILITIES, lease_ms=600_000)
+    far = cluster.agent(2, name=WORDS, capabilities=CAPABILITIES, lease_ms=600_000)
+
+    def send():
+        return near.send(far.id) and far.send(near.id) and near.send(uuid.uuid4())
+    with page_of(cluster.routers[1]) as page:
+        cluster.cut_fabric(3)
+        await_text(page, "findings", NODES[3])
+        await_text(page, "log", NODES[3])
+        for wanted, found in (("", UNBROKEN), (CAPABILITIES[0], NODES[2]),
+                              (str(near.id), CAPABILITIES[1]), ("long name", WORDS)):
+            page.execute_script("document.getElementById('find').value = arguments[0]", wanted)
+            await_text(page, "agents", found, send)
+            await_text(page, "senders", WORDS, send)
+            assert_readable(page)
+            page.find_element("id", "whole").click()
+            assert_readable(page)
+            page.find_element("id", "whole").click()
+        assert texts(page, f"#capabilities [title={CAPABILITIES[0]}]") == CAPABILITIES[:1]
+
+
+@pytest.mark.slow
+def test_a_name_cannot_reverse_text(lab):
+    network = TwoRouters(lab).start()
+    network.agent("a1").register(name="report\u202efdp.exe", lease_ms=600_000)
+    with page_of(network.west) as page:
+        await_text(page, "agents", "fdp.exe")
+        assert texts(page, "#agents td.text") == ["report<U+202E>fdp.exe"]
+        assert "\u202e" not in page.page_source

@@ -8,6 +8,7 @@ import shutil
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from lab.namespaces import wait_until
 from lab.router import Router
 
 if TYPE_CHECKING:
@@ -31,3 +32,13 @@ def page_of(router: Router) -> Iterator[webdriver.Chrome]:
     with router.namespace.entered(), webdriver.Chrome(service=service, options=options) as page:
         page.get(URL)
         yield page
+
+
+def set_screen(page: webdriver.Chrome, width: int, scheme: str = "light") -> None:
+    """Returns when the page is laid out for this width and colour scheme."""
+    page.execute_cdp_cmd("Emulation.setEmulatedMedia",
+                         {"features": [{"name": "prefers-color-scheme", "value": scheme}]})
+    page.execute_cdp_cmd("Emulation.setDeviceMetricsOverride",
+                         {"width": width, "height": 1500, "deviceScaleFactor": 1, "mobile": False})
+    wait_until(lambda: page.execute_script("return innerWidth") == width, what="the new width")
+    page.execute_async_script("requestAnimationFrame(arguments[0])")

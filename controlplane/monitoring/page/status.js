@@ -13,6 +13,8 @@ const SERIES = ["received", "transmitted", "dropped"];
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 // Any member of the cluster can announce any tag, so only ADDRESS:PORT becomes a link.
 const HTTP_ADDRESS = /^([0-9.]+|\[[0-9a-f:.]+\]):[0-9]+$/i;
+// These characters would reverse the text that follows them.
+const BIDI_CONTROLS = /[\u202a-\u202e\u2066-\u2069]/g;
 
 let statusPages = new Map(); // URLs, by the name of the router
 let inCluster = true; // until the router refuses to show its peers
@@ -55,17 +57,21 @@ async function askPage(table) {
   }
 }
 
+function escapeBidi(text) {
+  return text.replace(BIDI_CONTROLS, (it) => `<U+${it.charCodeAt(0).toString(16).toUpperCase()}>`);
+}
+
 function element(tag, className, ...children) {
   const node = document.createElement(tag);
   node.className = className;
-  node.append(...children);
+  node.append(...children.map((child) => typeof child === "string" ? escapeBidi(child) : child));
   return node;
 }
 
-function shape(tag, attributes, ...children) {
-  const node = document.createElementNS(byId("map").namespaceURI, tag);
-  for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, value);
-  node.append(...children);
+function polyline(className, points) {
+  const node = document.createElementNS(byId("lines").namespaceURI, "polyline");
+  node.setAttribute("class", className);
+  node.setAttribute("points", points.join(" "));
   return node;
 }
 
@@ -81,21 +87,43 @@ function fill(id, children) {
   }
 }
 
+/** The style sheet cuts a long name off, unless "Whole names" is checked. */
+function nameBox(name, content = name) {
+  return Object.assign(element("div", "name", content), { title: escapeBidi(name) });
+}
+
 function routerLink(name) {
   const href = statusPages.get(name);
-  return href ? Object.assign(element("a", "", name), { href }) : name ?? "";
+  return nameBox(name, href ? Object.assign(element("a", "", name), { href }) : name);
 }
 
 /** A column is [title, key, style]. With the style "state", the value chooses the colour. With
-    "router", it is a link to that router's page. `rowStyle` gives the class of a row. */
+    "router", it is a link to that router's page. Each item of an array gets its own line. */
+function cell(row, [title, key, style = ""]) {
+  const show = (value) => {
+    if (style === "router") return routerLink(value);
+    return ["text", "port", "list"].includes(style) ? nameBox(value) : value.toLocaleString();
+  };
+  const values = [row[key] ?? ""].flat().filter((value) => value !== "");
+  const node = element("td", style === "state" ? row[key] : style, ...values.map(show));
+  if (title) node.dataset.label = title;
+  return node;
+}
+
+/** Turns the rows of a table that is too wide into blocks. They stay so until the window changes,
+    because changing numbers would make the layout flicker. */
+function stackIfTooWide(table) {
+  if (table.offsetWidth > table.parentNode.clientWidth + 1) table.classList.add("stacked");
+}
+
+/** `rowStyle` gives the class of a row. */
 function showTable(id, rows, columns, rowStyle = () => "") {
-  const cell = (row, [, key, style = ""]) => element("td", style === "state" ? row[key] : style,
-    style === "router" ? routerLink(row[key]) : (row[key] ?? "").toLocaleString());
   const head = columns.map(([title, , style = ""]) => element("th", style, title));
   const body = rows.map((row) =>
     element("tr", rowStyle(row), ...columns.map((column) => cell(row, column))));
-  fill(id, rows.length ? [element("tr", "", ...head), ...body]
+  fill(id, rows.length ? [element("tr", "head", ...head), ...body]
     : [element("tr", "", element("td", "none", "None"))]);
+  stackIfTooWide(byId(id));
 }
 
 function showPages(table, next) {
@@ -114,10 +142,10 @@ function showStatus(text, style, findings) {
   fill("findings", findings.map((finding) => element("li", finding.status, finding.text)));
 }
 
-function showVersion({ name, version, uptime_ms: uptime }) {
+function showVersion({ node, version, uptime_ms: uptime }) {
   const minutes = Math.floor(uptime / 60000);
   const [days, hours] = [Math.floor(minutes / 1440), Math.floor(minutes / 60) % 24];
-  fill("name", [name]);
+  fill("name", [node]);
   fill("version", [`Posthaste ${version}, up ${days} d ${hours} h ${minutes % 60} min`]);
 }
 
@@ -125,25 +153,18 @@ function showChart(ports, history) {
   const spanMs = Math.max(CHART_MS_MIN, history[0]?.ago_ms ?? 0);
   const rateOf = (row, name) => row[`${name}_per_second`];
   const peak = Math.max(1, ...history.flatMap((row) => SERIES.map((name) => rateOf(row, name))));
-  const line = (name) => shape("polyline", {
-    class: name,
-    points: history.map((row) =>
-      [600 - row.ago_ms / spanMs * 600, 150 - rateOf(row, name) / peak * 130]).join(" "),
-  });
+  const line = (name) => polyline(name, history.map((row) =>
+    [100 - row.ago_ms / spanMs * 100, 100 - rateOf(row, name) / peak * 100]));
   const total = (name) => ports.reduce((sum, port) => sum + rateOf(port, name), 0);
   fill("totals", SERIES.map((name) =>
     element("span", name, `${total(name).toLocaleString()} ${name}`)));
-  fill("chart", [
-    ...[20, 150].map((y) => shape("polyline", { class: "axis", points: `0,${y} 600,${y}` })),
-    shape("text", { class: "none", y: 14 }, peak.toLocaleString()),
-    shape("text", { class: "none", y: 166 }, `${Math.round(spanMs / 60000)} minutes ago`),
-    shape("text", { class: "none", x: 600, y: 166, "text-anchor": "end" }, "now"),
-    ...SERIES.map(line),
-  ]);
+  fill("peak", [peak.toLocaleString()]);
+  fill("lines", SERIES.map(line));
+  fill("period", [`${Math.round(spanMs / 60000)} minutes ago`, element("span", "", "now")]);
 }
 
 function nodeOfRouter(router) {
-  const node = { name: router.router, note: `by ${router.port}` };
+  const node = { name: router.router, note: `on port ${router.port}` };
   if (router.withdrawn) return { ...node, state: "withdrawn" };
   if (!router.reached) return { ...node, state: "down" };
   if (router.detour) return { ...node, state: "detour", note: `through ${router.detour}` };
@@ -159,36 +180,26 @@ function nodesOfRouters(routers, peers) {
     !routers.some((router) => router.router === peer.name));
   const nodes = [...routers.map(nodeOfRouter),
     ...unrouted.map((peer) => ({ name: peer.name, state: "down", note: "no fabric route" }))];
-  return nodes.map((node) => ({ ...node, href: statusPages.get(node.name) }));
+  return nodes.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
 }
 
-/** Edge ports on the left, this router in the middle, the other routers on the right. */
-function showMap(name, ports, right) {
-  const left = ports.filter((port) => port.role === "edge").map((port) =>
-    ({ name: port.name, state: port.state, note: "edge port" }));
-  const height = 50 * Math.max(left.length, right.length, 3);
-  const middle = Math.min(height / 2, 150);
-  const label = (x, y, text) => shape("text", { x, y, "text-anchor": "middle" },
-    text.length > 22 ? `${text.slice(0, 21)}…` : text);
-  const box = (x, y, title, note, state) => shape("g", { class: state },
-    shape("title", {}, `${title}: ${note}`),
-    shape("rect", { x: x - 80, y: y - 20, width: 160, height: 40, rx: 6 }),
-    label(x, y - 3, title), label(x, y + 12, note));
-  const column = (nodes, x, side) => nodes.flatMap((node, i) => {
-    const y = (i + 0.5) * height / nodes.length;
-    const points = `${x - side * 80},${y} ${300 + side * 80},${middle}`;
-    const drawn = box(x, y, node.name, `${node.state}, ${node.note}`, node.state);
-    return [shape("polyline", { class: node.state, points }),
-      node.href ? shape("a", { href: node.href }, drawn) : drawn];
-  });
-  byId("map").setAttribute("viewBox", `0 0 600 ${height}`);
-  fill("map", [...column(left, 82, -1), ...column(right, 518, 1),
-    box(300, middle, name, "this router", "received")]);
+/** This router, its edge ports and the other routers. The style sheet draws the links. */
+function showMap(name, ports, routers) {
+  const box = (title, note, state) => element("li", state,
+    element("div", "box", title, element("span", "", note)));
+  fill("map", [
+    element("ul", "self", box(nameBox(name), "this router", "")),
+    element("ul", "routers", ...routers.map((router) =>
+      box(routerLink(router.name), `${router.state}, ${router.note}`, router.state))),
+    element("ul", "edges", ...ports.filter((port) => port.role === "edge").map((port) =>
+      box(nameBox(port.name), `${port.state}, edge port`, port.state))),
+  ]);
 }
 
 function showPorts(ports) {
   showTable("ports", ports, [
-    ["Port", "name"], ["State", "state", "state"], ["Role", "role"], ["Addresses", "addresses"],
+    ["Port", "name", "port"], ["State", "state", "state"], ["Role", "role"],
+    ["Addresses", "addresses", "list"],
     ["Received/s", "received_per_second", "number"], ["Bit/s in", "rx_bits_per_second", "number"],
     ["Transmitted/s", "transmitted_per_second", "number"],
     ["Bit/s out", "tx_bits_per_second", "number"], ["Dropped/s", "dropped_per_second", "number"],
@@ -199,8 +210,9 @@ function showPorts(ports) {
 function showBonds(members) {
   byId("bonds-section").hidden = members.length === 0;
   showTable("bonds", members, [
-    ["Port", "port"], ["Mode", "mode"], ["Member", "member"], ["State", "state", "state"],
-    ["LACP partner", "partner", "id"], ["Mbit/s", "link_mbps", "number"],
+    ["Port", "port", "port"], ["Mode", "mode"], ["Member", "member", "list"],
+    ["State", "state", "state"], ["LACP partner", "partner", "id"],
+    ["Mbit/s", "link_mbps", "number"],
     ["Failures", "failures", "number"], ["Received", "received", "number"],
     ["Transmitted", "transmitted", "number"],
   ]);
@@ -211,7 +223,7 @@ function showDrops(totals, rates) {
     rate.port === drop.port && rate.reason === drop.reason)?.dropped_per_second ?? 0;
   const rows = totals.map((drop) => ({ ...drop, rate: rateOf(drop) }));
   showTable("drops", rows.sort((a, b) => b.rate - a.rate || b.frames - a.frames), [
-    ["Port", "port"], ["Reason", "reason"], ["Frames/s", "rate", "number"],
+    ["Port", "port", "port"], ["Reason", "reason"], ["Frames/s", "rate", "number"],
     ["Total", "frames", "number"],
   ]);
 }
@@ -222,7 +234,7 @@ function showCapabilities({ capabilities, next }) {
   showTable("capabilities", rows, [
     ["Capability", "capability", "text"], ["Providers", "providers", "number"],
     ["Available", "available", "number"], ["Here", "available_here", "number"],
-    ["", "note", "text"],
+    ["", "note", "note"],
   ], (row) => row.note && "critical");
   showPages("capabilities", next);
 }
@@ -246,8 +258,7 @@ async function findByName(text) {
 
 async function findById(id) {
   try {
-    const agent = await ask(`show/agent?agent=${id}`);
-    return { rows: [{ ...agent, capability_count: agent.capabilities.join(", ") }], note: "" };
+    return { rows: [await ask(`show/agent?agent=${id}`)], note: "" };
   } catch (error) {
     if (error instanceof Refusal) return { rows: [], note: error.message };
     throw error;
@@ -275,9 +286,11 @@ async function showAgents(page, talkers) {
   fill("found", [note]);
   fill("agent-count", [page.total.toLocaleString()]);
   showTable("agents", rows, [
-    ["Agent", "agent", "id"], ["Name", "name", "text"], ["State", "state", "state"],
+    ["Name", "name", "text"], ["Agent", "agent", "id"], ["State", "state", "state"],
     ...wanted ? [["Router", "router", "router"]] : [],
-    ["Port", "port"], ["Address", "address"], ["Capabilities", "capability_count", "number"],
+    ["Port", "port", "port"], ["Address", "address"],
+    rows[0]?.capabilities ? ["Capabilities", "capabilities", "list"]
+      : ["Capabilities", "capability_count", "number"],
   ]);
   showPages("agents", page.next);
   byId("agents-pages").hidden ||= Boolean(wanted);
@@ -295,26 +308,25 @@ async function showAll() {
     .map((peer) => [peer.name, `http://${peer.tags.http}/`]));
   const ports = links.map((port, i) => ({
     ...port, ...rates.ports[i], ...fast.ports[i], state: port.up ? "up" : "down",
-    addresses: port.addresses.join(", "),
   }));
   showVersion(version);
   showStatus(health.status, health.status, health.findings);
   showChart(ports, history);
-  showMap(version.name, ports, nodesOfRouters(routers, peers ?? []));
+  showMap(version.node, ports, nodesOfRouters(routers, peers ?? []));
   showPorts(ports);
   showBonds(bonds);
   showDrops(drops.drops, rates.drops);
   showTable("left", fast.left.sort((a, b) => b.frames - a.frames),
-    [["Port", "port"], ["Reason", "reason"], ["Total", "frames", "number"]]);
+    [["Port", "port", "port"], ["Reason", "reason"], ["Total", "frames", "number"]]);
   for (const table of ["senders", "receivers"]) {
     showTable(table, top[table], [
-      ["Agent", "agent", "id"], ["Name", "name", "text"], ["Router", "router", "router"],
+      ["Name", "name", "text"], ["Agent", "agent", "id"], ["Router", "router", "router"],
       ["Frames/s", "frames_per_second", "number"],
     ]);
   }
   showCapabilities(capabilities);
   showTable("log", log.reverse(),
-    [["Time", "time", "id"], ["Level", "level", "state"], ["Message", "message", "text"]]);
+    [["Time", "time", "time"], ["Level", "level", "state"], ["Message", "message", "message"]]);
   await showAgents(agents, [...top.senders, ...top.receivers]);
 }
 
@@ -335,4 +347,10 @@ async function refresh() {
   timer = setTimeout(refresh, REFRESH_MS);
 }
 
+addEventListener("resize", () => {
+  for (const table of document.querySelectorAll("table")) {
+    table.classList.remove("stacked");
+    stackIfTooWide(table);
+  }
+});
 refresh();
