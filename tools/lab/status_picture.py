@@ -2,104 +2,102 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Takes the README's picture of the status page.
 
-Three routers run in network namespaces, and agents send requests through them. It needs root, and
-the packages that tools/bootstrap installs."""
+Three routers on socket ports run in network namespaces, and message-load sends streams through
+them as fast as it can. It needs root, an idle machine, and the packages that tools/bootstrap
+installs."""
 import argparse
 import base64
-import itertools
 import os
 import pathlib
 import signal
+import subprocess
 import sys
-import threading
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from lab.browser import page_of  # noqa: E402
+from lab.browser import page_of, set_screen  # noqa: E402
 from lab.cluster import Cluster  # noqa: E402
 from lab.laboratory import ROOT, Laboratory  # noqa: E402
-from lab.namespaces import wait_until  # noqa: E402
-from posthaste.blocking import Agent  # noqa: E402  (lab.laboratory has put its folder on the path)
+from lab.namespaces import run, wait_until  # noqa: E402
+from lab.socket_routers import put_on_sockets  # noqa: E402
 
-# Router, name and capability of each provider. Router and name of each caller, and what it asks.
-PROVIDERS = ((1, "ocr-1", "vision/ocr"), (2, "ocr-2", "vision/ocr"),
-             (3, "translator", "text/translate"))
-CALLERS = ((1, "planner", ("vision/ocr", "text/translate")), (1, "archivist", ("vision/ocr",)))
-PAUSE_SECONDS = 0.01  # after each request
-WIDTH = 1200
+ROUTER = "controlplane/posthaste"
+LOAD = "tools/benchmark/messages/message-load"
+PICTURE = "tools/docs/status-page.png"
+# The sender, which is at the first router, the receiver, and the receiver's router.
+STREAMS = (("crawler", "indexer", 1), ("scanner", "ocr", 2), ("planner", "translator", 3))
+MESSAGE_BYTES = 800  # too large for two in one frame
+RING_FRAMES = 8192  # the routers share processors with the load, and would shed from a small ring
+PATIENCE_SECONDS = 60.0
+WIDTH = 1280
 MARGIN = 8  # below the last part of the page that the picture shows
 
 
-def open_agent(cluster: Cluster, router: int, name: str, capability: str | None = None) -> Agent:
-    agent = Agent(f"10.{router}.1.1", name=name)
-    if capability:
-        agent.serve(capability, lambda request: request.data)
-    with cluster.hosts[router].entered():
-        agent.open()
-    cluster.lab.closing.append(agent)
-    cluster.await_route(agent.id, at=router)
-    return agent
-
-
-def answer(provider: Agent) -> None:
-    for request in provider:
-        request.reply(request.data)
-
-
-def ask(caller: Agent, capabilities: tuple[str, ...], done: threading.Event) -> None:
-    for capability in itertools.cycle(capabilities):
-        caller.request(capability, bytes(500))
-        if done.wait(PAUSE_SECONDS):
-            return
-
-
-def photograph(cluster: Cluster) -> bytes:
-    """The page of the first router, down to its top senders and receivers."""
-    with page_of(cluster.routers[1]) as page:
-        page.set_window_size(WIDTH, 1500)
-        page.execute_cdp_cmd("Emulation.setScrollbarsHidden", {"hidden": True})
-        wait_until(lambda: all(name in page.find_element("id", "senders").text
-                               for _, name, _ in PROVIDERS + CALLERS),
-                   60.0, "the names of all senders", pause=0.5)
-        bottom = page.execute_script("return document.getElementById('receivers')"
-                                     ".closest('section').getBoundingClientRect().bottom")
-        clip = {"x": 0, "y": 0, "width": WIDTH, "height": int(bottom) + MARGIN, "scale": 1}
-        shot = page.execute_cdp_cmd("Page.captureScreenshot", {"clip": clip})
-    return base64.b64decode(shot["data"])
+def start_agent(cluster: Cluster, number: int, name: str, *words: str) -> str:
+    """Runs message-load at a router, and returns the id of its agent."""
+    router = cluster.routers[number]
+    before = set(router.agents())
+    command = cluster.hosts[number].command(
+        cluster.lab.build / LOAD, "posthaste", *words, f"host=10.{number}.1.1", "to=agent",
+        f"bytes={MESSAGE_BYTES}")
+    # A receiver ends with its standard input.
+    cluster.lab.processes.append(
+        subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL))
+    (agent,) = wait_until(lambda: set(router.agents()) - before, what=f"the agent {name}")
+    # message-load registers without a name.
+    row = router.command("show", "agent", agent)
+    router.command("agent", "add", agent, "--name", name, "--port", row["port"],
+                   "--address", f"{row['address']}:{row['udp_port']}")
+    cluster.await_route(agent, at=number)
+    return str(agent)
 
 
 def picture_of_a_cluster(lab: Laboratory, seconds: float) -> bytes:
-    cluster = Cluster(lab, 3, extra=[("http", {"listen": "127.0.0.1"})]).start()
-    for row in PROVIDERS:
-        threading.Thread(target=answer, args=(open_agent(cluster, *row),), daemon=True).start()
-    done = threading.Event()
-    callers = [threading.Thread(target=ask, args=(open_agent(cluster, router, name), asked, done))
-               for router, name, asked in CALLERS]
-    try:
-        for caller in callers:
-            caller.start()
+    """The page of the first router, down to its top senders and receivers."""
+    cluster = Cluster(lab, 3, {"profile": "lan"}, extra=[
+        ("http", {"listen": "0.0.0.0"}), ("dataplane", {"rx_descriptors": RING_FRAMES})])
+    for number in cluster.routers:
+        put_on_sockets(cluster, number)
+    # The browser starts first, because its start would take processor time from the load.
+    with page_of(cluster.start().routers[1]) as page:
+        set_screen(page, WIDTH)
+        for sender, receiver, number in STREAMS:
+            to = start_agent(cluster, number, receiver, "receive")
+            start_agent(cluster, 1, sender, "send", f"name={to}",
+                        f"send_ms={(seconds + PATIENCE_SECONDS) * 1000:.0f}")
         until = time.monotonic() + seconds
         wait_until(lambda: time.monotonic() >= until, seconds + 1, pause=0.5)
-        return photograph(cluster)
-    finally:
-        done.set()
-        for caller in callers:
-            caller.join()
+        wait_until(lambda: all(name in page.find_element("id", "receivers").text
+                               for _, name, _ in STREAMS),
+                   PATIENCE_SECONDS, "the names of all receivers", pause=0.5)
+        bottom = page.execute_script("return document.getElementById('receivers')"
+                                     ".closest('section').getBoundingClientRect().bottom")
+        width = page.execute_script("return document.body.offsetWidth")  # without the scrollbar
+        clip = {"x": 0, "y": 0, "width": width, "height": int(bottom) + MARGIN, "scale": 1}
+        shot = page.execute_cdp_cmd("Page.captureScreenshot", {"clip": clip})
+        for router in cluster.routers.values():
+            if findings := router.command("check")["findings"]:
+                sys.exit(f"no picture, because {router.name} is not healthy: {findings[0]['text']}")
+    return base64.b64decode(shot["data"])
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build-release",
-                        help="the build folder with the router (build-release)")
-    parser.add_argument("--output", type=pathlib.Path, default=ROOT / "configs/status-page.png",
-                        help="the PNG file (configs/status-page.png)")
+                        help="the build folder with the router and message-load (build-release)")
+    parser.add_argument("--output", type=pathlib.Path, default=ROOT / PICTURE,
+                        help=f"the PNG file ({PICTURE}); a .dirty build needs another")
     parser.add_argument("--seconds", type=float, default=125,
                         help="of traffic before the picture; the chart shows 120 (%(default)s)")
     options = parser.parse_args()
     if os.geteuid() != 0:
         parser.error("network namespaces need root")
-    if not (options.build / "controlplane/posthaste").exists():
-        parser.error(f"{options.build} has no router; run tools/build_release, or give --build")
+    for name in (ROUTER, LOAD):
+        if not (options.build / name).exists():
+            parser.error(f"{options.build} has no {name}; run tools/build_release {ROUTER} {LOAD}")
+    if (options.output.resolve() == ROOT / PICTURE
+            and ".dirty" in run(options.build / ROUTER, "--version").stdout):
+        parser.error("the router's version ends in .dirty; commit all changes and build it again")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     with Laboratory(options.build, idle_sleep_us=1000) as lab:
         size = options.output.write_bytes(picture_of_a_cluster(lab, options.seconds))
