@@ -113,8 +113,7 @@ async def listen(agent: Agent, options: argparse.Namespace) -> None:
             task.cancel()
 
 
-async def serve(agent: Agent, options: argparse.Namespace) -> None:
-    """Answers each request with the output of a command that gets the message as its input."""
+def offer_command(agent: Agent, options: argparse.Namespace) -> None:
     slots = asyncio.Semaphore(options.parallel)
 
     async def run(message: Message) -> bytes:
@@ -127,6 +126,10 @@ async def serve(agent: Agent, options: argparse.Namespace) -> None:
             return output
 
     agent.serve(options.capability, run)
+
+
+async def serve(agent: Agent, options: argparse.Namespace) -> None:
+    """Answers each request with the output of a command that gets the message as its input."""
     print(json.dumps({"registered": str(agent.id)}), flush=True)
     await asyncio.Event().wait()
 
@@ -220,8 +223,11 @@ def parse_arguments(arguments: list[str] | None) -> argparse.Namespace:
 
 
 async def run(options: argparse.Namespace) -> None:
-    async with Agent(*options.router, port=options.port, name=options.name, id=options.id,
-                     key_file=options.key_file, secret_file=options.secret_file) as agent:
+    agent = Agent(*options.router, port=options.port, name=options.name, id=options.id,
+                  key_file=options.key_file, secret_file=options.secret_file)
+    if options.run is serve:
+        offer_command(agent, options)  # before it registers, so that a refusal ends the program
+    async with agent:
         ended = asyncio.ensure_future(agent.told_to_end())
         working = asyncio.ensure_future(options.run(agent, options))
         await asyncio.wait((ended, working), return_when=asyncio.FIRST_COMPLETED)
