@@ -62,6 +62,10 @@ def test_the_site_admits_only_its_tenants_and_survives_a_machine(lab):
         "host1", "host2", "host3"}
     site.first.run(site.request.replace("--secret-file shop.secret", ""), status=1)
     assert "no_token" in site.all[2].run("posthastectl show refusals")
+    refused = site.first.run("posthaste-agent --secret-file shop.secret serve billing/x -- cat",
+                             status=1)
+    assert "unauthorised" in refused and "registered" not in refused
+    site.first.run("posthastectl policy explain billing shop", status=1)
     site.first.run("kill -KILL $service")
     wait_until(lambda: "1 of 1" in site.all[1].run("posthastectl show agents"),
                what="the provider's move", pause=0.1)
