@@ -1,9 +1,4 @@
-# Three routers that form a cluster. See ../containers.md. In this folder:
-#
-#   mkdir -m 700 secrets
-#   head -c 32 /dev/urandom | base64 >secrets/keyring && chmod 644 secrets/keyring
-#   docker compose up --detach
-#
+# Three routers that form a cluster. They need a keyring: see tools/docs/sockets.md#compose.
 # Agents on this machine reach the routers at 127.0.0.1, on the UDP ports 4747, 4757 and 4767.
 
 x-router: &router

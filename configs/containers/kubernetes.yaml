@@ -1,10 +1,4 @@
-# Three routers that form a cluster. See ../containers.md. Put the image into your registry, name it
-# below, then:
-#
-#   head -c 32 /dev/urandom | base64 |
-#     kubectl create secret generic posthaste-keyring --from-file=keyring=/dev/stdin
-#   kubectl apply --filename kubernetes.yaml
-#
+# Three routers that form a cluster. They need a keyring: see tools/docs/sockets.md#kubernetes.
 # Agents in the same namespace reach a router by the name `posthaste`.
 apiVersion: v1
 kind: ConfigMap
@@ -162,6 +156,7 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/posthaste, readOnly: true}
             - {name: keyring, mountPath: /run/secrets/posthaste, readOnly: true}
+            - {name: tenants, mountPath: /run/secrets/tenants, readOnly: true}
             - {name: store, mountPath: /var/lib/posthaste}
       volumes:
         - name: config
@@ -170,7 +165,12 @@ spec:
           secret:
             secretName: posthaste-keyring
             defaultMode: 288  # 0440
-            optional: false  # the default, but Podman 4.3 crashes without the field
+        # One key for each tenant: see kubernetes-agent.yaml.
+        - name: tenants
+          secret:
+            secretName: posthaste-tenants
+            defaultMode: 288
+            optional: true
         # It outlasts a restart of the container. Agents register again at a new pod.
         - name: store
           emptyDir: {}
