@@ -20,6 +20,11 @@ EDGE = Card("edge", "e1000e,romfile=", 4)
 MANAGEMENT_CARD = "0000:00:03.0"
 UEFI = ("-bios", "/usr/share/ovmf/OVMF.fd")
 IOMMU = ("-device", "intel-iommu,intremap=on")
+# Two further cards, with a cable between them.
+LOOP = (Card("left", "e1000e,romfile=", 5), Card("right", "e1000e,romfile=", 6))
+LOOP_OPTIONS = [word for card in LOOP for word in (
+    "-netdev", f"hubport,id={card.name},hubid=0",
+    "-device", f"{card.model},netdev={card.name},addr={card.slot}")]
 
 
 class BootedImage:
@@ -71,6 +76,10 @@ class BootedImage:
         status, _, output = self.console.find("status=", ANSWER_SECONDS).partition(" ")
         assert status == "0", f"{script}: {output}"
         return output
+
+    def type(self, block: str) -> list[str]:
+        """The output of each line of a block."""
+        return [self.shell(line) for line in block.splitlines()]
 
     def service(self, name: str) -> str:
         """A property of the router's service."""

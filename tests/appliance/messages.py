@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import contextlib
+import os
+import signal
 import time
 
-from lab.laboratory import client
-from lab.namespaces import Namespace, wait_until
+from lab.laboratory import Laboratory, client
+from lab.namespaces import Namespace, run, wait_until
 
 
 def await_forwarding(hosts: Namespace, address: str, router: str, seconds: float) -> float:
@@ -29,3 +31,18 @@ def await_forwarding(hosts: Namespace, address: str, router: str, seconds: float
             return message is not None and message.payload == b"forwarded"
         wait_until(arrives, seconds, "a forwarded message")
         return time.monotonic()
+
+
+def await_hello(lab: Laboratory, shell: list[str], block: str) -> None:
+    """Runs a block of the manual: a provider in the background, and a request."""
+    serve, request = block.split("&\n")
+    provider = lab.spawn([*shell, serve], None)
+
+    def answered() -> bool:
+        done = run(*shell, request, check=False, timeout=60)
+        print(done.stderr, end="")
+        return bool(done.stdout.strip() == "HELLO")
+    try:
+        wait_until(answered, 60, request, pause=0.5)
+    finally:
+        os.killpg(provider.pid, signal.SIGTERM)

@@ -2,14 +2,14 @@
 """The container image under Podman: by itself, with the Compose file, and as Kubernetes pods."""
 from __future__ import annotations
 
-import base64
-import copy
 import http.client
 import json
 import os
 import pathlib
+import re
 import shutil
 import tarfile
+import textwrap
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -18,15 +18,19 @@ import pytest
 import yaml
 
 from debian_system import machine_mirrors
+from kubectl import PROBES
 from lab.laboratory import ROOT, Laboratory, client
 from lab.namespaces import run, wait_until
+from lab.page import MANUAL, code_blocks
 from make_container import NAME, USER_ID
 from podman import Podman
 
 EXAMPLES = ROOT / "configs/containers"
 CONFINED = ("--read-only", "--read-only-tmpfs=false", "--cap-drop=all",
             "--security-opt=no-new-privileges")
-PROBES = ("startupProbe", "livenessProbe", "readinessProbe")
+STAND_INS = f"""docker() {{ "podman-$@"; }}
+kubectl() {{ /usr/bin/python3 '{ROOT}/tests/appliance/kubectl.py' "$@"; }}
+"""
 Measured = Callable[[str, float], None]
 
 
@@ -88,8 +92,9 @@ def assert_confined(podman: Podman, container: str) -> None:
     assert " / overlay ro," in podman("exec", container, "cat", "/proc/1/mounts")
 
 
-def new_key() -> str:
-    return base64.b64encode(os.urandom(32)).decode()
+def shell(podman: Podman, block: str, **options: Any) -> str:
+    return podman.beside("bash", "-eo", "pipefail", "-c", STAND_INS + block, input="",
+                         **options).stdout
 
 
 def test_the_image_is_small_and_has_nothing_of_this_machine(image: pathlib.Path) -> None:
@@ -101,8 +106,27 @@ def test_the_image_is_small_and_has_nothing_of_this_machine(image: pathlib.Path)
             for member in files:
                 assert not member.mode & 0o6000, member.name
                 assert member.name not in ("etc/hostname", "etc/resolv.conf", "etc/shadow")
+                if member.name.startswith("usr/share/doc/posthaste/"):
+                    assert member.name.endswith("/copyright")
                 if member.isfile() and member.name.startswith(("etc/", "var/")):
                     assert mirror not in files.extractfile(member).read(), member.name
+
+
+def test_the_container_of_the_manual_serves_in_the_advised_memory(podman: Podman,
+                                                                  image: pathlib.Path) -> None:
+    block, = code_blocks(MANUAL / "sockets.md", "A container")
+    make, *start, show = block.splitlines()
+    assert make == "sudo tools/container", "the fixture `image` runs it"
+    (podman.folder / "build-container").mkdir()
+    (podman.folder / "build-container/posthaste.tar").symlink_to(image)
+    megabytes, = re.findall(r"Give\sit\s(\d+)\sMB", (MANUAL / "sockets.md").read_text())
+    shell(podman, "\n".join(start).replace("podman run", f"podman run --memory={megabytes}m"))
+    wait_until(lambda: "ready: " in podman.log("posthaste"), 60.0, "the start", pause=0.5)
+    assert re.search("edge +yes +yes", shell(podman, show))
+    assert podman.inspect("posthaste")["HostConfig"]["Memory"] == int(megabytes) << 20
+    serve(podman, "posthaste")
+    await_answer(podman, "posthaste")
+    assert "memory_low" not in podman("exec", "posthaste", "posthastectl", "--json", "check")
 
 
 @pytest.mark.parametrize("user", [USER_ID, 1_000_123])
@@ -152,10 +176,8 @@ def test_the_health_check_follows_the_router_and_sigterm_ends_it(
 def test_three_routers_of_the_compose_file(podman: Podman, measured: Measured) -> None:
     folder = shutil.copytree(EXAMPLES, podman.folder / "site",
                              ignore=shutil.ignore_patterns("secrets"))
-    (folder / "secrets").mkdir(0o700)
-    (folder / "secrets/keyring").write_text(new_key())
-    (folder / "secrets/keyring").chmod(0o644)
-    podman.beside("podman-compose", "up", "--detach", cwd=folder)
+    block, = code_blocks(MANUAL / "sockets.md", "Compose")
+    assert re.search("result +equal", shell(podman, block, cwd=folder))
     routers = [f"site_router{number}_1" for number in (1, 2, 3)]
     await_cluster(podman, routers)
     assert_confined(podman, routers[0])
@@ -188,41 +210,17 @@ def probe(podman: Podman, router: str, container: dict[str, Any], kind: str) -> 
     return connection.getresponse().status
 
 
-def pod_of(template: dict[str, Any], name: str) -> dict[str, Any]:
-    """A pod of the StatefulSet, without what Podman 4.3 does differently: it publishes every port
-    on the host, probes with a curl in the container, and has one emptyDir of a name for all pods.
-    """
-    spec = copy.deepcopy(template)
-    container, = spec["containers"]
-    for key in ("ports", *PROBES):
-        del container[key]
-    for volume in (*spec["volumes"], *container["volumeMounts"]):
-        if volume["name"] == "store":
-            volume["name"] = f"store-{name}"
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}
+@pytest.fixture(name="routers")
+def kubernetes_routers(podman: Podman) -> Iterator[list[str]]:
+    block, = code_blocks(MANUAL / "sockets.md", "Kubernetes")
+    assert re.search("result +equal", shell(podman, block, cwd=ROOT))
+    yield [f"posthaste-{number}-router" for number in range(3)]
+    shutil.rmtree(podman.folder / "kubernetes")
 
 
-def test_the_pods_of_the_kubernetes_manifest(podman: Podman) -> None:
-    """Podman knows no StatefulSet and no Service. So the pods are made from the template here, and
-    an alias in Podman's name server stands for the headless service."""
-    objects = {one["kind"]: one
-               for one in yaml.safe_load_all((EXAMPLES / "kubernetes.yaml").read_text())}
-    wanted = objects["StatefulSet"]["spec"]
-    # By the API, stringData overrides data. Podman 4.3 reads only data, and does not decode it.
-    keys = {"keyring": new_key()}
-    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "posthaste-keyring"},
-              "stringData": keys, "data": dict(keys)}
-    template = wanted["template"]["spec"]
-    container, = template["containers"]
-    pods = [pod_of(template, f"posthaste-{number}") for number in range(wanted["replicas"])]
-    routers = [f"{pod['metadata']['name']}-router" for pod in pods]
-    podman("network", "create", "pods")
-
-    def play(*more: dict[str, Any]) -> None:
-        file = podman.write("pods.yaml", yaml.safe_dump_all([objects["ConfigMap"], *more]))
-        podman("kube", "play", f"--network=pods:alias={wanted['serviceName']}", file)
-
-    play(secret, *pods)
+def test_the_pods_of_the_kubernetes_manifest(podman: Podman, routers: list[str]) -> None:
+    *_, stateful_set = yaml.safe_load_all((EXAMPLES / "kubernetes.yaml").read_text())
+    container, = stateful_set["spec"]["template"]["spec"]["containers"]
     await_cluster(podman, routers)
     assert_confined(podman, routers[0])
     for kind in PROBES:
@@ -230,8 +228,23 @@ def test_the_pods_of_the_kubernetes_manifest(podman: Podman) -> None:
     serve(podman, routers[2])
     await_answer(podman, routers[0])
     before = podman.address(routers[0])
-    podman("pod", "rm", "--force", "posthaste-0")
-    play(pods[0])
+    shell(podman, "kubectl delete pod posthaste-0")
     await_answer(podman, routers[0])
     assert podman.address(routers[0]) != before
     await_cluster(podman, routers)
+
+
+def test_the_pod_of_a_tenants_agent(podman: Podman, routers: list[str]) -> None:
+    """Follows the steps in the first lines of its manifest."""
+    text = (EXAMPLES / "kubernetes-agent.yaml").read_text()
+    secret, lines, apply, request = (re.sub("(?m)^#   ", "", block)
+                                     for block in re.findall(r"(?m)(?:^#   .*\n)+", text))
+    podman.write("kubernetes-agent.yaml", text)
+    podman.write("kubernetes.yaml", re.sub(
+        r"\[port agents]\n(.+\n)+", lambda port: port[0] + textwrap.indent(lines, "    "),
+        (EXAMPLES / "kubernetes.yaml").read_text()))
+    shell(podman, secret + apply)
+    await_cluster(podman, routers)
+    wait_until(lambda: shell(podman, request, check=False) == "HELLO", 60.0, request, pause=0.5)
+    stranger = re.sub(r"--secret-file \S+", "", request.strip())
+    assert "token" in shell(podman, f"! {stranger} 2>&1")

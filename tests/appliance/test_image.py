@@ -5,19 +5,23 @@ from __future__ import annotations
 import contextlib
 import os
 import pathlib
+import re
 import secrets
+import shlex
 import time
 import urllib.parse
 from collections.abc import Callable, Iterator
 
 import pytest
 
-from booted_image import (ANSWER_SECONDS, BOOT_SECONDS, EDGE, IOMMU, MANAGEMENT_CARD, SSH_PORT,
-                          UEFI, BootedImage)
+from booted_image import (ANSWER_SECONDS, BOOT_SECONDS, EDGE, IOMMU, LOOP, LOOP_OPTIONS,
+                          MANAGEMENT_CARD, SSH_PORT, UEFI, BootedImage)
 from debian_system import machine_mirrors
 from disk import DISK_MIB, EFI_START, MIB
 from lab.laboratory import ROOT, Laboratory
 from lab.namespaces import run, wait_until
+from lab.page import MANUAL, code_blocks
+from messages import await_hello
 
 CONFIGURATION = f"""\
 [eal]
@@ -43,14 +47,17 @@ Measured = Callable[[str, float], None]
 
 
 @pytest.fixture(name="image", scope="module")
-def image_file(lab: Laboratory, packages: pathlib.Path, measured: Measured) -> pathlib.Path:
+def written_disk(lab: Laboratory, packages: pathlib.Path, measured: Measured) -> pathlib.Path:
+    block, = code_blocks(MANUAL / "appliance.md", "A disk image")
+    block = block.replace("/dev/DISK", "written.img")
+    assert "/dev" not in block
     (lab.folder / "router.ini").write_text(CONFIGURATION)
-    run("ssh-keygen", "-t", "ed25519", "-N", "", "-f", lab.folder / "key")
+    run("ssh-keygen", "-t", "ed25519", "-N", "", "-f", lab.folder / "id_ed25519")
+    make = f"'{ROOT}/tools/image' --packages '{packages}' --output build-image/posthaste.img"
     began = time.monotonic()
-    run(ROOT / "tools/image", "--packages", packages, "--config", lab.folder / "router.ini",
-        "--ssh-key", lab.folder / "key.pub", "--output", lab.folder / "posthaste.img")
-    measured("making the image", time.monotonic() - began)
-    return lab.folder / "posthaste.img"
+    run("bash", "-ec", block.replace("tools/image", make), cwd=lab.folder)
+    measured("making and writing the image", time.monotonic() - began)
+    return lab.folder / "written.img"
 
 
 @pytest.fixture(name="disk", scope="class")
@@ -71,6 +78,21 @@ def forwarding(machine: BootedImage, name: str, measured: Measured) -> Iterator[
     finally:
         print(machine.console.text())
         machine.close()
+
+
+@contextlib.contextmanager
+def configured(machine: BootedImage, text: str) -> Iterator[None]:
+    """Within it, the router's file has this text."""
+    def write(lines: str) -> None:
+        machine.shell(rf"printf '%s\n' {shlex.join(lines.splitlines())} "
+                      ">/etc/posthaste/posthaste.ini")
+    write(text)
+    try:
+        yield
+    finally:
+        print(machine.shell("journalctl -o cat -n 30 -u posthaste"))
+        write(CONFIGURATION)
+        machine.shell("systemctl restart posthaste")
 
 
 def assert_ready(machine: BootedImage, driver: str) -> None:
@@ -94,8 +116,9 @@ class TestBios:
     def test_ssh_answers_on_the_address_of_dhcp(self, lab: Laboratory,
                                                 machine: BootedImage) -> None:
         assert "edge" in machine.hosts.run(
-            "ssh", "-F", "none", "-i", lab.folder / "key", "-p", SSH_PORT, "-o", "BatchMode=yes",
-            "-o", "IdentitiesOnly=yes", "-o", "StrictHostKeyChecking=accept-new",
+            "ssh", "-F", "none", "-i", lab.folder / "id_ed25519", "-p", SSH_PORT,
+            "-o", "BatchMode=yes", "-o", "IdentitiesOnly=yes",
+            "-o", "StrictHostKeyChecking=accept-new",
             "-o", f"UserKnownHostsFile={lab.folder}/hosts",
             "root@127.0.0.1", "posthastectl show ports", timeout=ANSWER_SECONDS).stdout
 
@@ -128,6 +151,17 @@ class TestBios:
             f"sed s/{EDGE.device}/{device}/ /etc/posthaste/posthaste.ini >/run/wrong.ini; "
             "! /usr/share/posthaste/service_steps.py prepare /run/wrong.ini")
 
+    def test_an_ordinary_debian_must_allow_cards_without_an_iommu(self,
+                                                                  machine: BootedImage) -> None:
+        allow, = code_blocks(MANUAL / "appliance.md", "Cards")
+        machine.shell("rm /etc/systemd/system-generators/posthaste-iommu && "
+                      "systemctl daemon-reload && ! systemctl restart posthaste")
+        assert "no IOMMU protects" in machine.shell(
+            "systemctl stop posthaste; journalctl --sync; journalctl -o cat -n 30 -u posthaste")
+        machine.type(f"{allow}systemctl restart posthaste")
+        machine.await_forwarding()
+        assert_ready(machine, "uio_pci_generic")
+
     def test_the_router_gets_an_isolated_core_after_a_reboot(self, machine: BootedImage) -> None:
         machine.shell("echo GRUB_CMDLINE_LINUX=isolcpus=1 >/etc/default/grub.d/cores.cfg; "
                       "update-grub")
@@ -148,7 +182,8 @@ class TestUefi:
                             "[management]\naddress = 10.0.2.77/24\ngateway = 10.0.2.2\n",
                             encoding="utf-8-sig", newline="\r\n")
         run("mcopy", "-o", "-i", f"{disk}@@{EFI_START}M", settings, "::")
-        with forwarding(BootedImage(lab.namespace("uefi"), disk, *UEFI, *IOMMU), "UEFI",
+        options = (*UEFI, *IOMMU, *LOOP_OPTIONS, "-smp", "3")
+        with forwarding(BootedImage(lab.namespace("uefi"), disk, *options), "UEFI",
                         measured) as machine:
             machine.log_in(PASSWORD, "Password: ")
             yield machine
@@ -189,3 +224,25 @@ class TestUefi:
             machine.shell("mv /etc/posthaste/posthaste.ini.old /etc/posthaste/posthaste.ini; "
                           "systemctl revert posthaste; systemctl restart posthaste; "
                           "ip link delete veth0")
+
+    def test_the_first_router_of_the_manual(self, lab: Laboratory, machine: BootedImage) -> None:
+        ini, start, agents = code_blocks(MANUAL / "appliance.md", "A first router")
+        machine.hosts.address(EDGE.name, "10.1.0.254/24")  # the file's gateway
+        # As on a new machine, the kernel has the card, and no hugepages are reserved.
+        machine.type("systemctl stop posthaste\nsysctl vm.nr_hugepages=0\n"
+                     f"echo >/sys/bus/pci/devices/{EDGE.device}/driver_override\n"
+                     f"dpdk-devbind.py --bind e1000e {EDGE.device}")
+        with configured(machine, re.sub("device = .*", f"device = {EDGE.device}", ini)):
+            assert "OK" in machine.type(start)[-1]
+            assert_ready(machine, "vfio-pci")
+            await_hello(lab, machine.hosts.command(
+                "env", f"PATH={ROOT}/tools/packaging:{os.defpath}",
+                f"PYTHONPATH={ROOT}/tools/client", "bash", "-c"), agents)
+
+    def test_two_new_cards_pass_the_selftest(self, machine: BootedImage) -> None:
+        block, = code_blocks(MANUAL / "appliance.md", "Test new hardware")
+        ports = "".join(f"[port {card.name}]\ndevice = {card.device}\n"
+                        f"addresses = {card.address(1)}/24\n" for card in LOOP)
+        with configured(machine, CONFIGURATION.partition("[port")[0] + ports):
+            assert re.search("ok +delivery +left > right", "".join(machine.type(block)))
+            assert "right" in machine.shell("posthastectl show ports")

@@ -17,20 +17,21 @@ import pytest
 from scapy.layers.inet import IP, UDP
 from scapy.utils import wrpcap
 
-from container import Container
+from container import Container, three_machines
 from debian_system import install_debian, proxy_variables
 from lab.laboratory import ROOT, Laboratory, client
 from lab.namespaces import link, run, wait_until
-from lab.page import code_blocks
+from lab.page import MANUAL, code_blocks
 from lab.tshark import read_fields
 from link_services import FOLDER, Instance, LinkServices, call_echo
 from make_package import RELEASE
-from messages import await_forwarding
+from messages import await_forwarding, await_hello
 from testing import npm
 
 INSTALL = "apt-get install --yes"
 ROUTER = "/packages/posthaste_*.deb /packages/posthastectl_*.deb"
 LINK = "/packages/posthaste-link_*.deb /packages/libposthaste1_*.deb"
+DOCUMENTS = "usr/share/doc/posthaste"
 Measured = Callable[[str, float], None]
 
 
@@ -39,17 +40,55 @@ def download(root: pathlib.Path, script: str) -> None:
     run("chroot", root, "sh", "-ec", script, env={**proxy_variables(), **os.environ})
 
 
-@pytest.fixture(name="debian", scope="module")
-def debian_with_router(lab: Laboratory, packages: pathlib.Path, measured: Measured) -> Container:
-    root = lab.folder / "debian"
+@pytest.fixture(name="system", scope="module")
+def empty_debian(lab: Laboratory, packages: pathlib.Path) -> pathlib.Path:
+    """Its apt has downloaded what the packages need, and asks no questions."""
+    root = lab.folder / "system"
     install_debian(root, ["systemd-sysv", "dbus"])
     shutil.copytree(packages, root / "packages")
     shutil.copy("/etc/hosts", root / "etc")
+    (root / "etc/apt/apt.conf.d/yes").write_text("APT::Get::Assume-Yes true;\n")
+    download(root, f"apt-get update; {INSTALL} --download-only /packages/*.deb")
+    return root
+
+
+@pytest.fixture(name="later", scope="module")
+def later_packages(lab: Laboratory) -> pathlib.Path:
+    run(ROOT / "tools/package", "--build", lab.build, "--version", "99", "--output",
+        lab.folder / "later")
+    return lab.folder / "later"
+
+
+@pytest.fixture(name="site", scope="class")
+def site_of_the_manual(lab: Laboratory, system: pathlib.Path) -> Iterator[list[Container]]:
+    install, = code_blocks(MANUAL / "appliance.md", "Install")
+    ini, make_secrets, configure, check, _ = code_blocks(MANUAL / "sockets.md", "Three machines")
+    machines = three_machines(lab, system)
+    files = machines[0].root / "site"
+    files.mkdir()
+    (files / "posthaste.ini").write_text(ini)
+    machines[0].shell(f"cd /site\n{make_secrets}")
+    for machine in machines:
+        # The fixture `packages` has run the real tools/package.
+        assert "edge0" in machine.output(
+            f"tools/package() {{ cp -r /packages build-packages; }}\n{install}")
+        shutil.copytree(files, machine.root / "copied")
+        machine.shell(f"cd /copied\n{configure}")
+    machines[0].shell(check)
+    yield machines
+    for machine in machines:
+        print(machine.output("journalctl --lines 40 --unit posthaste"))
+        machine.close()
+
+
+@pytest.fixture(name="debian", scope="module")
+def debian_with_router(lab: Laboratory, system: pathlib.Path, measured: Measured) -> Container:
+    root = lab.folder / "debian"
+    run("cp", "--archive", system, root)
     debian = Container(lab, root)
     began = time.monotonic()
-    download(root, f"apt-get update; {INSTALL} --download-only {ROUTER}")
     debian.shell(f"{INSTALL} {ROUTER}; posthastectl show ports || ! journalctl -u posthaste")
-    measured("empty Debian to running service", time.monotonic() - began)
+    measured("downloaded packages to running service", time.monotonic() - began)
     link(lab.namespace("agents"), "edge", debian.space, "eth1")
     lab.namespaces["agents"].address("edge", "192.0.2.2/24")
     download(root, f"{INSTALL} --no-install-recommends --download-only /packages/*.deb nodejs")
@@ -78,13 +117,13 @@ def link_services(lab: Laboratory, debian: Container) -> Iterator[LinkServices]:
 
 @pytest.fixture(name="everything")
 def service_of_the_page(debian: Container, links: LinkServices) -> Instance:
-    """The MCP server of configs/mcp.md. Another instance leads to it from port 3001."""
+    """The MCP server of the manual. Another instance leads to it from port 3001."""
     if not (debian.root / "opt/mcp").exists():
         try:
             shutil.copytree(npm.packages(), debian.root / "opt/mcp/node_modules", symlinks=True)
         except npm.MissingProgram as missing:
             pytest.skip(str(missing))
-    settings, commands = code_blocks(ROOT / "configs/mcp.md", "As a service")
+    settings, commands = code_blocks(MANUAL / "mcp.md", "As a service")
     server = links.configure("everything", settings)
     links.list_ids("callers.txt")
     links.list_ids("servers.txt", debian.output(commands))
@@ -104,6 +143,46 @@ def replace(file: pathlib.Path, old: str, new: str) -> None:
 def test_lintian_finds_no_error(packages: pathlib.Path) -> None:
     checked = run("lintian", "--fail-on", "error", *packages.glob("*.deb"), check=False)
     assert checked.returncode == 0, checked.stdout + checked.stderr
+
+
+class TestThreeMachines:
+    @staticmethod
+    def await_answer(lab: Laboratory, site: list[Container]) -> None:
+        *_, agents = code_blocks(MANUAL / "sockets.md", "Three machines")
+        await_hello(lab, site[0].command("env", "--chdir=/site", "bash", "-c"), agents)
+
+    def test_one_tenant_calls_the_other(self, lab: Laboratory, site: list[Container]) -> None:
+        self.await_answer(lab, site)
+
+    def test_they_are_upgraded_one_at_a_time(self, lab: Laboratory, site: list[Container],
+                                             later: pathlib.Path) -> None:
+        upgrade, = code_blocks(MANUAL / "operating.md", "Upgrade")
+        for machine in site:
+            pid = machine.service("MainPID")
+            shutil.copytree(later, machine.root / "later")
+            printed = machine.output(f"cd /later\n{upgrade}")
+            assert all(peer.root.name in printed for peer in site)
+            assert machine.output("dpkg-query --show posthaste").split()[1] == "99"
+            assert machine.service("MainPID") not in (pid, "0")
+        self.await_answer(lab, site)
+
+
+def test_the_links_of_the_installed_manual_work(debian: Container) -> None:
+    top = debian.root / DOCUMENTS
+    for file in filter(pathlib.Path.is_file, MANUAL.rglob("*")):
+        assert (top / file.relative_to(ROOT)).is_file()
+    assert not [f"{page.relative_to(top)}: {target}" for page in top.rglob("*.md")
+                for target in re.findall(r"\]\(([^):#]+)[)#]", page.read_text())
+                if not (page.resolve().parent / target).exists()]
+
+
+def test_examples_and_pages_are_at_their_known_paths(debian: Container) -> None:
+    named = debian.output("systemctl cat posthaste posthaste-link@; cat /etc/posthaste*/*.*; "
+                          f"zcat /{DOCUMENTS}/changelog.gz")
+    for path in (*re.findall(r"usr/share/doc/\S*\w", named), f"{DOCUMENTS}/release-notes.md",
+                 *(f"{DOCUMENTS}/{file.name}" for file in ROOT.glob("configs/*.ini")),
+                 f"{DOCUMENTS}-link/mcp.md", f"{DOCUMENTS}-link/README.md"):
+        assert (debian.root / path).exists()
 
 
 def test_all_that_is_installed_has_one_version(debian: Container) -> None:
@@ -168,7 +247,7 @@ def test_a_wrong_file_fails_the_start_with_a_reason(debian: Container, ini: path
 
 
 def test_the_production_example_can_change_its_keys(debian: Container, ini: pathlib.Path) -> None:
-    shutil.copy(debian.root / "usr/share/doc/posthaste/production.ini", ini)
+    shutil.copy(debian.root / DOCUMENTS / "production.ini", ini)
     for old, new in (("hugepages = yes", "hugepages = no"),
                      ("cores = 1, 2, 3", "share_cores = yes"),
                      ("0000:03:00.0", "net_null0,no-rx=1"), ("0000:04:00.0", "net_null1,no-rx=1")):
@@ -185,9 +264,8 @@ def test_the_production_example_can_change_its_keys(debian: Container, ini: path
 
 
 def test_file_and_agents_survive_an_upgrade_and_going_back(
-        lab: Laboratory, debian: Container, ini: pathlib.Path) -> None:
-    run(ROOT / "tools/package", "--build", lab.build, "--version", "99", "--output",
-        debian.root / "later")
+        lab: Laboratory, debian: Container, ini: pathlib.Path, later: pathlib.Path) -> None:
+    shutil.copytree(later, debian.root / "later")
     agent = lab.agent(lab.namespaces["agents"], "192.0.2.2", "192.0.2.1")
     agent.register(lease_ms=600_000)
     text = ini.read_text()
@@ -203,10 +281,10 @@ def test_file_and_agents_survive_an_upgrade_and_going_back(
 def test_a_backup_brings_the_agents_back(lab: Laboratory, debian: Container) -> None:
     agent = lab.agent(lab.namespaces["agents"], "192.0.2.2", "192.0.2.1")
     agent.register(lease_ms=600_000)
-    debian.shell("posthastectl backup /backup.tar")
+    back_up, restore = code_blocks(MANUAL / "operating.md", "Back up and restore")
+    debian.shell(back_up)
     debian.shell(f"posthastectl agent remove {agent.id}")
-    debian.shell("systemctl stop posthaste; tar -C /var/lib/posthaste -xf /backup.tar; "
-                 "systemctl start posthaste")
+    debian.shell(restore)
     assert str(agent.id) in debian.output("posthastectl show agents")
 
 
