@@ -434,7 +434,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .reloadable = true,
          .example = "b111*",
          .help = "UUIDs, or their beginnings with a star. The tenant may use only these, and "
-                 "nobody else may, on any port. Not set: all ids that no tenant lists."}),
+                 "nobody else may, on any port. It may also use key ids, unless the list has one. "
+                 "Not set: all ids that no tenant lists."}),
     field<&TenantConfig::capabilities>(
         {.name = "capabilities",
          .max = 64,

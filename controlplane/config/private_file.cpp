@@ -18,7 +18,11 @@ namespace {
 constexpr std::size_t kPrivateBytesMax = 16 * 1'024;
 
 tl::unexpected<std::string> unreadable_file() {
-    return tl::unexpected(std::string("cannot read the file: ") + std::strerror(errno));
+    const int error = errno;
+    const std::string cure = "; the router runs as uid " + std::to_string(::geteuid()) +
+                             ", which must own the file and be able to enter its folder";
+    return tl::unexpected(std::string("cannot read the file: ") + std::strerror(error) +
+                          (error == EACCES ? cure : ""));
 }
 
 // Docker, Podman and Kubernetes mount secrets there, read-only, with an owner and a mode that the

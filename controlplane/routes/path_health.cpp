@@ -40,6 +40,7 @@ constexpr FindingKind kPathKinds[] = {
     kRouterUnreachable, kPathDown, kPathPartial, kPathUntested, kPathNarrow, kRouterWithdrawn};
 
 std::string cause_of_silence(const Json& router) {
+    const auto name = router.at("router").get<std::string>();
     const auto port = router.at("port").get<std::string>();
     if (router.contains("up_by_path") && router.at("up_by_path").size() > 1) {
         return "none of its " + std::to_string(router.at("up_by_path").size()) +
@@ -50,8 +51,9 @@ std::string cause_of_silence(const Json& router) {
     if (router.at("port_up") == false) {
         return "port " + port + " is down; check its link";
     }
-    return "it does not answer at " + router.at("address").get<std::string>() + " on port " + port +
-           "; check the fabric in both directions, and UDP port " + router.at("udp_port").dump();
+    return name + " does not answer at " + router.at("address").get<std::string>() + " on port " +
+           port + "; check the fabric in both directions, and UDP port " +
+           router.at("udp_port").dump();
 }
 
 void judge_router(const Json& router, HealthFindings& found) {

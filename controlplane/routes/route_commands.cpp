@@ -211,7 +211,8 @@ constexpr std::array kRouteOptions{
 };
 
 constexpr std::array kRouterOnly{
-    Parameter{"router", ValueKind::router, Need::required, "A router of the configuration file."},
+    Parameter{
+        "router", ValueKind::router, Need::required, "A router of the file, or of the cluster."},
 };
 
 constexpr std::array kRoutePageOptions{

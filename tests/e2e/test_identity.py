@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Ports that demand tokens, keys or tags; replays; and the care of secrets."""
+import os
 import pathlib
 import uuid
 
@@ -7,8 +8,9 @@ import pytest
 from lab.cluster import exchange
 from lab.keyed import COOKIE, HELLO, Prover, keyed, write_secrets
 from lab.laboratory import TwoRouters, client
-from lab.namespaces import wait_until
+from lab.namespaces import run, wait_until
 from lab.router import AdminError
+from lab.users import NOBODY, as_plain_user
 from test_ownership import endpoint, refusal
 
 SECRET, NEXT_SECRET = "first-secret-" * 3, "second-secret-" * 3
@@ -158,6 +160,18 @@ def test_check_reload_and_start_refuse_a_bad_secret_file_alike(lab, mode, text, 
     west.stop()
     for told in (refused.value.details[0], west.run("--check").stderr, west.run().stderr):
         assert cause in told and "hunter2" not in told
+
+
+def test_a_secret_that_the_routers_user_may_not_read_names_that_user(lab):
+    lab.folder.chmod(0o755)
+    (lab.folder / "secrets").touch(0o000)
+    (lab.folder / "router.ini").write_text(
+        "[port agents]\ndevice = socket\naddresses = 127.0.0.1\n"
+        f"[tenant billing]\nsecret_file = {lab.folder}/secrets\n")
+    (lab.folder / "router.ini").chmod(0o644)
+    told = run(*as_plain_user(), "./posthaste", "--check", lab.folder / "router.ini", check=False,
+               cwd=lab.build / "controlplane").stderr
+    assert f"Permission denied; the router runs as uid {os.geteuid() or NOBODY}, which" in told
 
 
 def test_after_new_rules_a_tenant_gets_its_ids_and_key_ids_still_need_their_key(lab):

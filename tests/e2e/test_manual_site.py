@@ -125,7 +125,7 @@ def test_a_dead_link_is_found_and_a_frame_is_followed(lab):
                                         "A dead link")[0].splitlines()
     cut = site.switch.add_filter(*(f'iifname "port{one}" oifname "port{other}" udp dport 4748'
                                    for one, other in ((1, 3), (3, 1))))
-    wait_until(lambda: "WARNING" in first.run("posthastectl check", status=None),
+    wait_until(lambda: "(path_down)" in first.run("posthastectl check", status=None),
                what="the finding", pause=0.1)
     assert re.search("host1 .*path_down .*host3", first.run(check, status=1))
     assert re.search("host3 .* down +no +yes", first.run(paths))

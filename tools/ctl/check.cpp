@@ -45,8 +45,10 @@ Result plugin_result(const Json& data, const Settings& settings) {
     }
     text += '\n';
     for (const Json& finding : data.value("findings", Json::array())) {
-        text += kCheckTitles[check_status(finding)] +
-                (": " + plugin_text(check_text(finding, "text"))) + '\n';
+        const std::string code = check_text(finding, "code");
+        const std::string line =
+            check_text(finding, "text") + (code.empty() ? "" : " (" + code + ")");
+        text += kCheckTitles[check_status(finding)] + (": " + plugin_text(line)) + '\n';
     }
     return {static_cast<int>(status), std::move(text), {}};
 }

@@ -18,6 +18,14 @@ TEST(check, the_status_gives_the_exit_code) {
     EXPECT_EQ(check_result(check_answer("ok"), {}).out, "POSTHASTE OK - 2 ports\n");
 }
 
+TEST(check, the_line_of_a_finding_ends_with_its_code) {
+    Json answer = check_answer("warning");
+    answer["data"]["findings"].push_back(
+        {{"status", "warning"}, {"text", "a"}, {"code", "path_down"}});
+    EXPECT_EQ(check_result(answer, {}).out,
+              "POSTHASTE WARNING - 2 ports\nWARNING: a (path_down)\n");
+}
+
 TEST(check, values_follow_the_summary_and_each_finding_has_one_line) {
     Json answer = check_answer("warning");
     answer["data"]["values"] = {{"agents", 12'000}, {"busy", 0.5}};
