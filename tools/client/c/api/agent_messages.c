@@ -1,0 +1,409 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How the threads of a program send and receive messages through an agent with a socket. */
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+
+#include "api/agent.h"
+
+enum { TAKEN_BYTES_MAX = 256 << 10 }; /* then the core learns of the room */
+
+static bool has_room(ph_core* core, const ph_address* to) {
+    const struct path* const path = path_find(core, &to->id);
+    return !core->out.blocked && feeds_have_room(core, to) &&
+           core->deliveries.bytes <= ALL_ON_THE_WAY_MAX &&
+           (path == NULL || path->bytes <= ON_THE_WAY_MAX);
+}
+
+/* Waits while very much is on its way. Without any lock, so that all else goes on. Returns why no
+ * message can be sent. */
+static ph_error await_room(ph_agent* agent, const ph_address* to) {
+    if (agent->forked) {
+        return PH_FORKED;
+    }
+    ph_error error = PH_OK;
+    if (atomic_load_explicit(&agent->full, memory_order_relaxed)) {
+        pthread_mutex_lock(&agent->lock);
+        while (error == PH_OK && !has_room(agent->core, to) && is_open(agent)) {
+            error = await(agent, FOR_ROOM, NEVER);
+        }
+        pthread_mutex_unlock(&agent->lock);
+    }
+    return is_open(agent) ? error : PH_CLOSED;
+}
+
+ph_error prepare_request(ph_agent* agent,
+                         const ph_address* to,
+                         size_t bytes,
+                         const ph_context* context) {
+    const ph_error error = agent->forked ? PH_FORKED : request_error(to, bytes, context);
+    if (error != PH_OK || !is_open(agent)) {
+        return error != PH_OK ? error : PH_CLOSED;
+    }
+    unstage_all(agent);
+    return PH_OK;
+}
+
+ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_message** answer) {
+    if (ticket == 0) {
+        return PH_NO_MEMORY;
+    }
+    struct waiter waiter = {
+        .topic = FOR_ANSWER, .ticket = ticket, .deadline = NEVER, .settles = true};
+    waiter_add(agent, &waiter);
+    /* The reports that wait would have to wake this thread before the answer does. */
+    if (now + 2 * agent->polling.last_wait > agent->core->arrivals.report_at) {
+        reports_flush(agent->core, now);
+    }
+    if (!waiter_sleep(&waiter) && waiter.listed) {
+        now = now_us();
+        ph_core_forget(agent->core, ticket, now);
+        settle(agent, now);
+        errno = EINTR;
+        return PH_INTERRUPTED;
+    }
+    *answer = waiter.answer;
+    return waiter.error;
+}
+
+ph_error ph_request(ph_agent* agent,
+                    ph_address to,
+                    const void* data,
+                    size_t bytes,
+                    int timeout_ms,
+                    ph_message** answer) {
+    return ph_request_in(agent, to, data, bytes, NULL, timeout_ms, answer);
+}
+
+ph_error ph_request_traced(ph_agent* agent,
+                           ph_address to,
+                           const void* data,
+                           size_t bytes,
+                           const char* traceparent,
+                           int timeout_ms,
+                           ph_message** answer) {
+    const ph_error error = ph_request_in(
+        agent, to, data, bytes, &(ph_context){.traceparent = traceparent}, timeout_ms, answer);
+    return error != PH_NOT_DELIVERED ? error : PH_NO_ANSWER;
+}
+
+ph_error ph_request_in(ph_agent* agent,
+                       ph_address to,
+                       const void* data,
+                       size_t bytes,
+                       const ph_context* context,
+                       int timeout_ms,
+                       ph_message** answer) {
+    *answer = NULL;
+    ph_error error = prepare_request(agent, &to, bytes, context);
+    if (error != PH_OK) {
+        return error;
+    }
+    const uint64_t timeout = timeout_of(timeout_ms);
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    const uint64_t ticket =
+        ph_core_request_in(agent->core, &to, data, bytes, context, timeout, now);
+    error = await_answer(agent, ticket, now, answer);
+    pthread_mutex_unlock(&agent->lock);
+    return error;
+}
+
+/* The thread sends what is left in the stage soon. */
+static void wake_soon(ph_agent* agent, uint64_t now) {
+    pthread_mutex_lock(&agent->lock);
+    agent->polling.stage_at = now + STAGE_US;
+    atomic_store_explicit(&agent->holds_back, true, memory_order_relaxed);
+    polling_plan(agent, now);
+    pthread_mutex_unlock(&agent->lock);
+}
+
+/* Adds a message to the stage. False: there is no room, or the stage is for others. */
+static bool put_on_stage(
+    struct stage* stage, const ph_address* to, const void* data, size_t bytes, ph_flags flags) {
+    const uint32_t length = (uint32_t)bytes;
+    /* What may be refused goes to the core at once. */
+    if ((to->addressing == TO_ALL && flags != PH_ONCE) || message_error(to, bytes) != PH_OK ||
+        to->addressing != stage->to.addressing || is_for_offer(to) || is_for_offer(&stage->to) ||
+        bytes > STAGE_BYTES / 8 || stage->used + sizeof length + bytes > STAGE_BYTES ||
+        flags != stage->flags || !same_id(&to->id, &stage->to.id)) {
+        return false;
+    }
+    if (stage->bytes == NULL && (stage->bytes = malloc(STAGE_BYTES)) == NULL) {
+        return false;
+    }
+    memcpy(stage->bytes + stage->used, &length, sizeof length);
+    if (bytes != 0) {
+        memcpy(stage->bytes + stage->used + sizeof length, data, bytes);
+    }
+    stage->used += sizeof length + bytes;
+    return true;
+}
+
+ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes, ph_flags flags) {
+    struct stage* const stage = &agent->stage;
+    ph_error error = await_room(agent, &to);
+    if (error != PH_OK) {
+        return error;
+    }
+    pthread_mutex_lock(&agent->staging);
+    const bool open = is_open(agent);
+    if (!open || (stage->used != 0 && put_on_stage(stage, &to, data, bytes, flags))) {
+        pthread_mutex_unlock(&agent->staging);
+        return open ? PH_OK : PH_CLOSED;
+    }
+    const bool streams = stage->used > STAGE_BYTES / 2;
+    error = unstage(agent);
+    const uint64_t now = now_us();
+    stage->to = to;
+    stage->flags = flags;
+    /* A single message does not wait. */
+    if (error == PH_OK && (streams || now - stage->sent_at < STAGE_US) &&
+        put_on_stage(stage, &to, data, bytes, flags)) {
+        wake_soon(agent, now);
+    } else if (error == PH_OK) {
+        pthread_mutex_lock(&agent->lock);
+        error = ph_core_send(agent->core, &to, data, bytes, flags, now);
+        settle(agent, now);
+        pthread_mutex_unlock(&agent->lock);
+    }
+    stage->sent_at = now;
+    pthread_mutex_unlock(&agent->staging);
+    return error;
+}
+
+ph_error ph_send_traced(ph_agent* agent,
+                        ph_address to,
+                        const void* data,
+                        size_t bytes,
+                        const char* traceparent,
+                        ph_flags flags) {
+    return ph_send_in(agent, to, data, bytes, &(ph_context){.traceparent = traceparent}, flags);
+}
+
+ph_error ph_send_in(ph_agent* agent,
+                    ph_address to,
+                    const void* data,
+                    size_t bytes,
+                    const ph_context* context,
+                    ph_flags flags) {
+    ph_error error = await_room(agent, &to);
+    if (error != PH_OK) {
+        return error;
+    }
+    unstage_all(agent);
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    error = is_open(agent) ? ph_core_send_in(agent->core, &to, data, bytes, context, flags, now)
+                           : PH_CLOSED;
+    settle(agent, now);
+    pthread_mutex_unlock(&agent->lock);
+    return error;
+}
+
+/* The program is about to wait, so no further message will join those that wait for one. */
+static void send_held_back(ph_agent* agent) {
+    pthread_mutex_lock(&agent->staging);
+    agent->stage.sent_at = 0;
+    if (atomic_load_explicit(&agent->holds_back, memory_order_relaxed)) {
+        unstage(agent);
+        pthread_mutex_lock(&agent->lock);
+        const uint64_t now = now_us();
+        packs_due(agent->core, NEVER, now);
+        settle(agent, now);
+        pthread_mutex_unlock(&agent->lock);
+    }
+    pthread_mutex_unlock(&agent->staging);
+}
+
+ph_error ph_flush(ph_agent* agent, int timeout_ms) {
+    if (agent->forked) {
+        return PH_FORKED;
+    }
+    const uint64_t deadline = deadline_in(timeout_ms);
+    send_held_back(agent);
+    pthread_mutex_lock(&agent->lock);
+    if (agent->core->feeds.queued != 0 || agent->core->feeds.unsettled != 0) {
+        feeds_hurry(agent->core, now_us());
+        settle(agent, now_us());
+    }
+    ph_error waited = PH_OK;
+    while (waited == PH_OK && !all_sent(agent)) {
+        waited = await(agent, FOR_CHANGE, deadline);
+    }
+    if (waited == PH_NO_ANSWER && throttle_is_recent(agent->core, now_us())) {
+        waited = PH_LIMITED_NO_ANSWER;
+    }
+    const ph_error error = waited == PH_INTERRUPTED ? waited : ph_core_failure(agent->core);
+    pthread_mutex_unlock(&agent->lock);
+    return error != PH_OK ? error : waited;
+}
+
+static ph_message* take_any(ph_agent* agent) {
+    pthread_mutex_lock(&agent->taking);
+    if (agent->taken.first == NULL) {
+        pthread_mutex_lock(&agent->lock);
+        stored_append(&agent->taken, &agent->inbox);
+        atomic_store(&agent->has_taken, agent->taken.first != NULL);
+        pthread_mutex_unlock(&agent->lock);
+    }
+    ph_message* const message = stored_take(&agent->taken);
+    agent->taken_bytes += message != NULL ? inbox_room(message) : 0;
+    if (message != NULL && (agent->taken.first == NULL || agent->taken_bytes >= TAKEN_BYTES_MAX)) {
+        atomic_store(&agent->has_taken, agent->taken.first != NULL);
+        pthread_mutex_lock(&agent->lock);
+        agent->core->inbox_bytes -= agent->taken_bytes;
+        agent->taken_bytes = 0;
+        if (agent->taken.first == NULL && agent->inbox.first == NULL) {
+            clear_fd(agent->ready);
+        }
+        pthread_mutex_unlock(&agent->lock);
+    }
+    pthread_mutex_unlock(&agent->taking);
+    return message;
+}
+
+/* A message that has come, and that its sender has not given up. A program that has found ph_fd()
+ * readable must not wait, though, so it gets the last one in any case. */
+static ph_message* take(ph_agent* agent, int timeout_ms) {
+    const bool polls =
+        timeout_ms != 0 && atomic_load_explicit(&agent->polled, memory_order_relaxed);
+    ph_message* message;
+    while ((message = take_any(agent)) != NULL && ph_remaining_ms(message) == 0 &&
+           (!polls || atomic_load(&agent->has_taken))) {
+        ph_free(message);
+    }
+    return message;
+}
+
+int ph_remaining_ms(const ph_message* request) {
+    const uint64_t deadline = ph_core_deadline(request);
+    if (deadline == NEVER) {
+        return -1;
+    }
+    const uint64_t now = now_us();
+    return deadline > now ? (int)earlier((deadline - now + MS - 1) / MS, INT_MAX) : 0;
+}
+
+/* While the socket is lent, only a caller finds what has come. */
+static ph_message* take_without_waiting(ph_agent* agent) {
+    pthread_mutex_lock(&agent->lock);
+    const bool lent = agent->polling.lent;
+    if (lent) {
+        settle(agent, read_in_passing(agent));
+    }
+    pthread_mutex_unlock(&agent->lock);
+    return lent ? take(agent, 0) : NULL;
+}
+
+ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
+    if (agent->forked) {
+        errno = ESHUTDOWN;
+        return NULL;
+    }
+    ph_message* message = take(agent, timeout_ms);
+    if (message != NULL) {
+        return message;
+    }
+    const uint64_t deadline = deadline_in(timeout_ms);
+    if (timeout_ms == 0) {
+        message = take_without_waiting(agent);
+    } else {
+        send_held_back(agent);
+    }
+    ph_error waited = timeout_ms != 0 ? PH_OK : PH_NO_ANSWER;
+    while (message == NULL && waited == PH_OK) {
+        pthread_mutex_lock(&agent->lock);
+        while (agent->inbox.first == NULL && !atomic_load(&agent->has_taken) && waited == PH_OK) {
+            waited = agent->state < PH_REFUSED ? await(agent, FOR_MESSAGE, deadline) : PH_CLOSED;
+        }
+        pthread_mutex_unlock(&agent->lock);
+        message = take(agent, timeout_ms);
+    }
+    if (message == NULL && atomic_load(&agent->ended)) {
+        errno = ESHUTDOWN;
+    } else if (message == NULL) {
+        errno = waited == PH_INTERRUPTED ? EINTR : ETIMEDOUT;
+    }
+    return message;
+}
+
+/* Answers that follow each other closely leave together, while more messages wait. */
+static void settle_answer(ph_agent* agent, uint64_t now) {
+    const bool follows = now - agent->answered_at < STAGE_US / 2;
+    agent->answered_at = now;
+    if (follows && atomic_load(&agent->has_taken) && now + STAGE_US / 2 < agent->polling.due_at) {
+        atomic_store_explicit(&agent->holds_back, true, memory_order_relaxed);
+        wake_at(agent, now + STAGE_US);
+    } else {
+        settle(agent, now);
+    }
+}
+
+static ph_error answer(ph_agent* agent,
+                       const ph_message* request,
+                       const void* data,
+                       size_t bytes,
+                       const ph_header* headers,
+                       bool failed) {
+    if (agent->forked) {
+        return PH_FORKED;
+    }
+    unstage_all(agent);
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    const ph_error error =
+        failed ? ph_core_reply(agent->core, request, data, bytes, true, now)
+               : ph_core_reply_with(agent->core, request, data, bytes, headers, now);
+    settle_answer(agent, now);
+    pthread_mutex_unlock(&agent->lock);
+    return error;
+}
+
+ph_error ph_reply(ph_agent* agent, const ph_message* request, const void* data, size_t bytes) {
+    return answer(agent, request, data, bytes, NULL, false);
+}
+
+ph_error ph_reply_with(ph_agent* agent,
+                       const ph_message* request,
+                       const void* data,
+                       size_t bytes,
+                       const ph_header* headers) {
+    return answer(agent, request, data, bytes, headers, false);
+}
+
+ph_error ph_fail(ph_agent* agent, const ph_message* request, const char* reason) {
+    return answer(agent, request, reason, strlen(reason), NULL, true);
+}
+
+static void refuse_requests_in(ph_core* core, struct stored_list* list, uint64_t now) {
+    static const char kReason[] = "the agent was closed";
+    struct stored_list kept = {NULL, NULL};
+    while (list->first != NULL) {
+        struct stored* const stored = list->first;
+        list->first = stored->next;
+        stored->next = NULL;
+        if (ph_wants_reply(&stored->message)) {
+            ph_core_reply(core, &stored->message, kReason, sizeof kReason - 1, true, now);
+            ph_free(&stored->message);
+        } else {
+            stored_append(&kept, &(struct stored_list){stored, stored});
+        }
+    }
+    *list = kept;
+}
+
+void refuse_requests(ph_agent* agent) {
+    pthread_mutex_lock(&agent->taking);
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    refuse_requests_in(agent->core, &agent->taken, now);
+    refuse_requests_in(agent->core, &agent->inbox, now);
+    atomic_store(&agent->has_taken, agent->taken.first != NULL);
+    if (agent->taken.first == NULL && agent->inbox.first == NULL) {
+        clear_fd(agent->ready);
+    }
+    settle(agent, now);
+    pthread_mutex_unlock(&agent->lock);
+    pthread_mutex_unlock(&agent->taking);
+}

@@ -1,0 +1,14 @@
+# What programs and bindings call.
+client_sources += files(
+  'agent.c',
+  'agent_end.c',
+  'agent_gather.c',
+  'agent_life.c',
+  'agent_messages.c',
+  'agent_offers.c',
+  'agent_state.c',
+  'agent_streams.c',
+  'loop.c',
+  'polling.c',
+  'waiting.c',
+)

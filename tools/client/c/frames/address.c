@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Where messages go, and what an agent offers: ids and names. */
+#include <ctype.h>
+#include <stdlib.h>
+#include <uuid/uuid.h>
+
+#include "protocol/internal.h"
+
+enum { NUMBER_MAX = 65535 };
+
+static ph_id capability_id(const char* name, size_t length) {
+    static const uuid_t kNamespace = {0x97,
+                                      0x13,
+                                      0x77,
+                                      0xdb,
+                                      0xe5,
+                                      0x40,
+                                      0x59,
+                                      0x5a,
+                                      0x95,
+                                      0x65,
+                                      0x2b,
+                                      0xe4,
+                                      0x27,
+                                      0xee,
+                                      0x1e,
+                                      0x9c};
+    ph_id id;
+    uuid_generate_sha1(id.bytes, kNamespace, name, length);
+    return id;
+}
+
+static bool in_words(char letter) {
+    return (letter >= 'a' && letter <= 'z') || (letter >= '0' && letter <= '9');
+}
+
+/* Words joined by single - _ . or /, then perhaps : and a version without /. */
+bool is_name(const char* name, size_t length) {
+    bool version = false, in_word = false;
+    for (size_t at = 0; at < length; ++at) {
+        const char letter = name[at];
+        if (in_words(letter)) {
+            in_word = true;
+            continue;
+        }
+        const bool joins = letter != 0 && strchr(version ? "-_." : "-_./:", letter) != NULL;
+        if (!in_word || !joins) {
+            return false;
+        }
+        version = version || letter == ':';
+        in_word = false;
+    }
+    return in_word && length <= NAME_MAX_BYTES;
+}
+
+ph_address ph_to_agent(ph_id agent) {
+    return (ph_address){.id = agent, .addressing = TO_AGENT};
+}
+
+static ph_address to_capability(const char* name, uint8_t addressing) {
+    const size_t length = strnlen(name, NAME_MAX_BYTES + 1);
+    if (!is_name(name, length)) {
+        return (ph_address){.addressing = TO_NOWHERE};
+    }
+    ph_address to = {.id = capability_id(name, length), .addressing = addressing};
+    memcpy(to.capability, name, length);
+    return to;
+}
+
+ph_address ph_to(const char* agent_or_capability) {
+    ph_id id;
+    return uuid_parse(agent_or_capability, id.bytes) == 0
+               ? ph_to_agent(id)
+               : to_capability(agent_or_capability, TO_ANY);
+}
+
+ph_address ph_to_any(const char* capability, ph_strategy strategy) {
+    if ((unsigned)strategy > PH_LEAST_LOADED) {
+        return (ph_address){.addressing = TO_NOWHERE};
+    }
+    return to_capability(capability, (uint8_t)(TO_ANY | strategy << 4));
+}
+
+ph_address ph_to_provider(ph_id provider, const char* capability) {
+    ph_address to = to_capability(capability, TO_AGENT);
+    to.id = provider;
+    return to;
+}
+
+ph_address ph_to_all(const char* capability) {
+    return to_capability(capability, TO_ALL);
+}
+
+/* Reads a number that follows `mark`, if the text goes on with it. */
+static bool read_number(const char** text, char mark, uint16_t* value) {
+    if (**text != mark) {
+        return true;
+    }
+    if (!isdigit((unsigned char)(*text)[1])) {
+        return false;
+    }
+    char* end = NULL;
+    const unsigned long number = strtoul(*text + 1, &end, 10);
+    *text = end;
+    *value = (uint16_t)number;
+    return number <= NUMBER_MAX;
+}
+
+/* Characters of names with * ** ? and [ ]. The router checks what is between the brackets. */
+static bool is_pattern(const char* text) {
+    const size_t length = strlen(text);
+    for (const char* at = text; *at != 0; ++at) {
+        if (*at == '[') {
+            const size_t inside = strcspn(at + 1, "]/");
+            if (inside == 0 || at[inside + 1] != ']') {
+                return false;
+            }
+            at += inside + 1;
+        } else if (!in_words(*at) && strchr("-_./:*?", *at) == NULL) {
+            return false;
+        }
+    }
+    return length <= PATTERN_MAX_BYTES && strpbrk(text, "*?[") != NULL;
+}
+
+bool offer_from_text(struct offer* offer, const char* text) {
+    const size_t length = strcspn(text, "@*");
+    const char* rest = text + length;
+    *offer = (struct offer){.priority = 50, .weight = 100};
+    /* NAME*5 has a weight, and is no pattern. */
+    if (is_name(text, length) &&
+        (*rest != '*' || (rest[1] != 0 && rest[1 + strspn(rest + 1, "0123456789")] == 0))) {
+        offer->id = capability_id(text, length);
+        memcpy(offer->name, text, length);
+        return read_number(&rest, '@', &offer->priority) &&
+               read_number(&rest, '*', &offer->weight) && *rest == 0;
+    }
+    offer->pattern = is_pattern(text);
+    if (offer->pattern) {
+        memcpy(offer->name, text, strlen(text));
+    }
+    return offer->pattern;
+}

@@ -1,0 +1,212 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Frames and their parts. routing/wire-format.md describes them. */
+#pragma once
+
+#include <string.h>
+
+#define PH_NO_INTERRUPTS /* the library defines both kinds of ph_open() */
+#include <posthaste.h>
+
+#define MS UINT64_C(1000)
+#define NEVER UINT64_MAX
+
+enum {
+    HEADER = 64,
+    MESSAGE_MAX = 10 << 20,
+    DATAGRAM_SMALL = 1232,  /* fits any IPv6 network */
+    DATAGRAM_MIN = 548,     /* fits any IPv4 network */
+    FIRST_FRAGMENTS = 32,   /* sent before the receiver has said anything */
+    FRAGMENTS_AHEAD = 8000, /* of the first missing one; so many bits fit a report */
+    HEADERS_MAX = 16384,
+};
+
+enum { TYPE_MESSAGE = 1, TYPE_REGISTER = 16, TYPE_HEARTBEAT, TYPE_DEREGISTER, TYPE_QUERY };
+
+enum { TYPE_QUERY_REPLY = 20, TYPE_ACK, TYPE_ERROR, TYPE_HELLO, TYPE_COOKIE };
+
+enum { TO_AGENT, TO_ANY, TO_ALL, TO_NOWHERE };
+
+enum { TO_PROVIDER = 0x80, TLV_LEAD = 60 }; /* of a pack for a capability, and of its lead */
+
+enum { WANT_ERROR = 1, TRACE = 2, FRAGMENT = 16, PACKED = 32, ACKNOWLEDGE = 64, REPORT = 128 };
+
+enum { EXTENDED = 256, REPEATED = 512, PROBE = 1024, HEADERS = 2048, PART = 32768 };
+
+enum { ATTEMPT_SHIFT = 12, ATTEMPT_MAX = 7, ATTEMPT_BITS = ATTEMPT_MAX << ATTEMPT_SHIFT };
+
+/* Flags of a router's errors and query replies. */
+enum { UNREACHABLE = 512, UNSETTLED = 1024, ID_TAKEN = 2048, FINAL = 32768 };
+
+/* Error codes that have no name in posthaste.h. */
+#define MALFORMED ((ph_error)6)
+#define RATE_LIMITED ((ph_error)8)
+#define DRAINING ((ph_error)9)
+#define OVERLOADED ((ph_error)10)
+#define SUPERSEDED ((ph_error)13)
+#define REDIRECT ((ph_error)15)
+
+/* What a report says of a message. */
+enum { TAKEN = 1, HELD, PARTIAL, REFUSED, NOT_SEEN, READY };
+
+enum { REPORT_BYTES = 22, RUN_BYTES = 8, DELAY_UNIT = 10 /* microseconds */ };
+
+enum { ASK = 1, CANCEL, PROBE_BYTES = 9 }; /* what a probe wants, and its payload */
+
+enum { ALL_STATES = 1, ONLY_UNAVAILABLE = 4 }; /* flags of a query */
+
+enum { FAILURE = 0x07, INFORM = 0x08, PROXY = 0x0e, REQUEST = 0x13 }; /* FIPA00069 */
+
+enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_TRACE = 3, TLV_TAG = 4, TLV_ERROR = 5, TLV_ADDS = 42 };
+
+enum { TLV_LIMIT = 9 }; /* in the error too-large */
+
+enum { TLV_STRUCK = 12, TLV_BEGIN_AGAIN, TLV_STANDING }; /* in the errors of policies */
+
+enum { TLV_RETRY = 51 }; /* in the errors rate-limited and overloaded */
+
+enum { TLV_ORDER = 7, TLV_PART = 8, ORDER_BYTES = 12, PART_BYTES = 12, FRAGMENT_BYTES = 4 };
+
+enum { TLVS_MAX = 160 }; /* bytes: the longest name, a trace context, an order and a fragment */
+
+enum { NAME_MAX_BYTES = 100, PATTERN_MAX_BYTES = 200 };
+
+/* Errors after which the same frame may well be taken a little later. */
+static inline bool is_transient(unsigned code) {
+    return code == 5 || (code >= 7 && code <= 10);
+}
+
+static inline bool is_answer(uint8_t performative) {
+    return performative == INFORM || performative == FAILURE;
+}
+
+/* The room that TLVs take in a header. */
+static inline size_t padded(size_t tlv_bytes) {
+    return (tlv_bytes + 15) / 16 * 16;
+}
+
+/* A point in time; NEVER if the wait is that long. */
+static inline uint64_t later(uint64_t now, uint64_t wait) {
+    return wait < NEVER - now ? now + wait : NEVER;
+}
+
+static inline uint64_t earlier(uint64_t a, uint64_t b) {
+    return a < b ? a : b;
+}
+
+static inline uint64_t latest(uint64_t a, uint64_t b) {
+    return a > b ? a : b;
+}
+
+/* Whether a turn of a run comes before another one (RFC 1982). */
+static inline bool precedes(uint32_t first, uint32_t second) {
+    return (uint32_t)(second - first - 1) < UINT32_MAX / 2;
+}
+
+/* Whether it is for a capability of one agent. */
+static inline bool is_for_offer(const ph_address* to) {
+    return to->addressing == TO_AGENT && to->capability[0] != 0;
+}
+
+/* A frame; its parts lie in the datagram. */
+struct frame {
+    ph_id to;
+    ph_id from;
+    uint64_t conversation;
+    uint64_t number;
+    uint32_t lifetime_ms;
+    uint16_t flags;
+    uint8_t type;
+    uint8_t performative;
+    uint8_t addressing;
+    bool follows; /* a redirect */
+    const uint8_t* tlvs;
+    size_t tlv_bytes;
+    const uint8_t* data;
+    size_t bytes;
+};
+
+static inline unsigned attempt_of(const struct frame* frame) {
+    return frame->flags >> ATTEMPT_SHIFT & ATTEMPT_MAX;
+}
+
+/* --- frame.c --- */
+/* Stands for the router that an agent is attached to. */
+ph_id router_id(void);
+bool frame_read(struct frame* frame, const uint8_t* datagram, size_t bytes);
+/* Finds a TLV; returns its value, or NULL. */
+const uint8_t* tlv_find(const uint8_t* tlvs, size_t bytes, uint8_t type, size_t* length);
+/* Writes the name of a capability as a TLV; returns its length. */
+size_t write_name(const ph_address* to, uint8_t* tlvs);
+
+static inline uint16_t read16(const uint8_t* at) {
+    return (uint16_t)(at[0] << 8 | at[1]);
+}
+
+static inline uint32_t read32(const uint8_t* at) {
+    return (uint32_t)read16(at) << 16 | read16(at + 2);
+}
+
+static inline uint64_t read64(const uint8_t* at) {
+    uint64_t value;
+    memcpy(&value, at, sizeof value);
+    return __builtin_bswap64(value);
+}
+
+/* Of a datagram that this agent has written. */
+static inline size_t datagram_length(const uint8_t* datagram) {
+    return (size_t)(datagram[2] & 15) * 16 + read16(datagram + 10);
+}
+
+static inline uint8_t* write16(uint8_t* at, uint16_t value) {
+    at[0] = (uint8_t)(value >> 8);
+    at[1] = (uint8_t)value;
+    return at + 2;
+}
+
+static inline uint8_t* write32(uint8_t* at, uint32_t value) {
+    return write16(write16(at, (uint16_t)(value >> 16)), (uint16_t)value);
+}
+
+static inline uint8_t* write64(uint8_t* at, uint64_t value) {
+    value = __builtin_bswap64(value);
+    memcpy(at, &value, sizeof value);
+    return at + 8;
+}
+
+static inline bool same_id(const ph_id* a, const ph_id* b) {
+    return memcmp(a, b, sizeof *a) == 0;
+}
+
+static inline uint64_t hash_id(const ph_id* id, uint64_t seed) {
+    return ((read64(id->bytes) ^ seed) * UINT64_C(0x9e3779b97f4a7c15) ^ read64(id->bytes + 8)) *
+           UINT64_C(0xd6e8feb86659fd93);
+}
+
+/* --- trace.c --- */
+struct trace {
+    bool present;
+    uint8_t value[29]; /* of the TLV */
+};
+
+/* False: the text is malformed. NULL and "" are no trace context, and no error. */
+bool trace_from_text(struct trace* trace, const char* text);
+void trace_from_frame(struct trace* trace, const struct frame* frame);
+
+static inline size_t trace_tlv_bytes(const struct trace* trace) {
+    return trace->present ? 2 + sizeof trace->value : 0;
+}
+
+/* Writes the TLV; returns its length. */
+static inline size_t write_trace(const struct trace* trace, uint8_t* tlvs) {
+    if (trace->present) {
+        tlvs[0] = TLV_TRACE;
+        tlvs[1] = sizeof trace->value;
+        memcpy(tlvs + 2, trace->value, sizeof trace->value);
+    }
+    return trace_tlv_bytes(trace);
+}
+
+/* A frame has the trace flag if its context is sampled. */
+static inline uint16_t trace_flag(const struct trace* trace) {
+    return trace->present && (trace->value[sizeof trace->value - 1] & 1) != 0 ? TRACE : 0;
+}

@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* W3C trace context: a traceparent as text, and as a TLV. */
+#include "protocol/internal.h"
+
+enum { FIELDS = 3 }; /* trace id, parent id, flags; each follows its number */
+
+enum { SAMPLED = 1 }; /* a flag */
+
+static const size_t kFieldBytes[FIELDS] = {16, 8, 1};
+static const char kDigits[] = "0123456789abcdef";
+
+static bool is_valid(const uint8_t* value) {
+    static const uint8_t zero[16];
+    return value[0] == 0 && value[1] == 0 && value[18] == 1 && value[27] == 2 &&
+           memcmp(value + 2, zero, 16) != 0 && memcmp(value + 19, zero, 8) != 0;
+}
+
+bool trace_from_text(struct trace* trace, const char* text) {
+    trace->present = false;
+    if (text == NULL || *text == '\0') {
+        return true;
+    }
+    if (strspn(text, kDigits) != 2 || strncmp(text, "ff", 2) == 0) {
+        return false;
+    }
+    /* Later versions begin alike. They travel as version 00, with the flag that this version has.
+     */
+    const bool later = strncmp(text, "00", 2) != 0;
+    text += 2;
+    uint8_t* at = trace->value;
+    *at++ = 0;
+    for (uint8_t field = 0; field < FIELDS; ++field) {
+        if (*text++ != '-' || strspn(text, kDigits) != 2 * kFieldBytes[field]) {
+            return false;
+        }
+        *at++ = field;
+        for (size_t i = 0; i < kFieldBytes[field]; ++i, text += 2) {
+            *at++ = (uint8_t)((strchr(kDigits, text[0]) - kDigits) << 4 |
+                              (strchr(kDigits, text[1]) - kDigits));
+        }
+    }
+    if (later) {
+        at[-1] &= SAMPLED;
+    }
+    trace->present = (*text == '\0' || (later && *text == '-')) && is_valid(trace->value);
+    return trace->present;
+}
+
+void trace_from_frame(struct trace* trace, const struct frame* frame) {
+    size_t bytes = 0;
+    const uint8_t* const value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_TRACE, &bytes);
+    trace->present = value != NULL && bytes >= sizeof trace->value && is_valid(value);
+    if (trace->present) {
+        memcpy(trace->value, value, sizeof trace->value);
+    }
+}
+
+bool ph_traceparent(const ph_message* message, char text[PH_TRACEPARENT_BYTES]) {
+    const struct stored* const stored =
+        (const void*)((const char*)message - offsetof(struct stored, message));
+    const struct trace* const trace = &stored->block->trace;
+    if (trace->present) {
+        const uint8_t* at = trace->value + 1;
+        text = stpcpy(text, "00");
+        for (unsigned field = 0; field < FIELDS; ++field) {
+            *text++ = '-';
+            ++at;
+            for (size_t i = 0; i < kFieldBytes[field]; ++i, ++at) {
+                *text++ = kDigits[*at >> 4];
+                *text++ = kDigits[*at & 15];
+            }
+        }
+    }
+    *text = '\0';
+    return trace->present;
+}

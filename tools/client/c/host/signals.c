@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What kinds of signal handlers the program has. ppoll() ends at each signal that is handled, also
+ * with SA_RESTART, and does not tell which one it was. So a thread that waits there has to conclude
+ * it from the handlers. */
+#include <signal.h>
+
+#include "api/agent.h"
+
+enum { KIND_BITS = 2 };
+
+static const uint64_t kValid = 10 * MS; /* a look at all handlers takes about 10 us */
+
+static _Atomic uint64_t last_look; /* its time, and in the lowest bits its result */
+
+/* The processor raises these, or the thread itself. So they do not come while it waits. */
+static bool is_fault(int number) {
+    return number == SIGSEGV || number == SIGBUS || number == SIGFPE || number == SIGILL ||
+           number == SIGTRAP || number == SIGSYS || number == SIGABRT;
+}
+
+static unsigned look(uint64_t now) {
+    unsigned kinds = 0;
+    for (int number = 1; number < NSIG; ++number) {
+        struct sigaction action;
+        if (is_fault(number) || sigaction(number, NULL, &action) != 0) {
+            continue;
+        }
+        const unsigned flags = (unsigned)action.sa_flags;
+        /* A handler with SA_RESETHAND leaves only its flags behind when it has run. */
+        if (action.sa_handler != SIG_IGN &&
+            (action.sa_handler != SIG_DFL || (flags & SA_RESETHAND) != 0)) {
+            kinds |= (flags & SA_RESTART) != 0 ? RESTARTING : INTERRUPTING;
+        }
+    }
+    atomic_store_explicit(&last_look, now << KIND_BITS | kinds, memory_order_relaxed);
+    return kinds;
+}
+
+unsigned signal_handlers(uint64_t now) {
+    const uint64_t last = atomic_load_explicit(&last_look, memory_order_relaxed);
+    return now < (last >> KIND_BITS) + kValid ? last % (1 << KIND_BITS) : look(now);
+}
+
+bool signal_interrupts(unsigned handlers_before) {
+    const unsigned kinds = look(now_us());
+    /* Without any, the handler has removed itself, or it was one of the C library's. */
+    return ((kinds != 0 ? kinds : handlers_before) & INTERRUPTING) != 0;
+}

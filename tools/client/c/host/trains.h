@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Whether datagrams may leave in trains (UDP GSO). Some ways lose trains without an error, such as
+ * a veth pair to a router of an earlier release. So a heartbeat that is sent as a train tries the
+ * way first, and again each second while trains are used. */
+#pragma once
+
+#include "protocol/internal.h"
+
+enum {
+    TRAIN_DATAGRAMS = 64, /* UDP_MAX_SEGMENTS of Linux before 6.9 */
+    TRAIN_BYTES = OUTPUT_SLICE,
+};
+
+/* All zero: nothing is known of the way. */
+struct trains {
+    bool pass;       /* the last probe has arrived */
+    bool used;       /* since the last heartbeat, or wanted by now */
+    bool probing;    /* the heartbeat `number` has left as a train */
+    unsigned missed; /* datagrams since then that could have joined a train */
+    uint64_t number;
+    uint64_t probe_at; /* no heartbeat is sent early for a probe before this time */
+    uint64_t pause;    /* after the last failure */
+    uint64_t timeouts; /* as last seen in the core */
+};
+
+/* Datagrams that lie one behind the other, and leave as one. */
+struct train {
+    const uint8_t* first;
+    size_t each, bytes; /* only the last one may be shorter than `each` */
+    unsigned count;
+};
+
+/* Adds the datagram that follows a train. False: it does not fit. */
+bool train_add(struct train* train, const uint8_t* datagram, size_t bytes);
+
+/* Learns from the core what has become of the probe, and of the trains. */
+void trains_follow(struct trains* trains, const ph_core* core, uint64_t now);
+/* Whether the output is worth a heartbeat now, as a probe. */
+bool trains_want_probe(struct trains* trains, const ph_core* core, uint64_t now);
+/* The core sends a heartbeat. Returns whether it is to leave twice, as a train. */
+bool trains_take_heartbeat(struct trains* trains, const ph_core* core);
+/* A probe was lost, or the kernel has refused a train. */
+void trains_failed(struct trains* trains, uint64_t now);
