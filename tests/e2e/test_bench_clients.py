@@ -20,9 +20,9 @@ def bench(build: pathlib.Path, *words: object) -> subprocess.CompletedProcess[st
 
 
 @pytest.mark.parametrize("row", ["long", "overhead", "loss", "narrow", "senders", "killed", "age",
-                                 "idle", "small", "megabyte"])
+                                 "idle", "idle-costs", "small", "megabyte"])
 def test_each_case_of_a_row_has_a_figure(build: pathlib.Path, row: str) -> None:
-    if row in ("small", "megabyte"):
+    if row in ("idle-costs", "small", "megabyte"):
         try:
             earlier_release.full_name(earlier_release.RELEASE)
         except earlier_release.MissingCommit as missing:

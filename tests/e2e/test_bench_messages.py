@@ -11,6 +11,7 @@ from benchmark import bench_messages
 from benchmark.messages import rows, servers, table
 from benchmark.messages.turns import Turn
 from lab.namespaces import run
+from testing import earlier_release
 
 TOOLS = pathlib.Path(__file__).resolve().parents[2] / "tools"
 WITHOUT_PRIVILEGES = ("setpriv", "--bounding-set=-all", "--inh-caps=-all")
@@ -56,7 +57,8 @@ def test_each_row_counts_every_message_of_both_sides(bench):
                 for line in each["lines"]] == [
             ("request", 5, 4), ("many", 40, 1.5), ("many", 40, 1), ("agent", 100, 3.5),
             ("agent-1300", 100, 1.3), ("capability", 100, 1.5), ("64k", 5, 1.2), ("1m", 5, 1.2),
-            ("all", 16 * 20, 1.1), ("asyncio", 5, None)]
+            ("all", 16 * 20, 1.1), ("asyncio", 5, None), ("asyncio-32", 5, None),
+            ("asyncio-stream", 100, None), ("asyncio-1m", 5, None)]
         for line in each["lines"]:
             assert line["nats-server"]["expected"] == line["posthaste"]["expected"]
             for side in (line["posthaste"], line["nats-server"]):
@@ -71,6 +73,32 @@ def test_the_clients_are_measured(bench):
     figures = json.loads(done.stdout)
     assert all(figures[case]["posthaste"] > 0 for case in ("messages_per_second", "request_us"))
     assert [line["posthaste"]["expected"] for line in figures["tables"][0]["lines"]] == [5000, 50]
+
+
+@pytest.mark.slow
+def test_the_stand_in_is_named_and_a_folder_takes_its_place(bench, tmp_path):
+    words = ("--quick", "--only", "asyncio", "--buffers", "default")
+    assert "; with a stand-in for nats.py |" in bench(*words).stdout
+    done = bench(*words, "--nats-py", tmp_path)
+    assert done.returncode == 2 and "does not have the source of nats.py" in done.stderr
+    (tmp_path / "nats/aio").mkdir(parents=True)
+    (tmp_path / "nats/aio/client.py").touch()
+    (tmp_path / "nats/__init__.py").write_text("raise SystemExit('this folder was imported')")
+    done = bench(*words, "--nats-py", tmp_path)
+    assert done.returncode == 1 and "this folder was imported" in done.stderr
+
+
+@pytest.mark.slow
+def test_an_earlier_release_takes_the_place_of_nats(bench):
+    try:
+        earlier_release.full_name(earlier_release.RELEASES["0.2.0"])
+    except earlier_release.MissingCommit as missing:
+        pytest.skip(str(missing))
+    done = bench("--quick", "--json", "--only", "agent,asyncio", "--buffers", "default",
+                 "--earlier", "0.2.0")
+    assert done.returncode == 0, done.stderr
+    assert [(line["earlier"]["expected"], line["earlier"]["lost"], line["goal"]) for line in
+            json.loads(done.stdout)["tables"][0]["lines"]] == [(100, 0, 1), (5, 0, 1)]
 
 
 @pytest.mark.slow

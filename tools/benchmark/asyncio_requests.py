@@ -1,22 +1,46 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Request and reply of asyncio programs: with the posthaste package, and with a small NATS client
-that offers the same. For bench_messages.py, with the words and the output of message-load:
+"""Requests and streams of asyncio programs: with the posthaste package, with nats.py, and with a
+small NATS client that stands in for it. For bench_messages.py, with the words and the output of
+message-load:
 
-    (posthaste|nats) (answer|ask) host=ADDRESS port=PORT name=NAME bytes=BYTES [count=REQUESTS]"""
+    (posthaste|nats) (ask|answer|send|receive) host=ADDRESS port=PORT name=NAME bytes=BYTES
+        [count=MESSAGES | send_ms=TIME] [in_flight=REQUESTS] [patience_ms=TIME] [nats_py=FOLDER]
+
+Streams are not acknowledged, as in core NATS."""
 from __future__ import annotations
 
 import asyncio
 import contextlib
+import functools
+import importlib
+import itertools
 import json
+import random
 import resource
 import sys
 import time
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from typing import Any, NamedTuple
 
 import posthaste
 
+NUMBER_BYTES = 8  # a message begins with its number
+TIMEOUT = 30.0
+Keys = dict[str, str]
+Take = Callable[[bytes], None]
 
-class Nats:
+
+class Client(NamedTuple):
+    request: Callable[[bytes], Awaitable[Any]]  # its result has `data`
+    send: Callable[[bytes], Awaitable[object]]
+    flush: Callable[[], Awaitable[object]]
+
+
+class Answer(NamedTuple):
+    data: bytes
+
+
+class StandIn:
     """A connection with one subscription. Like nats.py, it has a task that reads, one for the
     handler, and a future with a time limit for each request."""
 
@@ -25,16 +49,12 @@ class Nats:
         self.messages: asyncio.Queue[tuple[str, bytes]] = asyncio.Queue()  # reply subject, data
         self.answers: dict[str, asyncio.Future[bytes]] = {}
         self.count = 0
-        self.task: asyncio.Future[None] | None = None
+        self.unsent = bytearray()
 
-    @classmethod
-    async def connect(cls, address: str, port: int, subject: str) -> Nats:
-        nats = cls(*await asyncio.open_connection(address, port))
-        nats.writer.write(f'CONNECT {{"verbose":false}}\r\nSUB {subject} 1\r\nPING\r\n'.encode())
-        while await nats.reader.readline() != b"PONG\r\n":
+    async def subscribe(self, subject: str) -> None:
+        self.writer.write(f'CONNECT {{"verbose":false}}\r\nSUB {subject} 1\r\nPING\r\n'.encode())
+        while await self.reader.readline() != b"PONG\r\n":
             pass
-        nats.task = asyncio.ensure_future(nats.read())
-        return nats
 
     async def read(self) -> None:
         while True:
@@ -52,17 +72,73 @@ class Nats:
     def publish(self, subject: str, data: bytes, reply: str = "") -> None:
         self.writer.write(f"PUB {subject} {reply} {len(data)}\r\n".encode() + data + b"\r\n")
 
-    async def request(self, subject: str, data: bytes, timeout: float = 30.0) -> bytes:
+    async def request(self, subject: str, data: bytes) -> Answer:
         self.count += 1
         inbox = f"inbox.{self.count}"
         self.answers[inbox] = asyncio.get_running_loop().create_future()
         self.publish(subject, data, inbox)
-        return await asyncio.wait_for(self.answers[inbox], timeout)
+        return Answer(await asyncio.wait_for(self.answers[inbox], TIMEOUT))
 
-    async def serve(self, handler: Callable[[bytes], bytes]) -> None:
+    async def send(self, subject: str, data: bytes) -> None:
+        self.unsent += f"PUB {subject} {len(data)}\r\n".encode() + data + b"\r\n"
+        if len(self.unsent) >= 1 << 16:
+            await self.flush()
+
+    async def flush(self) -> None:
+        unsent, self.unsent = self.unsent, bytearray()
+        self.writer.write(unsent)
+        await self.writer.drain()
+
+    async def serve(self, take: Take | None) -> None:
         while True:
             reply, data = await self.messages.get()
-            self.publish(reply, handler(data))
+            self.publish(reply, data) if take is None else take(data)
+
+
+@contextlib.asynccontextmanager
+async def stand_in(keys: Keys, serves: bool, take: Take | None) -> AsyncIterator[Client]:
+    name = keys["name"]
+    nats = StandIn(*await asyncio.open_connection(keys["host"], int(keys["port"])))
+    await nats.subscribe(name if serves else "inbox.*")
+    tasks = [asyncio.ensure_future(each) for each in (nats.read(), nats.serve(take))]
+    yield Client(functools.partial(nats.request, name), functools.partial(nats.send, name),
+                 nats.flush)
+    for task in tasks:
+        task.cancel()
+
+
+@contextlib.asynccontextmanager
+async def nats_py(keys: Keys, serves: bool, take: Take | None) -> AsyncIterator[Client]:
+    async def echo(message: Any) -> None:
+        await message.respond(message.data)
+
+    async def sink(message: Any) -> None:
+        take(message.data)  # type: ignore[misc]
+
+    name = keys["name"]
+    sys.path.insert(0, keys["nats_py"])
+    nats = await importlib.import_module("nats").connect(f"nats://{keys['host']}:{keys['port']}",
+                                                         allow_reconnect=False)
+    if serves:
+        await nats.subscribe(name, "providers", echo if take is None else sink,
+                             pending_msgs_limit=1 << 30, pending_bytes_limit=1 << 40)
+        await nats.flush()
+    yield Client(functools.partial(nats.request, name, timeout=TIMEOUT),
+                 functools.partial(nats.publish, name), nats.flush)
+    await nats.close()
+
+
+@contextlib.asynccontextmanager
+async def agent(keys: Keys, serves: bool, take: Take | None) -> AsyncIterator[Client]:
+    name = keys["name"]
+    made = posthaste.Agent(keys["host"], port=int(keys["port"]))
+    if serves:
+        made.serve(name, (lambda message: message.data) if take is None else
+                   (lambda message: take(message.data)))
+    async with made:
+        yield Client(functools.partial(made.request, name),
+                     functools.partial(made.send, name, acknowledge=False),
+                     functools.partial(asyncio.sleep, 0))
 
 
 def processor_us() -> int:
@@ -74,59 +150,91 @@ def sleeps() -> int:
 
 
 @contextlib.contextmanager
-def reported() -> Iterator[dict[str, int]]:
-    """Prints the figures at its end, with what the process has used within it."""
-    figures = {"began_ns": time.monotonic_ns(), "processor_us": -processor_us(),
-               "sleeps": -sleeps()}
+def measured() -> Iterator[dict[str, int]]:
+    """The figures of a result, with what the process has used until the block ends."""
+    figures = dict.fromkeys(("damaged", "repeated", "errors", "median_ns", "p99_ns"), 0)
+    figures |= {"began_ns": time.monotonic_ns(), "processor_us": -processor_us(),
+                "sleeps": -sleeps()}
     yield figures
     figures["processor_us"] += processor_us()
     figures["sleeps"] += sleeps()
-    print(json.dumps(figures), flush=True)
 
 
-async def ask(request: Callable[[bytes], Awaitable[bytes]], count: int, size: int) -> None:
-    """A request that fails ends the program."""
-    times = []
-    with reported() as figures:
-        for number in range(count):
-            data = number.to_bytes(size, "little")
-            start = time.monotonic_ns()
-            if await request(data) == data:
-                times.append(time.monotonic_ns() - start)
+class Load:
+    """One role. A call that fails ends the program."""
+
+    def __init__(self, keys: Keys) -> None:
+        self.keys = keys
+        self.rest = random.Random(1).randbytes(int(keys["bytes"]) - NUMBER_BYTES)
+        self.sent = self.last_ns = 0
+        self.arrived: list[bytes] = []
+
+    def messages(self) -> Iterator[bytes]:
+        count = int(self.keys["count"])
+        until_ns = time.monotonic_ns() + int(self.keys["send_ms"]) * 1_000_000
+        for self.sent in range(1, count + 1) if count else itertools.count(1):
+            yield self.sent.to_bytes(NUMBER_BYTES, "little") + self.rest
+            if not count and time.monotonic_ns() >= until_ns:
+                return
+
+    def take(self, data: bytes) -> None:
+        self.arrived.append(data)
+        self.last_ns = time.monotonic_ns()
+
+    async def ask(self, client: Client) -> dict[str, int]:
+        async def in_turn() -> None:
+            for data in messages:
+                start = time.monotonic_ns()
+                answer = await client.request(data)
+                self.last_ns = time.monotonic_ns()
+                if answer.data == data:
+                    times.append(self.last_ns - start)
+
+        times: list[int] = []
+        messages = self.messages()
+        with measured() as figures:
+            await asyncio.gather(*(in_turn() for _ in range(int(self.keys["in_flight"]))))
         ordered = sorted(times) or [0]
-        figures |= {"sent": count, "received": len(times), "damaged": count - len(times),
-                    "repeated": 0, "errors": 0, "last_ns": time.monotonic_ns(),
-                    "median_ns": ordered[len(ordered) // 2],
-                    "p99_ns": ordered[len(ordered) * 99 // 100]}
+        return figures | {"sent": self.sent, "received": len(times), "last_ns": self.last_ns,
+                          "damaged": self.sent - len(times),
+                          "median_ns": ordered[len(ordered) // 2],
+                          "p99_ns": ordered[len(ordered) * 99 // 100]}
 
+    async def send(self, client: Client) -> dict[str, int]:
+        with measured() as figures:
+            for data in self.messages():
+                await client.send(data)
+            await client.flush()
+        return figures | {"sent": self.sent}
 
-async def await_end(name: str) -> None:
-    with reported():
-        print(name, flush=True)
-        await asyncio.to_thread(sys.stdin.readline)
+    async def answer(self, _: Client) -> dict[str, int]:
+        with measured() as figures:
+            print(self.keys["name"], flush=True)
+            await asyncio.to_thread(sys.stdin.readline)
+        return figures
+
+    async def receive(self, _: Client) -> dict[str, int]:
+        with measured() as figures:
+            print(self.keys["name"], flush=True)
+            expected = int(await asyncio.to_thread(sys.stdin.readline))
+            told_ns, patience_ns = time.monotonic_ns(), int(self.keys["patience_ms"]) * 1_000_000
+            while len(self.arrived) < expected and \
+                    time.monotonic_ns() < max(told_ns, self.last_ns) + patience_ns:
+                await asyncio.sleep(0.02)
+        intact = [data[:NUMBER_BYTES] for data in self.arrived if data[NUMBER_BYTES:] == self.rest]
+        return figures | {"received": len(set(intact)), "repeated": len(intact) - len(set(intact)),
+                          "damaged": len(self.arrived) - len(intact), "last_ns": self.last_ns}
 
 
 async def main(library: str, role: str, *words: str) -> None:
     keys = dict(word.split("=", 1) for word in words)
-    name, port = keys["name"], int(keys["port"])
-    count, size = int(keys.get("count", 0)), int(keys["bytes"])
-    if library == "nats":
-        nats = await Nats.connect(keys["host"], port, name if role == "answer" else "inbox.*")
-        if role == "answer":
-            serving = asyncio.ensure_future(nats.serve(lambda data: data))
-            await await_end(name)
-            serving.cancel()
-        else:
-            await ask(lambda data: nats.request(name, data), count, size)
-        return
-    agent = posthaste.Agent(keys["host"], port=port)
-    if role == "answer":
-        agent.serve(name, lambda message: message.data)
-
-    async def request(data: bytes) -> bytes:
-        return (await agent.request(name, data)).data
-    async with agent:
-        await (await_end(name) if role == "answer" else ask(request, count, size))
+    load = Load(keys)
+    connect = agent if library == "posthaste" else nats_py if "nats_py" in keys else stand_in
+    async with connect(keys, role in ("answer", "receive"),
+                       load.take if role == "receive" else None) as client:
+        print(json.dumps(await getattr(load, role)(client)), flush=True)
+        if role == "send":
+            await asyncio.to_thread(sys.stdin.readline)  # until the receiver has its result
 
 
 if __name__ == "__main__":

@@ -18,6 +18,9 @@ methods:
   killed    The provider has had the request for 2 s. Once it is the only provider, and once
             another one has joined.
   idle      The processor time of the process over 10 s.
+  idle-costs
+            The same, with resident memory, descriptors and threads, while a process with the
+            earlier package runs beside it.
   age, small, megabyte
             Two pairs of a caller and a provider alternate. The figure is the median of the ratios
             of neighbouring rounds. It shows no difference if its quartiles enclose 1.
@@ -28,7 +31,6 @@ import argparse
 import functools
 import pathlib
 import sys
-import tempfile
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
@@ -38,12 +40,12 @@ from benchmark.clients import local_rows, long_rows, path_rows, small_rows  # no
 from benchmark.clients.figures import Figure  # noqa: E402
 from benchmark.clients.network import Network  # noqa: E402
 from benchmark.clients.plan import QUICK, Plan  # noqa: E402
-from benchmark.clients.programs import Libraries  # noqa: E402
+from benchmark.clients.programs import Libraries, earlier_libraries  # noqa: E402
 from lab.laboratory import ROOT, Laboratory  # noqa: E402
 from lab.router import AdminError  # noqa: E402
 from testing import earlier_release  # noqa: E402
 
-EARLIER = earlier_release.RELEASE[:7]
+EARLIER = "0.1.0"
 FAILURES = (RuntimeError, OSError, AssertionError, AdminError, earlier_release.MissingCommit,
             earlier_release.BuildFailure)
 
@@ -53,12 +55,11 @@ class Row(NamedTuple):
     measure: Callable[[Network, Plan], Iterator[Figure]]
 
 
-def rows(earlier: pathlib.Path | None = None) -> dict[str, Row]:
+def rows(earlier: str) -> dict[str, Row]:
     def beside_earlier(row: Callable[[Network, Plan, Libraries], Iterator[Figure]],
                        network: Network, plan: Plan) -> Iterator[Figure]:
-        with tempfile.TemporaryDirectory(prefix="posthaste-clients-") as folder:
-            checkout = earlier or earlier_release.clients_of(pathlib.Path(folder))
-            yield from row(network, plan, Libraries.of(checkout))
+        with earlier_libraries(earlier) as libraries:
+            yield from row(network, plan, libraries)
 
     return {
         "long": Row("10 MiB at a round trip of 100 ms, time to TCP's", path_rows.long_request),
@@ -75,14 +76,16 @@ def rows(earlier: pathlib.Path | None = None) -> dict[str, Row]:
                    small_rows.ageing),
         "idle": Row("1 000 idle Python agents in a process, share of a core",
                     local_rows.idle_agents),
-        "small": Row(f"requests of 100 bytes on a local network, time to {earlier or EARLIER}",
+        "idle-costs": Row(f"1 000 idle Python agents in a process, costs to {earlier}",
+                          functools.partial(beside_earlier, local_rows.idle_costs)),
+        "small": Row(f"requests of 100 bytes on a local network, time to {earlier}",
                      functools.partial(beside_earlier, small_rows.small_requests)),
-        "megabyte": Row(f"Python, 1 MB each way on a local network, time to {earlier or EARLIER}",
+        "megabyte": Row(f"Python, 1 MB each way on a local network, time to {earlier}",
                         functools.partial(beside_earlier, long_rows.megabyte)),
     }
 
 
-def titles(earlier: pathlib.Path | None = None) -> dict[str, str]:
+def titles(earlier: str = EARLIER) -> dict[str, str]:
     return {name: row.title for name, row in rows(earlier).items()}
 
 
@@ -99,8 +102,8 @@ def main() -> int:
     parser = row_command.parser_of("clients", __doc__, titles())
     parser.add_argument("--clients", type=pathlib.Path, metavar="CHECKOUT",
                         help="measure its Python package, and the C library in its build-release")
-    parser.add_argument("--earlier", type=pathlib.Path, metavar="CHECKOUT",
-                        help=f"compare with its clients instead of those of {EARLIER}")
+    parser.add_argument("--earlier", default=EARLIER, metavar="RELEASE|CHECKOUT",
+                        help="compare with its clients (%(default)s)")
     options = row_command.parse(parser, titles())
     return row_command.run("clients", titles(options.earlier), options, measure, FAILURES)
 

@@ -16,20 +16,27 @@ Posthaste's side makes the row `missed`. A damaged message also gives exit statu
 In NATS, a subject stands for an agent, a queue group for a capability, and a subject with 16
 subscriptions for messages to all. Requests and replies use SendAsap. Streams are buffered, and end
 with a flush. Subscriptions have no pending limits. Each turn measures several ways to use libnats,
-and a line shows the way with the best median. The row asyncio uses asyncio_requests.py, which is a
-stand-in for nats.py.
+and a line shows the way with the best median.
+
+The rows asyncio... compare the Python package with nats.py. Debian has no nats.py, so --nats-py
+names the folder of its source, a clone of nats-io/nats.py. Without it they use a small stand-in,
+say so, and have no goal.
+
+With --earlier, the clients of an earlier release take the place of NATS, through the same router.
+Each goal is then 1.
 
 POSTHASTE_SOCKET_BUFFER sets the buffers of the router and its clients. TCP sizes its buffers
 itself, so both tables have the same turns of NATS. If net.core.rmem_max or wmem_max is below 4 MiB,
 the heading has the size that the machine allows.
 
-In JSON, `tables` has each line with its turns, losses, processor times and the way of libnats.
+In JSON, `tables` has each line with its turns, losses, processor times and the way of NATS.
 `messages_per_second` and `request_us` have the medians of agent and asyncio in the first table.
 """
 from __future__ import annotations
 
 import argparse
 import collections
+import contextlib
 import json
 import pathlib
 import resource
@@ -40,9 +47,11 @@ from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from benchmark.bench_requests import nats_is_there  # noqa: E402
+from benchmark.clients.programs import Libraries, earlier_libraries  # noqa: E402
 from benchmark.messages import rows, servers, table  # noqa: E402
 from benchmark.messages.turns import Runner, Turn  # noqa: E402
-from lab.laboratory import Laboratory  # noqa: E402
+from lab.laboratory import ROOT, Laboratory  # noqa: E402
+from testing import earlier_release  # noqa: E402
 
 NAMES = [row.name for row in rows.ROWS]
 SUMMARY = {"agent": "messages_per_second", "asyncio": "request_us"}  # keys of JSON, by their rows
@@ -66,6 +75,14 @@ def row_names(text: str) -> list[str]:
     return names
 
 
+def nats_package(text: str) -> pathlib.Path:
+    """The folder from which the package `nats` is imported."""
+    for folder in (pathlib.Path(text, "nats/src"), pathlib.Path(text)):
+        if (folder / "nats/aio/client.py").is_file():
+            return folder.resolve()
+    raise argparse.ArgumentTypeError(f"{text} does not have the source of nats.py")
+
+
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -81,7 +98,11 @@ def parse() -> argparse.Namespace:
     add("--requests", type=positive, help="in a turn of one client (as many as go in 0.4 s)")
     add("--patience", type=positive, default=2, metavar="SECONDS",
         help="after so long without a message, the missing ones count as lost (%(default)s)")
-    add("--alone", action="store_true", help="without nats-server")
+    rival = parser.add_mutually_exclusive_group().add_argument
+    rival("--alone", action="store_true", help="without nats-server")
+    rival("--nats-py", type=nats_package, metavar="FOLDER", help="has the source of nats.py")
+    rival("--earlier", metavar="RELEASE|CHECKOUT",
+          help="beside its clients instead of NATS, for example 0.2.0")
     add("--json", action="store_true", help="one JSON object")
     add("--verbose", action="store_true", help="each turn with processor times, on standard error")
     add("--build", type=pathlib.Path, default="build-release", help="build folder (%(default)s)")
@@ -122,15 +143,16 @@ def buffers_of(choice: str, limit: int) -> list[int]:
     return list(dict.fromkeys(min(size, limit) for size in wanted))
 
 
-def measure(lab: Laboratory, options: argparse.Namespace) -> Tables:
+def measure(lab: Laboratory, options: argparse.Namespace, earlier: Libraries | None) -> Tables:
     routers = {buffer: servers.start_router(lab, options.router, buffer)
                for buffer in buffers_of(options.buffers, servers.buffer_limit())}
-    nats = None if options.alone else servers.start_nats_server(lab)
-    runner = Runner(options.load, options.library, 1000 * options.patience)
+    nats = None if options.alone or earlier else servers.start_nats_server(lab)
+    current = Libraries(ROOT / "tools/client", options.library)
     tables: Tables = {buffer: [] for buffer in routers}
 
-    def turn(row: rows.Row, who: str, server: servers.Server, *words: str) -> Turn:
-        done = runner.turn(row, server, words)
+    def turn(row: rows.Row, who: str, server: servers.Server, *words: str,
+             libraries: Libraries = current) -> Turn:
+        done = Runner(options.load, libraries, 1000 * options.patience).turn(row, server, words)
         if options.verbose:
             print(f"{row.name}, {who}: {done.text()}", file=sys.stderr)
         return done
@@ -140,49 +162,62 @@ def measure(lab: Laboratory, options: argparse.Namespace) -> Tables:
             continue
         row = rows.resized(rows.quick(usual) if options.quick else usual, options.messages,
                            options.requests, options.bytes)
+        if earlier or row.python and not options.nats_py:
+            row = row.with_goal(1 if earlier else None)
         ours: dict[int, list[Turn]] = collections.defaultdict(list)
-        theirs: dict[str, list[Turn]] = collections.defaultdict(list)
+        theirs: dict[int, dict[str, list[Turn]]] = {
+            buffer: collections.defaultdict(list) for buffer in routers}
         for _ in range(options.repeat):
             for buffer, router in routers.items():
                 ours[buffer].append(turn(row, f"posthaste, {size_text(buffer)}", router))
+                if earlier:
+                    theirs[buffer][""].append(turn(row, f"earlier, {size_text(buffer)}", router,
+                                                   libraries=earlier))
             if nats is not None:
-                for way, words in row.nats_ways().items():
-                    theirs[way].append(turn(row, f"nats-server, {way}", nats, *words))
+                for way, words in row.nats_ways(options.nats_py).items():
+                    done = turn(row, f"nats-server, {way}", nats, *words)
+                    for ways in theirs.values():
+                        ways[way].append(done)
         for buffer, lines in tables.items():
-            lines += table.results(row, ours[buffer], theirs)
+            lines += table.results(row, ours[buffer], theirs[buffer])
     return tables
 
 
-def for_json(tables: Tables, version: str | None) -> dict[str, Any]:
+def for_json(tables: Tables, version: str | None, rival: str) -> dict[str, Any]:
     shown: dict[str, Any] = {
         "nats_server": version,
-        "tables": [{"socket_buffer": buffer, "lines": [line.for_json() for line in lines]}
+        "tables": [{"socket_buffer": buffer, "lines": [line.for_json(rival) for line in lines]}
                    for buffer, lines in tables.items()]}
     for line in next(iter(tables.values())):
         if line.row in SUMMARY:
-            sides = {"posthaste": line.ours, "nats-server": line.theirs}
+            sides = {"posthaste": line.ours, rival: line.theirs}
             shown[SUMMARY[line.row]] = {name: side.median() for name, side in sides.items() if side}
     return shown
 
 
 def main() -> int:
     options = parse()
-    if not (options.alone or nats_is_there()):
+    without_nats = options.alone or options.earlier
+    if not (without_nats or nats_is_there()):
         return 1
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the servers are stopped
     files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))  # for 400 clients in one process
     try:
-        with Laboratory(options.build) as lab:
-            tables = measure(lab, options)
-    except (AssertionError, OSError, RuntimeError, subprocess.TimeoutExpired) as error:
+        with Laboratory(options.build) as lab, (earlier_libraries(options.earlier) if
+                                                options.earlier else
+                                                contextlib.nullcontext()) as earlier:
+            tables = measure(lab, options, earlier)
+    except (AssertionError, OSError, RuntimeError, subprocess.TimeoutExpired,
+            earlier_release.MissingCommit, earlier_release.BuildFailure) as error:
         say(str(error))
         return 1
-    version = None if options.alone else servers.nats_version()
+    version = None if without_nats else servers.nats_version()
     if options.json:
-        print(json.dumps(for_json(tables, version)))
+        print(json.dumps(for_json(tables, version,
+                                  "earlier" if options.earlier else "nats-server")))
     else:
-        rival = f"nats-server {version or ''}".strip()
+        rival = options.earlier or f"nats-server {version or ''}".strip()
         print("\n\n".join(table.markdown(heading(buffer), rival, lines)
                           for buffer, lines in tables.items()))
     if any(line.ours.total("damaged") for lines in tables.values() for line in lines):

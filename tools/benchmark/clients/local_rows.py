@@ -10,9 +10,10 @@ from collections.abc import Iterator
 from benchmark.clients.figures import Figure, at_least, at_most, details
 from benchmark.clients.network import Network
 from benchmark.clients.plan import MIB, Plan
-from benchmark.clients.programs import CLIENTS, PYTHON_CLIENTS
+from benchmark.clients.programs import CLIENTS, PYTHON_CLIENTS, Libraries
 
 SENDERS_TIMEOUT = 30.0  # the default of the Python package
+LEAST_COST = 0.001  # a process that never woke has used no processor time
 
 
 def many_senders(network: Network, plan: Plan) -> Iterator[Figure]:
@@ -68,3 +69,27 @@ def idle_agents(network: Network, plan: Plan) -> Iterator[Figure]:
             registered = len(network.agent_ids() - others)
         yield Figure(client, share if registered == plan.idle_agents else None, at_most(0.15),
                      f"{registered} still registered")
+
+
+def idle_costs(network: Network, plan: Plan, earlier: Libraries) -> Iterator[Figure]:
+    """Both processes run at the same time, so that other work on the machine affects both alike."""
+    for client in PYTHON_CLIENTS:
+        others = network.agent_ids()
+        with network.caller(client, None, agents=plan.idle_agents) as ours, \
+                network.caller(client, None, agents=plan.idle_agents, libraries=earlier) as theirs:
+            both = (ours, theirs)
+            ours.prints_within(plan.idle_seconds / 5)  # the work of opening ends
+            before = [program.cpu_seconds() for program in both]
+            if ours.prints_within(plan.idle_seconds) or \
+                    len(network.agent_ids() - others) != 2 * plan.idle_agents:
+                raise RuntimeError(f"the {client} agents did not all stay registered")
+            costs: dict[tuple[str, str], list[float]] = {
+                ("processor time", " ms"): [1e3 * (program.cpu_seconds() - used)
+                                            for program, used in zip(both, before)],
+                ("memory", " MiB"): [program.memory() / MIB for program in both],
+                ("descriptors", ""): [program.descriptors() for program in both],
+                ("threads", ""): [program.threads() for program in both]}
+        for (cost, unit), (new, old) in costs.items():
+            yield Figure(f"{client}, {cost}", max(new, LEAST_COST) / max(old, LEAST_COST),
+                         at_most(1) if cost == "processor time" else None,
+                         f"{new:.0f} to {old:.0f}{unit}")

@@ -2,17 +2,21 @@
 """Starts the providers and callers of agents.py and client_agents.cpp, and talks to them."""
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import pathlib
 import select
 import subprocess
 import sys
+import tempfile
 import time
+from collections.abc import Iterator
 from typing import NamedTuple, TypeVar
 
 from lab.laboratory import Laboratory
 from lab.namespaces import Namespace
+from testing import earlier_release
 
 PYTHON_CLIENTS = ("asyncio", "blocking")
 CLIENTS = (*PYTHON_CLIENTS, "C")
@@ -35,6 +39,20 @@ class Libraries(NamedTuple):
             if not path.exists():  # the programs would take another one without a word
                 raise FileNotFoundError(f"{path} is missing")
         return found
+
+    def environment(self) -> dict[str, str]:
+        return {"PYTHONPATH": str(self.python), "LD_LIBRARY_PATH": str(self.c)}
+
+
+@contextlib.contextmanager
+def earlier_libraries(name: str) -> Iterator[Libraries]:
+    """name: a release, which is taken from the history, or the folder of a checkout."""
+    if name not in earlier_release.RELEASES:
+        yield Libraries.of(pathlib.Path(name))
+        return
+    with tempfile.TemporaryDirectory(prefix="posthaste-clients-") as folder:
+        yield Libraries.of(earlier_release.clients_of(pathlib.Path(folder),
+                                                      earlier_release.RELEASES[name]))
 
 
 class Result(NamedTuple):
@@ -61,8 +79,7 @@ class Program:
         self.process = subprocess.Popen(
             host.command(*command, *words), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             bufsize=0, start_new_session=True,
-            env={**os.environ, "PYTHONPATH": str(libraries.python),
-                 "LD_LIBRARY_PATH": str(libraries.c)})
+            env={**os.environ, **libraries.environment()})
         lab.processes.append(self.process)
         self._patience = 0.0
         self.line(START_SECONDS)
@@ -90,6 +107,17 @@ class Program:
     def cpu_seconds(self) -> float:
         """Of all its threads, in the kernel too."""
         return time.clock_gettime(~self.process.pid << 3 | 2)  # as clock_getcpuclockid() makes it
+
+    def memory(self) -> int:
+        """Resident bytes."""
+        pages = pathlib.Path(f"/proc/{self.process.pid}/statm").read_text().split()[1]
+        return int(pages) * os.sysconf("SC_PAGE_SIZE")
+
+    def descriptors(self) -> int:
+        return len(os.listdir(f"/proc/{self.process.pid}/fd"))
+
+    def threads(self) -> int:
+        return len(os.listdir(f"/proc/{self.process.pid}/task"))
 
     def begin(self, requests: int, size: int, *, timeout: float, at_once: int = 1,
               seconds: float = FOREVER) -> None:

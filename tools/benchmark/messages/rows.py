@@ -2,9 +2,11 @@
 """The cases of `tools/bench messages`, their goals, and the ways to use libnats in each."""
 from __future__ import annotations
 
+import pathlib
 from typing import NamedTuple
 
 KIB = 1024
+NATS_PY, STAND_IN = "nats.py", "a stand-in for nats.py"
 
 
 class Line(NamedTuple):
@@ -26,6 +28,7 @@ class Row(NamedTuple):
     messages: int = 0  # of each sender; 0: it sends for send_ms
     send_ms: int = 400
     python: bool = False
+    in_flight: int = 1  # requests of a Python client
 
     @property
     def copies(self) -> int:
@@ -34,13 +37,17 @@ class Row(NamedTuple):
 
     def titles(self) -> list[str]:
         return [line.title.format(size=spaced(self.size), count=spaced(self.messages),
-                                  senders=self.senders, receivers=self.receivers)
+                                  senders=self.senders, receivers=self.receivers,
+                                  in_flight=self.in_flight)
                 for line in self.lines]
 
-    def nats_ways(self) -> dict[str, tuple[str, ...]]:
-        """The options of message-load, by a name. All are measured, and the best one counts."""
+    def with_goal(self, goal: float | None) -> Row:
+        return self._replace(lines=tuple(line._replace(goal=goal) for line in self.lines))
+
+    def nats_ways(self, nats_py: pathlib.Path | None) -> dict[str, tuple[str, ...]]:
+        """The options of the clients, by a name. All are measured, and the best one counts."""
         if self.python:
-            return {"asyncio": ()}
+            return {NATS_PY: (f"nats_py={nats_py}",)} if nats_py else {STAND_IN: ()}
         ways: dict[str, tuple[str, ...]] = {"asynchronous": (), "synchronous": ("synchronous=1",)}
         if self.senders > 1:
             name, option = "buffered replies", "buffered_replies=1"
@@ -68,8 +75,13 @@ ROWS = (
     Row("1m", (Line("1 MiB each way", "median_us", 1.2),), True, size=KIB * KIB),
     Row("all", (Line("{count} messages at once to {receivers} receivers, copies", "per_second",
                      1.1),), False, "all", receivers=16, messages=50_000),
-    Row("asyncio", (Line("request and reply, Python with asyncio", "median_us", None),), True,
-        messages=3_000, python=True),
+    Row("asyncio", (Line("Python, request and reply", "median_us", 2.5),), True, python=True),
+    Row("asyncio-32", (Line("Python, {in_flight} requests in flight", "per_second", 2),), True,
+        python=True, in_flight=32),
+    Row("asyncio-stream", (Line("Python, unacknowledged stream, {size} bytes", "per_second", 1.3),),
+        False, python=True),
+    Row("asyncio-1m", (Line("Python, 1 MiB each way", "median_us", 2),), True, size=KIB * KIB,
+        python=True),
 )
 
 
@@ -86,5 +98,4 @@ def resized(row: Row, messages: int | None, requests: int | None, size: int | No
         count = (requests if row.requests else messages) or count
     if size is None or size == row.size or row.name not in ("agent", "capability"):
         return row._replace(messages=count)
-    return row._replace(messages=count, size=size,
-                        lines=tuple(line._replace(goal=None) for line in row.lines))
+    return row._replace(messages=count, size=size).with_goal(None)

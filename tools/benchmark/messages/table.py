@@ -6,7 +6,7 @@ import math
 import statistics
 from typing import Any, NamedTuple
 
-from benchmark.messages.rows import Line, Row
+from benchmark.messages.rows import STAND_IN, Line, Row
 from benchmark.messages.turns import Turn
 
 FAULTS = ("lost", "damaged", "repeated", "errors")
@@ -50,6 +50,8 @@ class Side(NamedTuple):
         for name, count in self.faults().items():
             whole = f" of {self.total('expected')}" if name == "lost" else ""
             parts.append(f"{count}{whole} {name}")
+        if self.way == STAND_IN:
+            parts.append(f"with {STAND_IN}")
         return "; ".join(parts)
 
     def for_json(self) -> dict[str, Any]:
@@ -87,10 +89,10 @@ class Result(NamedTuple):
                 "" if self.line.goal is None else f"{self.line.goal:.1f}",
                 {None: "", True: "met", False: "missed"}[self.reached()]]
 
-    def for_json(self) -> dict[str, Any]:
+    def for_json(self, rival: str) -> dict[str, Any]:
         return {"row": self.row, "what": self.title, "figure": self.line.figure,
                 "posthaste": self.ours.for_json(),
-                "nats-server": self.theirs.for_json() if self.theirs else None,
+                rival: self.theirs.for_json() if self.theirs else None,
                 "ratio": self.ratio(), "goal": self.line.goal, "reached": self.reached()}
 
 

@@ -13,6 +13,7 @@ import sys
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from benchmark.clients.programs import Libraries
 from benchmark.messages.rows import Row
 from benchmark.messages.servers import HOST, Server
 
@@ -66,17 +67,18 @@ class Clients:
 
 class Runner(NamedTuple):
     load: pathlib.Path
-    library: pathlib.Path  # the folder of libposthaste
+    libraries: Libraries
     patience_ms: int
 
     @contextlib.contextmanager
     def clients(self, row: Row, server: Server, role: str, *options: str) -> Iterator[Clients]:
-        program = [sys.executable, str(TOOLS / "benchmark/asyncio_requests.py")] if row.python \
-            else [str(self.load)]
+        program = [str(self.load)]
+        if row.python:
+            program = [sys.executable, "-B", str(TOOLS / "benchmark/asyncio_requests.py")]
+            options += (f"in_flight={row.in_flight}",)
         command = [*program, server.library, role, f"host={HOST}", f"port={server.port}",
                    f"to={row.to}", f"bytes={row.size}", *options]
-        environment = {**os.environ, **server.environment, "PYTHONPATH": str(TOOLS / "client"),
-                       "LD_LIBRARY_PATH": str(self.library)}
+        environment = {**os.environ, **server.environment, **self.libraries.environment()}
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0,
                               env=environment) as process:
             try:
