@@ -38,8 +38,9 @@ MAY_INCLUDE = re.compile(r"^May include: (.+?)\.$", re.M | re.S)
 ORDERED_FOLDER = "controlplane"
 FOLDER_ROW = re.compile(r"^\| \[`(\w+)/`\]", re.M)
 
-# Other projects compile these without our include path, so their files name headers without folder.
-C_FOLDERS = {"tools/client/c"}
+# Other projects compile the C client without our include path, so it names its headers from here.
+# tests/sim/test_client_layers.py checks the order of its folders.
+C_CLIENT = "tools/client/c/"
 
 # Which DPDK headers the files of a folder may include; first match of the path decides.
 DPDK_HEADERS = (
@@ -357,8 +358,8 @@ class Tree:
         may = (f"{folder}/", *self.may_include(folder), *self.folders_above(folder))
         for number, line in enumerate(text.split("\n"), 1):
             ours = re.match(r'\s*#\s*include\s*"([^"]+)"', line)
-            beside = ours and "/" not in ours.group(1) and f"{folder}/{ours.group(1)}" in self.files
-            if ours and not ours.group(1).startswith(may) and not (beside and folder in C_FOLDERS):
+            if ours and not (C_CLIENT + ours.group(1) in self.files if path.startswith(C_CLIENT)
+                             else ours.group(1).startswith(may)):
                 self.report(path, number, "layers", f'{folder}/ may not include "{ours.group(1)}"')
             dpdk = re.match(r"\s*#\s*include\s*[<\"](rte_\w+\.h)", line)
             if dpdk:

@@ -16,7 +16,7 @@ using routing::ErrorCode;
 using routing::Tlv;
 using routing::Type;
 
-// The values of registration.c and booking.c in tools/client/c.
+// The values of registration.c and retry_after.c in tools/client/c/protocol/registration.
 constexpr unsigned kCookiesMax = 12;
 constexpr unsigned kDelaysMax = 4;
 constexpr std::uint64_t kRefused = 500 * kMs;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Agents: the registrations of a crowd. Each agent follows tools/client/c/registration.c, for a
+// Agents: the registrations of a crowd. Each agent follows registration.c of the C client, for a
 // client that has one router and no work. No socket and no clock.
 #pragma once
 

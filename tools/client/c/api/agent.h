@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "host/trains.h"
-#include "protocol/internal.h"
+#include "protocol/core.h"
 
 enum {
     NAMES_MAX = 16,         /* of routers */

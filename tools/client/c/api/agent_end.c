@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "api/agent.h"
-#include "protocol/batches.h"
 
 struct losses {
     size_t count;

@@ -100,7 +100,7 @@ static int await_registration(ph_agent* agent) {
     }
     const ph_state state = agent->state;
     const ph_error cause = agent->cause, refusal = agent->core->registration.refusal;
-    const ph_error full = agent->core->registration.booking.refusal;
+    const ph_error full = agent->core->registration.retry_after.refusal;
     if (state == PH_NEW && waited != PH_INTERRUPTED && full != PH_OK) {
         identity_notify(
             &agent->core->identity,

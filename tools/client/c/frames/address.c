@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <uuid/uuid.h>
 
-#include "protocol/internal.h"
+#include "frames/frame.h"
 
 enum { NUMBER_MAX = 65535 };
 

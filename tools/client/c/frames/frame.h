@@ -173,6 +173,25 @@ static inline uint8_t* write64(uint8_t* at, uint64_t value) {
     return at + 8;
 }
 
+/* Writes the fixed fields of a header of so many bytes, and zeros in place of its TLVs. */
+static inline void write_header(const struct frame* frame, size_t header, uint8_t* at) {
+    memset(at, 0, header);
+    write16(at, 0x5048);
+    at[2] = (uint8_t)(1 << 4 | header / 16);
+    at[3] = frame->type;
+    at[4] = frame->performative;
+    at[5] = frame->addressing;
+    at[6] = 5 << 4 | (frame->follows ? 1 : 0); /* normal priority */
+    at[7] = 8;                                 /* hop limit */
+    write16(at + 8, frame->flags);
+    write16(at + 10, (uint16_t)frame->bytes);
+    write32(at + 12, frame->lifetime_ms);
+    memcpy(at + 16, &frame->to, sizeof frame->to);
+    memcpy(at + 32, &frame->from, sizeof frame->from);
+    write64(at + 48, frame->conversation);
+    write64(at + 56, frame->number);
+}
+
 static inline bool same_id(const ph_id* a, const ph_id* b) {
     return memcmp(a, b, sizeof *a) == 0;
 }
@@ -190,6 +209,8 @@ struct trace {
 
 /* False: the text is malformed. NULL and "" are no trace context, and no error. */
 bool trace_from_text(struct trace* trace, const char* text);
+/* False: there is none, and the text is empty. */
+bool trace_to_text(const struct trace* trace, char text[PH_TRACEPARENT_BYTES]);
 void trace_from_frame(struct trace* trace, const struct frame* frame);
 
 static inline size_t trace_tlv_bytes(const struct trace* trace) {
@@ -210,3 +231,34 @@ static inline size_t write_trace(const struct trace* trace, uint8_t* tlvs) {
 static inline uint16_t trace_flag(const struct trace* trace) {
     return trace->present && (trace->value[sizeof trace->value - 1] & 1) != 0 ? TRACE : 0;
 }
+
+/* --- address.c --- */
+/* A capability or a pattern that the agent registers. */
+struct offer {
+    ph_id id; /* of a capability */
+    bool pattern;
+    char name[PATTERN_MAX_BYTES + 1];
+    uint16_t priority, weight;
+};
+
+bool is_name(const char* name, size_t length);
+/* False: the text is malformed. */
+bool offer_from_text(struct offer* offer, const char* text);
+
+/* --- pattern.c --- */
+/* Whether a name matches a pattern with the wildcards *, **, ? and [ ]. */
+bool pattern_matches(const char* pattern, const char* name);
+
+/* --- headers.c --- */
+bool headers_are_valid(const ph_header* headers);
+/* What they add to a payload. */
+size_t headers_bytes(const ph_header* headers);
+void write_headers(const ph_header* headers, uint8_t* to);
+/* Takes them off the end of the data. False: they are malformed. */
+bool split_headers(ph_message* message, size_t* header_bytes);
+
+/* --- errors.c --- */
+/* Reads a TLV with milliseconds. False: it is missing. */
+bool time_in(const struct frame* frame, uint8_t type, uint64_t* time);
+/* The longest datagram that fits, after the error too-large. */
+unsigned error_limit(const struct frame* frame);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The headers of requests and answers: names and values of text, behind the data. */
-#include "protocol/internal.h"
+#include "frames/frame.h"
 
 size_t headers_bytes(const ph_header* headers) {
     size_t bytes = 0;
@@ -27,7 +27,7 @@ void write_headers(const ph_header* headers, uint8_t* to) {
     write16((uint8_t*)at, (uint16_t)(at - (char*)to));
 }
 
-bool split_headers(ph_message* message) {
+bool split_headers(ph_message* message, size_t* header_bytes) {
     const size_t bytes = message->bytes >= 2 ? read16(message->data + message->bytes - 2) : 0;
     if (message->bytes < bytes + 2) {
         return false;
@@ -41,25 +41,6 @@ bool split_headers(ph_message* message) {
         return false;
     }
     message->bytes -= bytes + 2;
-    block_of(message)->header_bytes = bytes;
+    *header_bytes = bytes;
     return true;
-}
-
-bool ph_next_header(const ph_message* message, ph_header* header) {
-    const char* const first = (const char*)message->data + message->bytes;
-    const char* const at = header->name == NULL ? first : strchr(header->value, 0) + 1;
-    if ((size_t)(at - first) >= block_of(message)->header_bytes) {
-        return false;
-    }
-    *header = (ph_header){at, strchr(at, 0) + 1};
-    return true;
-}
-
-const char* ph_header_value(const ph_message* message, const char* name) {
-    for (ph_header header = {0}; ph_next_header(message, &header);) {
-        if (strcmp(header.name, name) == 0) {
-            return header.value;
-        }
-    }
-    return NULL;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Patterns of names, as routers read them. */
-#include "protocol/internal.h"
+#include "frames/frame.h"
 
 /* Whether the step of a pattern at `step` matches a character. `end` is behind the step. */
 static bool step_matches(const char* step, const char* end, char character) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* W3C trace context: a traceparent as text, and as a TLV. */
-#include "protocol/internal.h"
+#include "frames/frame.h"
 
 enum { FIELDS = 3 }; /* trace id, parent id, flags; each follows its number */
 
@@ -55,10 +55,7 @@ void trace_from_frame(struct trace* trace, const struct frame* frame) {
     }
 }
 
-bool ph_traceparent(const ph_message* message, char text[PH_TRACEPARENT_BYTES]) {
-    const struct stored* const stored =
-        (const void*)((const char*)message - offsetof(struct stored, message));
-    const struct trace* const trace = &stored->block->trace;
+bool trace_to_text(const struct trace* trace, char text[PH_TRACEPARENT_BYTES]) {
     if (trace->present) {
         const uint8_t* at = trace->value + 1;
         text = stpcpy(text, "00");

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "protocol/internal.h"
+#include "protocol/core.h"
 
 enum { FILE_MAX = 64 << 10, SECRET_MIN = 32 };
 

@@ -1,32 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The protocol of an agent without sockets. */
-#include <stdlib.h>
-#include <unistd.h>
+#include "protocol/core.h"
 
-#include "protocol/internal.h"
+#include <stdlib.h>
+
+#include "protocol/feedback/feedback.h"
+#include "protocol/registration/pace.h"
 
 enum { MTU_MIN = 1280, MTU_MAX = 9216, IP_UDP = 48 };
 
 /* --- life --- */
-
-uint64_t random_id(ph_core* core) {
-    const unsigned size = sizeof core->random / sizeof *core->random;
-    if (core->random_left == 0) {
-        if (getentropy(core->random, sizeof core->random) != 0) {
-            return ++core->own; /* a very early boot; it is unique all the same */
-        }
-        core->random_left = size;
-    }
-    return core->random[--core->random_left];
-}
-
-uint64_t jitter(ph_core* core, uint64_t time) {
-    return time - time * (random_id(core) % 256) / 1024;
-}
-
-uint64_t share_of(ph_core* core, uint64_t time) {
-    return time * (random_id(core) % 1024) / 1024;
-}
 
 static bool set_options(ph_core* core, const ph_options* options) {
     struct registration* const r = &core->registration;
@@ -111,6 +94,24 @@ void core_ended(ph_core* core) {
     offers_settled(core, PH_CLOSED);
 }
 
+void ph_core_end(ph_core* core, uint64_t now) {
+    if (core->registration.state < PH_REFUSED && core->registration.asked != TYPE_DEREGISTER) {
+        packs_due(core, NEVER, now);
+        feeds_end(core, now);
+        reports_flush(core, now);
+    }
+    registration_end(core, now);
+}
+
+/* Ends all calls if the registration has just ended. */
+static void follow_registration(ph_core* core, ph_state before) {
+    const struct registration* const r = &core->registration;
+    if (before < PH_REFUSED && r->state >= PH_REFUSED) {
+        core_ended(core);
+        core_event(core, &(ph_event){.kind = PH_STATE, .state = r->state, .error = r->end_error});
+    }
+}
+
 ph_id ph_core_id(const ph_core* core) {
     return core->id;
 }
@@ -133,22 +134,6 @@ ph_error ph_core_failure(ph_core* core) {
 
 /* --- events --- */
 
-bool core_event(ph_core* core, const ph_event* event) {
-    struct queued* const queued = malloc(sizeof *queued);
-    if (queued == NULL) {
-        ph_free(event->message);
-        return false;
-    }
-    *queued = (struct queued){.event = *event};
-    if (core->first_event == NULL) {
-        core->first_event = queued;
-    } else {
-        core->last_event->next = queued;
-    }
-    core->last_event = queued;
-    return true;
-}
-
 bool ph_core_event(ph_core* core, ph_event* event) {
     struct queued* const queued = core->first_event;
     if (queued == NULL) {
@@ -168,77 +153,6 @@ bool ph_core_event(ph_core* core, ph_event* event) {
     return true;
 }
 
-struct block* block_new(unsigned messages, size_t bytes) {
-    struct block* const block =
-        memory_take(sizeof *block + messages * sizeof *block->stored + bytes);
-    if (block != NULL) {
-        atomic_init(&block->messages, messages);
-        block->tally = NULL;
-        block->job = NULL;
-        block->header_bytes = 0;
-        block->missed = 0;
-        block->capability[0] = 0;
-    }
-    return block;
-}
-
-uint8_t* block_data(struct block* block) {
-    return (uint8_t*)(block->stored + atomic_load_explicit(&block->messages, memory_order_relaxed));
-}
-
-void block_name(struct block* block, const char* capability) {
-    memcpy(block->capability, capability, strlen(capability) + 1);
-}
-
-ph_message* message_in(struct block* block,
-                       unsigned index,
-                       const struct frame* frame,
-                       const uint8_t* data,
-                       size_t bytes) {
-    struct stored* const stored = &block->stored[index];
-    stored->next = NULL;
-    stored->block = block;
-    if (index == 0) {
-        trace_from_frame(&block->trace, frame);
-    }
-    stored->message = (ph_message){.from = frame->from,
-                                   .to = frame->to,
-                                   .conversation = frame->conversation,
-                                   .number = frame->number,
-                                   .performative = frame->performative,
-                                   .bytes = bytes,
-                                   .data = data};
-    return &stored->message;
-}
-
-void ph_free(ph_message* message) {
-    if (message != NULL) {
-        struct block* const block = block_of(message);
-        if (atomic_fetch_sub_explicit(&block->messages, 1, memory_order_acq_rel) == 1) {
-            tally_release(block->tally);
-            job_release(block->job);
-            memory_return(block);
-        }
-    }
-}
-
-bool ph_wants_reply(const ph_message* message) {
-    return message->performative == REQUEST;
-}
-
-const char* ph_capability(const ph_message* message) {
-    return block_of(message)->capability;
-}
-
-ph_error message_error(const ph_address* to, size_t bytes) {
-    const bool has_strategy =
-        (to->addressing & 15) == TO_ANY && to->addressing >> 4 <= PH_LEAST_LOADED;
-    if (to->addressing > TO_ALL && !has_strategy) {
-        return PH_INVALID;
-    }
-    return bytes > MESSAGE_MAX ? PH_TOO_LARGE : PH_OK;
-}
-
 /* --- datagrams and time --- */
 
 bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t now) {
@@ -246,7 +160,7 @@ bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t n
 }
 
 static void take_message(ph_core* core, const struct frame* frame, uint64_t came_at, uint64_t now) {
-    core->registration.pace.stirred = true;
+    core->registration.pace.had_work = true;
     if (is_of_feed(frame) && (frame->flags & REPORT) != 0) {
         repairs_report(core, frame, came_at, now);
         return;
@@ -293,7 +207,9 @@ bool ph_core_input_late(
             same_id(&frame.to, &core->id)) {
             registration_conflict(core, &frame, now);
         } else if (frame.conversation == core->registration.conversation) {
+            const ph_state before = core->registration.state;
             registration_answer(core, &frame, now);
+            follow_registration(core, before);
         } else if (frame.type == TYPE_ERROR) {
             repairs_error(core, &frame, now);
             errors_frame(core, &frame, now);
@@ -301,7 +217,7 @@ bool ph_core_input_late(
             if (frame.performative == PH_UNAUTHORISED && (frame.flags & FINAL) == 0) {
                 registration_check(core, now); /* perhaps the router has started anew */
             } else if ((frame.flags & UNSETTLED) != 0) {
-                registration_doubt(core, now);
+                registration_check_routes(core, now);
             }
         }
         return true;
@@ -313,61 +229,15 @@ bool ph_core_input_late(
 uint64_t ph_core_due(ph_core* core, uint64_t now) {
     core->now = now;
     uint64_t next = packs_due(core, now, now);
-    core->registration.pace.stirred |=
+    core->registration.pace.had_work |=
         !list_is_empty(&core->deliveries.open) || core->queries != NULL;
+    const ph_state before = core->registration.state;
     next = earlier(next, registration_due(core, now));
+    follow_registration(core, before);
     next = earlier(next, arrivals_due(core, now));
     queries_due(core, now); /* those that end may start probes, and deliveries may start queries */
     next = earlier(next, deliveries_due(core, now));
     searches_due(core, now);
     next = earlier(next, earlier(feeds_due(core, now), subscriptions_due(core, now)));
     return earlier(next, queries_due(core, now));
-}
-
-bool ph_may_have_arrived(ph_error error) {
-    return error == PH_OK || error == PH_NO_ANSWER || error == PH_FAILED || error == PH_CLOSED ||
-           error == PH_INTERRUPTED || error == PH_GONE || error == PH_PENDING ||
-           error == PH_LIMITED_NO_ANSWER;
-}
-
-const char* ph_error_text(ph_error error) {
-    static const char* const kCodes[] = {"no error",
-                                         "unknown agent",
-                                         "unknown capability",
-                                         "no available provider",
-                                         "hop limit",
-                                         "lifetime",
-                                         "malformed",
-                                         "unauthorised",
-                                         "rate limited",
-                                         "draining",
-                                         "overloaded",
-                                         "too large",
-                                         "bad version",
-                                         "superseded",
-                                         "conflict",
-                                         "redirected",
-                                         "forbidden"};
-    static const char* const kOwn[] = {
-        "no answer",
-        "the other agent failed",
-        "closed",
-        "system error",
-        "no memory",
-        "invalid address, or one that cannot be acknowledged",
-        "id in use",
-        "the key file, the secret file or the id cannot be used",
-        "interrupted by a signal",
-        "the agent belongs to the parent process; open one after fork",
-        "the destination has ended or restarted; the message may have arrived",
-        "not delivered before the timeout",
-        "the provider's client is too old for this",
-        "the caller waits no longer",
-        "nothing has come yet",
-        "rate limited; the message may have arrived"};
-    if ((unsigned)error < sizeof kCodes / sizeof *kCodes) {
-        return kCodes[error];
-    }
-    const unsigned own = (unsigned)error - PH_NO_ANSWER;
-    return own < sizeof kOwn / sizeof *kOwn ? kOwn[own] : "unknown error";
 }

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What error codes mean, and the TLVs of a router's answers. */
+#include "frames/frame.h"
+
+bool time_in(const struct frame* frame, uint8_t type, uint64_t* time) {
+    size_t bytes = 0;
+    const uint8_t* const value = tlv_find(frame->data, frame->bytes, type, &bytes);
+    const bool found = value != NULL && bytes == 4;
+    *time = found ? read32(value) * MS : 0;
+    return found;
+}
+
+unsigned error_limit(const struct frame* frame) {
+    size_t bytes = 0;
+    const uint8_t* const value = tlv_find(frame->data, frame->bytes, TLV_LIMIT, &bytes);
+    return value != NULL && bytes == 2 ? read16(value) : DATAGRAM_SMALL;
+}
+
+bool ph_may_have_arrived(ph_error error) {
+    return error == PH_OK || error == PH_NO_ANSWER || error == PH_FAILED || error == PH_CLOSED ||
+           error == PH_INTERRUPTED || error == PH_GONE || error == PH_PENDING ||
+           error == PH_LIMITED_NO_ANSWER;
+}
+
+const char* ph_error_text(ph_error error) {
+    static const char* const kCodes[] = {"no error",
+                                         "unknown agent",
+                                         "unknown capability",
+                                         "no available provider",
+                                         "hop limit",
+                                         "lifetime",
+                                         "malformed",
+                                         "unauthorised",
+                                         "rate limited",
+                                         "draining",
+                                         "overloaded",
+                                         "too large",
+                                         "bad version",
+                                         "superseded",
+                                         "conflict",
+                                         "redirected",
+                                         "forbidden"};
+    static const char* const kOwn[] = {
+        "no answer",
+        "the other agent failed",
+        "closed",
+        "system error",
+        "no memory",
+        "invalid address, or one that cannot be acknowledged",
+        "id in use",
+        "the key file, the secret file or the id cannot be used",
+        "interrupted by a signal",
+        "the agent belongs to the parent process; open one after fork",
+        "the destination has ended or restarted; the message may have arrived",
+        "not delivered before the timeout",
+        "the provider's client is too old for this",
+        "the caller waits no longer",
+        "nothing has come yet",
+        "rate limited; the message may have arrived"};
+    if ((unsigned)error < sizeof kCodes / sizeof *kCodes) {
+        return kCodes[error];
+    }
+    const unsigned own = (unsigned)error - PH_NO_ANSWER;
+    return own < sizeof kOwn / sizeof *kOwn ? kOwn[own] : "unknown error";
+}

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Decides whether a message is taken, and gives whole ones to the program in their order. */
+#include "protocol/arrivals/arrivals.h"
+#include "protocol/common/common.h"
+#include "protocol/registration/registration.h"
+#include "protocol/transport/transport.h"
+
+static const uint64_t kReportWait = 5 * MS; /* an answer within this time makes a report needless */
+
+bool arrival_is_known(ph_core* core, const struct frame* frame, uint64_t hash) {
+    return seen_before(core, hash) ||
+           (frame->performative == REQUEST &&
+            job_find(core, &frame->from, frame->conversation, frame->number) != NULL);
+}
+
+void report_taken(ph_core* core, const struct arrival* arrival, uint64_t wait, uint64_t now) {
+    const struct frame* const frame = &arrival->frame;
+    uint8_t run[RUN_BYTES];
+    if (arrival->order != NULL) {
+        write32(write32(run, (uint32_t)arrival->order->key.number), arrival->order->next);
+        report(core, frame, TAKEN, run, sizeof run, wait, now);
+    } else if ((frame->flags & (FRAGMENT | EXTENDED)) == FRAGMENT) {
+        report_basic(core, frame, arrival->count, arrival->count, PH_OK, NULL, 0, wait, now);
+    } else {
+        report(core, frame, TAKEN, NULL, 0, wait, now);
+    }
+}
+
+/* A basic sender gives up after any refusal, and tries again after silence. */
+void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code, uint64_t now) {
+    const uint8_t detail = (uint8_t)code;
+    if ((frame->flags & EXTENDED) != 0) {
+        report(core, frame, REFUSED, &detail, 1, 0, now);
+    } else if (code != OVERLOADED && code != DRAINING) {
+        report_basic(core, frame, 0, 0, code, NULL, 0, 0, now);
+    }
+}
+
+bool arrival_admit(ph_core* core, struct arrival* arrival, uint64_t now) {
+    const struct frame* const frame = &arrival->frame;
+    if ((frame->flags & REPEATED) != 0 ||
+        ((frame->flags & EXTENDED) != 0 && !same_id(&frame->to, &core->id) &&
+         seen_before(core, fence_of(arrival->hash)))) {
+        uint8_t offered[4];
+        write32(offered, (uint32_t)earlier(offered_time(core, now) / MS, UINT32_MAX));
+        seen_add(core, fence_of(arrival->hash), now);
+        report(core, frame, NOT_SEEN, offered, sizeof offered, 0, now);
+        return false;
+    }
+    ph_error code = inbox_refusal(core, arrival);
+    if (code == PH_OK && is_early(arrival) && !orders_have_room(core, now)) {
+        code = OVERLOADED;
+    }
+    if (code != PH_OK) {
+        arrival_refuse(core, frame, code, now);
+    }
+    return code == PH_OK;
+}
+
+/* False: no memory. */
+static bool take_turn(ph_core* core, struct arrival* arrival, uint64_t now) {
+    if (arrival->order != NULL && arrival_is_known(core, &arrival->frame, arrival->hash)) {
+        ph_free(arrival->message); /* it has come in an earlier run */
+    } else if (inbox_accept(core, arrival, now)) {
+        seen_add(core, arrival->hash, now);
+    } else {
+        return false;
+    }
+    if (arrival->order != NULL) {
+        ++arrival->order->next;
+    }
+    return true;
+}
+
+void order_release(ph_core* core, struct order* order, uint64_t now) {
+    struct arrival arrival, last = {.order = NULL};
+    while (order_take(core, order, &arrival)) {
+        const ph_error code = inbox_refusal(core, &arrival);
+        if (code != PH_OK && code != OVERLOADED) {
+            ph_free(arrival.message);
+            order_drop(core, order);
+        } else if (take_turn(core, &arrival, now)) {
+            last = arrival;
+        }
+    }
+    if (last.order != NULL) {
+        last.frame.flags &= (uint16_t)~ATTEMPT_BITS;
+        report_taken(core, &last, 0, now);
+    }
+}
+
+void arrival_complete(ph_core* core, struct arrival* arrival, uint64_t now) {
+    const struct frame* const frame = &arrival->frame;
+    if (is_early(arrival)) {
+        if (arrival_keep(arrival) && order_hold(core, arrival)) {
+            core->arrivals.check_at = earlier(core->arrivals.check_at, now + GIVE_UP_MS * MS);
+            report(core, frame, HELD, NULL, 0, 0, now);
+        }
+        return;
+    }
+    bool soon = (frame->performative == REQUEST || is_answer(frame->performative)) &&
+                (frame->flags & (FRAGMENT | PART)) == 0;
+    if (!take_turn(core, arrival, now)) {
+        return;
+    }
+    if (arrival->order != NULL && !list_is_empty(&arrival->order->early)) {
+        soon = false;
+        order_release(core, arrival->order, now);
+    }
+    report_taken(core, arrival, soon ? kReportWait : 0, now);
+}

@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Sorts what arrives: answers and their parts go to their requests, the rest to the program. */
+#include "protocol/arrivals/arrivals.h"
+#include "protocol/common/common.h"
+#include "protocol/feedback/feedback.h"
+#include "protocol/registration/registration.h"
+#include "protocol/transport/transport.h"
+
+enum { ANSWER_BYTES_MAX = 256 << 20 }; /* on their way; then no requests are taken */
+
+static bool is_from(const struct delivery* request, const ph_id* agent) {
+    return request->path != NULL && request->held && same_id(&request->path->id, agent);
+}
+
+/* The request that a message may answer. */
+static struct delivery* request_for(ph_core* core,
+                                    const ph_id* from,
+                                    uint64_t conversation,
+                                    uint64_t number) {
+    struct delivery* at = NULL;
+    if (core->deliveries.by_ticket.count != 0) {
+        while ((at = delivery_find(core, conversation, number, at)) != NULL &&
+               at->role != A_REQUEST) {
+        }
+    }
+    if (at == NULL || (!is_for_any(at) && !same_id(&at->to.id, from) && !at->follows) ||
+        (at->stream != NULL && at->stream->begun && !is_from(at, from))) {
+        return NULL;
+    }
+    return at;
+}
+
+/* The request that a part belongs to. */
+static struct delivery* stream_for(ph_core* core, const struct arrival* part) {
+    const struct frame* const frame = &part->frame;
+    struct delivery* const request =
+        part->is_part ? request_for(core, &frame->from, frame->conversation, part->request) : NULL;
+    const struct path* const peer = path_find(core, &frame->from);
+    if (request == NULL || request->stream == NULL || request->state == WAITING || peer == NULL ||
+        (request->held && request->path != peer && !request->follows) ||
+        part->incarnation == peer->previous_incarnation) {
+        return NULL;
+    }
+    return request;
+}
+
+ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
+    struct frame* const frame = &arrival->frame;
+    if (is_answer(frame->performative)) {
+        if ((frame->flags & PART) == 0) {
+            return PH_OK; /* a request waits for it */
+        }
+        const struct delivery* const request = stream_for(core, arrival);
+        return request != NULL ? stream_refusal(request->stream, frame) : SUPERSEDED;
+    }
+    if (core->closing || (arrival->message == NULL &&
+                          (frame->flags & (EXTENDED | ACKNOWLEDGE)) == (EXTENDED | ACKNOWLEDGE) &&
+                          offers_withdrawn(&core->offers, &frame->to))) {
+        return DRAINING;
+    }
+    if (frame->addressing == TO_PROVIDER && arrival->order == NULL && core->offers.draining) {
+        return DRAINING; /* its messages are new conversations */
+    }
+    if (arrival->message == NULL && (arrival->name = offers_name_of(core, frame)) == NULL) {
+        arrival->name = "";
+        return PH_UNKNOWN_CAPABILITY;
+    }
+    const bool owes_much =
+        frame->performative == REQUEST && core->deliveries.answer_bytes >= ANSWER_BYTES_MAX;
+    return core->inbox_bytes >= PH_INBOX_MAX || owes_much ? OVERLOADED : PH_OK;
+}
+
+bool arrival_keep(struct arrival* arrival) {
+    struct frame* const frame = &arrival->frame;
+    if (arrival->message != NULL) {
+        return true;
+    }
+    struct block* const block = block_new(1, frame->bytes);
+    if (block == NULL) {
+        return false;
+    }
+    uint8_t* const data = block_data(block);
+    if (frame->bytes != 0) {
+        memcpy(data, frame->data, frame->bytes);
+    }
+    block_name(block, arrival->name);
+    arrival->message = message_in(block, 0, frame, data, frame->bytes);
+    arrival->name = block->capability;
+    frame->data = data;
+    frame->tlv_bytes = 0;
+    return true;
+}
+
+static void accept_message(ph_core* core, ph_message* message, uint64_t now) {
+    struct delivery* const request =
+        request_for(core, &message->from, message->conversation, message->number);
+    struct path* const peer = request != NULL ? path_get(core, &message->from) : NULL;
+    if (peer != NULL) {
+        reports_answered(core, request, peer, message, now);
+        return;
+    }
+    if (is_answer(message->performative)) {
+        ph_free(message); /* the request waits no longer */
+        return;
+    }
+    struct stored* const stored = OWNER(message, struct stored, message);
+    if (ph_wants_reply(message) && stored->block->requests == NULL) {
+        stored->block->requests = core->offers.requests;
+        atomic_fetch_add_explicit(&core->offers.requests->holders, 1, memory_order_relaxed);
+    }
+    core->inbox_bytes += inbox_room(message);
+    stored_append(&core->messages, &(struct stored_list){stored, stored});
+}
+
+static void accept_part(ph_core* core, const struct arrival* part, uint64_t now) {
+    struct delivery* const request = stream_for(core, part);
+    struct path* const peer = path_find(core, &part->frame.from);
+    if (request == NULL || !is_current(core, peer, part->incarnation, now) ||
+        request->state == WAITING || request->state == ENDED) {
+        ph_free(part->message);
+        return;
+    }
+    reports_answered(core, request, peer, NULL, now);
+    stream_add(core, request->stream, part->message);
+}
+
+/* Reads the record at `at`: where its data begins, and how long it is. False: it is malformed. */
+static bool read_record(const struct frame* frame, size_t* at, size_t* bytes, const uint8_t** ids) {
+    if (*at + 2 > frame->bytes) {
+        return false;
+    }
+    const unsigned length = read16(frame->data + *at);
+    *at += 2;
+    *ids = NULL;
+    if ((length & 0x8000) != 0) {
+        *ids = frame->data + *at;
+        *at += 17;
+    }
+    *bytes = length & 0x7fff;
+    return *at + *bytes <= frame->bytes;
+}
+
+/* The sender may cut a pack for a capability, and send its messages again in other frames. */
+static bool is_new_record(ph_core* core, const ph_message* message, uint64_t now) {
+    const uint64_t hash = hash_key(core, &message->from, message->conversation, message->number);
+    if (seen_before(core, hash)) {
+        return false;
+    }
+    seen_add(core, hash, now);
+    return true;
+}
+
+static bool accept_packed(ph_core* core,
+                          const struct frame* frame,
+                          const char* name,
+                          uint64_t now) {
+    const uint8_t* ids = NULL;
+    unsigned count = 0;
+    for (size_t at = 0, bytes = 0; read_record(frame, &at, &bytes, &ids); at += bytes) {
+        ++count;
+    }
+    struct block* const block = count != 0 ? block_new(count, frame->bytes) : NULL;
+    if (block == NULL) {
+        return count == 0;
+    }
+    uint8_t* const data = block_data(block);
+    memcpy(data, frame->data, frame->bytes);
+    block_name(block, name);
+    struct frame one = *frame;
+    if (name[0] != 0 && same_id(&frame->to, &core->id)) {
+        one.to = offers_id_of(core, name);
+    }
+    unsigned index = 0;
+    for (size_t at = 0, bytes = 0; index < count && read_record(frame, &at, &bytes, &ids);
+         at += bytes) {
+        one.performative = ids != NULL ? ids[0] : frame->performative;
+        one.conversation = ids != NULL ? read64(ids + 1) : frame->conversation;
+        one.number = ids != NULL ? read64(ids + 9) : frame->number + index;
+        if (frame->addressing == TO_PROVIDER) {
+            seen_prefetch_key(core, &one);
+        }
+        message_in(block, index++, &one, data + at, bytes);
+    }
+    for (index = 0; index < count; ++index) {
+        ph_message* const message = &block->stored[index].message;
+        if (frame->addressing != TO_PROVIDER || is_new_record(core, message, now)) {
+            accept_message(core, message, now);
+        } else {
+            ph_free(message);
+        }
+    }
+    return true;
+}
+
+static bool add_job(ph_core* core, const struct arrival* request, uint64_t now) {
+    const uint32_t lifetime_ms = request->frame.lifetime_ms;
+    struct job* const job = job_add(core,
+                                    request->message,
+                                    lifetime_ms != 0 ? request->came_at + lifetime_ms * MS : NEVER,
+                                    now);
+    if (job != NULL) {
+        job->extended = true;
+        job->takes_parts = (request->frame.flags & PART) != 0;
+        block_of(request->message)->job = job_hold(job);
+    }
+    return job != NULL;
+}
+
+bool inbox_accept(ph_core* core, struct arrival* arrival, uint64_t now) {
+    const struct frame* const frame = &arrival->frame;
+    if ((frame->flags & PACKED) != 0) {
+        const bool accepted = accept_packed(core, frame, arrival->name, now);
+        ph_free(arrival->message);
+        return accepted;
+    }
+    if (!arrival_keep(arrival)) {
+        return false;
+    }
+    const bool has_job = frame->performative == REQUEST && (frame->flags & EXTENDED) != 0;
+    if (((frame->flags & HEADERS) != 0 &&
+         !split_headers(arrival->message, &block_of(arrival->message)->header_bytes)) ||
+        (has_job && !add_job(core, arrival, now))) {
+        ph_free(arrival->message);
+        return false;
+    }
+    if (arrival->name[0] != 0 && same_id(&frame->to, &core->id)) {
+        arrival->message->to = offers_id_of(core, arrival->name);
+    }
+    if ((frame->flags & PART) != 0 && is_answer(frame->performative)) {
+        accept_part(core, arrival, now);
+    } else {
+        accept_message(core, arrival->message, now);
+    }
+    return true;
+}

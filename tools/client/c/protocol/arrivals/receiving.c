@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The frames of other agents: probes are answered, and repetitions are left out. */
+#include <stdlib.h>
+
+#include "protocol/arrivals/arrivals.h"
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/registration/pace.h"
+#include "protocol/transport/transport.h"
+
+static const uint64_t kLate = 50 * MS; /* in the socket */
+
+void arrivals_open(struct arrivals* all) {
+    struct link* const lists[] = {&all->transfers_by_age,
+                                  &all->orders_by_age,
+                                  &all->holding,
+                                  &all->jobs_by_age,
+                                  &all->reporting,
+                                  &all->urgent};
+    for (size_t i = 0; i < sizeof lists / sizeof(void*); ++i) {
+        list_clear(lists[i]);
+    }
+    all->check_at = all->report_at = NEVER;
+}
+
+/* --- probes --- */
+
+static void probe(ph_core* core, struct arrival* arrival, uint64_t now) {
+    const struct frame* const frame = &arrival->frame;
+    if (frame->bytes < PROBE_BYTES) {
+        /* The sender looks for a provider, or wants to know whether this agent lives. */
+        if (core->closing && !same_id(&frame->to, &core->id)) {
+            arrival_refuse(core, frame, DRAINING, now);
+            return;
+        }
+    } else if (frame->data[0] == ASK || frame->data[0] == CANCEL) {
+        const struct frame about = {.from = frame->from,
+                                    .conversation = frame->conversation,
+                                    .number = read64(frame->data + 1),
+                                    .flags = EXTENDED,
+                                    .performative = REQUEST};
+        const uint64_t hash = hash_key(core, &about.from, about.conversation, about.number);
+        if (frame->data[0] == ASK && arrival_is_known(core, &about, hash)) {
+            report(core, &about, TAKEN, NULL, 0, 0, now);
+            return;
+        }
+        seen_add(core, frame->data[0] == ASK ? fence_of(hash) : hash, now);
+        transfer_end(core, transfer_find(core, &about, hash));
+        job_abandon(core, job_find(core, &about.from, about.conversation, about.number), now);
+    }
+    report(core, frame, TAKEN, NULL, 0, 0, now);
+}
+
+/* --- frames --- */
+
+/* False: the fragment is malformed, or empty. */
+static bool read_position(struct arrival* arrival) {
+    const struct frame* const frame = &arrival->frame;
+    size_t bytes = 0;
+    const uint8_t* const value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_FRAGMENT, &bytes);
+    if (value != NULL && bytes == FRAGMENT_BYTES) {
+        arrival->index = read16(value);
+        arrival->count = read16(value + 2);
+    }
+    return arrival->index < arrival->count && frame->bytes != 0;
+}
+
+/* Reads the TLVs of an extended sender. False: the frame needs nothing more. */
+static bool find_turn(ph_core* core, struct arrival* arrival, uint64_t now) {
+    const struct frame* const frame = &arrival->frame;
+    size_t bytes = 0;
+    const uint8_t* value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_PART, &bytes);
+    if (value != NULL && bytes == PART_BYTES) {
+        arrival->is_part = true;
+        arrival->request = read64(value);
+        arrival->incarnation = read32(value + 8);
+    }
+    value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_ORDER, &bytes);
+    if (value == NULL || bytes != ORDER_BYTES) {
+        return true;
+    }
+    struct order* const order = order_get(core, frame, read32(value), read32(value + 8), now);
+    if (order == NULL) {
+        return false;
+    }
+    arrival->order = order;
+    arrival->turn = read32(value + 4);
+    if (!list_is_empty(&order->early)) {
+        order_release(core, order, now);
+    }
+    if (precedes(arrival->turn, order->next)) {
+        report_taken(core, arrival, 0, now);
+        return false;
+    }
+    if (order_holds(core, order, arrival->turn)) {
+        report(core, frame, HELD, NULL, 0, 0, now);
+        return false;
+    }
+    return true;
+}
+
+/* A feed repeats a message that a policy redirects, since its providers lack it. */
+static void take_unacknowledged(ph_core* core, struct arrival* arrival, uint64_t now) {
+    const struct frame* const frame = &arrival->frame;
+    const bool of_feed = (frame->flags & PART) != 0;
+    const uint64_t hash =
+        of_feed ? hash_key(core, &frame->from, frame->conversation, frame->number) : 0;
+    if (!(of_feed && seen_before(core, hash)) && inbox_refusal(core, arrival) == PH_OK &&
+        inbox_accept(core, arrival, now) && of_feed) {
+        seen_add(core, hash, now);
+    }
+}
+
+void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t came_at, uint64_t now) {
+    struct arrival arrival = {.frame = *frame, .came_at = came_at, .name = ""};
+    if ((frame->flags & EXTENDED) == 0) {
+        arrival.frame.flags %= EXTENDED; /* the higher flags need that one */
+    }
+    if ((frame->flags & (FRAGMENT | ACKNOWLEDGE)) == 0) {
+        take_unacknowledged(core, &arrival, now);
+        return;
+    }
+    if ((now > came_at + kLate || !same_id(&frame->to, &core->id)) &&
+        (frame->flags & EXTENDED) != 0 && !is_answer(frame->performative) && !frame->follows &&
+        pace_may_have_lapsed(&core->registration.pace, now)) {
+        /* Its sender may take this agent for gone, and give it to another one. One that follows a
+         * redirect could not send it to this agent's id. */
+        arrival.frame.flags |= REPEATED;
+    }
+    arrival.hash = hash_key(core, &frame->from, frame->conversation, frame->number);
+    if ((arrival.frame.flags & PROBE) != 0) {
+        probe(core, &arrival, now);
+        return;
+    }
+    if ((frame->flags & FRAGMENT) != 0 && !read_position(&arrival)) {
+        return;
+    }
+    if (frame->tlv_bytes != 0 && (frame->flags & EXTENDED) != 0 &&
+        !find_turn(core, &arrival, now)) {
+        return;
+    }
+    if (!arrival_is_known(core, frame, arrival.hash)) {
+        if ((frame->flags & FRAGMENT) != 0) {
+            transfer_fragment(core, &arrival, now);
+        } else if (arrival_admit(core, &arrival, now)) {
+            if (core->arrivals.transfers.count != 0) { /* a failure takes the place of an answer */
+                transfer_end(core, transfer_find(core, frame, arrival.hash));
+            }
+            arrival_complete(core, &arrival, now);
+        }
+    } else if (arrival.order != NULL) { /* in a new run; it only takes its turn */
+        arrival.frame.bytes = 0;
+        arrival_complete(core, &arrival, now);
+    } else {
+        report_taken(core, &arrival, 0, now);
+    }
+}
+
+uint64_t arrivals_due(ph_core* core, uint64_t now) {
+    struct arrivals* const all = &core->arrivals;
+    if (now >= all->check_at) {
+        orders_drop_silent(core, GIVE_UP_MS * MS, now);
+        all->check_at = earlier(transfers_due(core, now),
+                                list_is_empty(&all->holding) ? NEVER : now + GIVE_UP_MS * MS);
+    }
+    return earlier(all->check_at, reports_due(core, now));
+}
+
+void arrivals_close(ph_core* core) {
+    struct arrivals* const all = &core->arrivals;
+    while (!list_is_empty(&all->transfers_by_age)) {
+        transfer_end(core, OWNER(all->transfers_by_age.next, struct transfer, by_age));
+    }
+    while (!list_is_empty(&all->jobs_by_age)) {
+        job_forget(core, OWNER(all->jobs_by_age.next, struct job, by_age));
+    }
+    orders_close(core);
+    free(all->transfers.buckets);
+    free(all->jobs.buckets);
+    free(all->seen[0].hash);
+    free(all->seen[1].hash);
+}

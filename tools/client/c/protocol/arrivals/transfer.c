@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Puts the fragments of long messages together. A message gets room for all its fragments or none,
+ * so each one that was begun can be finished. */
+#include <stdlib.h>
+
+#include "protocol/arrivals/arrivals.h"
+#include "protocol/common/common.h"
+#include "protocol/registration/registration.h"
+#include "protocol/transport/transport.h"
+
+enum {
+    PAYLOAD_MAX = MESSAGE_MAX + HEADERS_MAX + 2,
+    OPEN_BYTES_MAX = 64 << 20, /* of messages that are not complete */
+    SHORT_BYTES = 4 << 20,     /* beyond that, for messages that need no report to be finished */
+    TRANSFERS_MAX = 1024,
+    FRAGMENTS_REPORTED = 8, /* a report follows after so many, or after kFragmentsWait */
+    /* For basic senders. */
+    GRANTED = 64,  /* fragments on their way at a time, of all messages */
+    GAP_AGE = 3,   /* later fragments that make a gap a loss */
+    GAPS_MAX = 32, /* in one report */
+};
+
+static const uint64_t kFragmentsWait = 1 * MS, kAskAgain = 10 * MS, kAskMax = 1000 * MS;
+
+static bool has(const struct transfer* transfer, unsigned index) {
+    return (transfer->bits[index / 8] >> index % 8 & 1) != 0;
+}
+
+struct transfer* transfer_find(ph_core* core, const struct frame* frame, uint64_t hash) {
+    struct entry* at = NULL;
+    while ((at = table_find(&core->arrivals.transfers, hash, at)) != NULL) {
+        struct transfer* const transfer = OWNER(at, struct transfer, entry);
+        const struct frame* const first = &transfer->first.frame;
+        if (first->number == frame->number && first->conversation == frame->conversation &&
+            same_id(&first->from, &frame->from)) {
+            return transfer;
+        }
+    }
+    return NULL;
+}
+
+void transfer_end(ph_core* core, struct transfer* transfer) {
+    if (transfer != NULL) {
+        table_remove(&core->arrivals.transfers, &transfer->entry);
+        list_remove(&transfer->by_age);
+        core->arrivals.open_bytes -= transfer->room;
+        ph_free(transfer->first.message);
+        free(transfer);
+    }
+}
+
+/* --- room --- */
+
+/* Messages that are early leave half of it to those that they wait for. */
+static bool find_room(
+    ph_core* core, const struct arrival* arrival, unsigned count, size_t wanted, uint64_t now) {
+    struct arrivals* const all = &core->arrivals;
+    const bool early = is_early(arrival), is_short = count <= FIRST_FRAGMENTS;
+    if (arrival->hash == all->next_hash || now >= all->next_until) {
+        all->next_hash = all->next_bytes = 0;
+    }
+    const size_t limit = early      ? OPEN_BYTES_MAX / 2
+                         : is_short ? OPEN_BYTES_MAX + SHORT_BYTES
+                                    : OPEN_BYTES_MAX - all->next_bytes;
+    while (all->open_bytes + wanted > limit ||
+           all->transfers.count >= TRANSFERS_MAX / (early ? 2 : 1)) {
+        struct transfer* const oldest = OWNER(all->transfers_by_age.next, struct transfer, by_age);
+        if (all->transfers.count == 0 || now < oldest->progress_at + STALLED_MS * MS) {
+            if (all->next_hash == 0 && !is_short && !early) {
+                all->next_hash = arrival->hash;
+                all->next_bytes = wanted;
+                all->next_until = now + STALLED_MS * MS;
+            }
+            return false;
+        }
+        transfer_end(core, oldest); /* a sender that comes back sends everything again */
+    }
+    return true;
+}
+
+/* Takes the first fragment that comes. NULL: the sender is told why not. */
+static struct transfer* begin(
+    ph_core* core, struct arrival* arrival, unsigned index, unsigned count, uint64_t now) {
+    /* The last one does not tell how long the others are. */
+    const size_t fragment_bytes = index + 1 < count || count == 1 ? arrival->frame.bytes : 0;
+    const size_t bytes = fragment_bytes != 0 ? fragment_bytes * count : arrival->frame.bytes;
+    if (!find_room(core, arrival, count, bytes, now)) {
+        arrival_refuse(core, &arrival->frame, OVERLOADED, now);
+        return NULL;
+    }
+    struct transfer* const transfer = calloc(1, sizeof *transfer + count / 8 + 1);
+    struct block* const block = block_new(1, bytes);
+    if (transfer == NULL || block == NULL) {
+        free(transfer);
+        free(block);
+        return NULL;
+    }
+    block_name(block, arrival->name);
+    transfer->first = *arrival;
+    transfer->first.message = message_in(block, 0, &arrival->frame, block_data(block), bytes);
+    transfer->first.name = block->capability;
+    transfer->first.frame.tlv_bytes = 0; /* they lie in the datagram */
+    transfer->count = transfer->gap = count;
+    transfer->granted = (unsigned)earlier(FIRST_FRAGMENTS, count);
+    transfer->fragment_bytes = fragment_bytes;
+    transfer->room = bytes;
+    transfer->asked_at = transfer->progress_at = now;
+    transfer->wait = kAskAgain;
+    table_add(&core->arrivals.transfers, &transfer->entry, arrival->hash);
+    list_append(&core->arrivals.transfers_by_age, &transfer->by_age);
+    core->arrivals.open_bytes += bytes;
+    core->arrivals.check_at = earlier(core->arrivals.check_at, now + GIVE_UP_MS * MS);
+    return transfer;
+}
+
+static void keep(ph_core* core,
+                 struct transfer* transfer,
+                 const uint8_t* data,
+                 size_t bytes,
+                 unsigned index,
+                 uint64_t now) {
+    ph_message* const message = transfer->first.message;
+    memcpy((uint8_t*)message->data + index * transfer->fragment_bytes, data, bytes);
+    transfer->bits[index / 8] |= (uint8_t)(1U << index % 8);
+    if (index + 1 == transfer->count) {
+        message->bytes = index * transfer->fragment_bytes + bytes;
+    }
+    const unsigned expected = transfer->held++ != 0 ? transfer->highest + 1 : 0;
+    if (index > expected && expected < transfer->gap) {
+        transfer->gap = expected;
+    }
+    transfer->highest = (unsigned)latest(index, transfer->highest);
+    transfer->progress_at = now;
+    transfer->wait = kAskAgain;
+    list_append(&core->arrivals.transfers_by_age, &transfer->by_age);
+    while (transfer->received < transfer->count && has(transfer, transfer->received)) {
+        ++transfer->received;
+    }
+}
+
+/* A transfer that has only the last fragment becomes one with room for all. */
+static struct transfer* widen(ph_core* core,
+                              struct transfer* narrow,
+                              const struct arrival* arrival,
+                              unsigned index,
+                              uint64_t now) {
+    const unsigned count = narrow->count;
+    struct arrival first = narrow->first;
+    ph_message* const last = first.message;
+    narrow->first.message = NULL;
+    transfer_end(core, narrow);
+    first.order = arrival->order;
+    first.turn = arrival->turn;
+    first.frame.flags = arrival->frame.flags;
+    first.frame.bytes = arrival->frame.bytes;
+    struct transfer* const transfer = begin(core, &first, index, count, now);
+    if (transfer != NULL) {
+        block_of(transfer->first.message)->trace = block_of(last)->trace;
+        if (last->bytes <= transfer->fragment_bytes) {
+            keep(core, transfer, last->data, last->bytes, count - 1, now);
+        }
+    }
+    ph_free(last);
+    return transfer;
+}
+
+/* --- reports --- */
+
+static struct frame with_attempt(const struct transfer* transfer, struct frame frame) {
+    frame.flags =
+        (uint16_t)((frame.flags & ~(unsigned)ATTEMPT_BITS) | transfer->attempt << ATTEMPT_SHIFT);
+    return frame;
+}
+
+static void report_partial(ph_core* core, struct transfer* transfer, bool urgent, uint64_t now) {
+    uint8_t details[4 + FRAGMENTS_AHEAD / 8 + 2];
+    const unsigned first = transfer->received / 8;
+    const size_t end = earlier(transfer->highest, transfer->received + FRAGMENTS_AHEAD) / 8 + 1;
+    const size_t bytes = end > first ? end - first : 0;
+    const struct frame frame = with_attempt(transfer, transfer->first.frame);
+    write16(write16(details, (uint16_t)transfer->count), (uint16_t)transfer->received);
+    memcpy(details + 4, transfer->bits + first, bytes);
+    transfer->unreported = urgent ? 0 : transfer->unreported;
+    report(core, &frame, PARTIAL, details, 4 + bytes, urgent ? 0 : kFragmentsWait, now);
+}
+
+/* Tells a basic sender how far its message is, and which fragments from `at` to before `end` are
+ * missing. */
+static void ask(
+    ph_core* core, const struct transfer* transfer, unsigned at, unsigned end, uint64_t now) {
+    unsigned count = 0;
+    uint8_t gaps[4 * GAPS_MAX];
+    for (; at < end && count < GAPS_MAX; ++at) {
+        const unsigned first = at;
+        while (at < end && !has(transfer, at)) {
+            ++at;
+        }
+        if (at != first) {
+            write16(write16(gaps + 4 * count++, (uint16_t)first), (uint16_t)(at - first));
+        }
+    }
+    report_basic(core,
+                 &transfer->first.frame,
+                 transfer->received,
+                 transfer->granted,
+                 PH_OK,
+                 gaps,
+                 count,
+                 0,
+                 now);
+}
+
+/* A basic sender waits for grants, and repeats only what it is asked for. */
+static void grant(ph_core* core, struct transfer* transfer, uint64_t now) {
+    const size_t share = latest(8, GRANTED / core->arrivals.transfers.count);
+    const unsigned granted = (unsigned)earlier(transfer->received + share, transfer->count);
+    const bool lost = transfer->highest >= transfer->gap + GAP_AGE;
+    if (lost || granted >= transfer->granted + 8 ||
+        (granted == transfer->count && transfer->granted < granted)) {
+        transfer->granted = (unsigned)latest(granted, transfer->granted);
+        ask(core,
+            transfer,
+            transfer->gap,
+            lost ? (unsigned)earlier(transfer->highest, transfer->granted) : 0,
+            now);
+        transfer->gap = lost ? transfer->count : transfer->gap;
+    }
+    core->arrivals.check_at = earlier(core->arrivals.check_at, now + transfer->wait);
+}
+
+/* --- fragments --- */
+
+/* It is delivered even if the program has no room now. Here it would keep out the answers that the
+ * program may need before it can take more. */
+static void join(ph_core* core,
+                 struct transfer* transfer,
+                 const struct arrival* last,
+                 uint64_t now) {
+    struct arrival whole = transfer->first;
+    whole.frame = with_attempt(transfer, whole.frame);
+    whole.frame.data = whole.message->data;
+    whole.frame.bytes = whole.message->bytes;
+    whole.frame.lifetime_ms = last->frame.lifetime_ms;
+    whole.came_at = last->came_at;
+    whole.order = last->order;
+    whole.turn = last->turn;
+    transfer->first.message = NULL;
+    transfer_end(core, transfer);
+    const ph_error code = inbox_refusal(core, &whole);
+    if (code == PH_OK || code == OVERLOADED) {
+        arrival_complete(core, &whole, now);
+    } else {
+        arrival_refuse(core, &whole.frame, code, now);
+        ph_free(whole.message);
+    }
+}
+
+/* Whether policies have searched both as one message. A fragment that a policy has redirected to
+ * this agent must not complete the message for another capability. */
+static bool agrees(const ph_core* core, const struct frame* fragment, const struct arrival* first) {
+    if (((fragment->flags ^ first->frame.flags) & (PACKED | HEADERS)) != 0) {
+        return false;
+    }
+    if (same_id(&fragment->to, &core->id) || same_id(&fragment->to, &first->frame.to)) {
+        return true;
+    }
+    if (!same_id(&first->frame.to, &core->id) || first->name[0] == 0) {
+        return false;
+    }
+    const ph_id capability = offers_id_of(core, first->name);
+    return same_id(&fragment->to, &capability);
+}
+
+/* The message that a fragment belongs to, if it has room. */
+static struct transfer* transfer_for(
+    ph_core* core, struct arrival* arrival, unsigned index, unsigned count, uint64_t now) {
+    const struct frame* const frame = &arrival->frame;
+    struct transfer* transfer = transfer_find(core, frame, arrival->hash);
+    if (transfer != NULL &&
+        (transfer->count != count || transfer->first.incarnation != arrival->incarnation ||
+         now >= transfer->progress_at + GIVE_UP_MS * MS ||
+         !agrees(core, frame, &transfer->first))) {
+        transfer_end(core, transfer); /* the sender has divided it anew, or restarted */
+        transfer = NULL;
+    }
+    if (frame->bytes * (count - 1) > PAYLOAD_MAX) {
+        arrival_refuse(core, frame, PH_TOO_LARGE, now);
+        return NULL;
+    }
+    if (transfer == NULL || ((frame->flags & REPEATED) != 0 && !has(transfer, index))) {
+        transfer_end(core, same_id(&frame->to, &core->id) ? NULL : transfer);
+        return arrival_admit(core, arrival, now) ? begin(core, arrival, index, count, now) : NULL;
+    }
+    return transfer->fragment_bytes == 0 && index + 1 < count
+               ? widen(core, transfer, arrival, index, now)
+               : transfer;
+}
+
+void transfer_fragment(ph_core* core, struct arrival* arrival, uint64_t now) {
+    const struct frame* const frame = &arrival->frame;
+    const unsigned index = arrival->index, count = arrival->count;
+    struct transfer* const transfer = transfer_for(core, arrival, index, count, now);
+    if (transfer == NULL) {
+        return;
+    }
+    bool urgent = true;
+    transfer->attempt = index == 0 ? attempt_of(frame) : transfer->attempt;
+    if (!has(transfer, index)) {
+        if (transfer->fragment_bytes != 0 &&
+            (index + 1 == count ? frame->bytes > transfer->fragment_bytes
+                                : frame->bytes != transfer->fragment_bytes)) {
+            return;
+        }
+        urgent = ++transfer->unreported >= FRAGMENTS_REPORTED ||
+                 index != (transfer->held != 0 ? transfer->highest + 1 : 0);
+        keep(core, transfer, frame->data, frame->bytes, index, now);
+    }
+    if (transfer->held == count) {
+        join(core, transfer, arrival, now);
+    } else if ((frame->flags & EXTENDED) != 0) {
+        report_partial(core, transfer, urgent, now);
+    } else {
+        grant(core, transfer, now);
+    }
+}
+
+uint64_t transfers_due(ph_core* core, uint64_t now) {
+    const struct link* const all = &core->arrivals.transfers_by_age;
+    uint64_t first = NEVER;
+    for (struct link *at = all->next, *next; at != all; at = next) {
+        struct transfer* const transfer = OWNER(at, struct transfer, by_age);
+        next = at->next;
+        if (now >= transfer->progress_at + GIVE_UP_MS * MS) {
+            transfer_end(core, transfer);
+            continue;
+        }
+        first = earlier(first, transfer->progress_at + GIVE_UP_MS * MS);
+        if ((transfer->first.frame.flags & EXTENDED) == 0) {
+            if (now >= latest(transfer->asked_at, transfer->progress_at) + transfer->wait) {
+                transfer->wait = earlier(2 * transfer->wait, kAskMax);
+                transfer->asked_at = now;
+                ask(core, transfer, transfer->received, transfer->granted, now);
+            }
+            first =
+                earlier(first, latest(transfer->asked_at, transfer->progress_at) + transfer->wait);
+        }
+    }
+    return first;
+}

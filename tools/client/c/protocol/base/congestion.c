@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "protocol/base/congestion.h"
+
+enum {
+    SAMPLES = 4,      /* the least of so many tells a queue from a late thread */
+    SLOW_ROUNDS = 16, /* without kFastIncrease after heavy loss: the buffer is small */
+};
+
+static const uint64_t kFirstTimeout = 100 * MS; /* while no round trip is known */
+static const double kReportSlack = 10 * MS; /* a report may wait 5 ms, and its timer may be late */
+static const double kBasicWait = 50 * MS;   /* for the answer of an agent that reports nothing */
+static const double kQueueMin = 1 * MS;
+static const double kDecrease = 0.7;      /* as in CUBIC (RFC 9438) */
+static const double kIncrease = 0.5;      /* frames in a round trip; as Reno (RFC 9438, 4.3) */
+static const double kFastIncrease = 0.25; /* of the window in a round trip, without a queue */
+static const double kLossWeight = 8;      /* kFastIncrease is used up at a loss of 2.5 % */
+
+void trip_sample(struct round_trip* trip, double time, double delay) {
+    time = trip->latest = time > delay ? time - delay : larger(time, 1);
+    if (trip->smoothed > 0) {
+        const double difference = time - trip->smoothed;
+        trip->variation += (larger(difference, -difference) - trip->variation) / 4;
+        trip->smoothed += difference / 8;
+    } else {
+        trip->smoothed = time;
+        trip->variation = time / 2;
+    }
+    trip->block = trip->count == 0 || time < trip->block ? time : trip->block;
+    trip->least = trip->least <= 0 || time < trip->least ? time : trip->least;
+    if (++trip->count == SAMPLES) {
+        trip->recent = trip->block;
+        trip->count = 0;
+        trip->queued = trip->recent > trip->least + larger(kQueueMin, trip->least / 8);
+    }
+}
+
+uint64_t trip_timeout(const struct round_trip* trip, uint64_t to_router) {
+    if (trip->smoothed <= 0) {
+        return latest(kFirstTimeout, 3 * to_router);
+    }
+    return (uint64_t)larger(trip->basic ? kBasicWait : TIMEOUT_MIN,
+                            trip->smoothed + 4 * trip->variation + kReportSlack);
+}
+
+uint64_t trip_loss_delay(const struct round_trip* trip) {
+    return (uint64_t)(1.125 * larger(trip->smoothed, trip->latest) +
+                      (trip->basic ? kBasicWait : kReportSlack));
+}
+
+void window_arrived(struct window* window,
+                    uint64_t number,
+                    uint64_t next_number,
+                    const struct round_trip* trip) {
+    ++window->arrived;
+    if ((window->limited || window->was_limited) && number >= window->recovery_end &&
+        window->size < WINDOW_MAX) {
+        if (trip->queued || window->slow_rounds != 0) {
+            window->size += kIncrease / window->size;
+        } else {
+            window->size += window->slow_start ? 1 : kFastIncrease;
+        }
+    }
+    if (number >= window->round_end) {
+        if (window->lost != 0 && !window->slow_start) {
+            const double share = (double)window->lost / (window->arrived + window->lost);
+            window->size =
+                larger(WINDOW_MIN, window->size * larger(kDecrease, 1 - kLossWeight * share));
+        }
+        window->slow_rounds -= window->slow_rounds != 0 ? 1 : 0;
+        window->was_limited = window->limited;
+        window->limited = false;
+        window->round_end = next_number;
+        window->arrived = window->lost = 0;
+    }
+}
+
+static void decrease(struct window* window, double factor, uint64_t next_number) {
+    window->size = larger(WINDOW_MIN, window->size * factor);
+    window->slow_start = false;
+    window->recovery_end = next_number;
+    window->lost = 0;
+}
+
+void window_lost(struct window* window,
+                 uint64_t number,
+                 uint64_t next_number,
+                 const struct round_trip* trip) {
+    if (number < window->recovery_end) {
+        return; /* it was sent before the last decrease */
+    }
+    if (++window->lost >= 3 && window->lost > window->size / 10) {
+        decrease(window, kDecrease, next_number);
+        window->slow_rounds = SLOW_ROUNDS;
+    } else if (trip->queued) { /* by no more than is needed to empty the queue */
+        const double share = trip->least / trip->recent; /* over 1: the least is a new one */
+        decrease(window, share <= 1 ? larger(kDecrease, share) : kDecrease, next_number);
+    }
+}
+
+void window_restart(struct window* window, double size) {
+    window->size = window->size < size ? window->size : size;
+    window->slow_start = true;
+    window->slow_rounds = 0;
+}

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Memory for the data of messages. malloc() gives what a burst has used back to the kernel, and the
+ * page faults of the next one cost more than all its copies. So the process keeps some pieces. */
+#include "protocol/base/memory.h"
+
+#include <malloc.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+
+#if defined(__SANITIZE_ADDRESS__)
+#define SANITIZED true
+#elif defined(__has_feature)
+#define SANITIZED __has_feature(address_sanitizer)
+#else
+#define SANITIZED false
+#endif
+
+enum { SPARES = 4, SPARE_MIN = 48 << 10, SPARE_MAX = 4 << 20 };
+
+static void* _Atomic spare[SPARES];
+
+/* --- pieces for one datagram, which are too long for the caches of malloc() --- */
+
+enum { STEP = 512, STEP_FIRST = 3, STEPS = 8, SHELVED_MAX = 6 << 20 };
+
+/* A thread that finds it busy uses malloc(). So nobody waits, not even the child of a fork(). */
+static struct {
+    atomic_flag busy;
+    size_t bytes;
+    void* first[STEPS]; /* of at least so many steps; each begins with the address of the next */
+} shelf = {.busy = ATOMIC_FLAG_INIT};
+
+static bool enter_shelf(void) {
+    return !atomic_flag_test_and_set_explicit(&shelf.busy, memory_order_acquire);
+}
+
+static void leave_shelf(void) {
+    atomic_flag_clear_explicit(&shelf.busy, memory_order_release);
+}
+
+static void* unshelve(size_t steps) {
+    void* piece = NULL;
+    if (enter_shelf()) {
+        if ((piece = shelf.first[steps]) != NULL) {
+            shelf.first[steps] = *(void**)piece;
+            shelf.bytes -= steps * STEP;
+            __builtin_prefetch(shelf.first[steps], 1);
+        }
+        leave_shelf();
+    }
+    return piece;
+}
+
+/* Returns the piece if there is no room for it. */
+static void* shelve(void* piece, size_t steps) {
+    if (enter_shelf()) {
+        if (shelf.bytes < SHELVED_MAX) {
+            *(void**)piece = shelf.first[steps];
+            shelf.first[steps] = piece;
+            shelf.bytes += steps * STEP;
+            piece = NULL;
+        }
+        leave_shelf();
+    }
+    return piece;
+}
+
+/* AddressSanitizer sees the misuse of a piece only if it is freed. */
+static bool fits_shelf(size_t steps) {
+    return steps >= STEP_FIRST && steps < STEPS && !SANITIZED;
+}
+
+/* --- all pieces --- */
+
+void* memory_take(size_t bytes) {
+    const size_t steps = (bytes + STEP - 1) / STEP;
+    if (fits_shelf(steps)) {
+        void* const piece = unshelve(steps);
+        return piece != NULL ? piece : malloc(steps * STEP);
+    }
+    for (unsigned i = 0; bytes >= SPARE_MIN && bytes <= SPARE_MAX && i < SPARES; ++i) {
+        void* const piece = atomic_exchange(&spare[i], NULL);
+        const size_t size = malloc_usable_size(piece);
+        if (size >= bytes && size / 2 <= bytes) {
+            return piece;
+        }
+        free(atomic_exchange(&spare[i], piece));
+    }
+    return malloc(bytes);
+}
+
+/* The oldest one gives way. */
+void memory_return(void* piece) {
+    const size_t size = malloc_usable_size(piece);
+    if (fits_shelf(size / STEP)) {
+        piece = shelve(piece, size / STEP);
+    }
+    for (unsigned i = 0; size >= SPARE_MIN && size <= SPARE_MAX && piece != NULL && i < SPARES;
+         ++i) {
+        piece = atomic_exchange(&spare[i], piece);
+    }
+    free(piece);
+}
+
+void* memory_for_table(size_t bytes) {
+    enum { HUGE_PAGE = 2 << 20 };
+
+    if (bytes % HUGE_PAGE != 0) {
+        return calloc(1, bytes);
+    }
+    void* const table = aligned_alloc(HUGE_PAGE, bytes);
+    if (table != NULL) {
+        madvise(table, bytes, MADV_HUGEPAGE);
+        memset(table, 0, bytes);
+    }
+    return table;
+}
+
+void memory_release(void) {
+    for (size_t steps = STEP_FIRST; steps < STEPS; ++steps) {
+        for (void* piece; (piece = unshelve(steps)) != NULL;) {
+            free(piece);
+        }
+    }
+    for (unsigned i = 0; i < SPARES; ++i) {
+        free(atomic_exchange(&spare[i], NULL));
+    }
+}

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Memory for messages, in place of malloc() and free(). Any thread may call these. */
+#pragma once
+
+#include <stddef.h>
+
+void* memory_take(size_t bytes);
+void memory_return(void* piece);
+/* Zeros that are read at random. Huge pages spare the processor a search for each. For free(). */
+void* memory_for_table(size_t bytes);
+/* Frees the pieces that are kept. */
+void memory_release(void);

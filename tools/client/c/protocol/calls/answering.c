@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The program answers a request, at once or in parts. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/transport/transport.h"
+
+static ph_error collect(struct job* job, const void* data, size_t bytes) {
+    const size_t wanted = job->collected_bytes + bytes;
+    if (wanted > MESSAGE_MAX) {
+        return PH_TOO_LARGE;
+    }
+    if (wanted > job->collected_size) {
+        uint8_t* const grown = realloc(job->collected, 2 * wanted);
+        if (grown == NULL) {
+            return PH_NO_MEMORY;
+        }
+        job->collected = grown;
+        job->collected_size = 2 * wanted;
+    }
+    if (bytes != 0) {
+        memcpy(job->collected + job->collected_bytes, data, bytes);
+    }
+    job->collected_bytes = wanted;
+    return PH_OK;
+}
+
+static ph_error answer_error(const ph_core* core, size_t bytes, const ph_header* headers) {
+    if (core->ended) {
+        return PH_CLOSED;
+    }
+    if (!headers_are_valid(headers)) {
+        return PH_INVALID;
+    }
+    return bytes > MESSAGE_MAX ? PH_TOO_LARGE : PH_OK;
+}
+
+/* The program may have kept only a copy of the request, so the job is found by its ids. */
+static ph_error reply(ph_core* core,
+                      const ph_message* request,
+                      const void* data,
+                      size_t bytes,
+                      const ph_header* headers,
+                      uint8_t performative,
+                      uint64_t now) {
+    ph_error error = answer_error(core, bytes, headers);
+    if (error != PH_OK) {
+        return error;
+    }
+    struct job* const job = job_find(core, &request->from, request->conversation, request->number);
+    if (!is_wanted(job, now)) {
+        job_forget(core, job);
+        return PH_OK;
+    }
+    if (job != NULL && job->collected_bytes != 0 && performative == INFORM) {
+        if ((error = collect(job, data, bytes)) != PH_OK) {
+            return error;
+        }
+        data = job->collected;
+        bytes = job->collected_bytes;
+    }
+    const ph_address to = ph_to_agent(request->from);
+    struct delivery* const answer =
+        delivery_new(AN_ANSWER, &to, data, bytes, job != NULL && job->extended ? headers : NULL);
+    if (answer != NULL) {
+        answer->performative = performative;
+    }
+    return answer_start(core, request, job, answer, now);
+}
+
+ph_error ph_core_reply(ph_core* core,
+                       const ph_message* request,
+                       const void* data,
+                       size_t bytes,
+                       bool failed,
+                       uint64_t now) {
+    return reply(core, request, data, bytes, NULL, failed ? FAILURE : INFORM, now);
+}
+
+ph_error ph_core_reply_with(ph_core* core,
+                            const ph_message* request,
+                            const void* data,
+                            size_t bytes,
+                            const ph_header* headers,
+                            uint64_t now) {
+    return reply(core, request, data, bytes, headers, INFORM, now);
+}
+
+ph_error ph_core_reply_part(ph_core* core,
+                            const ph_message* request,
+                            const void* data,
+                            size_t bytes,
+                            const ph_header* headers,
+                            uint64_t now) {
+    const ph_error error =
+        ph_wants_reply(request) ? answer_error(core, bytes, headers) : PH_INVALID;
+    if (error != PH_OK || !is_wanted(block_of(request)->job, now)) {
+        return error != PH_OK ? error : PH_CANCELLED;
+    }
+    struct job* job = job_find(core, &request->from, request->conversation, request->number);
+    if (job == NULL && (job = job_add(core, request, NEVER, now)) == NULL) {
+        return PH_NO_MEMORY;
+    }
+    if (!job->takes_parts) {
+        return collect(job, data, bytes);
+    }
+    const ph_address to = ph_to_agent(request->from);
+    if (job->sequence == NULL) {
+        if ((job->sequence = malloc(sizeof *job->sequence)) == NULL) {
+            return PH_NO_MEMORY;
+        }
+        sequence_open(core, job->sequence, &to);
+    }
+    struct delivery* const part = delivery_new(A_PART, &to, data, bytes, headers);
+    if (part != NULL) {
+        part->performative = INFORM;
+    }
+    return answer_start(core, request, job, part, now);
+}
+
+bool ph_core_has_room(const ph_core* core, const ph_message* request) {
+    const struct job* const job = block_of(request)->job;
+    return core->ended || job == NULL || atomic_load(&job->cancelled) || !has_many_parts(job);
+}

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Single frames for programs that have a transport of their own. A datagram has the
+ * performative proxy, or inform if it answers, and lacks the flag acknowledge. */
+#include "protocol/calls/calls.h"
+#include "protocol/common/common.h"
+#include "protocol/registration/registration.h"
+#include "protocol/transport/transport.h"
+
+static const uint64_t kFullSocket = 1 * MS; /* until it is worth another try */
+
+static const unsigned kOfMessages = FRAGMENT | PACKED | ACKNOWLEDGE | PROBE | HEADERS | PART;
+
+static size_t overhead(const ph_core* core) {
+    return HEADER + tag_room(&core->identity, TYPE_MESSAGE);
+}
+
+void ph_core_receive_datagrams(ph_core* core, const ph_datagram_receiver* receiver) {
+    core->receiver = *receiver;
+}
+
+ph_error ph_core_send_datagram(ph_core* core, const ph_datagram* datagram, uint64_t now) {
+    const size_t bytes = datagram->bytes;
+    if (core->ended) {
+        return PH_CLOSED;
+    }
+    if (bytes > core->deliveries.datagram_bytes - overhead(core)) {
+        return PH_TOO_LARGE;
+    }
+    const struct frame frame = {.to = datagram->peer,
+                                .from = core->id,
+                                .conversation = datagram->conversation,
+                                .number = next_ticket(core),
+                                .flags = EXTENDED | WANT_ERROR,
+                                .type = TYPE_MESSAGE,
+                                .performative = datagram->answers ? INFORM : PROXY,
+                                .bytes = bytes};
+    uint8_t* const at = output_frame(core, &frame);
+    if (at == NULL) {
+        return PH_NO_MEMORY;
+    }
+    if (bytes != 0) {
+        memcpy(at, datagram->data, bytes);
+    }
+    struct path* const path =
+        bytes + overhead(core) >= DATAGRAM_MIN ? path_get(core, &frame.to) : NULL;
+    if (path != NULL) {
+        size_sent_once(core, path, frame.conversation, frame.number, now);
+    }
+    return PH_OK;
+}
+
+size_t ph_core_datagram_bytes(ph_core* core, ph_id to) {
+    const struct path* const path = path_find(core, &to);
+    const bool measured = path != NULL && path->unpacks && !path->basic;
+    return (measured ? size_safe(core, path) : DATAGRAM_SMALL) - overhead(core);
+}
+
+uint64_t ph_core_datagrams_wait_until(const ph_core* core, uint64_t now) {
+    return latest(core->deliveries.paused_until, core->out.blocked ? now + kFullSocket : 0);
+}
+
+bool datagrams_frame(ph_core* core, const struct frame* frame) {
+    const bool answers = frame->performative == INFORM;
+    if (core->receiver.datagram == NULL || !(answers || frame->performative == PROXY) ||
+        (frame->flags & (EXTENDED | kOfMessages)) != EXTENDED || !same_id(&frame->to, &core->id)) {
+        return false;
+    }
+    const ph_datagram datagram = {
+        frame->from, frame->conversation, answers, frame->data, frame->bytes};
+    core->receiver.datagram(core->receiver.context, &datagram);
+    return true;
+}
+
+static ph_refusal_kind kind_of(const ph_core* core, const struct frame* error, uint64_t now) {
+    const ph_error code = error->performative;
+    if (code == PH_FORBIDDEN || (code == PH_UNAUTHORISED && (error->flags & FINAL) != 0)) {
+        return PH_REFUSAL_BARRED;
+    }
+    if (code == PH_UNAUTHORISED) {
+        return PH_REFUSAL_AWAY; /* the router has lost this agent, which registers again */
+    }
+    if (code > PH_NO_PROVIDER) {
+        return PH_REFUSAL_OTHER;
+    }
+    if ((error->flags & EXTENDED) == 0) { /* such a router does not say why */
+        return is_unsettled(core, now) ? PH_REFUSAL_AWAY : PH_REFUSAL_OTHER;
+    }
+    return (error->flags & (UNREACHABLE | UNSETTLED)) != 0 ? PH_REFUSAL_AWAY : PH_REFUSAL_GONE;
+}
+
+void datagrams_error(ph_core* core, const struct frame* error, uint64_t now) {
+    if (core->receiver.refusal == NULL) {
+        return;
+    }
+    const size_t limit = error->performative == PH_TOO_LARGE ? error_limit(error) : 0;
+    const ph_refusal refusal = {.conversation = error->conversation,
+                                .error = error->performative,
+                                .kind = kind_of(core, error, now),
+                                .bytes_max = limit - earlier(limit, overhead(core))};
+    core->receiver.refusal(core->receiver.context, &refusal);
+}

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The program changes its offers, drains, or sets its load. */
+#include <stdlib.h>
+
+#include "protocol/registration/registration.h"
+
+/* Keeps a copy of the offers, in case the router refuses the change. */
+static ph_error prepare_change(ph_core* core) {
+    struct offers* const offers = &core->offers;
+    if (core->ended || core->registration.asked == TYPE_DEREGISTER) {
+        return PH_CLOSED;
+    }
+    if (!offers->changing) {
+        const size_t bytes = offers->wanted.count * sizeof(struct offer);
+        struct offer* const copy = realloc(offers->accepted.each, bytes + sizeof *copy);
+        if (copy == NULL) {
+            return PH_NO_MEMORY;
+        }
+        if (bytes != 0) {
+            memcpy(copy, offers->wanted.each, bytes);
+        }
+        offers->accepted = (struct offer_list){copy, offers->wanted.count};
+    }
+    return PH_OK;
+}
+
+static ph_error register_change(ph_core* core, uint64_t now) {
+    core->offers.changing = true;
+    registration_start(core, now);
+    return PH_OK;
+}
+
+ph_error ph_core_offer(ph_core* core, const char* capability, uint64_t now) {
+    struct offer offer;
+    const ph_error error = offer_from_text(&offer, capability) ? prepare_change(core) : PH_INVALID;
+    if (error != PH_OK) {
+        return error;
+    }
+    return offers_put(&core->offers, &offer) ? register_change(core, now) : PH_NO_MEMORY;
+}
+
+ph_error ph_core_withdraw(ph_core* core, const char* capability, uint64_t now) {
+    struct offer_list* const list = &core->offers.wanted;
+    struct offer offer;
+    const ph_error error = offer_from_text(&offer, capability) ? prepare_change(core) : PH_INVALID;
+    if (error != PH_OK) {
+        return error;
+    }
+    struct offer* const found = offers_find(list, offer.name);
+    if (found == NULL) {
+        return PH_UNKNOWN_CAPABILITY;
+    }
+    --list->count;
+    memmove(found, found + 1, (size_t)(list->each + list->count - found) * sizeof *found);
+    return register_change(core, now);
+}
+
+ph_error ph_core_drain(ph_core* core, uint64_t now) {
+    const ph_error error = prepare_change(core);
+    if (error != PH_OK) {
+        return error;
+    }
+    core->offers.draining = true;
+    return register_change(core, now);
+}
+
+ph_error ph_core_set_load(ph_core* core, unsigned per_mille, uint32_t queued) {
+    if (per_mille > LOAD_MAX) {
+        return PH_INVALID;
+    }
+    core->registration.pace.had_work |=
+        per_mille != core->offers.load || queued != core->offers.queued;
+    core->offers.load_set = true;
+    core->offers.load = (uint16_t)per_mille;
+    core->offers.queued = queued;
+    return PH_OK;
+}

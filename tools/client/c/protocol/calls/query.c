@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Asks the router for the providers of a name, page by page, or for the tenant of an agent. */
+#include <stdlib.h>
+
+#include "protocol/calls/calls.h"
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/feeds/feeds.h"
+#include "protocol/registration/queries.h"
+#include "protocol/registration/registration.h"
+#include "protocol/transport/transport.h"
+
+/* For a query of the program. Returns its ticket. */
+static uint64_t begin_query(ph_core* core, struct query* query, uint64_t now) {
+    if (query == NULL) {
+        return 0;
+    }
+    const uint64_t ticket = query->ticket = next_ticket(core);
+    if (core->ended) {
+        queries_due(core, NEVER);
+    } else {
+        query_send(core, query, QUERY_WAIT_FIRST, now);
+    }
+    return ticket;
+}
+
+uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now) {
+    const ph_address to = ph_to_all(capability);
+    return to.addressing == TO_ALL
+               ? begin_query(core, query_new(core, &to, later(now, timeout)), now)
+               : 0;
+}
+
+uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t now) {
+    struct query* const query = query_new(core, &(ph_address){.id = of}, later(now, timeout));
+    if (query != NULL) {
+        query->wants_tenant = true;
+    }
+    return begin_query(core, query, now);
+}
+
+static void delete_query(struct query** at) {
+    struct query* const query = *at;
+    *at = query->next;
+    free(query->providers);
+    free(query);
+}
+
+/* Ends a query of the program. The data may belong to the query. */
+static void end_with(
+    ph_core* core, struct query** at, ph_error error, const void* data, size_t bytes) {
+    struct block* const block = error == PH_OK ? block_new(1, bytes) : NULL;
+    ph_event event = {.kind = PH_ANSWER, .ticket = (*at)->ticket, .error = error};
+    if (block != NULL) {
+        const struct frame frame = {.to = core->id, .from = router_id(), .performative = INFORM};
+        if (bytes != 0) {
+            memcpy(block_data(block), data, bytes);
+        }
+        event.message = message_in(block, 0, &frame, block_data(block), bytes);
+    } else if (error == PH_OK) {
+        event.error = PH_NO_MEMORY;
+    }
+    delete_query(at);
+    core_event(core, &event);
+}
+
+static void end(ph_core* core, struct query** at, ph_error error) {
+    struct query* const query = *at;
+    if (query->ticket == 0) {
+        static const ph_provider kNobody;
+        const ph_provider* const listed = query->count != 0 ? query->providers : &kNobody;
+        struct path* const path = query->notes ? path_find(core, &query->to.id) : NULL;
+        if (path != NULL) {
+            search_noted(path, error == PH_OK ? listed : NULL, query->count);
+        }
+        if (query->feeds) {
+            audience_listed(core, &query->to.id, error == PH_OK ? listed : NULL, query->count);
+        }
+        searches_listed(core,
+                        &query->searches,
+                        error == PH_OK ? listed : NULL,
+                        query->count,
+                        query->unsettled,
+                        core->now);
+        delete_query(at);
+        return;
+    }
+    end_with(core, at, error, query->providers, query->count * sizeof *query->providers);
+}
+
+/* Adds the providers of a reply. */
+static ph_error take_page(struct query* query, const struct frame* frame) {
+    const size_t most = query->count + frame->bytes / PROVIDER_BYTES + 1;
+    if (query->count >= PROVIDERS_MAX) {
+        return PH_TOO_LARGE;
+    }
+    ph_provider* const grown = realloc(query->providers, most * sizeof *grown);
+    if (grown == NULL) {
+        return PH_NO_MEMORY;
+    }
+    query->providers = grown;
+    const uint8_t* const end = frame->data + frame->bytes;
+    size_t bytes = 0;
+    for (const uint8_t* at = frame->data;
+         (at = tlv_find(at, (size_t)(end - at), TLV_PROVIDER, &bytes)) != NULL;
+         at += bytes) {
+        if (bytes >= PROVIDER_BYTES) {
+            ph_provider* const provider = &grown[query->count++];
+            *provider = (ph_provider){
+                .priority = read16(at + 16), .weight = read16(at + 18), .load = read16(at + 20)};
+            memcpy(&provider->id, at, sizeof provider->id);
+            memcpy(provider->router, at + PROVIDER_BYTES, bytes - PROVIDER_BYTES);
+        }
+    }
+    return PH_OK;
+}
+
+bool query_answer(ph_core* core, const struct frame* frame, uint64_t now) {
+    struct query** at = &core->queries;
+    while (*at != NULL && (*at)->conversation != frame->conversation) {
+        at = &(*at)->next;
+    }
+    struct query* const query = *at;
+    if (query == NULL || frame->number != query->cursor) {
+        return query != NULL;
+    }
+    query->unsettled |= (frame->flags & EXTENDED) != 0
+                            ? (frame->flags & (UNSETTLED | UNREACHABLE)) != 0
+                            : is_unsettled(core, now);
+    if (frame->type == TYPE_ERROR && frame->performative == PH_TOO_LARGE && !query->small) {
+        query->small = true;
+        query_send(core, query, QUERY_WAIT_FIRST, now);
+    } else if (frame->type == TYPE_ERROR && !is_transient(frame->performative)) {
+        const bool nobody = frame->performative == PH_UNKNOWN_CAPABILITY;
+        end(core, at, nobody ? PH_OK : (ph_error)frame->performative);
+    } else if (frame->type == TYPE_QUERY_REPLY && query->wants_tenant) {
+        size_t bytes = 0;
+        const uint8_t* const name = tlv_find(frame->data, frame->bytes, TLV_TENANT, &bytes);
+        end_with(core, at, PH_OK, name, name != NULL ? bytes : 0);
+    } else if (frame->type == TYPE_QUERY_REPLY) {
+        const ph_error error = take_page(query, frame);
+        size_t bytes = 0;
+        const uint8_t* const cursor = tlv_find(frame->data, frame->bytes, TLV_CURSOR, &bytes);
+        const uint32_t next = bytes == 4 ? read32(cursor) : 0;
+        if (error != PH_OK || next <= query->cursor) {
+            end(core, at, error);
+        } else {
+            query->cursor = next;
+            query_send(core, query, QUERY_WAIT_FIRST, now);
+        }
+    }
+    return true;
+}
+
+void query_forget(ph_core* core, uint64_t ticket) {
+    for (struct query** at = &core->queries; *at != NULL; at = &(*at)->next) {
+        if ((*at)->ticket == ticket && ticket != 0) {
+            delete_query(at);
+            return;
+        }
+    }
+}
+
+uint64_t queries_due(ph_core* core, uint64_t now) {
+    uint64_t next = NEVER;
+    for (struct query** at = &core->queries; *at != NULL;) {
+        struct query* const query = *at;
+        if (now >= query->deadline) {
+            end(core, at, now == NEVER ? PH_CLOSED : PH_NO_ANSWER);
+            continue;
+        }
+        if (now >= query->again_at) {
+            query_send(core,
+                       query,
+                       earlier(latest(2 * query->wait, QUERY_WAIT_FIRST), QUERY_WAIT_MAX),
+                       now);
+        }
+        next = earlier(next, earlier(query->again_at, query->deadline));
+        at = &query->next;
+    }
+    return next;
+}

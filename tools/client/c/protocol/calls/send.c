@@ -1,0 +1,334 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Messages without an answer. Small ones share frames; batches.c has those to a capability. */
+#include <stdlib.h>
+
+#include "protocol/calls/calls.h"
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/feeds/feeds.h"
+#include "protocol/transport/transport.h"
+
+enum { RECORD_ROOM = 20, ORDER_ROOM = 16, FILLER_SHARE = 3 /* at most this part of a pack */ };
+
+static const uint64_t kPackWait = 200;      /* a message that follows this soon waits for others */
+static const uint64_t kAskPeer = 1000 * MS; /* between two questions whether an agent reports */
+
+/* The router may ask for tags before a pack has arrived. */
+static size_t pack_room(const ph_core* core, const struct path* peer, bool acknowledge) {
+    return (acknowledge ? size_of(core, peer) - ORDER_ROOM : size_safe(core, peer)) - HEADER -
+           TAG_ROOM;
+}
+
+/* Takes over an acknowledged message. */
+static bool start_message(ph_core* core, struct delivery* message, bool ordered, uint64_t now) {
+    message->patience = PATIENCE_MS * MS;
+    message->deadline = now + message->patience;
+    if (ordered &&
+        (message->sequence = sequence_get(core, &message->to, message->conversation)) == NULL) {
+        delivery_delete(message);
+        return false;
+    }
+    return delivery_start(core, message, now);
+}
+
+static void send_pack(ph_core* core, struct path* peer, bool acknowledge, uint64_t now) {
+    struct pack* const pack = &peer->pack[acknowledge];
+    const ph_address to = ph_to_agent(peer->id);
+    peer->packed_at = now;
+    if (acknowledge) {
+        struct delivery* const delivery =
+            delivery_new(FOR_PROGRAM, &to, pack->bytes, pack->used, NULL);
+        if (delivery != NULL) {
+            delivery->conversation = core->own;
+            delivery->number = pack->number;
+            delivery->flags |= PACKED;
+            delivery->records = pack->records;
+        }
+        if (delivery == NULL || !start_message(core, delivery, true, now)) {
+            deliveries_lost(core, pack->records, PH_NO_MEMORY);
+        }
+        core->deliveries.packed_bytes -= pack->used;
+    } else {
+        const uint16_t flags = HEADER + TAG_ROOM + pack->used > DATAGRAM_MIN
+                                   ? size_sent_once(core, peer, core->own, pack->number, now)
+                                   : 0;
+        const struct frame frame = {.to = peer->id,
+                                    .from = core->id,
+                                    .conversation = core->own,
+                                    .number = pack->number,
+                                    .flags = PACKED | EXTENDED | flags,
+                                    .type = TYPE_MESSAGE,
+                                    .bytes = pack->used};
+        uint8_t* const data = output_frame(core, &frame);
+        if (data != NULL) {
+            memcpy(data, pack->bytes, pack->used);
+        }
+    }
+    pack->used = pack->records = 0;
+}
+
+/* Gives a full pack the length of all others, so that they form a train. The filler is an answer
+ * that nobody waits for. */
+static void fill_pack(ph_core* core, struct pack* pack, size_t room, bool acknowledge) {
+    const size_t bytes = room - earlier(room, pack->used);
+    if (core->out.in_trains && pack->uneven && bytes >= RECORD_HEAD &&
+        bytes <= room / FILLER_SHARE) {
+        uint8_t* const filler = memset(pack->bytes + pack->used, 0, bytes);
+        *write16(filler, (uint16_t)(0x8000 | (bytes - RECORD_HEAD))) = INFORM;
+        pack->used = room;
+        core->deliveries.packed_bytes += acknowledge ? bytes : 0;
+    }
+}
+
+static ph_error pack_message(ph_core* core,
+                             struct path* peer,
+                             const void* data,
+                             size_t bytes,
+                             bool acknowledge,
+                             uint64_t now) {
+    struct pack* const pack = &peer->pack[acknowledge];
+    const size_t room = pack_room(core, peer, acknowledge);
+    if (pack->bytes == NULL && (pack->bytes = malloc(core->deliveries.datagram_bytes)) == NULL) {
+        return PH_NO_MEMORY;
+    }
+    const uint64_t number = next_ticket(core);
+    const bool differs = bytes != pack->last_bytes;
+    const size_t kept = core->out.in_trains && (pack->uneven || differs) ? RECORD_HEAD : 0;
+    if (pack->records != 0 &&
+        (pack->used + bytes + 2 + kept > room || pack->number + pack->records != number)) {
+        fill_pack(core, pack, room, acknowledge);
+        send_pack(core, peer, acknowledge, now);
+    }
+    pack->uneven = differs || (pack->uneven && pack->records != 0);
+    pack->last_bytes = bytes;
+    if (pack->records == 0) {
+        pack->number = number;
+        pack->due_at = now - peer->packed_at < kPackWait ? now + kPackWait : now;
+    }
+    write16(pack->bytes + pack->used, (uint16_t)bytes);
+    if (bytes != 0) {
+        memcpy(pack->bytes + pack->used + 2, data, bytes);
+    }
+    pack->used += bytes + 2;
+    ++pack->records;
+    core->deliveries.packed_bytes += acknowledge ? bytes + 2 : 0;
+    if (pack->due_at <= now) {
+        send_pack(core, peer, acknowledge, now);
+    } else if (!is_listed(&peer->packing)) {
+        list_append(&core->deliveries.packing, &peer->packing);
+    }
+    return PH_OK;
+}
+
+static void send_packs(ph_core* core, struct path* peer, uint64_t now) {
+    for (int acknowledge = 0; acknowledge < 2; ++acknowledge) {
+        if (peer->pack[acknowledge].records != 0) {
+            send_pack(core, peer, acknowledge != 0, now);
+        }
+    }
+}
+
+void packs_send_to(ph_core* core, const ph_id* agent, uint64_t now) {
+    struct path* const peer =
+        list_is_empty(&core->deliveries.packing) ? NULL : path_find(core, agent);
+    if (peer != NULL) {
+        send_packs(core, peer, now);
+    }
+    batches_send_to(core, agent, now);
+}
+
+/* A message that is sent once follows the acknowledged ones of its conversation. NULL: it goes to
+ * the capability. */
+static const struct path* provider_of(ph_core* core,
+                                      const ph_address* to,
+                                      uint64_t conversation,
+                                      uint64_t now) {
+    struct sequence* const sequence = sequence_find(core, &to->id, conversation);
+    struct path* const peer =
+        sequence != NULL && sequence->held ? path_get(core, &sequence->holder) : NULL;
+    if (peer != NULL && peer->gone && first_open(sequence) == NULL) {
+        sequence->held = false;
+        return NULL;
+    }
+    if (peer != NULL) {
+        provider_ping(core, peer, now);
+    }
+    return peer;
+}
+
+/* The first message asks whether the agent reports messages, and so unpacks them. */
+static uint16_t question_flag(struct path* peer, uint64_t now) {
+    if (peer == NULL || peer->unpacks || (peer->asked_at != 0 && now - peer->asked_at < kAskPeer)) {
+        return 0;
+    }
+    peer->asked_at = now;
+    return ACKNOWLEDGE;
+}
+
+/* `frame` has its ids and its length. */
+static ph_error send_reliably(ph_core* core,
+                              const ph_address* to,
+                              const struct frame* frame,
+                              const void* data,
+                              const struct trace* trace,
+                              bool ordered,
+                              uint64_t now) {
+    struct delivery* const delivery = delivery_new(FOR_PROGRAM, to, data, frame->bytes, NULL);
+    if (delivery == NULL) {
+        return PH_NO_MEMORY;
+    }
+    delivery->conversation = frame->conversation;
+    delivery->number = frame->number;
+    delivery->trace = *trace;
+    delivery->careful = is_for_offer(to);
+    return start_message(core, delivery, ordered, now) ? PH_OK : PH_NO_MEMORY;
+}
+
+/* With a `provider`, the frame goes to its id. */
+static ph_error send_once(ph_core* core,
+                          struct frame frame,
+                          const void* data,
+                          const struct path* provider) {
+    frame.from = core->id;
+    frame.type = TYPE_MESSAGE;
+    if (provider != NULL) {
+        frame.to = provider->id;
+        frame.addressing = TO_AGENT;
+    }
+    uint8_t* const at = output_frame(core, &frame);
+    if (at == NULL) {
+        return PH_NO_MEMORY;
+    }
+    if (frame.bytes != 0) {
+        memcpy(at, data, frame.bytes);
+    }
+    return PH_OK;
+}
+
+static ph_error send_message(ph_core* core,
+                             const ph_address* to,
+                             const void* data,
+                             size_t bytes,
+                             const struct trace* trace,
+                             uint64_t conversation,
+                             ph_flags flags,
+                             uint64_t now) {
+    const bool acknowledge = (flags & PH_ACKNOWLEDGE) != 0;
+    if (core->ended) {
+        return PH_CLOSED;
+    }
+    if (message_error(to, bytes) != PH_OK) {
+        return message_error(to, bytes);
+    }
+    if (to->addressing == TO_ALL) {
+        return acknowledge ? PH_INVALID
+                           : feeds_send(core, to, data, bytes, trace, conversation, now);
+    }
+    if ((to->addressing & 15) == TO_ANY) {
+        if (trace_tlv_bytes(trace) == 0 &&
+            batch_add(core, to, data, bytes, conversation, acknowledge, now)) {
+            return PH_OK;
+        }
+        batches_send_to(core, &to->id, now);
+    }
+    /* It is sent once, so it says the name at once, for routers and agents that need it. */
+    uint8_t tlvs[TLVS_MAX];
+    size_t tlv_bytes = write_name(to, tlvs);
+    tlv_bytes += write_trace(trace, tlvs + tlv_bytes);
+    const size_t size =
+        HEADER + padded(tlv_bytes) + tag_room(&core->identity, TYPE_MESSAGE) + bytes;
+    struct path* const peer = to->addressing == TO_AGENT ? path_get(core, &to->id) : NULL;
+    if (peer != NULL && peer->unpacks && tlv_bytes == 0 && conversation == 0 &&
+        bytes + RECORD_ROOM <= pack_room(core, peer, acknowledge)) {
+        return pack_message(core, peer, data, bytes, acknowledge, now);
+    }
+    if (peer != NULL) {
+        send_packs(core, peer, now);
+    }
+    const bool ordered = conversation != 0 || to->addressing == TO_AGENT;
+    if (conversation == 0) {
+        conversation = to->addressing == TO_AGENT ? core->own : random_id(core);
+    }
+    const bool is_long = !acknowledge && size > DATAGRAM_MIN;
+    struct path* const path = is_long ? path_get(core, &to->id) : NULL;
+    if (is_long && path == NULL) {
+        return PH_NO_MEMORY;
+    }
+    struct frame frame = {.to = to->id,
+                          .conversation = conversation,
+                          .number = next_ticket(core),
+                          .addressing = to->addressing,
+                          .tlvs = tlvs,
+                          .tlv_bytes = tlv_bytes,
+                          .bytes = bytes};
+    if (acknowledge || is_for_offer(to) || (is_long && size > size_safe(core, path))) {
+        const ph_error error = send_reliably(core, to, &frame, data, trace, ordered, now);
+        if (is_long && size_safe(core, path) < size_of(core, path)) {
+            size_sent_once(core, path, conversation, frame.number, now);
+        }
+        return error;
+    }
+    frame.flags = (uint16_t)(EXTENDED | question_flag(peer, now) | trace_flag(trace));
+    frame.flags |= is_long ? size_sent_once(core, path, conversation, frame.number, now) : 0;
+    const bool follows = ordered && (to->addressing & 15) == TO_ANY;
+    return send_once(core, frame, data, follows ? provider_of(core, to, conversation, now) : NULL);
+}
+
+ph_error ph_core_send(ph_core* core,
+                      const ph_address* to,
+                      const void* data,
+                      size_t bytes,
+                      ph_flags flags,
+                      uint64_t now) {
+    static const struct trace none;
+    return send_message(core, to, data, bytes, &none, 0, flags, now);
+}
+
+ph_error ph_core_send_traced(ph_core* core,
+                             const ph_address* to,
+                             const void* data,
+                             size_t bytes,
+                             const char* traceparent,
+                             ph_flags flags,
+                             uint64_t now) {
+    return ph_core_send_in(
+        core, to, data, bytes, &(ph_context){.traceparent = traceparent}, flags, now);
+}
+
+ph_error ph_core_send_in(ph_core* core,
+                         const ph_address* to,
+                         const void* data,
+                         size_t bytes,
+                         const ph_context* context,
+                         ph_flags flags,
+                         uint64_t now) {
+    const ph_context given = context != NULL ? *context : (ph_context){0};
+    struct trace trace;
+    if (!trace_from_text(&trace, given.traceparent) ||
+        (given.headers != NULL && given.headers->name != NULL)) {
+        return PH_INVALID;
+    }
+    return send_message(core, to, data, bytes, &trace, given.conversation, flags, now);
+}
+
+uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now) {
+    const struct link* const all = &core->deliveries.packing;
+    uint64_t first = batches_due(core, until, now);
+    for (struct link *at = all->next, *next; at != all; at = next) {
+        struct path* const peer = OWNER(at, struct path, packing);
+        uint64_t due = NEVER;
+        next = at->next;
+        for (int acknowledge = 0; acknowledge < 2; ++acknowledge) {
+            const struct pack* const pack = &peer->pack[acknowledge];
+            if (pack->records != 0 && pack->due_at <= until) {
+                send_pack(core, peer, acknowledge != 0, now);
+            }
+            due = earlier(due, pack->records != 0 ? pack->due_at : NEVER);
+        }
+        if (due == NEVER) {
+            list_remove(at);
+        }
+        first = earlier(first, due);
+    }
+    return first;
+}

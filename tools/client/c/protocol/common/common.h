@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What all parts use: random numbers, the output, and what the program gets. */
+#pragma once
+
+#include "protocol/state/core.h"
+
+/* --- random.c --- */
+/* An id that others cannot guess. */
+uint64_t random_id(ph_core* core);
+/* Three quarters of the time, up to all of it. Agents that failed together drift apart. */
+uint64_t jitter(ph_core* core, uint64_t time);
+/* Any part of the time. */
+uint64_t share_of(ph_core* core, uint64_t time);
+
+/* --- output.c --- */
+/* Adds a frame; returns where its payload goes, or NULL without memory. */
+uint8_t* output_frame(ph_core* core, const struct frame* frame);
+/* ph_core_output() will return this datagram again, and those that it has returned since. */
+void output_put_back(ph_core* core, const uint8_t* datagram);
+/* Whether a datagram goes to the router that the agent is leaving. */
+bool output_is_for_old_router(const ph_core* core, const uint8_t* datagram);
+
+/* --- jobs.c --- */
+/* NULL: no memory. */
+struct job* job_add(ph_core* core, const ph_message* request, uint64_t deadline, uint64_t now);
+struct job* job_find(ph_core* core, const ph_id* from, uint64_t conversation, uint64_t number);
+void job_cancel(ph_core* core, struct job* job);
+void job_forget(ph_core* core, struct job* job);
+struct job* job_hold(struct job* job);
+/* Any thread. */
+void job_release(struct job* job);
+
+/* --- messages.c --- */
+/* Queues it for the program. False: no memory, and its message is freed. */
+bool core_event(ph_core* core, const ph_event* event);
+/* So many messages, and room for their data. */
+struct block* block_new(unsigned messages, size_t bytes);
+uint8_t* block_data(struct block* block);
+void block_name(struct block* block, const char* capability);
+/* Fills in one of them. */
+ph_message* message_in(struct block* block,
+                       unsigned index,
+                       const struct frame* frame,
+                       const uint8_t* data,
+                       size_t bytes);
+void request_count_release(struct request_count* requests);
+/* What is wrong with a message before it is sent. */
+ph_error message_error(const ph_address* to, size_t bytes);
+
+/* --- streams.c --- */
+/* NULL: no memory. */
+struct stream* stream_new(ph_core* core, uint64_t ticket);
+struct stream* stream_find(const ph_core* core, uint64_t ticket);
+void stream_delete(ph_core* core, struct stream* stream);
+/* OVERLOADED while too many parts wait. */
+ph_error stream_refusal(struct stream* stream, const struct frame* part);
+void stream_add(ph_core* core, struct stream* stream, ph_message* part);
+void streams_close(ph_core* core);
+/* Gives the program the outcome of a request. `stream` may be NULL. Takes over the answer. */
+void request_tell_end(
+    ph_core* core, uint64_t ticket, struct stream* stream, ph_error error, ph_message* answer);
+/* The same for a delivery that has ended, unless the program has cancelled it. */
+void request_ended(ph_core* core,
+                   const struct delivery* request,
+                   ph_error error,
+                   ph_message* answer);

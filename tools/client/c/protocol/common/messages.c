@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The messages and events that the program gets. */
+#include <stdlib.h>
+
+#include "protocol/base/memory.h"
+#include "protocol/common/common.h"
+
+bool core_event(ph_core* core, const ph_event* event) {
+    struct queued* const queued = malloc(sizeof *queued);
+    if (queued == NULL) {
+        ph_free(event->message);
+        return false;
+    }
+    *queued = (struct queued){.event = *event};
+    if (core->first_event == NULL) {
+        core->first_event = queued;
+    } else {
+        core->last_event->next = queued;
+    }
+    core->last_event = queued;
+    return true;
+}
+
+struct block* block_new(unsigned messages, size_t bytes) {
+    struct block* const block =
+        memory_take(sizeof *block + messages * sizeof *block->stored + bytes);
+    if (block != NULL) {
+        atomic_init(&block->messages, messages);
+        block->requests = NULL;
+        block->job = NULL;
+        block->header_bytes = 0;
+        block->missed = 0;
+        block->capability[0] = 0;
+    }
+    return block;
+}
+
+uint8_t* block_data(struct block* block) {
+    return (uint8_t*)(block->stored + atomic_load_explicit(&block->messages, memory_order_relaxed));
+}
+
+void block_name(struct block* block, const char* capability) {
+    memcpy(block->capability, capability, strlen(capability) + 1);
+}
+
+ph_message* message_in(struct block* block,
+                       unsigned index,
+                       const struct frame* frame,
+                       const uint8_t* data,
+                       size_t bytes) {
+    struct stored* const stored = &block->stored[index];
+    stored->next = NULL;
+    stored->block = block;
+    if (index == 0) {
+        trace_from_frame(&block->trace, frame);
+    }
+    stored->message = (ph_message){.from = frame->from,
+                                   .to = frame->to,
+                                   .conversation = frame->conversation,
+                                   .number = frame->number,
+                                   .performative = frame->performative,
+                                   .bytes = bytes,
+                                   .data = data};
+    return &stored->message;
+}
+
+void request_count_release(struct request_count* requests) {
+    if (requests != NULL &&
+        atomic_fetch_sub_explicit(&requests->holders, 1, memory_order_acq_rel) == 1) {
+        free(requests);
+    }
+}
+
+void ph_free(ph_message* message) {
+    if (message != NULL) {
+        struct block* const block = block_of(message);
+        if (atomic_fetch_sub_explicit(&block->messages, 1, memory_order_acq_rel) == 1) {
+            request_count_release(block->requests);
+            job_release(block->job);
+            memory_return(block);
+        }
+    }
+}
+
+bool ph_wants_reply(const ph_message* message) {
+    return message->performative == REQUEST;
+}
+
+const char* ph_capability(const ph_message* message) {
+    return block_of(message)->capability;
+}
+
+bool ph_next_header(const ph_message* message, ph_header* header) {
+    const char* const first = (const char*)message->data + message->bytes;
+    const char* const at = header->name == NULL ? first : strchr(header->value, 0) + 1;
+    if ((size_t)(at - first) >= block_of(message)->header_bytes) {
+        return false;
+    }
+    *header = (ph_header){at, strchr(at, 0) + 1};
+    return true;
+}
+
+const char* ph_header_value(const ph_message* message, const char* name) {
+    for (ph_header header = {0}; ph_next_header(message, &header);) {
+        if (strcmp(header.name, name) == 0) {
+            return header.value;
+        }
+    }
+    return NULL;
+}
+
+bool ph_traceparent(const ph_message* message, char text[PH_TRACEPARENT_BYTES]) {
+    return trace_to_text(&block_of(message)->trace, text);
+}
+
+ph_error message_error(const ph_address* to, size_t bytes) {
+    const bool has_strategy =
+        (to->addressing & 15) == TO_ANY && to->addressing >> 4 <= PH_LEAST_LOADED;
+    if (to->addressing > TO_ALL && !has_strategy) {
+        return PH_INVALID;
+    }
+    return bytes > MESSAGE_MAX ? PH_TOO_LARGE : PH_OK;
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Random ids and times. */
+#include <unistd.h>
+
+#include "protocol/common/common.h"
+
+uint64_t random_id(ph_core* core) {
+    const unsigned size = sizeof core->random / sizeof *core->random;
+    if (core->random_left == 0) {
+        if (getentropy(core->random, sizeof core->random) != 0) {
+            return ++core->own; /* a very early boot; it is unique all the same */
+        }
+        core->random_left = size;
+    }
+    return core->random[--core->random_left];
+}
+
+uint64_t jitter(ph_core* core, uint64_t time) {
+    return time - time * (random_id(core) % 256) / 1024;
+}
+
+uint64_t share_of(ph_core* core, uint64_t time) {
+    return time * (random_id(core) % 1024) / 1024;
+}

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The answers to the program's requests, and their parts that wait for it. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+
+struct stream* stream_new(ph_core* core, uint64_t ticket) {
+    struct stream* const stream = calloc(1, sizeof *stream);
+    if (stream != NULL) {
+        stream->ticket = ticket;
+        table_add(&core->streams, &stream->entry, hash_add(0, ticket));
+        list_append(&core->stream_list, &stream->link);
+    }
+    return stream;
+}
+
+struct stream* stream_find(const ph_core* core, uint64_t ticket) {
+    struct entry* const found = table_find(&core->streams, hash_add(0, ticket), NULL);
+    return found != NULL ? OWNER(found, struct stream, entry) : NULL; /* the hash is one to one */
+}
+
+void stream_delete(ph_core* core, struct stream* stream) {
+    table_remove(&core->streams, &stream->entry);
+    list_remove(&stream->link);
+    for (ph_message* part; (part = stored_take(&stream->parts)) != NULL;) {
+        ph_free(part);
+    }
+    ph_free(stream->answer);
+    free(stream);
+}
+
+void streams_close(ph_core* core) {
+    for (struct link* at; (at = list_take(&core->stream_list)) != NULL;) {
+        stream_delete(core, OWNER(at, struct stream, link));
+    }
+    free(core->streams.buckets);
+}
+
+static void tell_news(ph_core* core, const struct stream* stream) {
+    if (stream->count == 0) {
+        core_event(core, &(ph_event){.kind = PH_PARTS, .ticket = stream->ticket});
+    }
+}
+
+ph_error stream_refusal(struct stream* stream, const struct frame* part) {
+    if (stream->count < PARTS_MAX && stream->bytes < PART_BYTES_MAX) {
+        return PH_OK;
+    }
+    stream->refused = (struct frame){.from = part->from,
+                                     .conversation = part->conversation,
+                                     .number = part->number,
+                                     .flags = EXTENDED};
+    return OVERLOADED;
+}
+
+void stream_add(ph_core* core, struct stream* stream, ph_message* part) {
+    struct stored* const stored = OWNER(part, struct stored, message);
+    tell_news(core, stream);
+    stored_append(&stream->parts, &(struct stored_list){stored, stored});
+    ++stream->count;
+    stream->bytes += part->bytes;
+    stream->begun = true;
+}
+
+void request_tell_end(
+    ph_core* core, uint64_t ticket, struct stream* stream, ph_error error, ph_message* answer) {
+    if (stream == NULL) {
+        core_event(
+            core,
+            &(ph_event){.kind = PH_ANSWER, .ticket = ticket, .error = error, .message = answer});
+        return;
+    }
+    stream->ended = true;
+    stream->error = error;
+    stream->answer = answer;
+    tell_news(core, stream);
+}
+
+void request_ended(ph_core* core,
+                   const struct delivery* request,
+                   ph_error error,
+                   ph_message* answer) {
+    if (error != PH_CANCELLED) {
+        error = answer != NULL && answer->performative == FAILURE ? PH_FAILED : error;
+        request_tell_end(core, request->number, request->stream, error, answer);
+    }
+}

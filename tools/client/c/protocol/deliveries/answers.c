@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Starts the delivery of an answer, or of a part of one. */
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/transport/transport.h"
+
+ph_error answer_start(ph_core* core,
+                      const ph_message* request,
+                      struct job* job,
+                      struct delivery* answer,
+                      uint64_t now) {
+    if (answer == NULL) {
+        return PH_NO_MEMORY;
+    }
+    const bool last = answer->role == AN_ANSWER;
+    const size_t bytes = answer->bytes;
+    answer->conversation = request->conversation;
+    answer->number = last ? request->number : next_ticket(core);
+    answer->flags |= last ? 0 : PART;
+    answer->job = job_hold(job);
+    answer->sequence = job != NULL ? job->sequence : NULL;
+    answer->deadline = job != NULL ? job->deadline : NEVER;
+    if (answer->deadline == NEVER) {
+        answer->patience = PATIENCE_MS * MS;
+        answer->deadline = now + answer->patience;
+    }
+    if (!delivery_start(core, answer, now)) {
+        return PH_NO_MEMORY;
+    }
+    core->deliveries.answer_bytes += bytes;
+    if (!last) {
+        ++job->parts;
+        job->part_bytes += bytes;
+    } else if (answer->sent != 0) {
+        report_withdraw(core, &request->from, request->conversation, request->number);
+    }
+    return PH_OK;
+}

@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Cuts a batch into a lead and its followers, into packs, or into single messages. Each piece is a
+ * new delivery. Receivers remember each record of a pack, so a pack may be cut after it was sent.
+ */
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/transport/transport.h"
+
+static const uint64_t kLeadLook = 25 * MS;
+static const uint64_t kOverdue = 100 * MS; /* or two timeouts; then the followers go alone */
+
+static const size_t kSingle = 0, kWhole = SIZE_MAX; /* room for the records of a piece */
+
+bool takes_packs(const struct path* peer) {
+    return peer != NULL && peer->incarnation != 0 && peer->incarnation == peer->flow.packs_of;
+}
+
+void pause_packs(struct path* capability, uint64_t time, uint64_t now) {
+    capability->flow.alone_until = latest(capability->flow.alone_until, now + time);
+}
+
+/* The router may ask for tags before a pack has arrived. */
+size_t batch_room(const ph_core* core, const struct path* path, const ph_address* to) {
+    return size_of(core, path) - HEADER - TAG_ROOM -
+           padded(2 + strlen(to->capability) + 2 + ORDER_BYTES);
+}
+
+/* Returns the end of the records from `first` on that fit the room; at least one does. */
+static size_t piece_end(const struct delivery* batch, size_t first, size_t room, unsigned* count) {
+    size_t end = first;
+    for (*count = 0; end < batch->bytes; ++*count) {
+        const size_t next = end + RECORD_HEAD + (read16(batch->data + end) & 0x7fff);
+        if (*count != 0 && next - first > room) {
+            break;
+        }
+        end = next;
+    }
+    return end;
+}
+
+/* NULL: no memory. */
+static struct delivery* piece_new(
+    ph_core* core, const struct delivery* batch, size_t first, size_t end, unsigned records) {
+    const size_t data = first + (records == 1 ? RECORD_HEAD : 0);
+    struct delivery* const piece =
+        delivery_new(FOR_PROGRAM, &batch->to, batch->data + data, end - data, NULL);
+    if (piece == NULL) {
+        return NULL;
+    }
+    piece->conversation = read64(batch->data + first + 3);
+    piece->number = read64(batch->data + first + 11);
+    piece->flags |= records > 1 ? PACKED : 0;
+    piece->records = records;
+    piece->batched = true;
+    piece->once = batch->once;
+    piece->repeat = batch->repeat;
+    piece->patience = batch->patience;
+    piece->deadline = batch->deadline;
+    piece->sequence = batch->sequence;
+    piece->doubt = !is_undelivered(batch);
+    piece->attempt = batch->attempt; /* so that late errors for the pack match no open attempt */
+    return delivery_enter(core, piece, core->now) ? piece : NULL;
+}
+
+/* Ends the batch, and lists its pieces by their link `picked`. None of them is sent yet. */
+static void cut_up(
+    ph_core* core, struct delivery* batch, size_t first_room, size_t room, struct link* pieces) {
+    list_clear(pieces);
+    for (size_t first = 0, end; first < batch->bytes; first = end) {
+        unsigned records = 0;
+        end = piece_end(batch, first, first == 0 ? first_room : room, &records);
+        struct delivery* const piece = piece_new(core, batch, first, end, records);
+        if (piece != NULL) {
+            list_append(pieces, &piece->picked);
+        } else if (!batch->once) {
+            deliveries_lost(core, records, PH_NO_MEMORY);
+        }
+    }
+    if (batch->sequence != NULL) {
+        --batch->sequence->users;
+        batch->sequence = NULL;
+    }
+    delivery_close(core, batch, true);
+}
+
+static struct delivery* take_piece(struct link* pieces) {
+    struct link* const at = list_take(pieces);
+    return at != NULL ? OWNER(at, struct delivery, picked) : NULL;
+}
+
+/* Sends a message without acknowledgement as if it had never been in a batch. */
+static void send_unacknowledged(ph_core* core, struct delivery* message) {
+    uint8_t tlvs[TLVS_MAX];
+    const struct frame frame = {.to = message->to.id,
+                                .from = core->id,
+                                .conversation = message->conversation,
+                                .number = message->number,
+                                .flags = EXTENDED,
+                                .type = TYPE_MESSAGE,
+                                .addressing = message->to.addressing,
+                                .tlvs = tlvs,
+                                .tlv_bytes = write_name(&message->to, tlvs),
+                                .bytes = message->bytes};
+    uint8_t* const data = message->doubt ? NULL : output_frame(core, &frame);
+    if (data != NULL && frame.bytes != 0) {
+        memcpy(data, message->data, frame.bytes);
+    }
+    delivery_close(core, message, true);
+}
+
+void batch_send_singly(ph_core* core, struct delivery* batch, const ph_id* holder, uint64_t now) {
+    struct link pieces;
+    const bool uncertain = may_have_arrived(batch);
+    cut_up(core, batch, kSingle, kSingle, &pieces);
+    for (struct delivery* piece; (piece = take_piece(&pieces)) != NULL;) {
+        if (piece->once) {
+            send_unacknowledged(core, piece);
+        } else {
+            piece->whole = uncertain;
+            piece->open = uncertain ? 1 : 0;
+            delivery_send(core, piece, holder, now);
+        }
+    }
+}
+
+static void send_lead(ph_core* core, struct delivery* batch, uint64_t now) {
+    struct deliveries* const all = &core->deliveries;
+    struct link pieces;
+    const unsigned records = batch->records;
+    cut_up(core, batch, kSingle, kWhole, &pieces);
+    struct delivery* const lead = take_piece(&pieces);
+    struct delivery* const followers = take_piece(&pieces);
+    if (lead == NULL) {
+        return;
+    }
+    if (is_batch(lead)) { /* there was no memory for the first message */
+        batch_send_singly(core, lead, NULL, now);
+        return;
+    }
+    lead->leads = followers != NULL && followers->records == records - 1;
+    if (lead->leads) {
+        lead->partner = followers;
+        followers->partner = lead;
+        list_append(&all->leads, &lead->leading);
+        all->leads_look_at = earlier(all->leads_look_at, now + kLeadLook);
+    }
+    lead->origin->named |= lead->once; /* an error that asks for the name may be lost */
+    delivery_send(core, lead, NULL, now);
+}
+
+/* The pieces wait where the batch has waited: at the front of its sequence. */
+static bool cut_in_sequence(ph_core* core,
+                            struct delivery* batch,
+                            struct path* peer,
+                            uint64_t now) {
+    struct sequence* const sequence = batch->sequence;
+    const bool packs = may_pack(batch->origin, now) && !sequence->basic;
+    const bool leads = packs && !takes_packs(peer);
+    const size_t room = packs && !leads ? batch_room(core, peer, &batch->to) : kSingle;
+    if (batch->records > 1 && batch->bytes <= room) {
+        return false;
+    }
+    struct link pieces;
+    cut_up(core, batch, room, leads ? kWhole : room, &pieces);
+    while (!list_is_empty(&pieces)) {
+        struct delivery* const piece = OWNER(pieces.previous, struct delivery, picked);
+        list_remove(&piece->picked);
+        piece->leads = leads && piece->records == 1;
+        list_prepend(&sequence->waiting, &piece->in_sequence);
+    }
+    return true;
+}
+
+bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* holder, uint64_t now) {
+    struct path* const peer = holder != NULL ? path_find(core, holder) : NULL;
+    if (batch->sequence != NULL) {
+        return cut_in_sequence(core, batch, peer, now);
+    }
+    if (holder == NULL && batch->records > 2 && may_pack(batch->origin, now)) {
+        send_lead(core, batch, now);
+    } else if (!takes_packs(peer) || now < batch->origin->flow.alone_until) {
+        batch_send_singly(core, batch, batch->doubt ? holder : NULL, now);
+    } else if (batch->bytes > batch_room(core, peer, &batch->to)) {
+        struct link pieces;
+        const size_t room = batch_room(core, peer, &batch->to);
+        cut_up(core, batch, room, room, &pieces);
+        for (struct delivery* piece; (piece = take_piece(&pieces)) != NULL;) {
+            delivery_send(core, piece, is_batch(piece) || piece->doubt ? &peer->id : NULL, now);
+        }
+    } else {
+        return false;
+    }
+    return true;
+}
+
+struct delivery* batch_separate(struct delivery* delivery) {
+    struct delivery* const partner = delivery->partner;
+    if (partner != NULL) {
+        delivery->partner = partner->partner = NULL;
+        list_remove(&delivery->leading);
+        list_remove(&partner->leading);
+    }
+    return partner;
+}
+
+/* No batch begins while a lead is overdue, so a silent provider keeps its share of the stream. */
+static void look_at_lead(ph_core* core, struct delivery* lead, uint64_t now) {
+    struct delivery* const followers = lead->partner;
+    struct path* const origin = lead->origin;
+    if (followers->first_at == 0) { /* that of the lead moves with each refusal */
+        followers->first_at = lead->first_at;
+    }
+    const bool sent = followers->first_at != 0;
+    if (sent ? now < followers->first_at + latest(kOverdue, 2 * path_timeout(core, origin))
+             : may_pack(origin, now)) {
+        return;
+    }
+    batch_separate(lead);
+    if (sent && lead->once) {
+        delivery_close(core, lead, false);
+        pause_packs(origin, ALONE_MS * MS, now);
+    } else if (lead->once) {
+        send_unacknowledged(core, lead);
+    } else if (sent) {
+        lead->overdue = true;
+        ++origin->flow.overdue;
+    }
+    batch_send_singly(core, followers, NULL, now);
+}
+
+void leads_due(ph_core* core, uint64_t now) {
+    struct deliveries* const all = &core->deliveries;
+    if (now >= all->leads_look_at) {
+        struct link waiting;
+        list_clear(&waiting);
+        for (struct link* at; (at = list_take(&all->leads)) != NULL;) {
+            list_append(&waiting, at);
+        }
+        for (struct link* at; (at = list_take(&waiting)) != NULL;) {
+            list_append(&all->leads, at);
+            look_at_lead(core, OWNER(at, struct delivery, leading), now);
+        }
+        all->leads_look_at = list_is_empty(&all->leads) ? NEVER : now + kLeadLook;
+    }
+}

@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The end of a delivery, and what that means for those that depend on it. */
+#include <stdio.h>
+
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/transport/transport.h"
+
+/* The probe has ended that precedes a message. */
+static void finder_ended(
+    ph_core* core, struct delivery* probe, struct path* peer, ph_error error, uint64_t now) {
+    struct delivery* const delivery = probe->probe;
+    if (delivery == NULL) {
+        return;
+    }
+    delivery->probe = NULL;
+    if (error == PH_NO_ANSWER) { /* the message is patient, and has outlasted its probe */
+        const bool held = delivery->held;
+        const ph_id holder = delivery->path->id;
+        delivery_unbind(core, delivery);
+        delivery_dispatch(core, delivery, held ? &holder : NULL, now);
+    } else if (error != PH_OK) {
+        delivery_fail(core, delivery, error == PH_GONE ? probe->code : error, now);
+    } else if (peer->incarnation == 0 && !is_for_any(delivery) && delivery->to.capability[0] != 0) {
+        delivery_finish(core, delivery, PH_UNSUPPORTED, NULL, now);
+    } else {
+        delivery_unbind(core, delivery);
+        keep_provider(delivery, peer);
+        if (peer->incarnation == 0) {
+            delivery->careful = false;
+            delivery->header_bytes = 0;
+            delivery->flags &= (uint16_t)~HEADERS;
+        }
+        delivery_dispatch(core,
+                          delivery,
+                          peer->incarnation != 0 || !is_for_any(delivery) ? &peer->id : NULL,
+                          now);
+    }
+}
+
+/* A batch or a piece of one has ended. `peer` has reported it, if any has. */
+static void batch_ended(
+    ph_core* core, struct delivery* delivery, struct path* peer, ph_error error, uint64_t now) {
+    struct delivery* const followers = batch_separate(delivery);
+    delivery->origin->flow.overdue -= delivery->overdue ? 1 : 0;
+    if (is_batch(delivery) && error == PH_OK && peer != NULL) {
+        peer->flow.has_packs = true;
+    }
+    if (!delivery->leads || core->ended) {
+        return;
+    }
+    if (error == PH_OK ? !takes_packs(peer) : error == PH_NO_ANSWER) {
+        pause_packs(delivery->origin, ALONE_MS * MS, now);
+    }
+    if (followers == NULL) {
+        return;
+    }
+    if (error == PH_OK) {
+        delivery_dispatch(core, followers, &peer->id, now);
+    } else if (error <= PH_NO_PROVIDER) {
+        delivery_fail(core, followers, error, now);
+    } else {
+        batch_send_singly(core, followers, NULL, now);
+    }
+}
+
+/* A router does not let the answer pass, so the caller gets a failure instead. */
+static void tell_blocked(ph_core* core, const struct delivery* answer, uint64_t now) {
+    struct job* const job = answer->job;
+    const ph_message request = {
+        .from = job->from, .conversation = job->conversation, .number = job->number};
+    const ph_address to = ph_to_agent(job->from);
+    char text[64];
+    snprintf(text, sizeof text, "the answer was not delivered: %s", ph_error_text(answer->code));
+    job_abandon(core, job, now);
+    struct delivery* const failure = delivery_new(AN_ANSWER, &to, text, strlen(text), NULL);
+    if (failure != NULL) {
+        failure->performative = FAILURE;
+        /* So that late errors for the answer match no open attempt. */
+        failure->attempt = answer->role == AN_ANSWER ? answer->attempt : 0;
+    }
+    answer_start(core, &request, NULL, failure, now);
+}
+
+static void answer_ended(ph_core* core,
+                         const struct delivery* answer,
+                         ph_error error,
+                         uint64_t now) {
+    struct job* const job = answer->job;
+    core->deliveries.answer_bytes -= answer->bytes;
+    if (job != NULL && !job->abandoned && answer->performative == INFORM &&
+        (answer->code == PH_UNAUTHORISED || answer->code == PH_TOO_LARGE)) {
+        tell_blocked(core, answer, now);
+    }
+    if (job != NULL && answer->role == AN_ANSWER) {
+        job_forget(core, job);
+    } else if (job != NULL) {
+        core->deliveries.has_room |= has_many_parts(job);
+        --job->parts;
+        job->part_bytes -= answer->bytes;
+        if (error != PH_OK && !core->ended) { /* the rest must not arrive without it */
+            job_abandon(core, job, now);
+        }
+    }
+}
+
+static void end_all(ph_core* core, const struct link* list, uint64_t now) {
+    while (!list_is_empty(list)) {
+        delivery_finish(
+            core, OWNER(list->previous, struct delivery, in_sequence), PH_CLOSED, NULL, now);
+    }
+}
+
+void job_abandon(ph_core* core, struct job* job, uint64_t now) {
+    if (job == NULL || job->abandoned) {
+        return;
+    }
+    job->abandoned = true;
+    job_cancel(core, job);
+    if (job->sequence != NULL) {
+        end_all(core, &job->sequence->waiting, now);
+        end_all(core, &job->sequence->open, now);
+    }
+    struct delivery* answer = NULL;
+    while ((answer = delivery_find(core, job->conversation, job->number, answer)) != NULL &&
+           answer->job != job) {
+    }
+    if (answer != NULL) {
+        delivery_finish(core, answer, PH_CLOSED, NULL, now);
+    }
+}
+
+/* Of a message or an answer. */
+static void failed(ph_core* core, struct delivery* delivery, ph_error error) {
+    delivery->error = error == PH_CLOSED && !is_undelivered(delivery) ? PH_NO_ANSWER : error;
+    deliveries_lost(core, delivery->records, delivery->error);
+    if (core->deliveries.keeps_failed) {
+        list_append(&core->deliveries.failed, &delivery->in_core);
+    }
+}
+
+/* Whether its caller is known to have left, so that nobody misses an answer. */
+static bool has_left(const struct delivery* answer, ph_error error) {
+    return error == PH_UNKNOWN_AGENT || error == PH_NO_PROVIDER || error == PH_GONE ||
+           error == SUPERSEDED || (answer->job != NULL && atomic_load(&answer->job->cancelled));
+}
+
+void delivery_finish(
+    ph_core* core, struct delivery* delivery, ph_error error, ph_message* answer, uint64_t now) {
+    if (delivery->state == ENDED) {
+        return;
+    }
+    struct path* const path = delivery->path;
+    const bool in_hand = delivery->state == IN_HAND;
+    delivery_close(core, delivery, error == PH_OK);
+    if (delivery->sequence != NULL) {
+        if (!in_hand) {
+            leave_sequence(core, delivery, error == PH_OK, now);
+        }
+        --delivery->sequence->users;
+    }
+    if (delivery->role == A_REQUEST) {
+        request_ended(core, delivery, error, answer);
+    } else if (delivery->role == FINDER) {
+        finder_ended(core, delivery, path, error, now);
+    } else if (delivery->role == QUESTION) {
+        search_answered(core, delivery, error, now);
+    } else if (delivery->role == NOTICE) {
+        delivery->origin->ping = delivery->origin->ping != delivery ? delivery->origin->ping : NULL;
+    } else {
+        if (error != PH_OK &&
+            (delivery->role == FOR_PROGRAM ? !delivery->once : !has_left(delivery, error))) {
+            failed(core, delivery, error);
+        }
+        if (delivery->batched) {
+            batch_ended(core, delivery, path, error, now);
+        }
+        if (delivery->role != FOR_PROGRAM) {
+            answer_ended(core, delivery, error, now);
+        }
+    }
+}
+
+void delivery_fail(ph_core* core, struct delivery* delivery, ph_error code, uint64_t now) {
+    delivery->code = code;
+    delivery_finish(core, delivery, is_undelivered(delivery) ? code : PH_GONE, NULL, now);
+}
+
+/* The latest first, so that none is sent. */
+void deliveries_end(ph_core* core) {
+    struct link* const open = &core->deliveries.open;
+    while (!list_is_empty(open)) {
+        delivery_finish(
+            core, OWNER(open->previous, struct delivery, in_core), PH_CLOSED, NULL, core->now);
+    }
+}

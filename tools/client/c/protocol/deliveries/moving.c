@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Sends messages anew, since their provider is gone, has restarted, or has refused them. */
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+
+bool is_repeatable(const struct delivery* delivery) {
+    return !may_have_arrived(delivery) ||
+           (delivery->repeat != PH_NEVER && (delivery->stream == NULL || !delivery->stream->begun));
+}
+
+/* A new run, since the next provider knows nothing of this one. */
+static void restart_sequence(ph_core* core, struct sequence* sequence, bool same) {
+    for (struct link* at; (at = list_take(&sequence->open)) != NULL;) {
+        struct delivery* const delivery = OWNER(at, struct delivery, in_sequence);
+        list_remove(&delivery->parked);
+        delivery->numbered = false;
+    }
+    sequence->held = same;
+    sequence->run = (uint32_t)random_id(core);
+}
+
+void deliveries_move(
+    ph_core* core, struct link* picked, struct path* gone, ph_error code, bool same, uint64_t now) {
+    struct link failed;
+    list_clear(&failed);
+    for (struct link *at = picked->previous, *previous; at != picked; at = previous) {
+        struct delivery* const delivery = OWNER(at, struct delivery, picked);
+        struct sequence* const sequence = delivery->sequence;
+        previous = at->previous;
+        if (delivery->state == ENDED) { /* a probe, with its message */
+            list_remove(at);
+            continue;
+        }
+        if (sequence != NULL && sequence->held && same_id(&sequence->holder, &gone->id)) {
+            restart_sequence(core, sequence, same);
+        }
+        if (!is_repeatable(delivery)) {
+            delivery_unbind(core, delivery);
+            list_append(&failed, at);
+            continue;
+        }
+        delivery_reset(core, delivery);
+        if (sequence != NULL) {
+            list_remove(&delivery->parked);
+            delivery->numbered = false;
+            list_prepend(&sequence->waiting, &delivery->in_sequence);
+        }
+    }
+    for (struct link* at; (at = list_take(picked)) != NULL;) {
+        struct delivery* const delivery = OWNER(at, struct delivery, picked);
+        if (delivery->state != ENDED && delivery->sequence != NULL) {
+            sequence_advance(core, delivery->sequence, now);
+        } else if (delivery->state != ENDED) {
+            delivery_dispatch(core, delivery, same ? &gone->id : NULL, now);
+        }
+    }
+    for (struct link* at; (at = list_take(&failed)) != NULL;) {
+        delivery_fail(core, OWNER(at, struct delivery, picked), code, now);
+    }
+}

@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Finds out whether another provider has a message, before one that has not seen it may begin.
+ * Searches for one capability share a query. One that fails begins again with the next report. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/registration/queries.h"
+#include "protocol/transport/transport.h"
+
+static const uint64_t kQuery = 2000 * MS;
+static const uint64_t kSlack = 50 * MS; /* by which the query may be slower than the message was */
+static const uint64_t kSilent = 100 * MS; /* less than any lease */
+static const uint64_t kNews = 2000 * MS;  /* until all routers have heard of a registration */
+
+static void add(ph_core* core, struct delivery* delivery, const ph_id* candidate, uint8_t flags) {
+    struct search* const search = malloc(sizeof *search);
+    if (search != NULL) {
+        *search = (struct search){
+            .delivery = delivery, .has_candidate = candidate != NULL, .flags = flags};
+        search->candidate = candidate != NULL ? *candidate : core->id;
+        list_clear(&search->probes);
+        list_append(&core->searches, &search->link);
+        core->searches_changed = true;
+        delivery->search = search;
+    }
+}
+
+/* With consistent hashing, the first copy went to the candidate or to a provider that is not
+ * available now, unless the candidate is new. In all other cases every provider is asked. */
+void search_start(ph_core* core,
+                  struct delivery* delivery,
+                  const ph_id* candidate,
+                  uint64_t offered,
+                  uint64_t now) {
+    delivery->searched = true;
+    delivery->asks_everyone |= delivery->was_silent || delivery->to.addressing != TO_ANY ||
+                               offered < now - delivery->first_at + kNews ||
+                               delivery->first_at < core->registration.joined_at;
+    add(core, delivery, candidate, ALL_STATES | (delivery->asks_everyone ? 0 : ONLY_UNAVAILABLE));
+}
+
+void search_note(ph_core* core, struct delivery* delivery, uint64_t now) {
+    struct path* const path = delivery->path;
+    if (delivery->searched || is_probe(delivery) || path->code != PH_OK ||
+        !may_have_arrived(delivery) ||
+        now < delivery->first_at + latest(kSilent, 2 * path_timeout(core, path))) {
+        return;
+    }
+    delivery->was_silent = true;
+    if (path->listed_at < delivery->first_at && query_for_note(core, &delivery->to, now + kQuery)) {
+        path->listed_at = now;
+    }
+}
+
+static int by_id(const void* first, const void* second) {
+    return memcmp(first, second, sizeof(ph_id));
+}
+
+static struct listed* find_listed(const struct path* path, const ph_id* id) {
+    return path->listed_count != 0
+               ? bsearch(id, path->listed, path->listed_count, sizeof *path->listed, by_id)
+               : NULL;
+}
+
+void search_noted(struct path* path, const ph_provider* providers, size_t count) {
+    struct listed* const all =
+        providers != NULL ? malloc((path->listed_count + count + 1) * sizeof *all) : NULL;
+    if (all == NULL) {
+        path->listed_at = 0;
+        return;
+    }
+    uint64_t oldest = path->listed_at;
+    for (const struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
+        const struct delivery* const delivery = OWNER(at, struct delivery, in_path);
+        oldest = earlier(oldest, delivery->was_silent ? delivery->first_at : NEVER);
+    }
+    size_t kept = 0;
+    for (size_t i = 0; i < count; ++i) {
+        struct listed* const before = find_listed(path, &providers[i].id);
+        if (before != NULL) {
+            before->at = 0;
+        }
+        all[kept++] = (struct listed){providers[i].id, path->listed_at};
+    }
+    for (size_t i = 0; i < path->listed_count; ++i) {
+        all[kept] = path->listed[i];
+        kept += path->listed[i].at != 0 && path->listed[i].at >= oldest ? 1 : 0;
+    }
+    qsort(all, kept, sizeof *all, by_id);
+    free(path->listed);
+    path->listed = all;
+    path->listed_count = kept;
+}
+
+/* Whether a provider that may have the message is no longer listed. */
+static bool has_vanished(const struct delivery* delivery,
+                         const ph_provider* providers,
+                         size_t count) {
+    const struct path* const path = delivery->path;
+    size_t suspects = 0, found = 0;
+    for (size_t i = 0; delivery->was_silent && i < path->listed_count; ++i) {
+        suspects += path->listed[i].at >= delivery->first_at ? 1 : 0;
+    }
+    for (size_t i = 0; suspects != 0 && i < count; ++i) {
+        const struct listed* const listed = find_listed(path, &providers[i].id);
+        found += listed != NULL && listed->at >= delivery->first_at ? 1 : 0;
+    }
+    return found < suspects;
+}
+
+void search_replacement(ph_core* core, struct delivery* request) {
+    if (request->search == NULL && (request->stream == NULL || !request->stream->begun)) {
+        add(core, request, request->held ? &request->path->id : NULL, 0);
+    }
+}
+
+static void conclude(ph_core* core, struct search* search, uint64_t now) {
+    struct delivery* const delivery = search->delivery;
+    struct path* const peer = search->has_candidate ? path_get(core, &search->candidate) : NULL;
+    search_end(core, search);
+    delivery->was_silent = delivery->searched = false;
+    delivery->open = 0;
+    delivery->doubt = true; /* a provider that has left may have had it */
+    if (peer != NULL) {
+        delivery_bind(core, delivery, peer, now);
+    }
+    if (delivery->path->retried != delivery) {
+        delivery_resend(core, delivery, true);
+    }
+}
+
+/* The lease of a provider that has the message may end just as it is asked. So the search for a
+ * silent message begins again then, and finds that the provider has vanished. */
+void search_answered(ph_core* core, struct delivery* probe, ph_error error, uint64_t now) {
+    struct search* const search = probe->search;
+    list_remove(&probe->in_search);
+    if (search == NULL) {
+        return;
+    }
+    const ph_error code = error == PH_GONE ? probe->code : error;
+    if (code > PH_NO_PROVIDER || (code == PH_UNKNOWN_AGENT && search->delivery->was_silent)) {
+        search_end(core, search);
+    } else if (list_is_empty(&search->probes)) {
+        conclude(core, search, now);
+    }
+}
+
+static bool is_other(const ph_core* core,
+                     const struct search* search,
+                     const ph_provider* provider) {
+    return !same_id(&provider->id, &search->candidate) && !same_id(&provider->id, &core->id);
+}
+
+/* A provider that has the message reports it, and that ends the search. The others report the
+ * probe, and refuse a late copy from then on. */
+static void ask(ph_core* core,
+                struct search* search,
+                const ph_provider* providers,
+                size_t count,
+                uint64_t now) {
+    for (size_t i = 0; i < count; ++i) {
+        if (!is_other(core, search, &providers[i])) {
+            continue;
+        }
+        struct delivery* const probe =
+            probe_new(core, QUESTION, search->delivery, &providers[i].id, ASK);
+        if (probe == NULL || !probe_start(core, probe, now)) {
+            search_end(core, search);
+            return;
+        }
+        probe->search = search;
+        list_append(&search->probes, &probe->in_search);
+    }
+    if (list_is_empty(&search->probes)) {
+        conclude(core, search, now);
+    }
+}
+
+/* Sends a request to another provider, although the first one may live. */
+static void replace_provider(ph_core* core,
+                             struct delivery* request,
+                             const ph_id* agent,
+                             uint64_t now) {
+    sequence_detach(core, request, now);
+    delivery_reset(core, request);
+    request->careful = true;
+    request->first_at = now;
+    delivery_dispatch(core, request, agent, now);
+}
+
+static void choose_another(ph_core* core,
+                           struct search* search,
+                           const ph_provider* providers,
+                           size_t count,
+                           uint64_t now) {
+    struct delivery* const request = search->delivery;
+    const ph_provider* chosen = NULL;
+    for (size_t i = 0, first = random_id(core) >> 32; i < count && chosen == NULL; ++i) {
+        const ph_provider* const provider = &providers[(first + i) % count];
+        chosen = is_other(core, search, provider) ? provider : NULL;
+    }
+    search_end(core, search);
+    if (chosen != NULL) {
+        replace_provider(core, request, &chosen->id, now);
+    }
+}
+
+void searches_listed(ph_core* core,
+                     struct link* searches,
+                     const ph_provider* providers,
+                     size_t count,
+                     bool unsettled,
+                     uint64_t now) {
+    core->searches_changed = true;
+    for (struct link* at; (at = list_take(searches)) != NULL;) {
+        struct search* const search = OWNER(at, struct search, link);
+        if (providers == NULL || unsettled ||
+            (search->flags != 0 && has_vanished(search->delivery, providers, count))) {
+            search->delivery->asks_everyone |= unsettled;
+            search_end(core, search);
+        } else {
+            (search->flags != 0 ? ask : choose_another)(core, search, providers, count, now);
+        }
+    }
+}
+
+void searches_due(ph_core* core, uint64_t now) {
+    if (!core->searches_changed) {
+        return;
+    }
+    core->searches_changed = false;
+    for (struct link *at = core->searches.next, *next; at != &core->searches; at = next) {
+        const struct search* const search = OWNER(at, struct search, link);
+        const uint64_t first_at = search->delivery->first_at;
+        const uint64_t slack = first_at < core->registration.joined_at
+                                   ? kNews
+                                   : kSlack + core->registration.pace.round_trip;
+        struct link* const sharing = query_for_searches(core,
+                                                        &search->delivery->to,
+                                                        search->flags,
+                                                        first_at - earlier(first_at, slack),
+                                                        now + kQuery);
+        next = at->next;
+        if (sharing != NULL) {
+            list_append(sharing, at);
+        }
+    }
+}

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Starts deliveries, and sends those of one conversation in their order. */
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/transport/transport.h"
+
+void delivery_dispatch(ph_core* core,
+                       struct delivery* delivery,
+                       const ph_id* holder,
+                       uint64_t now) {
+    if (!is_batch(delivery) || delivery->sequence != NULL ||
+        !batch_cut(core, delivery, holder, now)) {
+        delivery_send(core, delivery, holder, now);
+    }
+}
+
+void batch_dismiss_lead(ph_core* core, struct delivery* lead, uint64_t now) {
+    struct delivery* const followers = batch_separate(lead);
+    lead->origin->flow.overdue -= lead->overdue ? 1 : 0;
+    lead->leads = lead->overdue = false;
+    if (followers != NULL) {
+        delivery_dispatch(core, followers, NULL, now);
+    }
+}
+
+bool delivery_start(ph_core* core, struct delivery* delivery, uint64_t now) {
+    struct sequence* const sequence = delivery->sequence;
+    if (!delivery_enter(core, delivery, now)) {
+        return false;
+    }
+    if (sequence == NULL) {
+        delivery_dispatch(core, delivery, is_for_any(delivery) ? NULL : &delivery->to.id, now);
+    } else {
+        list_append(&sequence->waiting, &delivery->in_sequence);
+        sequence_advance(core, sequence, now);
+    }
+    return true;
+}
+
+/* One message after the other gets into the window, so that other conversations get their turns.
+ * All wait until the first one has found a provider. */
+static bool may_send_next(const struct sequence* sequence) {
+    const struct delivery* const first = first_open(sequence);
+    return first == NULL || ((sequence->held || sequence->basic) && first->state != BACKING_OFF &&
+                             OWNER(sequence->open.previous, struct delivery, in_sequence)->whole &&
+                             list_is_empty(&sequence->parked));
+}
+
+void sequence_advance(ph_core* core, struct sequence* sequence, uint64_t now) {
+    while (!list_is_empty(&sequence->waiting) && may_send_next(sequence)) {
+        struct delivery* const delivery =
+            OWNER(list_take(&sequence->waiting), struct delivery, in_sequence);
+        const struct path* const peer = sequence->held ? path_find(core, &sequence->holder) : NULL;
+        if (peer != NULL) {
+            sequence->basic = peer->basic;
+            sequence->held = !is_for_any(delivery) ||
+                             !(peer->basic || (peer->gone && first_open(sequence) == NULL));
+        }
+        if (is_batch(delivery) &&
+            batch_cut(core, delivery, sequence->held ? &sequence->holder : NULL, now)) {
+            continue;
+        }
+        if (!sequence->basic) {
+            delivery->numbered = true;
+            delivery->turn = sequence->next_turn++;
+            list_append(&sequence->open, &delivery->in_sequence);
+        }
+        delivery_dispatch(core, delivery, sequence->held ? &sequence->holder : NULL, now);
+    }
+}
+
+static void unpark(ph_core* core, struct sequence* sequence) {
+    struct delivery* const first = first_open(sequence);
+    if (first != NULL && is_listed(&first->parked)) {
+        list_prepend(&sequence->parked, &first->parked);
+    }
+    for (int i = 0; i < 2 && !list_is_empty(&sequence->parked); ++i) {
+        struct delivery* const parked =
+            OWNER(list_take(&sequence->parked), struct delivery, parked);
+        if (parked->state == BACKING_OFF) {
+            delivery_resend(core, parked, false);
+        }
+    }
+}
+
+void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived, uint64_t now) {
+    struct sequence* const sequence = delivery->sequence;
+    const bool was_first = first_open(sequence) == delivery;
+    list_remove(&delivery->in_sequence);
+    list_remove(&delivery->parked);
+    delivery->numbered = false;
+    if (!arrived && is_answer(delivery->performative)) {
+        return; /* the parts behind it must not arrive without it */
+    }
+    struct delivery* const first = first_open(sequence);
+    if (was_first && first != NULL && first->state == EARLY) {
+        /* Its report may be lost. Or the receiver must learn that nothing comes before it. */
+        delivery_repeat(core, first, EARLY, !arrived || first->turn != delivery->turn + 1, now);
+    }
+    if (arrived || was_first) {
+        unpark(core, sequence);
+    }
+    sequence_advance(core, sequence, now);
+}
+
+void sequence_detach(ph_core* core, struct delivery* delivery, uint64_t now) {
+    if (delivery->sequence != NULL) {
+        leave_sequence(core, delivery, false, now);
+        --delivery->sequence->users;
+        delivery->sequence = NULL;
+    }
+}
+
+void take_in_hand(ph_core* core, struct delivery* request, uint64_t now) {
+    list_remove(&request->ready);
+    request->state = IN_HAND;
+    request->again_at = NEVER;
+    request->whole = true;
+    request->open |= 1;
+    provider_watch(core, request->path, now);
+    count_unreported(core, request, false);
+    ++core->deliveries.progress;
+    if (request->sequence != NULL) {
+        leave_sequence(core, request, true, now);
+    }
+}

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The timers of deliveries and paths: deadlines, repetitions, and the frames that may leave. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/transport/transport.h"
+
+static const uint64_t kStall = 500 * MS; /* by which a timer is late if the process stood still */
+static const uint64_t kAfterStall = 1000 * MS; /* until silent agents have had their timeouts */
+
+static void expire(ph_core* core, struct delivery* delivery, uint64_t now) {
+    const struct sequence* const sequence = delivery->sequence;
+    const struct delivery* const first = sequence != NULL ? first_open(sequence) : NULL;
+    const struct path* path = delivery->path;
+    if (path == NULL) {
+        path = first != NULL && first->path != NULL ? first->path : delivery->origin;
+    }
+    if (delivery->patience != 0 &&
+        ((first != NULL && first != delivery) || delivery->attempt == 0)) {
+        const uint64_t heard_at = sequence != NULL ? sequence->heard_at : path->heard_at;
+        delivery->deadline = latest(delivery->deadline, heard_at + delivery->patience);
+        if (delivery->deadline > now) {
+            return;
+        }
+    }
+    ph_error error = PH_NO_ANSWER;
+    if (is_undelivered(delivery) && path->code != PH_OK) {
+        error = path->unreachable ? PH_NOT_DELIVERED : path->code;
+    } else if (throttle_explains(core, delivery, path, now)) {
+        error = is_undelivered(delivery) ? PH_RATE_LIMITED : PH_LIMITED_NO_ANSWER;
+    } else if (is_undelivered(delivery) && delivery->has_context) {
+        error = PH_NOT_DELIVERED;
+    }
+    if (delivery->state != IN_HAND && has_reported_fragments(delivery)) {
+        release_fragments(core, delivery, receiver_of(delivery), now);
+    }
+    if (delivery->job != NULL && delivery->patience == 0) {
+        job_cancel(core, delivery->job);
+    }
+    delivery_finish(core, delivery, error, NULL, now);
+}
+
+static void delete_all(struct link* list) {
+    for (struct link* at; (at = list_take(list)) != NULL;) {
+        delivery_delete(OWNER(at, struct delivery, in_core));
+    }
+}
+
+void deliveries_close(ph_core* core) {
+    struct deliveries* const all = &core->deliveries;
+    delete_all(&all->ended);
+    delete_all(&all->failed);
+    paths_close(core);
+    free(all->by_ids.buckets);
+    free(all->by_ticket.buckets);
+    free(all->timers.heap);
+}
+
+static void wake(ph_core* core, struct delivery* delivery, uint64_t now) {
+    if (now >= delivery->deadline) {
+        expire(core, delivery, now);
+    }
+    if (delivery->state == ENDED) {
+        return;
+    }
+    if (now >= delivery->again_at && delivery->state == BACKING_OFF) {
+        delivery_resend(core, delivery, true);
+    } else if (now >= delivery->again_at) {
+        if (delivery->state == REPEATING && !delivery->held && !delivery->follows) {
+            search_note(core, delivery, now);
+        }
+        delivery_repeat(core, delivery, delivery->state, true, now);
+    }
+    if (delivery->repeat == PH_IF_SILENT && is_for_any(delivery) && delivery->path != NULL &&
+        delivery->state != BACKING_OFF && delivery->first_at != 0 &&
+        now >= latest(delivery->held ? delivery->path->heard_at : 0, delivery->first_at) +
+                   IF_SILENT_MS * MS) {
+        search_replacement(core, delivery);
+    }
+    delivery_set_timer(core, delivery, now);
+}
+
+static void serve_path(ph_core* core, struct path* path, uint64_t now) {
+    provider_watch_due(core, path, now);
+    if (path_prepare(core, path, now)) {
+        for (struct sequence* sequence; (sequence = path_send_ready(core, path, now)) != NULL;) {
+            sequence_advance(core, sequence, now);
+        }
+        path_check_timeout(core, path, now);
+    }
+}
+
+bool has_stalled(const ph_core* core, uint64_t now) {
+    return now > later(core->deliveries.due_at, kStall) || now < core->deliveries.stalled_until;
+}
+
+uint64_t deliveries_due(ph_core* core, uint64_t now) {
+    struct deliveries* const all = &core->deliveries;
+    if (now > later(all->due_at, kStall)) {
+        all->stalled_until = now + kAfterStall;
+    }
+    leads_due(core, now);
+    while (true) {
+        struct timer* const timer = timers_take(&all->timers, now);
+        if (timer != NULL && timer->of_path) {
+            path_schedule(core, OWNER(timer, struct path, timer));
+        } else if (timer != NULL) {
+            wake(core, OWNER(timer, struct delivery, timer), now);
+        } else if (!list_is_empty(&all->scheduled)) {
+            serve_path(core, OWNER(list_take(&all->scheduled), struct path, scheduled), now);
+        } else {
+            break;
+        }
+    }
+    delete_all(&all->ended);
+    paths_tidy(core);
+    all->due_at = earlier(timers_first_at(&all->timers), all->leads_look_at);
+    return all->due_at;
+}

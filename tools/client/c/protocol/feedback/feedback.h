@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What the reports of receivers and the errors of routers mean for deliveries. */
+#pragma once
+
+#include "protocol/state/core.h"
+
+/* --- refused_packs.c --- */
+/* `struck`: the places of records, as the router's error has them. */
+void pack_remove_struck(
+    ph_core* core, struct delivery* pack, const uint8_t* struck, size_t bytes, uint64_t now);
+/* The router has not named the records, so each goes alone. */
+void pack_send_singly(ph_core* core,
+                      struct delivery* pack,
+                      const struct frame* error,
+                      uint64_t now);
+/* A router of an earlier release calls a pack malformed, or does not say on which of its messages a
+ * policy acts. Alone, each message gets its own verdict. */
+void batch_unpack(ph_core* core,
+                  struct delivery* delivery,
+                  const struct frame* error,
+                  uint64_t now);
+
+/* --- verdicts.c --- */
+/* Takes a router's error. False: it is no verdict, and is handled like any other. */
+bool verdicts_error(ph_core* core,
+                    struct delivery* delivery,
+                    const struct frame* error,
+                    uint64_t now);
+
+/* --- reports.c --- */
+void reports_frame(ph_core* core, const struct frame* frame, struct path* peer, uint64_t now);
+/* False: the frame is from a process that has been replaced. */
+bool is_current(ph_core* core, struct path* peer, uint32_t incarnation, uint64_t now);
+/* An answer, or a part of it if that is NULL, tells as much as a report. */
+void reports_answered(
+    ph_core* core, struct delivery* request, struct path* peer, ph_message* answer, uint64_t now);
+
+/* --- router_errors.c --- */
+void errors_frame(ph_core* core, const struct frame* frame, uint64_t now);

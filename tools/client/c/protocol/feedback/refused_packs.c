@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Takes an acknowledged pack apart when a router refuses it, or some of its records. */
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/feedback/feedback.h"
+#include "protocol/transport/transport.h"
+
+static const uint64_t kAloneAtOldRouter = 60000 * MS;
+
+enum { OWN_IDS = 0x8000 }; /* in the length of a record */
+
+enum { ALONE = 0x8000 }; /* in the place of a struck record: it is not dropped, but redirected */
+
+enum fate { KEPT, DROPPED, REDIRECTED };
+
+static size_t head_bytes(const uint8_t* record) {
+    return (read16(record) & OWN_IDS) != 0 ? RECORD_HEAD : 2;
+}
+
+static size_t record_bytes(const uint8_t* record) {
+    return head_bytes(record) + (read16(record) & (OWN_IDS - 1));
+}
+
+/* Lists the record's message by its link `picked`. It has a new message id, so that no late error
+ * for the pack is taken for its own. */
+static void add_single(ph_core* core,
+                       const struct delivery* pack,
+                       const uint8_t* record,
+                       struct sequence* sequence,
+                       struct link* list) {
+    const size_t head = head_bytes(record);
+    struct delivery* const single =
+        delivery_new(FOR_PROGRAM, &pack->to, record + head, record_bytes(record) - head, NULL);
+    if (single != NULL) {
+        single->conversation = head == RECORD_HEAD ? read64(record + 3) : pack->conversation;
+        single->number = next_ticket(core);
+        single->once = pack->once;
+        single->repeat = pack->repeat;
+        single->patience = pack->patience;
+        single->deadline = pack->deadline;
+        single->doubt = !is_undelivered(pack);
+        single->sequence = sequence;
+    }
+    if (single != NULL && delivery_enter(core, single, core->now)) {
+        list_append(list, &single->picked);
+    } else if (!pack->once) {
+        deliveries_lost(core, 1, PH_NO_MEMORY);
+    }
+}
+
+static enum fate fate_of(unsigned place, const uint8_t* struck, size_t bytes) {
+    for (size_t at = 0; at + 2 <= bytes; at += 2) {
+        if ((read16(struck + at) & (ALONE - 1U)) == place) {
+            return (read16(struck + at) & ALONE) != 0 ? REDIRECTED : DROPPED;
+        }
+    }
+    return KEPT;
+}
+
+/* The pack keeps its number in the order, so the receiver takes only one of its forms. It loses its
+ * filler, on which a policy may act as well. */
+void pack_remove_struck(
+    ph_core* core, struct delivery* pack, const uint8_t* struck, size_t bytes, uint64_t now) {
+    struct link dropped, redirected;
+    list_clear(&dropped);
+    list_clear(&redirected);
+    const ph_id holder = pack->path->id;
+    const bool held = pack->held;
+    size_t at = 0, end = 0;
+    unsigned kept = 0;
+    for (unsigned place = 0; place < pack->records; ++place) {
+        const size_t size = record_bytes(pack->data + at);
+        const enum fate fate = fate_of(place, struck, bytes);
+        if (fate == KEPT) {
+            memmove(pack->data + end, pack->data + at, size);
+            end += size;
+            ++kept;
+        } else {
+            add_single(core, pack, pack->data + at, NULL, fate == DROPPED ? &dropped : &redirected);
+        }
+        at += size;
+    }
+    if (kept == 0) {
+        pack->once = true; /* so that its end counts as no loss */
+        delivery_finish(core, pack, PH_UNAUTHORISED, NULL, now);
+    } else if (end != pack->bytes) {
+        delivery_resend(core, pack, true);
+        delivery_rewrite(core, pack, end, kept);
+    }
+    for (struct link* link; (link = list_take(&dropped)) != NULL;) {
+        delivery_fail(core, OWNER(link, struct delivery, picked), PH_UNAUTHORISED, now);
+    }
+    for (struct link* link; (link = list_take(&redirected)) != NULL;) {
+        delivery_dispatch(core, OWNER(link, struct delivery, picked), held ? &holder : NULL, now);
+    }
+}
+
+/* The packs that wait for this provider's window would all be refused, too. */
+static void send_unsent_singly(ph_core* core,
+                               struct path* peer,
+                               struct path* origin,
+                               uint64_t now) {
+    struct link unsent;
+    list_clear(&unsent);
+    for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
+        struct delivery* const each = OWNER(at, struct delivery, in_path);
+        if (is_batch(each) && each->origin == origin && each->sequence == NULL &&
+            each->attempt == 0) {
+            list_append(&unsent, &each->picked);
+        }
+    }
+    for (struct link* at; (at = list_take(&unsent)) != NULL;) {
+        batch_send_singly(core, OWNER(at, struct delivery, picked), NULL, now);
+    }
+}
+
+void batch_unpack(ph_core* core,
+                  struct delivery* delivery,
+                  const struct frame* error,
+                  uint64_t now) {
+    const bool unknown = error->performative == MALFORMED;
+    struct path *const peer = delivery->path, *const origin = delivery->origin;
+    const bool is_first = now >= origin->flow.alone_until;
+    pause_packs(origin, unknown ? kAloneAtOldRouter : ALONE_MS * MS, now);
+    if (unknown && !peer->flow.has_packs) {
+        delivery->open = 0; /* no copy has passed that router */
+    }
+    if (delivery->sequence != NULL) { /* the messages need numbers of their own, so a new run */
+        struct link picked;
+        list_clear(&picked);
+        const struct link* const open = &delivery->sequence->open;
+        for (struct link* at = open->next; at != open; at = at->next) {
+            list_append(&picked, &OWNER(at, struct delivery, in_sequence)->picked);
+        }
+        deliveries_move(core, &picked, peer, error->performative, true, now);
+    } else {
+        batch_send_singly(core, delivery, may_have_arrived(delivery) ? &peer->id : NULL, now);
+    }
+    if (is_first) {
+        send_unsent_singly(core, peer, origin, now);
+    }
+}
+
+/* The messages need numbers of their own, and so a new run. That begins when the messages before
+ * them have arrived. */
+void pack_send_singly(ph_core* core,
+                      struct delivery* pack,
+                      const struct frame* error,
+                      uint64_t now) {
+    struct sequence* const sequence = pack->sequence;
+    struct path* const peer = pack->path;
+    if (pack->numbered && first_open(sequence) != pack) {
+        delivery_back_off(core, pack, BACKING_OFF, now);
+        return;
+    }
+    const struct link* const end = pack->numbered ? &sequence->open : NULL;
+    struct link* const behind = pack->numbered ? pack->in_sequence.next : NULL;
+    for (struct link* at = behind; at != end && !may_have_arrived(pack); at = at->next) {
+        OWNER(at, struct delivery, in_sequence)->open = 0; /* it has waited for the pack */
+    }
+    if (pack->batched || sequence == NULL) {
+        batch_unpack(core, pack, error, now);
+        return;
+    }
+    struct link picked;
+    list_clear(&picked);
+    const uint8_t* record = pack->data;
+    for (unsigned place = 0; place < pack->records; ++place, record += record_bytes(record)) {
+        add_single(core, pack, record, sequence, &picked);
+    }
+    for (struct link* at = behind; at != end; at = at->next) {
+        list_append(&picked, &OWNER(at, struct delivery, in_sequence)->picked);
+    }
+    list_remove(&pack->in_sequence);
+    list_remove(&pack->parked);
+    --sequence->users;
+    pack->sequence = NULL;
+    delivery_finish(core, pack, PH_OK, NULL, now);
+    deliveries_move(core, &picked, peer, PH_UNAUTHORISED, true, now);
+}

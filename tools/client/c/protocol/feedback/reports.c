@@ -1,0 +1,394 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What the reports of receivers mean for the messages on their way. */
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/feedback/feedback.h"
+#include "protocol/transport/transport.h"
+
+struct report {
+    struct path* peer;
+    unsigned state, attempt;
+    uint64_t delay; /* NEVER: not known */
+    const uint8_t* details;
+    size_t bytes;
+};
+
+/* A policy may have redirected a message, so any provider can have taken it. */
+static struct delivery* find(ph_core* core,
+                             const uint8_t* ids,
+                             const struct path* peer,
+                             bool taken) {
+    struct delivery* at = NULL;
+    while ((at = delivery_find(core, read64(ids), read64(ids + 8), at)) != NULL) {
+        if (at->state != WAITING &&
+            (at->path == peer || at->follows || (is_for_any(at) && (taken || !at->held)))) {
+            break;
+        }
+    }
+    return at;
+}
+
+static void pick_open(struct link* picked, const struct sequence* sequence) {
+    for (struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
+        list_append(picked, &OWNER(at, struct delivery, in_sequence)->picked);
+    }
+}
+
+bool is_current(ph_core* core, struct path* peer, uint32_t incarnation, uint64_t now) {
+    if (incarnation == peer->incarnation) {
+        return incarnation != 0;
+    }
+    if (incarnation == peer->previous_incarnation || incarnation == 0) {
+        return false;
+    }
+    peer->previous_incarnation = peer->incarnation;
+    peer->incarnation = incarnation;
+    if (peer->previous_incarnation == 0) {
+        return true;
+    }
+    struct link in_hand, open;
+    list_clear(&in_hand);
+    list_clear(&open);
+    for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
+        struct delivery* const delivery = OWNER(at, struct delivery, in_path);
+        const struct sequence* const sequence = delivery->sequence;
+        delivery->doubt |= may_have_arrived(delivery);
+        if (delivery->state == IN_HAND) {
+            list_append(&in_hand, &delivery->picked);
+        }
+        if ((delivery->state == IN_HAND || delivery->state == EARLY) && sequence != NULL &&
+            sequence->held && same_id(&sequence->holder, &peer->id) &&
+            first_open(sequence) != NULL && !is_listed(&first_open(sequence)->picked)) {
+            pick_open(&open, sequence);
+        }
+    }
+    for (struct link* at; (at = list_take(&open)) != NULL;) {
+        list_append(&in_hand, at);
+    }
+    deliveries_move(core, &in_hand, peer, PH_UNKNOWN_AGENT, true, now);
+    return true;
+}
+
+static void heard(ph_core* core, struct delivery* delivery, bool progress, uint64_t now) {
+    struct path* const path = delivery->path;
+    struct delivery* const retried = path->retried;
+    path->heard_at = now;
+    path->code = PH_OK;
+    if (retried != NULL) {
+        path->retried = NULL;
+        path_schedule(core, path);
+        if (retried != delivery) {
+            delivery_resend(core, retried, true);
+        }
+    }
+    if (progress && delivery->patience != 0) {
+        delivery->deadline = now + delivery->patience;
+    }
+    if (progress && delivery->sequence != NULL) {
+        delivery->sequence->heard_at = now;
+    }
+}
+
+static void conclude(ph_core* core, struct delivery* delivery, uint64_t now) {
+    if (delivery->state == WAITING || delivery->state >= IN_HAND) {
+        return;
+    }
+    if (delivery->role == A_REQUEST) {
+        take_in_hand(core, delivery, now);
+    } else {
+        delivery_finish(core, delivery, PH_OK, NULL, now);
+    }
+}
+
+static void taken(ph_core* core, struct delivery* delivery, const struct report* r, uint64_t now) {
+    if (delivery->in_flight != 0) {
+        fragments_arrived(core, delivery, NULL, r->attempt, r->delay, now);
+    } else if (r->peer->basic && delivery->state == REPEATING) {
+        count_loss(delivery);
+    }
+    if (delivery->follows && delivery->has_left && !same_id(&delivery->left, &r->peer->id)) {
+        release_fragments(core, delivery, &delivery->left, now);
+        delivery->has_left = false;
+    }
+    delivery_bind(core, delivery, r->peer, now);
+    const struct sequence* const sequence = delivery->sequence;
+    if (sequence != NULL && r->bytes == RUN_BYTES && sequence->held &&
+        same_id(&sequence->holder, &r->peer->id) && read32(r->details) == sequence->run) {
+        struct delivery* first;
+        while ((first = first_open(sequence)) != NULL && first->state != WAITING &&
+               precedes(first->turn, read32(r->details + 4))) {
+            fragments_arrived(core, first, NULL, 1, r->delay, now);
+            conclude(core, first, now);
+        }
+    }
+    conclude(core, delivery, now);
+}
+
+void reports_answered(
+    ph_core* core, struct delivery* request, struct path* peer, ph_message* answer, uint64_t now) {
+    if (request->state != WAITING) {
+        request->path->trip.basic = peer->basic;
+        heard(core, request, true, now);
+        fragments_arrived(core, request, NULL, 1, NEVER, now);
+        if (request->sequence != NULL || answer == NULL) {
+            delivery_bind(core, request, peer, now);
+        }
+    }
+    if (answer == NULL) {
+        conclude(core, request, now);
+    } else {
+        delivery_finish(core, request, PH_OK, answer, now);
+    }
+}
+
+static void held(ph_core* core, struct delivery* delivery, const struct report* r, uint64_t now) {
+    if (!delivery->numbered) {
+        return;
+    }
+    fragments_arrived(core, delivery, NULL, r->attempt, r->delay, now);
+    delivery_bind(core, delivery, r->peer, now);
+    delivery->whole = true;
+    delivery->open |= 1;
+    if (first_open(delivery->sequence) == delivery) {
+        delivery_back_off(core, delivery, EARLY, now);
+    } else {
+        flight_discard(core, delivery);
+        delivery->state = EARLY;
+        delivery->again_at = NEVER;
+    }
+    sequence_advance(core, delivery->sequence, now);
+}
+
+/* False: a report of fragments is from the receiver that had them before a redirect. */
+static bool is_taker(struct delivery* delivery, const struct path* peer, unsigned attempt) {
+    if (!delivery->follows) {
+        return true;
+    }
+    if (attempt != 0 && (delivery->open >> attempt & 1) == 0) {
+        delivery->left = delivery->has_left ? delivery->left : peer->id;
+        delivery->has_left = true;
+        return false;
+    }
+    if (attempt != 0 || !delivery->has_left || !same_id(&delivery->left, &peer->id)) {
+        delivery->taker = peer->id;
+        delivery->has_taker = true;
+    }
+    return !delivery->has_taker || same_id(&delivery->taker, &peer->id);
+}
+
+static void partial(ph_core* core,
+                    struct delivery* delivery,
+                    const struct report* r,
+                    const struct received* has,
+                    uint64_t now) {
+    if (fragments_arrived(core, delivery, has, r->attempt, r->delay, now)) {
+        ++core->deliveries.progress;
+    }
+    if (!delivery->follows) {
+        delivery_bind(core, delivery, r->peer, now);
+    }
+    if (delivery->sequence != NULL) {
+        sequence_advance(core, delivery->sequence, now);
+    }
+}
+
+/* Sends more fragments. If nothing else is left to do, the receiver has lost some. */
+static void send_more(ph_core* core,
+                      struct delivery* delivery,
+                      unsigned limit,
+                      const struct received* has) {
+    delivery->limit = (unsigned)latest(delivery->limit, earlier(limit, delivery->count));
+    if (delivery->grounded || (delivery->in_flight == 0 && list_is_empty(&delivery->lost) &&
+                               !delivery->again && delivery->sent >= delivery->limit)) {
+        delivery->grounded = false;
+        delivery->again = !is_received(has, 0) && delivery->fragments->path == NULL;
+        delivery->settled = 0;
+        for (unsigned i = 1; i < delivery->sent; ++i) {
+            if (!is_received(has, i) && delivery->fragments[i].path == NULL) {
+                delivery->arrived[i / 8] &= (uint8_t) ~(1U << i % 8);
+                list_append(&delivery->lost, &delivery->fragments[i].link);
+            }
+        }
+    }
+    delivery->wait = 0;
+    delivery_enqueue(core, delivery, false);
+}
+
+static void not_seen(ph_core* core,
+                     struct delivery* delivery,
+                     const struct report* r,
+                     uint64_t now) {
+    if (delivery->follows) {
+        delivery_repeat(core, delivery, REPEATING, false, now);
+    } else if (!delivery->held && may_have_arrived(delivery)) {
+        if (delivery->search == NULL && delivery->repeat != PH_NEVER && !is_probe(delivery)) {
+            count_loss(delivery);
+            delivery_repeat(core, delivery, REPEATING, false, now);
+            search_start(core, delivery, &r->peer->id, read32(r->details) * MS, now);
+        }
+    } else if (delivery->repeat == PH_NEVER && delivery->doubt) {
+        delivery_fail(core, delivery, PH_UNKNOWN_AGENT, now);
+    } else {
+        delivery_bind(core, delivery, r->peer, now);
+        delivery->open = 0;
+        delivery_resend(core, delivery, true);
+    }
+}
+
+/* The provider has not begun this one or those behind it, and never will. */
+static void leave(ph_core* core, struct delivery* delivery, ph_error code, uint64_t now) {
+    struct link picked;
+    list_clear(&picked);
+    if (delivery->numbered) {
+        pick_open(&picked, delivery->sequence);
+    } else {
+        list_append(&picked, &delivery->picked);
+    }
+    for (struct link* at = picked.next; at != &picked; at = at->next) {
+        struct delivery* const each = OWNER(at, struct delivery, picked);
+        each->doubt |= may_have_arrived(each);
+        each->open = 0;
+    }
+    deliveries_move(core, &picked, delivery->path, code, false, now);
+}
+
+static void refused(ph_core* core, struct delivery* delivery, ph_error code, uint64_t now) {
+    const bool chosen = is_for_any(delivery) && !delivery->follows; /* another one may take it */
+    const bool is_next = !delivery->numbered || first_open(delivery->sequence) == delivery;
+    if (code == PH_UNKNOWN_CAPABILITY && !delivery->held && !delivery->named) {
+        delivery->path->named = true;
+        delivery_resend(core, delivery, true);
+    } else if (code != OVERLOADED && code != DRAINING &&
+               !(code == PH_UNKNOWN_CAPABILITY && chosen)) {
+        delivery_finish(core, delivery, code, NULL, now);
+    } else if (chosen && delivery->held &&
+               (code != OVERLOADED ? is_next
+                                   : delivery->sequence == NULL && !may_have_arrived(delivery) &&
+                                         !delivery->careful)) {
+        leave(core, delivery, code, now);
+    } else if (delivery->state != BACKING_OFF) {
+        if (delivery->held && !delivery->follows) {
+            count_loss(delivery);
+        }
+        if (is_next) {
+            delivery_back_off(core, delivery, BACKING_OFF, now);
+        } else {
+            flight_discard(core, delivery);
+            delivery->state = BACKING_OFF;
+            delivery->again_at = NEVER;
+            list_append(&delivery->sequence->parked, &delivery->parked);
+        }
+    }
+}
+
+static void other(ph_core* core, struct delivery* delivery, const struct report* r, uint64_t now) {
+    if (r->state == HELD) {
+        held(core, delivery, r, now);
+    } else if (r->state == PARTIAL && r->bytes >= 4) {
+        const struct received has = {read16(r->details + 2), r->details + 4, r->bytes - 4};
+        /* Without a provider, only the fate of the first frame tells where the rest may go. */
+        if (read16(r->details) == delivery->count && is_taker(delivery, r->peer, r->attempt) &&
+            (delivery->held || is_received(&has, 0) || !delivery->grounded)) {
+            if (delivery->whole && delivery->sent < delivery->count && delivery->path == r->peer) {
+                /* It has begun the new division, so it has not completed the one before. */
+                delivery->whole = delivery->resent = false;
+                delivery->first_at = now;
+            }
+            partial(core, delivery, r, &has, now);
+            send_more(core, delivery, has.received + fragments_ahead(delivery), &has);
+        }
+    } else if (r->state == READY) {
+        if (delivery->numbered && first_open(delivery->sequence)->state == BACKING_OFF) {
+            delivery_resend(core, first_open(delivery->sequence), true);
+        }
+    } else if ((r->state == REFUSED || r->state == NOT_SEEN) && r->bytes != 0 &&
+               (r->attempt != 0 ? close_attempt(delivery, r->attempt) : r->state == REFUSED)) {
+        if (r->attempt == delivery->attempt) {
+            fragments_arrived(
+                core, delivery, &(struct received){.received = 1}, r->attempt, r->delay, now);
+        }
+        if (r->state == REFUSED && r->details[0] != 0) {
+            refused(core, delivery, r->details[0] < PH_NO_ANSWER ? r->details[0] : MALFORMED, now);
+        } else if (r->state == NOT_SEEN && r->bytes == 4) {
+            not_seen(core, delivery, r, now);
+        }
+    }
+}
+
+/* One report of a client without the flag EXTENDED. */
+static void basic(ph_core* core, struct path* peer, const uint8_t* report, uint64_t now) {
+    struct delivery* const delivery = find(core, report, peer, false);
+    if (delivery == NULL) {
+        size_reported(core, report, peer, now);
+        return;
+    }
+    const struct report r = {.peer = peer, .attempt = 1, .delay = NEVER};
+    const struct received has = {.received = read16(report + 16)};
+    heard(core, delivery, true, now);
+    if (delivery->state == IN_HAND) {
+        return;
+    }
+    if (report[20] != 0) {
+        close_attempt(delivery, 0);
+        refused(core, delivery, report[20] < PH_NO_ANSWER ? report[20] : MALFORMED, now);
+        return;
+    }
+    if (has.received >= delivery->count) {
+        taken(core, delivery, &r, now);
+        return;
+    }
+    if (!is_taker(delivery, peer, 0)) {
+        return;
+    }
+    partial(core, delivery, &r, &has, now);
+    for (unsigned gap = 0; gap < report[21]; ++gap) {
+        const unsigned first = read16(report + REPORT_BYTES + 4 * gap);
+        const unsigned end = first + read16(report + REPORT_BYTES + 4 * gap + 2);
+        for (unsigned i = first; i < end && i < delivery->sent; ++i) {
+            /* Such a receiver also asks for fragments that are still on their way. */
+            struct fragment* const fragment = &delivery->fragments[i];
+            if (fragment->path != NULL && (double)(now - fragment->at) >= peer->trip.smoothed) {
+                fragment_lost(core, fragment, now);
+            }
+            fill_gap(core, delivery, i, now);
+        }
+    }
+    send_more(core, delivery, read16(report + 18), &has);
+}
+
+static void extended(ph_core* core, struct path* peer, const uint8_t* report, uint64_t now) {
+    const struct report r = {peer,
+                             report[16],
+                             report[17] & ATTEMPT_MAX,
+                             (uint64_t)read16(report + 18) * DELAY_UNIT,
+                             report + REPORT_BYTES,
+                             read16(report + 20)};
+    struct delivery* const delivery = find(core, report, peer, r.state == TAKEN);
+    if (delivery == NULL) {
+        size_reported(core, report, peer, now);
+        return;
+    }
+    heard(core, delivery, r.state != NOT_SEEN, now);
+    if (r.state == TAKEN) {
+        taken(core, delivery, &r, now);
+    } else if (delivery->state != IN_HAND) {
+        other(core, delivery, &r, now);
+    }
+}
+
+void reports_frame(ph_core* core, const struct frame* frame, struct path* peer, uint64_t now) {
+    const bool is_extended = (frame->flags & EXTENDED) != 0;
+    peer->heard_at = now;
+    if (is_extended && !is_current(core, peer, (uint32_t)frame->conversation, now)) {
+        return;
+    }
+    if (is_extended && (frame->flags & PACKED) != 0) {
+        peer->flow.packs_of = peer->incarnation;
+    }
+    for (size_t at = 0; at + REPORT_BYTES <= frame->bytes;) {
+        const uint8_t* const report = frame->data + at;
+        at += REPORT_BYTES + (is_extended ? read16(report + 20) : 4 * (size_t)report[21]);
+        if (at <= frame->bytes) {
+            (is_extended ? extended : basic)(core, peer, report, now);
+        }
+    }
+}

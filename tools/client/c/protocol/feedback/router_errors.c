@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What the errors of routers mean for the messages on their way. */
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/feedback/feedback.h"
+#include "protocol/registration/registration.h"
+#include "protocol/transport/transport.h"
+
+static const uint64_t kGrace = 150 * MS; /* for the news of a registration to reach all routers */
+/* The request of a new process may be faster than that news. */
+static const uint64_t kAnswerGrace = 1000 * MS;
+static const uint64_t kStale = 200 * MS; /* errors may come so late after their frames */
+
+enum { SILENT_TIMEOUTS = 2 }; /* an agent that deregisters reports until then */
+
+static bool has_uncertain(const struct sequence* sequence) {
+    for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
+        if (may_have_arrived(OWNER(at, struct delivery, in_sequence))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code, uint64_t now) {
+    while (!list_is_empty(&sequence->waiting)) {
+        delivery_fail(
+            core, OWNER(sequence->waiting.previous, struct delivery, in_sequence), code, now);
+    }
+}
+
+/* The destination does not exist. Not `sure`: it may only have lost its lease, or the router says
+ * the same of one that it cannot reach. */
+static void destination_missing(
+    ph_core* core, struct path* path, ph_error code, bool sure, uint64_t now) {
+    struct link failed, moved;
+    list_clear(&failed);
+    list_clear(&moved);
+    path->gone = sure;
+    const bool keeps_answers = !core->closing && now < path->denied_at + kAnswerGrace;
+    for (struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
+        struct delivery* const delivery = OWNER(at, struct delivery, in_path);
+        if (keeps_answers && (delivery->role == AN_ANSWER || delivery->role == A_PART)) {
+            continue;
+        }
+        const bool uncertain = may_have_arrived(delivery) && !is_probe(delivery);
+        const bool chosen = delivery->held && is_for_any(delivery);
+        const bool answers =
+            delivery->role >= AN_ANSWER && (path->lapsed || delivery->role != QUESTION);
+        if (!chosen && delivery->state == SENDING && delivery->open != 0 &&
+            now < delivery->first_at + path_timeout(core, path)) {
+            continue; /* its own error will tell that it was not delivered */
+        }
+        if (!delivery->held && uncertain) {
+            if (delivery->search == NULL && delivery->repeat != PH_NEVER) {
+                search_start(core, delivery, NULL, 0, now);
+            }
+        } else if (sure || !delivery->held || !(uncertain || (answers && !core->closing))) {
+            /* A sequence moves as a whole. */
+            if (!chosen) {
+                list_prepend(&failed, &delivery->picked);
+            } else if (sure || delivery->sequence == NULL || !has_uncertain(delivery->sequence)) {
+                list_append(&moved, &delivery->picked);
+            }
+        }
+    }
+    deliveries_move(core, &moved, path, code, false, now);
+    for (struct link* at; (at = list_take(&failed)) != NULL;) {
+        struct delivery* const delivery = OWNER(at, struct delivery, picked);
+        if (delivery->sequence != NULL) {
+            fail_waiting(core, delivery->sequence, code, now);
+        }
+        delivery_fail(core, delivery, code, now);
+    }
+}
+
+/* A sender that has stood still cannot tell. It assumes so if a second provider could otherwise get
+ * a message. */
+static bool was_silent(const ph_core* core, const struct path* path, uint64_t now) {
+    bool silent = path->timeouts >= SILENT_TIMEOUTS;
+    for (const struct link* at = path->deliveries.next;
+         !silent && at != &path->deliveries && has_stalled(core, now);
+         at = at->next) {
+        const struct delivery* const each = OWNER(at, struct delivery, in_path);
+        silent = each->role == QUESTION ||
+                 (is_for_any(each) && may_have_arrived(each) && is_repeatable(each));
+    }
+    return silent;
+}
+
+/* The router does not find the destination. One message tries again for all. */
+static void absent(ph_core* core,
+                   struct delivery* delivery,
+                   const struct frame* frame,
+                   uint64_t now) {
+    struct path* const path = delivery->path;
+    const ph_error code = frame->performative;
+    const bool extended = (frame->flags & EXTENDED) != 0;
+    if (code == PH_UNKNOWN_CAPABILITY && !delivery->held && !delivery->named) {
+        path->named = true;
+        delivery_resend(core, delivery, true);
+        return;
+    }
+    if (path->retried == NULL) {
+        path->retried = delivery;
+        path->denied_at = NEVER;
+        path->retry_wait = 0;
+    }
+    if (path->retried == delivery) {
+        delivery->wait = path->retry_wait;
+        delivery_back_off(core, delivery, REPEATING, now);
+        path->retry_wait = delivery->wait;
+    } else if (delivery->state != EARLY) {
+        delivery_resend(core, delivery, true);
+    }
+    if (path->code == PH_OK) {
+        path->lapsed = delivery->held && was_silent(core, path, now);
+    }
+    path->code = code;
+    path->unreachable = (frame->flags & UNREACHABLE) != 0;
+    if ((frame->flags & (UNREACHABLE | UNSETTLED)) != 0 || (!extended && is_unsettled(core, now))) {
+        path->denied_at = NEVER;
+        return;
+    }
+    path->denied_at = earlier(path->denied_at, now);
+    const bool stopped = code == PH_NO_PROVIDER && delivery->held;
+    if (stopped || (!extended && delivery->count == 1) ||
+        (path->retried == delivery &&
+         delivery->again_at + core->registration.pace.round_trip > path->denied_at + kGrace)) {
+        destination_missing(core, path, code, stopped || (extended && !path->lapsed), now);
+    }
+}
+
+static void too_large(ph_core* core, struct delivery* delivery, unsigned limit, uint64_t now) {
+    struct path* const path = delivery->path;
+    size_lower(core, path, limit, now);
+    const bool fits = delivery->fragment_bytes != 0 &&
+                      delivery->fragment_bytes <= fragment_bytes_of(core, delivery);
+    if (fits && now <= delivery->divided_at + kStale) {
+        if (delivery->state != BACKING_OFF) {
+            delivery_back_off(core, delivery, BACKING_OFF, now);
+        }
+    } else if (fits && size_of(core, path) <= DATAGRAM_MIN) {
+        delivery_fail(core, delivery, PH_TOO_LARGE, now);
+    } else {
+        if (fits) { /* the router has not told the limit, or does not know it */
+            size_lower(core, path, size_of(core, path) > DATAGRAM_SMALL ? DATAGRAM_SMALL : 0, now);
+        }
+        delivery_resend(core, delivery, true);
+        delivery_divide(core, delivery, now);
+    }
+}
+
+void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
+    if (frame->performative == RATE_LIMITED) {
+        throttle_pause(core, frame, now);
+    }
+    struct delivery* const delivery = delivery_find(core, frame->conversation, frame->number, NULL);
+    if (delivery == NULL && frame->performative == PH_TOO_LARGE) {
+        size_refused(core, frame, error_limit(frame), now);
+    }
+    /* An error does not name the destination, so it could be about any with these ids. */
+    if (delivery == NULL || delivery->state == WAITING || delivery->state == IN_HAND ||
+        delivery_find(core, frame->conversation, frame->number, delivery) != NULL) {
+        return;
+    }
+    const unsigned attempt = attempt_of(frame);
+    const ph_error code = frame->performative;
+    if (code != PH_OK && verdicts_error(core, delivery, frame, now)) {
+        return;
+    }
+    if (delivery->batched && code == MALFORMED) {
+        if (is_batch(delivery)) { /* else it is about the pack in which it was */
+            close_attempt(delivery, attempt);
+            batch_unpack(core, delivery, frame, now);
+        }
+        return;
+    }
+    /* Without an attempt, it may be about a later fragment that was sent again. */
+    if (code == PH_OK ||
+        ((attempt != 0 || !delivery->resent) && !close_attempt(delivery, attempt))) {
+        return;
+    }
+    if (attempt == 0 && delivery->resent && !delivery->held && (frame->flags & EXTENDED) != 0) {
+        return; /* about a fragment to a provider that it has left */
+    }
+    if (code <= PH_NO_PROVIDER) {
+        absent(core, delivery, frame, now);
+    } else if (code == PH_TOO_LARGE) {
+        too_large(core, delivery, error_limit(frame), now);
+    } else if (!is_transient(code)) {
+        delivery_fail(core, delivery, code < PH_NO_ANSWER ? code : MALFORMED, now);
+    } else if (delivery->state == SENDING) {
+        if (code == OVERLOADED || code == RATE_LIMITED) {
+            count_loss(delivery);
+        }
+        if (code == RATE_LIMITED) {
+            throttle_retry(core, delivery, now);
+        } else {
+            delivery_back_off(core, delivery, BACKING_OFF, now);
+        }
+    }
+}

@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What a sender does when a router drops or redirects one message, or must search it again. */
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/feedback/feedback.h"
+#include "protocol/transport/transport.h"
+
+enum { FRAGMENT_BYTES_MIN = 64 }; /* a report about such fragments still fits one of them */
+
+/* The pauses up to this one last as long as the news of a registration. */
+static const uint64_t kAbsentWait = 80 * MS;
+static const uint64_t kCopy = 3000 * MS; /* of silence, for the copy of a redirected answer */
+
+/* False: the error is an old one, or about another message that had these ids. */
+static bool close_copy(struct delivery* delivery, const struct frame* error) {
+    if (attempt_of(error) != 0) {
+        return close_attempt(delivery, attempt_of(error));
+    }
+    return delivery->count > 1 ||
+           (delivery->path->basic && (delivery->flags & PACKED) == 0 && close_attempt(delivery, 0));
+}
+
+/* Later copies get the same verdict. So have earlier ones that came while the router's policies
+ * were standing. */
+static void close_other_copies(const ph_core* core,
+                               struct delivery* delivery,
+                               const struct frame* error,
+                               uint64_t now) {
+    for (unsigned attempt = attempt_of(error); attempt != 0 && attempt != delivery->attempt;) {
+        attempt = attempt < ATTEMPT_MAX ? attempt + 1 : 2;
+        close_attempt(delivery, attempt);
+    }
+    uint64_t standing = 0;
+    const bool only_copy = attempt_of(error) == 0 && delivery->count > 1 && !delivery->resent &&
+                           !delivery->path->basic;
+    const bool all_judged =
+        time_in(error, TLV_STANDING, &standing) &&
+        delivery->first_at > latest(now - earlier(now, standing), core->registration.joined_at);
+    if (delivery->state != EARLY && (attempt_of(error) == 1 || only_copy || all_judged)) {
+        delivery->open = 0;
+    }
+}
+
+/* The caller gets a failure with the answer's ids, so a copy follows the redirect. */
+static void divert_answer(ph_core* core, const struct delivery* answer, uint64_t now) {
+    struct delivery* const copy = delivery_new(
+        FOR_PROGRAM, &answer->to, answer->data, answer->bytes + answer->header_bytes, NULL);
+    if (copy != NULL) {
+        copy->bytes = answer->bytes;
+        copy->header_bytes = answer->header_bytes;
+        copy->conversation = answer->conversation;
+        copy->number = next_ticket(core);
+        copy->performative = answer->performative;
+        copy->once = true;
+        copy->patience = kCopy;
+        copy->deadline = now + kCopy;
+        delivery_start(core, copy, now);
+    }
+}
+
+/* Sends the message again from its start, outside of its conversation's order. */
+static void follow(ph_core* core, struct delivery* delivery, uint64_t now) {
+    if (delivery->search != NULL) {
+        search_end(core, delivery->search);
+    }
+    sequence_detach(core, delivery, now);
+    batch_dismiss_lead(core, delivery, now);
+    delivery->doubt |= may_have_arrived(delivery);
+    delivery_resend(core, delivery, true);
+    if (delivery->count > 1 && !delivery_divide(core, delivery, now)) {
+        return; /* the router refuses the next copy too */
+    }
+    delivery->limit = (unsigned)earlier(delivery->limit, FIRST_FRAGMENTS);
+    delivery->open = delivery->sent = 0;
+    delivery->whole = delivery->grounded = delivery->has_taker = false;
+    delivery->follows = true;
+    delivery->wait = 0;
+    delivery->has_left = delivery->held;
+    delivery->left = delivery->path->id;
+}
+
+static void obey_policy(ph_core* core,
+                        struct delivery* delivery,
+                        const struct frame* error,
+                        uint64_t now) {
+    ph_error code = error->performative < PH_NO_ANSWER ? error->performative : MALFORMED;
+    if ((delivery->flags & PACKED) != 0 && (code == PH_UNAUTHORISED || code == REDIRECT)) {
+        size_t bytes = 0;
+        const uint8_t* const struck = tlv_find(error->data, error->bytes, TLV_STRUCK, &bytes);
+        if (struck == NULL) {
+            pack_send_singly(core, delivery, error, now);
+        } else {
+            pack_remove_struck(core, delivery, struck, bytes, now);
+        }
+        return;
+    }
+    if (code == REDIRECT && (delivery->role == AN_ANSWER || delivery->role == A_PART)) {
+        divert_answer(core, delivery, now);
+        code = PH_UNAUTHORISED;
+    }
+    if (code == REDIRECT) {
+        follow(core, delivery, now);
+        return;
+    }
+    if (attempt_of(error) == 0 || has_reported_fragments(delivery)) { /* so some have passed */
+        release_fragments(core, delivery, delivery->held ? &delivery->path->id : NULL, now);
+    }
+    delivery_fail(core, delivery, code, now);
+}
+
+/* Only the first fragment leaves until a report comes. Meanwhile the errors for other fragments are
+ * about the division before. */
+static void begin_again(ph_core* core,
+                        struct delivery* delivery,
+                        const struct frame* error,
+                        uint64_t now) {
+    if (delivery->grounded && attempt_of(error) == 0) {
+        return;
+    }
+    const unsigned each =
+        (unsigned)((delivery->payload_bytes - 1) / delivery->count); /* gives a higher count */
+    if (each < FRAGMENT_BYTES_MIN) {
+        delivery_back_off(core, delivery, BACKING_OFF, now);
+        return;
+    }
+    delivery->resent = may_have_arrived(delivery);
+    delivery->open = delivery->resent ? 1 : 0;
+    delivery_resend(core, delivery, true);
+    const unsigned before = delivery->fragment_bytes;
+    delivery->fragment_bytes = each;
+    if (!delivery_divide(core, delivery, now)) {
+        delivery->fragment_bytes = before;
+    }
+}
+
+static bool has_tlv(const struct frame* error, uint8_t type) {
+    size_t bytes = 0;
+    return tlv_find(error->data, error->bytes, type, &bytes) != NULL;
+}
+
+bool verdicts_error(ph_core* core,
+                    struct delivery* delivery,
+                    const struct frame* error,
+                    uint64_t now) {
+    const ph_error code = error->performative;
+    const bool is_verdict = (error->flags & FINAL) != 0 || code == REDIRECT;
+    const bool again = code == OVERLOADED && has_tlv(error, TLV_BEGIN_AGAIN) && delivery->count > 1;
+    if (!is_verdict && !again && !(delivery->follows && code <= PH_NO_PROVIDER)) {
+        return false;
+    }
+    if ((code == REDIRECT && (delivery->follows || is_probe(delivery))) ||
+        (has_tlv(error, TLV_STRUCK) && (delivery->flags & PACKED) == 0) ||
+        !close_copy(delivery, error)) {
+        return true;
+    }
+    if (is_verdict) {
+        close_other_copies(core, delivery, error, now);
+        obey_policy(core, delivery, error, now);
+    } else if (again) {
+        begin_again(core, delivery, error, now);
+    } else if (delivery->wait >= kAbsentWait && (error->flags & (UNREACHABLE | UNSETTLED)) == 0) {
+        /* The policy's capability has no provider. That says nothing about the path. */
+        delivery_fail(core, delivery, code, now);
+    } else if (delivery->state != BACKING_OFF) {
+        delivery_back_off(core, delivery, BACKING_OFF, now);
+    }
+    return true;
+}

@@ -1,0 +1,377 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The messages of a feed, from when they are accepted until nobody needs them, and their frames. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/feeds/feeds.h"
+#include "protocol/transport/transport.h"
+
+enum {
+    BUNDLE_BYTES = 64 << 10,
+    KEPT_MAX = 1 << 20, /* of frames that all members have; a newcomer may need them */
+    KEPT_FOR_LAGGARDS_MAX = 16 << 20,
+    ALL_KEPT_MAX = 64 << 20,
+    DIVISIONS_MAX = 7, /* beyond the first one of a message; routers take no more */
+};
+
+static const uint64_t kKeep = 5000 * MS;
+static const uint64_t kDivision = 200 * MS; /* errors may come so late after their frames */
+
+static void count_kept(ph_core* core, struct feed* feed, size_t added, size_t removed) {
+    feed->kept = feed->kept + added - removed;
+    core->feeds.kept = core->feeds.kept + added - removed;
+}
+
+static struct bundle* add_bundle(ph_core* core, struct feed* feed, size_t bytes) {
+    struct bundle* const last = feed->newest;
+    const size_t size = latest(bytes, earlier(last != NULL ? 2 * last->used : 0, BUNDLE_BYTES));
+    struct bundle* const bundle = malloc(sizeof *bundle + size);
+    if (bundle == NULL) {
+        return NULL;
+    }
+    *bundle = (struct bundle){.size = size};
+    count_kept(core, feed, sizeof *bundle + size, 0);
+    *(last != NULL ? &last->next : &feed->oldest) = bundle;
+    feed->newest = bundle;
+    if (feed->queued == 0) {
+        feed->unsent.bundle = bundle;
+        feed->unsent.at = 0;
+    }
+    return bundle;
+}
+
+bool history_add(ph_core* core,
+                 struct feed* feed,
+                 const void* data,
+                 size_t bytes,
+                 const struct trace* trace,
+                 uint64_t conversation) {
+    const bool is_long = bytes > core->deliveries.datagram_bytes;
+    struct bundle* bundle = feed->newest;
+    if (bundle == NULL || bundle->used + 2 + bytes > bundle->size || is_long || trace->present ||
+        bundle->long_bytes != 0 || bundle->trace.present || bundle->conversation != conversation) {
+        if ((bundle = add_bundle(core, feed, 2 + bytes)) == NULL) {
+            return false;
+        }
+        bundle->conversation = conversation;
+        bundle->trace = *trace;
+        bundle->long_bytes = is_long ? bytes : 0;
+    }
+    uint8_t* const at = write16(bundle->data + bundle->used, is_long ? 0 : (uint16_t)bytes);
+    if (bytes != 0) {
+        memcpy(at, data, bytes);
+    }
+    bundle->used += 2 + bytes;
+    ++feed->messages;
+    feed->queued += 2 + bytes;
+    core->feeds.queued += 2 + bytes;
+    return true;
+}
+
+/* --- cursors --- */
+
+static uint8_t* record_at(const struct cursor* cursor) {
+    return cursor->bundle->data + cursor->at;
+}
+
+static size_t length_at(const struct cursor* cursor) {
+    return cursor->bundle->long_bytes +
+           (read16(record_at(cursor)) & (((unsigned)SUSPECT << 8) - 1));
+}
+
+static void pass_message(struct cursor* cursor) {
+    cursor->at += 2 + length_at(cursor);
+    cursor->position = position_of(number_at(cursor->position) + 1);
+    if (cursor->at == cursor->bundle->used && cursor->bundle->next != NULL) {
+        cursor->bundle = cursor->bundle->next;
+        cursor->at = 0;
+    }
+}
+
+uint64_t history_frame_at(const struct feed* feed, uint64_t position) {
+    uint64_t low = feed->first_frame, high = feed->frames;
+    while (low < high) {
+        const uint64_t middle = low + (high - low) / 2;
+        if (start_of_frame(feed, middle + 1) <= position) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+uint64_t history_frame_since(const struct feed* feed, uint64_t time) {
+    uint64_t first = feed->first_frame;
+    for (uint64_t count = feed->frames - first; count != 0; count /= 2) {
+        if (sent_frame(feed, first + count / 2)->at < time) {
+            first += count / 2 + 1;
+            --count;
+        }
+    }
+    return first;
+}
+
+struct cursor history_seek(const struct feed* feed, uint64_t position) {
+    struct cursor cursor = sent_frame(feed, history_frame_at(feed, position))->start;
+    while (number_at(cursor.position) < number_at(position)) {
+        pass_message(&cursor);
+    }
+    if (offset_at(position) < length_at(&cursor)) { /* a report may say anything */
+        cursor.position = position;
+    }
+    return cursor;
+}
+
+void history_mark(const struct feed* feed, uint64_t position, uint8_t mark) {
+    const uint64_t end = start_of_frame(feed, history_frame_at(feed, position) + 1);
+    struct cursor cursor = history_seek(feed, position);
+    do {
+        *record_at(&cursor) |= mark;
+        pass_message(&cursor);
+    } while (mark == SUSPECT && cursor.position < end);
+}
+
+/* --- frames --- */
+
+static size_t payload_room(const struct feed* feed, size_t tlv_bytes) {
+    return earlier(feed->size, DATAGRAM_SMALL) - HEADER - TAG_ROOM -
+           padded(tlv_bytes + 2 + PACING_BYTES);
+}
+
+size_t history_pack_room(const struct feed* feed) {
+    return payload_room(feed, 2 + strlen(feed->to.capability));
+}
+
+/* Takes the records that share a frame. False: fewer than two do. */
+static bool cut_pack(const struct feed* feed,
+                     struct cursor* cursor,
+                     uint64_t until,
+                     struct frame* frame) {
+    const size_t room = history_pack_room(feed);
+    struct cursor end = *cursor;
+    size_t bytes = 0;
+    while (end.bundle == cursor->bundle && end.at < end.bundle->used && end.position < until &&
+           (*record_at(&end) & (STRUCK | SUSPECT)) == 0 && bytes + 2 + length_at(&end) <= room) {
+        bytes += 2 + length_at(&end);
+        pass_message(&end);
+    }
+    if (number_at(end.position) < number_at(cursor->position) + 2) {
+        return false;
+    }
+    frame->flags |= PACKED | WANT_ERROR;
+    frame->addressing |= TO_PROVIDER; /* only routers that search each message take it */
+    frame->data = record_at(cursor);
+    frame->bytes = bytes;
+    *cursor = end;
+    return true;
+}
+
+/* Takes the fragment that has the cursor's position, and adds its TLVs. */
+static void cut_fragment(const struct feed* feed,
+                         struct cursor* cursor,
+                         struct frame* frame,
+                         uint8_t* tlvs) {
+    const size_t added = 2 + FRAGMENT_BYTES + 2 + PIECE_BYTES, total = frame->bytes;
+    size_t each = payload_room(feed, frame->tlv_bytes + added);
+    for (unsigned i = 0; i < cursor->bundle->divisions; ++i) {
+        each = (total - 1) / ((total + each - 1) / each);
+    }
+    const size_t index = offset_at(cursor->position) / each, first = index * each;
+    uint8_t* at = mempcpy(tlvs + frame->tlv_bytes, (uint8_t[]){TLV_FRAGMENT, FRAGMENT_BYTES}, 2);
+    at = write16(write16(at, (uint16_t)index), (uint16_t)((total + each - 1) / each));
+    at = mempcpy(at, (uint8_t[]){TLV_PIECE, PIECE_BYTES}, 2);
+    write32(write32(at, (uint32_t)first), (uint32_t)total);
+    frame->tlv_bytes += added;
+    frame->flags |= FRAGMENT;
+    frame->data += first;
+    frame->bytes = earlier(each, total - first);
+    if (first + each < total) {
+        cursor->position = position_of(number_at(cursor->position)) + first + each;
+    } else {
+        pass_message(cursor);
+    }
+}
+
+static struct frame frame_at(const ph_core* core,
+                             const struct feed* feed,
+                             const struct cursor* cursor,
+                             const ph_id* member,
+                             uint8_t* tlvs) {
+    return (struct frame){.to = member != NULL ? *member : feed->to.id,
+                          .from = core->id,
+                          .conversation = cursor->bundle->conversation,
+                          .number = message_id_at(feed, cursor->position),
+                          .flags = EXTENDED | PART,
+                          .type = TYPE_MESSAGE,
+                          .addressing = member != NULL ? TO_AGENT : TO_ALL,
+                          .tlvs = tlvs,
+                          .tlv_bytes = write_name(&feed->to, tlvs)};
+}
+
+void history_void(ph_core* core, struct feed* feed, struct cursor* cursor, const ph_id* member) {
+    uint8_t tlvs[TLVS_MAX];
+    struct frame frame = frame_at(core, feed, cursor, member, tlvs);
+    memcpy(tlvs + frame.tlv_bytes, (uint8_t[]){TLV_VOID, 0}, 2);
+    frame.tlv_bytes += 2;
+    frame.flags |= PROBE;
+    frame.performative = INFORM;
+    output_frame(core, &frame);
+    pass_message(cursor);
+}
+
+/* Without memory the frame is lost, and repeated later. */
+void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const struct cut* cut) {
+    if (cut->member != NULL && (*record_at(cursor) & STRUCK) != 0) {
+        history_void(core, feed, cursor, cut->member);
+        return;
+    }
+    uint8_t tlvs[TLVS_MAX];
+    struct frame frame = frame_at(core, feed, cursor, cut->via_all ? NULL : cut->member, tlvs);
+    const size_t header = HEADER + tag_room(&core->identity, TYPE_MESSAGE);
+    frame.tlv_bytes += write_trace(&cursor->bundle->trace, tlvs + frame.tlv_bytes);
+    frame.flags |= cut->flags | trace_flag(&cursor->bundle->trace);
+    frame.data = record_at(cursor) + 2;
+    frame.bytes = length_at(cursor);
+    if (header + padded(frame.tlv_bytes) + frame.bytes > cut->whole) {
+        cut_fragment(feed, cursor, &frame, tlvs);
+    } else if (!cut->packs || !cut_pack(feed, cursor, cut->until, &frame)) {
+        pass_message(cursor);
+    }
+    if (cut->member != NULL) {
+        frame.flags |= (frame.flags & PACKED) != 0 ? 0 : WANT_ERROR | REPEATS_ONE;
+        frame.addressing |= cut->via_all ? 0 : TO_PROVIDER;
+    } else if (cursor == &feed->unsent &&
+               header + padded(frame.tlv_bytes + 2 + PACING_BYTES) + frame.bytes <= feed->size) {
+        uint8_t* const at =
+            mempcpy(tlvs + frame.tlv_bytes, (uint8_t[]){TLV_PACING, PACING_BYTES}, 2);
+        write16(write32(at, cut->pause_ms), feed->has_list ? (uint16_t)feed->member_count : 0);
+        frame.tlv_bytes += 2 + PACING_BYTES;
+    }
+    uint8_t* const data = output_frame(core, &frame);
+    if (data != NULL) {
+        memcpy(data, frame.data, frame.bytes);
+    }
+}
+
+bool history_is_divided(const ph_core* core, const struct feed* feed, uint64_t position) {
+    const struct cursor cursor = history_seek(feed, position);
+    const size_t tlv_bytes =
+        2 + strlen(feed->to.capability) + trace_tlv_bytes(&cursor.bundle->trace);
+    return HEADER + tag_room(&core->identity, TYPE_MESSAGE) + padded(tlv_bytes) +
+               length_at(&cursor) >
+           feed->size;
+}
+
+void history_divide_anew(ph_core* core, struct feed* feed, uint64_t position, uint64_t now) {
+    struct cursor cursor = history_seek(feed, position);
+    struct bundle* const bundle = cursor.bundle;
+    if (bundle->divisions < DIVISIONS_MAX &&
+        (bundle->divisions == 0 || now >= bundle->divided_at + kDivision)) {
+        ++bundle->divisions;
+        bundle->divided_at = now;
+        cursor.position = position_of(number_at(position));
+        history_cut(core, feed, &cursor, &(struct cut){.whole = feed->size, .flags = WANTS_REPORT});
+    }
+}
+
+static bool grow_history(struct feed* feed) {
+    const size_t size = latest(2 * feed->history_size, 4);
+    struct sent* const grown = malloc(size * sizeof *grown);
+    if (grown == NULL) {
+        return false;
+    }
+    for (uint64_t number = feed->first_frame; number < feed->frames; ++number) {
+        grown[number & (size - 1)] = *sent_frame(feed, number);
+    }
+    free(feed->history);
+    feed->history = grown;
+    feed->history_size = size;
+    return true;
+}
+
+/* How many bytes of its bundle lie before a cursor. */
+static size_t bytes_before(const struct cursor* cursor) {
+    return cursor->at + offset_at(cursor->position);
+}
+
+bool history_send(ph_core* core, struct feed* feed, const struct cut* cut, uint64_t now) {
+    if (feed->frames - feed->first_frame == feed->history_size && !grow_history(feed)) {
+        return false;
+    }
+    const struct cursor start = feed->unsent;
+    *sent_frame(feed, feed->frames++) = (struct sent){start, now};
+    count_kept(core, feed, sizeof(struct sent), 0);
+    history_cut(core, feed, &feed->unsent, cut);
+    const size_t end =
+        feed->unsent.bundle == start.bundle ? bytes_before(&feed->unsent) : start.bundle->used;
+    feed->queued -= end - bytes_before(&start);
+    core->feeds.queued -= end - bytes_before(&start);
+    feed->sent_at = now;
+    feed->long_at = offset_at(feed->unsent.position) != 0 ? now : feed->long_at;
+    return true;
+}
+
+/* --- forgetting --- */
+
+/* Frees the bundles before this one; all, if it is NULL. */
+static void free_bundles(ph_core* core, struct feed* feed, const struct bundle* needed) {
+    while (feed->oldest != needed) {
+        struct bundle* const bundle = feed->oldest;
+        feed->oldest = bundle->next;
+        count_kept(core, feed, 0, sizeof *bundle + bundle->size);
+        free(bundle);
+    }
+    if (needed == NULL) {
+        feed->newest = feed->unsent.bundle = NULL;
+    }
+}
+
+uint64_t history_trim(ph_core* core, struct feed* feed, uint64_t now) {
+    const size_t most = feed->has_laggards ? KEPT_FOR_LAGGARDS_MAX : KEPT_MAX;
+    uint64_t needed = feed->slowest;
+    if (needed >= feed->first_frame && needed != NEVER &&
+        offset_at(start_of_frame(feed, needed)) != 0) {
+        /* Its provider may have to begin the message anew. */
+        needed = history_frame_at(feed, position_of(number_at(start_of_frame(feed, needed))));
+    }
+    while (feed->first_frame < earlier(feed->frames, needed)) {
+        const uint64_t sent_at = sent_frame(feed, feed->first_frame)->at;
+        if (now < sent_at + kKeep && feed->kept <= feed->queued + most &&
+            core->feeds.kept <= core->feeds.queued + ALL_KEPT_MAX) {
+            return sent_at + kKeep + kKeep / 10; /* then many go at once */
+        }
+        feed->dropped_at = sent_at;
+        count_kept(core, feed, 0, sizeof(struct sent));
+        if (++feed->first_frame < feed->frames) {
+            free_bundles(core, feed, sent_frame(feed, feed->first_frame)->start.bundle);
+            continue;
+        }
+        free_bundles(core, feed, feed->queued != 0 ? feed->unsent.bundle : NULL);
+        free(feed->history);
+        feed->history = NULL;
+        feed->history_size = 0;
+    }
+    return NEVER;
+}
+
+void history_close(ph_core* core, struct feed* feed) {
+    struct deliveries* const all = &core->deliveries;
+    if (feed->queued != 0) {
+        deliveries_lost(core, feed->messages - number_at(feed->unsent.position), PH_CLOSED);
+    }
+    for (struct cursor at = feed->unsent;
+         all->keeps_failed && number_at(at.position) < feed->messages;
+         pass_message(&at)) {
+        struct delivery* const unsent =
+            delivery_new(FOR_PROGRAM, &feed->to, record_at(&at) + 2, length_at(&at), NULL);
+        if (unsent != NULL) {
+            unsent->error = PH_CLOSED;
+            list_prepend(&all->failed, &unsent->in_core);
+        }
+    }
+    free_bundles(core, feed, NULL);
+    free(feed->history);
+    core->feeds.kept -= feed->kept;
+    core->feeds.queued -= feed->queued;
+}

@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What the providers report of a feed, and the repetitions for each of them. */
+#include "protocol/feeds/feeds.h"
+
+/* Rounds without progress, in which the member has answered. */
+enum {
+    TRIES_SUSPECT = 2, /* then the messages go one by one, and sizes are tried */
+    TRIES_NARROW = 6,  /* then the size goes down, if no status of that size has arrived */
+    TRIES_MAX = 12,    /* then the message is given up for this member */
+};
+
+static const uint64_t kRoundWait = 5 * MS; /* between such rounds */
+static const uint64_t kShared = 2 * MS;
+static const uint64_t kTripMax = 250 * MS;
+static const uint64_t kRaiseSize = 60000 * MS;
+static const uint64_t kAfterOldRouter = 60000 * MS, kAfterPolicy = 10000 * MS; /* without packs */
+
+/* What a report says. */
+struct reported {
+    uint8_t flags;
+    uint64_t next;
+    unsigned room;
+    uint64_t offered; /* for so long */
+    uint32_t stamp;
+    unsigned longest;
+    const uint8_t* gaps;
+    size_t gap_count;
+};
+
+static void lower_size(struct feed* feed, unsigned size, uint64_t now) {
+    if (latest(size, DATAGRAM_MIN) < feed->size) {
+        feed->size = (unsigned)latest(size, DATAGRAM_MIN);
+        feed->raise_at = now + kRaiseSize;
+    }
+}
+
+/* --- repetitions --- */
+
+/* The member has answered a round, but still lacks the same message. A policy may take it away
+ * without an error, or the path is narrow. Only the latter is a reason to divide the message. */
+static void try_otherwise(ph_core* core, struct feed* feed, struct member* member, uint64_t now) {
+    if (member->tries == TRIES_NARROW && member->longest < feed->size &&
+        feed->size > DATAGRAM_MIN) {
+        lower_size(feed, member->longest, now);
+        member->tries = member->longest = 0;
+    } else if (member->tries >= TRIES_MAX) {
+        struct cursor cursor = history_seek(feed, member->next);
+        history_void(core, feed, &cursor, &member->id);
+        member->repaired = cursor.position;
+    } else if (member->tries >= TRIES_SUSPECT) {
+        history_mark(feed, member->next, SUSPECT);
+        if (member->longest < feed->size) {
+            status_ask(core, feed, member, feed->size, now);
+        }
+        if (member->longest < DATAGRAM_SMALL && feed->size > DATAGRAM_SMALL) {
+            status_ask(core, feed, member, DATAGRAM_SMALL, now);
+        }
+    }
+}
+
+/* A router of an earlier release would let a frame to an id pass the policies of the capability, so
+ * it is made to refuse such frames. One repetition to all serves the members that lack the same.
+ * An earlier client would take it for a new message, so then the member must do without. */
+static void repeat_via_all(ph_core* core,
+                           struct feed* feed,
+                           struct cursor* cursor,
+                           const struct cut* cut) {
+    const bool recent = core->now < feed->shared_at + kShared;
+    if (!has_only_members(feed)) {
+        history_void(core, feed, cursor, cut->member);
+    } else if (recent && feed->shared_from <= cursor->position &&
+               cursor->position < feed->shared_until) {
+        *cursor = feed->shared_until < cut->until ? history_seek(feed, feed->shared_until)
+                                                  : (struct cursor){.position = cut->until};
+    } else {
+        if (!recent || cursor->position != feed->shared_until) {
+            feed->shared_from = cursor->position;
+            feed->shared_at = core->now;
+        }
+        history_cut(core, feed, cursor, cut);
+        feed->shared_until = cursor->position;
+    }
+}
+
+static void repeat_gap(ph_core* core,
+                       struct feed* feed,
+                       struct member* member,
+                       const uint8_t* gap) {
+    const uint64_t from =
+        latest(latest(read64(gap), member->repaired), latest(member->next, floor_of(feed)));
+    const struct cut cut = {.member = &member->id,
+                            .via_all = core->now < feed->old_router_until,
+                            .until = earlier(read64(gap + 8), feed->unsent.position),
+                            .packs = core->now >= feed->packs_at,
+                            .whole = feed->size};
+    if (from >= cut.until) {
+        return;
+    }
+    if (member->standing == KEEPS_UP && from >= feed->recovery) {
+        feed->window =
+            (unsigned)latest(FEED_WINDOW_MIN, earlier(feed->window, member->room) * 7 / 10);
+        feed->recovery = feed->unsent.position;
+    }
+    struct cursor cursor = history_seek(feed, from);
+    while (cursor.position < cut.until && member->repeats < earlier(feed->window, member->room)) {
+        (cut.via_all ? repeat_via_all : history_cut)(core, feed, &cursor, &cut);
+        member->repaired = cursor.position;
+        ++member->repeats;
+    }
+}
+
+/* Returns whether anything was sent. */
+static bool repeat_gaps(ph_core* core,
+                        struct feed* feed,
+                        struct member* member,
+                        const struct reported* reported,
+                        uint64_t now) {
+    const uint64_t repaired = member->repaired;
+    if (repaired == 0 && member->next >= floor_of(feed) && member->next < feed->unsent.position) {
+        try_otherwise(core, feed, member, now);
+    }
+    for (size_t i = 0; i < reported->gap_count; ++i) {
+        repeat_gap(core, feed, member, reported->gaps + i * GAP_BYTES);
+    }
+    return member->repaired != repaired;
+}
+
+/* --- reports --- */
+
+/* Where a provider begins that does not know it: with the messages since it has been one. */
+static uint64_t beginning_for(const struct feed* feed, uint64_t offered_at) {
+    const uint64_t floor = floor_of(feed);
+    if (offered_at <= feed->began_at) {
+        return 0;
+    }
+    if (offered_at <= feed->dropped_at) { /* it has missed at least one */
+        return position_of(number_at(floor - 1));
+    }
+    return next_message_at(start_of_frame(feed, history_frame_since(feed, offered_at)));
+}
+
+static void start_member(struct feed* feed,
+                         struct member* member,
+                         uint32_t incarnation,
+                         const struct reported* reported,
+                         uint64_t came_at) {
+    const uint64_t offered_at = came_at - earlier(came_at, reported->offered);
+    const uint64_t first = earlier(reported->next, feed->unsent.position);
+    *member = (struct member){
+        .id = member->id,
+        .standing = KEEPS_UP,
+        .incarnation = incarnation,
+        .listed = member->listed,
+        .since = member->since,
+        .absent_at = NEVER,
+        .next = (reported->flags & UNPLACED) != 0
+                    ? earlier(beginning_for(feed, offered_at), next_message_at(first))
+                    : 0};
+}
+
+/* The least counts, since a member that has stood still answers late. */
+static void note_trip(struct member* member, uint64_t time) {
+    member->round_trip =
+        earlier(latest(time, 1), member->round_trip != 0 ? member->round_trip : kTripMax);
+}
+
+static void take_report(ph_core* core,
+                        struct feed* feed,
+                        struct member* member,
+                        const struct reported* reported,
+                        uint64_t now) {
+    const uint64_t next = earlier(reported->next, next_message_at(feed->unsent.position));
+    const bool moved = (reported->flags & UNPLACED) == 0 && next > member->next;
+    if (next < member->next && number_at(next) == number_at(member->next) &&
+        reported->gap_count != 0) {
+        member->next = next; /* it has begun a long message anew */
+        member->repaired = member->repeats = 0;
+    }
+    if (reported->stamp != 0) {
+        note_trip(member, (uint32_t)(stamp_of(now) - reported->stamp));
+        if (member->repaired != 0 && !precedes(reported->stamp, member->repaired_stamp)) {
+            member->repaired = member->repeats = 0;
+            ++member->tries;
+        }
+    }
+    member->longest = (unsigned)latest(member->longest, reported->longest);
+    member->room = reported->room;
+    if (moved) {
+        member->next = next;
+        member->stuck = member->wait = member->tries = member->longest = 0;
+        member->was_behind = false;
+        member->ask_at = now + MS;
+        ++core->deliveries.progress;
+    }
+    member->stuck = earlier(member->stuck, LEAVE_BEHIND_MS * MS); /* it lives, so it is asked */
+    member->frame = history_frame_at(feed, member->next);
+    if (moved && feed->run >= FEED_BURST && member->frame > feed->first_frame) {
+        note_trip(member, now - sent_frame(feed, member->frame - 1)->at);
+    }
+    if (member->standing == LEFT_BEHIND && member->absent_at == NEVER && member->room != 0 &&
+        (moved || member->frame == feed->frames) &&
+        (member->debt < LEAVE_BEHIND_MS * MS / 2 || feed->keeping_up == 0 ||
+         feed->frames < member->frame + member->room)) {
+        member->standing = KEEPS_UP;
+    }
+    if (member->standing == KEEPS_UP) { /* the history must stay until the next review */
+        feed->slowest = earlier(feed->slowest, member->frame);
+    }
+}
+
+static void answer_report(ph_core* core,
+                          struct feed* feed,
+                          struct member* member,
+                          const struct reported* reported,
+                          uint64_t now) {
+    const bool unplaced = (reported->flags & UNPLACED) != 0;
+    member->must_answer = unplaced || reported->gap_count != 0;
+    if (!member->listed && member->next < feed->unsent.position) {
+        /* Only providers get repetitions. */
+        audience_list(core, feed, audience_refresh(feed), now);
+    }
+    const bool repeated = !unplaced && reported->gap_count != 0 && member->listed &&
+                          member->room != 0 && repeat_gaps(core, feed, member, reported, now);
+    if (repeated && member->tries >= TRIES_SUSPECT) {
+        member->repaired_stamp = stamp_of(now + kRoundWait);
+        member->ask_at = now + kRoundWait;
+        member->wait = 0;
+    } else if (repeated || unplaced) {
+        status_ask(core, feed, member, 0, now);
+        member->repaired_stamp = stamp_of(now);
+        member->ask_at = now + QUIET_MS * MS + 2 * member->round_trip;
+    }
+}
+
+void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at, uint64_t now) {
+    struct feed* const feed = feed_of(core, frame->number);
+    size_t bytes = 0;
+    const uint8_t* const value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_PROGRESS, &bytes);
+    struct member* const member = feed != NULL && value != NULL && bytes >= PROGRESS_BYTES
+                                      ? audience_get(core, feed, &frame->from, now)
+                                      : NULL;
+    if (member == NULL) {
+        return;
+    }
+    const struct reported reported = {.flags = value[0],
+                                      .next = read64(value + 1),
+                                      .room = read16(value + 9),
+                                      .offered = read32(value + 11) * MS,
+                                      .stamp = read32(value + 15),
+                                      .longest = read16(value + 19),
+                                      .gaps = value + PROGRESS_BYTES,
+                                      .gap_count = (bytes - PROGRESS_BYTES) / GAP_BYTES};
+    /* A review takes time for each member, so a large audience has fewer of them. */
+    feed_review_at(core, feed, latest(now, feed->reviewed_at + feed->member_count / 4));
+    if ((reported.flags & LEAVES) != 0) {
+        member->standing = HAS_LEFT;
+        return;
+    }
+    if (member->standing == UNHEARD || member->standing == HAS_LEFT ||
+        member->incarnation != (uint32_t)frame->conversation) {
+        start_member(feed, member, (uint32_t)frame->conversation, &reported, came_at);
+    }
+    take_report(core, feed, member, &reported, now);
+    answer_report(core, feed, member, &reported, now);
+}
+
+void repairs_error(ph_core* core, const struct frame* error, uint64_t now) {
+    struct feed* const feed = feed_of(core, error->number);
+    const uint64_t position = position_of(error->number);
+    if (feed == NULL || position >= feed->unsent.position) {
+        return;
+    }
+    size_t bytes = 0;
+    const uint8_t* const limit = tlv_find(error->data, error->bytes, TLV_LIMIT, &bytes);
+    const bool final = (error->flags & FINAL) != 0;
+    const bool is_kept =
+        feed->first_frame != feed->frames && number_at(position) >= number_at(floor_of(feed));
+    const uint64_t kept = latest(position, floor_of(feed));
+    const bool is_long = is_kept && history_is_divided(core, feed, kept);
+    if (error->performative == PH_TOO_LARGE && limit != NULL && bytes == 2) {
+        lower_size(feed, read16(limit), now);
+    } else if (error->performative == MALFORMED) {
+        feed->packs_at = feed->old_router_until = now + kAfterOldRouter;
+    } else if (error->performative == OVERLOADED && is_long &&
+               tlv_find(error->data, error->bytes, TLV_BEGIN_AGAIN, &bytes) != NULL) {
+        history_divide_anew(core, feed, kept, now);
+    } else if (final && (error->flags & ATTEMPT_BITS) != REPEATS_ONE && !is_long) {
+        feed->packs_at = latest(feed->packs_at, now + kAfterPolicy);
+    } else if (final && is_kept) {
+        history_mark(feed, kept, STRUCK);
+    }
+}

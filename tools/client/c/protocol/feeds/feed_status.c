@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The status frames with which the sender of a feed asks a provider for a report. */
+#include "protocol/common/common.h"
+#include "protocol/feeds/feeds.h"
+
+/* `status` has floor, top and stamp. */
+static void send_status(ph_core* core,
+                        const struct feed* feed,
+                        const struct member* member,
+                        const uint64_t status[3],
+                        unsigned size) {
+    uint8_t tlvs[TLVS_MAX];
+    uint8_t* at =
+        mempcpy(tlvs + write_name(&feed->to, tlvs), (uint8_t[]){TLV_STATUS, STATUS_BYTES}, 2);
+    at = write64(at, member->standing != UNHEARD ? member->next : NEVER);
+    at = write32(write64(write64(at, status[0]), status[1]), (uint32_t)status[2]);
+    const size_t tlv_bytes = (size_t)(write16(at, (uint16_t)size) - tlvs);
+    const size_t header = HEADER + tag_room(&core->identity, TYPE_MESSAGE) + padded(tlv_bytes);
+    const struct frame frame = {.to = member->id,
+                                .from = core->id,
+                                .conversation = feed->conversation,
+                                .number = message_id_at(feed, 0),
+                                .flags = EXTENDED | PART | PROBE,
+                                .type = TYPE_MESSAGE,
+                                .performative = INFORM,
+                                .tlvs = tlvs,
+                                .tlv_bytes = tlv_bytes,
+                                .bytes = size > header ? size - header : 0};
+    uint8_t* const data = output_frame(core, &frame);
+    if (data != NULL) {
+        memset(data, 0, frame.bytes);
+    }
+}
+
+void status_ask(ph_core* core,
+                const struct feed* feed,
+                const struct member* member,
+                unsigned size,
+                uint64_t now) {
+    /* The status may overtake the last frames in a router. */
+    const uint64_t top =
+        start_of_frame(feed, history_frame_since(feed, now + 1 - earlier(now, MS)));
+    send_status(core, feed, member, (uint64_t[]){floor_of(feed), top, stamp_of(now)}, size);
+}
+
+void status_end(ph_core* core, const struct feed* feed, const struct member* member) {
+    const uint64_t end = position_of(feed->messages);
+    if ((member->standing == KEEPS_UP || member->standing == LEFT_BEHIND) && member->next < end) {
+        send_status(core, feed, member, (uint64_t[]){end, end, 0}, 0);
+    }
+}

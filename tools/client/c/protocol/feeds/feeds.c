@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The feeds of a sender, and when their frames leave. */
+#include "protocol/feeds/feeds.h"
+
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+
+enum { FEEDS_MAX = 4096 }; /* then the idlest is forgotten */
+
+enum { TOKENS = 32, DENSE_FRAMES = 16 };
+
+static const uint64_t kPackWait = 200;       /* a message that follows this soon waits for others */
+static const uint64_t kPause = 10 * MS;      /* ends a burst */
+static const uint64_t kOldList = 5000 * MS;  /* outside of bursts */
+static const uint64_t kPlainList = 250 * MS; /* while nothing is packed */
+static const uint64_t kSlowStep = 4 * MS;    /* for TOKENS frames */
+static const uint64_t kPlainStep = MS / 2;
+
+void feeds_open(ph_core* core) {
+    list_clear(&core->feeds.by_age);
+    list_clear(&core->feeds.timers.line);
+    list_clear(&core->subscriptions.by_age);
+    list_clear(&core->subscriptions.timers.line);
+    core->feeds.next_id = (uint32_t)(core->own % FEED_IDS);
+}
+
+static void delete_feed(ph_core* core, struct feed* feed) {
+    struct feeds* const all = &core->feeds;
+    for (size_t i = 0; i < feed->member_count; ++i) {
+        status_end(core, feed, &feed->members[i]);
+    }
+    history_close(core, feed);
+    feed_set_unsettled(core, feed, false);
+    all->members -= feed->member_count;
+    all->last = NULL;
+    table_remove(&all->by_capability, &feed->by_capability);
+    table_remove(&all->by_id, &feed->by_id);
+    list_remove(&feed->by_age);
+    timer_close(&all->timers, &feed->timer);
+    free(feed->members);
+    free(feed);
+}
+
+static struct feed* new_feed(ph_core* core, const ph_address* to, uint64_t now) {
+    struct feeds* const all = &core->feeds;
+    for (struct link *at = all->by_age.next, *next;
+         at != &all->by_age && all->by_id.count >= FEEDS_MAX;
+         at = next) {
+        next = at->next;
+        if (OWNER(at, struct feed, by_age)->queued == 0) {
+            delete_feed(core, OWNER(at, struct feed, by_age));
+        }
+    }
+    struct feed* const feed = malloc(sizeof *feed);
+    if (feed == NULL) {
+        return NULL;
+    }
+    do {
+        all->next_id = (all->next_id + 1) % FEED_IDS;
+    } while (feed_of(core, (uint64_t)all->next_id << NUMBER_BITS) != NULL);
+    *feed = (struct feed){.to = *to,
+                          .id = all->next_id,
+                          .conversation = random_id(core),
+                          .began_at = now,
+                          .review_at = NEVER,
+                          .limit = NEVER,
+                          .slowest = NEVER,
+                          .allowed = FEED_WINDOW_FIRST,
+                          .has_laggards = true,
+                          .window = FEED_WINDOW_FIRST,
+                          .size = core->deliveries.datagram_bytes,
+                          .raise_at = NEVER};
+    if (!timer_open(&all->timers, &feed->timer)) {
+        free(feed);
+        return NULL;
+    }
+    table_add(&all->by_capability, &feed->by_capability, hash_id(&to->id, core->seed));
+    table_add(&all->by_id, &feed->by_id, hash_add(core->seed, feed->id));
+    return feed;
+}
+
+ph_error feeds_send(ph_core* core,
+                    const ph_address* to,
+                    const void* data,
+                    size_t bytes,
+                    const struct trace* trace,
+                    uint64_t conversation,
+                    uint64_t now) {
+    struct feeds* const all = &core->feeds;
+    struct feed* feed = all->last;
+    if (feed == NULL || !same_id(&feed->to.id, &to->id)) {
+        feed = feed_to(core, &to->id);
+    }
+    if (feed != NULL && (feed->messages + 2) >> NUMBER_BITS != 0) {
+        delete_feed(core, feed); /* its numbers are used up */
+        feed = NULL;
+    }
+    if (feed == NULL && (feed = new_feed(core, to, now)) == NULL) {
+        return PH_NO_MEMORY;
+    }
+    if (feed != all->last) {
+        all->last = feed;
+        list_append(&all->by_age, &feed->by_age);
+    }
+    if (!history_add(core,
+                     feed,
+                     data,
+                     bytes,
+                     trace,
+                     conversation != 0 ? conversation : feed->conversation)) {
+        return PH_NO_MEMORY;
+    }
+    timer_set(&all->timers, &feed->timer, now);
+    return PH_OK;
+}
+
+bool feeds_have_room(const ph_core* core, const ph_address* to) {
+    const struct feed* const feed = to->addressing == TO_ALL ? feed_to(core, &to->id) : NULL;
+    return to->addressing != TO_ALL || (core->feeds.queued <= ALL_ON_THE_WAY_MAX &&
+                                        (feed == NULL || feed->queued <= ON_THE_WAY_MAX));
+}
+
+void feeds_hurry(ph_core* core, uint64_t now) {
+    const struct link* const all = &core->feeds.by_age;
+    for (struct link* at = all->next; at != all; at = at->next) {
+        struct feed* const feed = OWNER(at, struct feed, by_age);
+        if (feed->unsettled || feed->queued != 0) {
+            feed->hurried = true;
+            feed_review_at(core, feed, now);
+        }
+    }
+}
+
+/* --- sending --- */
+
+/* An earlier client that has joined since the last query would get a pack that it cannot read. */
+static bool knows_all(const struct feed* feed, uint64_t now) {
+    return has_only_members(feed) && now < feed->listed_at + 3 * audience_refresh(feed);
+}
+
+/* A clock paces the frames for providers that do not report. It is slow while they may begin to. */
+static bool take_token(struct feed* feed, uint64_t now) {
+    if (now >= feed->tokens_at) {
+        const bool slow = !feed->has_list || (has_only_members(feed) && !knows_all(feed, now)) ||
+                          (feed->unheard != 0 && now < feed->unheard_at + UNHEARD_MS * MS);
+        feed->tokens = TOKENS;
+        feed->tokens_at = now + (slow ? kSlowStep : kPlainStep);
+    }
+    if (feed->tokens == 0) {
+        return false;
+    }
+    --feed->tokens;
+    return true;
+}
+
+static bool send_next(ph_core* core, struct feed* feed, bool known, uint64_t now) {
+    const uint64_t pause = now - feed->sent_at;
+    struct cut cut = {.until = NEVER,
+                      .packs = known && now >= feed->packs_at,
+                      .whole = known ? feed->size : core->deliveries.datagram_bytes,
+                      .pause_ms = (uint32_t)earlier(pause / MS, UINT32_MAX)};
+    if (++feed->unmarked >= feed->allowed / 4 && feed->has_list) {
+        cut.flags = WANTS_REPORT;
+        feed->unmarked = 0;
+    }
+    feed->run = pause < kPause ? (unsigned)earlier(feed->run + 1, FEED_BURST) : 1;
+    feed->dense += pause < MS && feed->dense < DENSE_FRAMES ? 1 : 0;
+    return history_send(core, feed, &cut, now);
+}
+
+/* Sends what may be sent. Returns when more may be; NEVER: after a message or a report. */
+static uint64_t send_queued(ph_core* core, struct feed* feed, uint64_t now) {
+    const bool known = knows_all(feed, now), packs = known && now >= feed->packs_at;
+    const size_t room = history_pack_room(feed);
+    while (feed->queued != 0 && feed->frames < feed->limit) {
+        if (packs && feed->queued < room && now < feed->sent_at + kPackWait && !feed->hurried &&
+            feed->newest->long_bytes == 0) {
+            return feed->sent_at + kPackWait;
+        }
+        if ((!known || feed->keeping_up == 0) && !take_token(feed, now)) {
+            return feed->tokens_at;
+        }
+        if (!send_next(core, feed, known, now)) {
+            return now + kPause;
+        }
+    }
+    return NEVER;
+}
+
+static void after_sending(ph_core* core, struct feed* feed, uint64_t now) {
+    ++core->deliveries.progress;
+    if (feed->dense >= DENSE_FRAMES) {
+        audience_list(
+            core, feed, has_only_members(feed) ? audience_refresh(feed) : kPlainList, now);
+    } else if (feed->frames >= feed->listed_frames + 2) {
+        audience_list(core, feed, kOldList, now);
+    }
+    if (feed->member_count != 0 || feed->listing) {
+        feed_set_unsettled(core, feed, true);
+    }
+    const bool eager = feed->run >= FEED_BURST || feed->queued != 0;
+    const uint64_t wait = feed->hurried ? MS : (eager ? QUIET_MS : LAZY_MS) * MS;
+    feed->review_at = earlier(feed->review_at, now + wait);
+}
+
+static void serve_feed(ph_core* core, struct feed* feed, uint64_t now) {
+    struct feeds* const all = &core->feeds;
+    const uint64_t frames = feed->frames;
+    const bool was_full = feed->queued > ON_THE_WAY_MAX / 2;
+    const bool were_full = all->queued > ALL_ON_THE_WAY_MAX / 2;
+    if (now >= feed->raise_at) {
+        feed->size = core->deliveries.datagram_bytes;
+        feed->raise_at = NEVER;
+    }
+    if (now >= feed->review_at) {
+        audience_review(core, feed, now);
+    }
+    const uint64_t send_at = send_queued(core, feed, now);
+    if (feed->frames != frames) {
+        after_sending(core, feed, now);
+    }
+    if (feed->queued != 0 && feed->frames >= feed->limit) {
+        feed->review_at = earlier(feed->review_at, now + QUIET_MS * MS);
+    }
+    core->deliveries.has_room |= (was_full && feed->queued <= ON_THE_WAY_MAX / 2) ||
+                                 (were_full && all->queued <= ALL_ON_THE_WAY_MAX / 2);
+    const uint64_t next = earlier(earlier(send_at, feed->review_at), history_trim(core, feed, now));
+    timer_set(&all->timers, &feed->timer, latest(next, now + 1));
+}
+
+uint64_t feeds_due(ph_core* core, uint64_t now) {
+    struct feeds* const all = &core->feeds;
+    if (core->closing && !all->closing) {
+        all->closing = true;
+        feeds_hurry(core, now);
+    }
+    if (now < core->deliveries.paused_until) {
+        return core->deliveries.paused_until;
+    }
+    for (struct timer* timer; (timer = timers_take(&all->timers, now)) != NULL;) {
+        serve_feed(core, OWNER(timer, struct feed, timer), now);
+    }
+    return timers_first_at(&all->timers);
+}
+
+void feeds_end(ph_core* core, uint64_t now) {
+    struct feeds* const all = &core->feeds;
+    while (!list_is_empty(&all->by_age)) {
+        struct feed* const feed = OWNER(all->by_age.next, struct feed, by_age);
+        feed->hurried = true;
+        send_queued(core, feed, now);
+        delete_feed(core, feed);
+    }
+    free(all->by_capability.buckets);
+    free(all->by_id.buckets);
+    free(all->timers.heap);
+    *all = (struct feeds){.closing = true};
+    subscriptions_end(core, now);
+    feeds_open(core);
+}

@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Messages to all providers. */
+#pragma once
+
+#include "protocol/state/core.h"
+
+/* --- feed_table.c --- */
+struct feed* feed_to(const ph_core* core, const ph_id* capability);
+struct feed* feed_of(const ph_core* core, uint64_t message_id);
+/* Has the members reviewed at this time, or before. */
+void feed_review_at(ph_core* core, struct feed* feed, uint64_t at);
+void feed_set_unsettled(ph_core* core, struct feed* feed, bool unsettled);
+
+/* --- feed_history.c --- */
+/* How the next frame is made. */
+struct cut {
+    const ph_id* member; /* that it is repeated for; NULL: it goes to all */
+    bool via_all;        /* that repetition goes to the capability */
+    uint64_t until;      /* a pack ends before this position */
+    bool packs;
+    unsigned whole; /* the longest datagram of a message that is not divided */
+    uint16_t flags;
+    uint32_t pause_ms; /* since the frame before */
+};
+
+/* False: no memory. */
+bool history_add(ph_core* core,
+                 struct feed* feed,
+                 const void* data,
+                 size_t bytes,
+                 const struct trace* trace,
+                 uint64_t conversation);
+size_t history_pack_room(const struct feed* feed);
+/* Sends the next frame to all. False: no memory. */
+bool history_send(ph_core* core, struct feed* feed, const struct cut* cut, uint64_t now);
+/* Sends one frame, and moves the cursor behind it. */
+void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const struct cut* cut);
+/* Tells a member that it will not get the message at the cursor, and moves on. */
+void history_void(ph_core* core, struct feed* feed, struct cursor* cursor, const ph_id* member);
+/* The number of the frame that has a position, or of the oldest one. */
+uint64_t history_frame_at(const struct feed* feed, uint64_t position);
+/* The number of the first frame that was sent at this time or later. */
+uint64_t history_frame_since(const struct feed* feed, uint64_t time);
+/* The position must lie from the floor on, and before the unsent messages. */
+struct cursor history_seek(const struct feed* feed, uint64_t position);
+/* Whether the message there is too long for a frame. */
+bool history_is_divided(const ph_core* core, const struct feed* feed, uint64_t position);
+/* A router must search that message from its start. The first fragment of a new count makes all
+ * providers begin anew, and they ask for the rest. */
+void history_divide_anew(ph_core* core, struct feed* feed, uint64_t position, uint64_t now);
+/* Marks the message there; SUSPECT also the rest of its frame. */
+void history_mark(const struct feed* feed, uint64_t position, uint8_t mark);
+/* Forgets the frames that nobody needs. Returns when to do it again. */
+uint64_t history_trim(ph_core* core, struct feed* feed, uint64_t now);
+/* Counts the unsent messages as lost, and frees all. */
+void history_close(ph_core* core, struct feed* feed);
+
+/* --- feed_status.c --- */
+/* Never 0. */
+static inline uint32_t stamp_of(uint64_t now) {
+    return (uint32_t)now | 1;
+}
+
+/* Sends a status, which the member answers. `size`: of its datagram; 0: it is not padded. */
+void status_ask(ph_core* core,
+                const struct feed* feed,
+                const struct member* member,
+                unsigned size,
+                uint64_t now);
+/* The last status of a feed. */
+void status_end(ph_core* core, const struct feed* feed, const struct member* member);
+
+/* --- feed_audience.c --- */
+/* Finds a member, or adds it as an unheard one. NULL: there is no room. */
+struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, uint64_t now);
+/* Starts a query, unless one runs or has begun within `age`. */
+void audience_list(ph_core* core, struct feed* feed, uint64_t age, uint64_t now);
+/* The result of that. `providers` is NULL if the query has failed. */
+void audience_listed(ph_core* core,
+                     const ph_id* capability,
+                     const ph_provider* providers,
+                     size_t count);
+/* The time between two queries during a burst. */
+uint64_t audience_refresh(const struct feed* feed);
+/* Finds how far the feed may go, asks members, and leaves some behind. */
+void audience_review(ph_core* core, struct feed* feed, uint64_t now);
+
+/* --- feed_repairs.c --- */
+void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at, uint64_t now);
+/* Takes a router's error, if it is about a feed. */
+void repairs_error(ph_core* core, const struct frame* error, uint64_t now);
+
+/* --- subscription_order.c --- */
+/* False: the frame is malformed. */
+bool piece_read(struct piece* piece, const struct frame* frame, uint64_t now);
+/* Gives the program its messages, or holds the piece until its turn. */
+void subscription_take(ph_core* core, struct subscription* subscription, const struct piece* piece);
+/* Hands over the held pieces whose turn it is, and passes what lies below the floor. */
+void subscription_release(ph_core* core, struct subscription* subscription);
+/* Writes up to FEED_GAPS_MAX ranges that are missing. */
+uint8_t* subscription_gaps(const struct subscription* subscription, uint8_t* at);
+void subscription_drop_partial(ph_core* core, struct subscription* subscription);
+void subscription_drop_held(ph_core* core, struct subscription* subscription);
+
+/* --- subscriptions.c --- */
+/* False: it is an ordinary frame after all. */
+bool subscriptions_frame(ph_core* core, const struct frame* frame, uint64_t now);
+uint64_t subscriptions_due(ph_core* core, uint64_t now);
+/* Tells the senders not to wait for this agent, and deletes all. */
+void subscriptions_end(ph_core* core, uint64_t now);
+
+/* --- feeds.c --- */
+void feeds_open(ph_core* core);
+ph_error feeds_send(ph_core* core,
+                    const ph_address* to,
+                    const void* data,
+                    size_t bytes,
+                    const struct trace* trace,
+                    uint64_t conversation,
+                    uint64_t now);
+/* Whether the program may add a message without waiting. */
+bool feeds_have_room(const ph_core* core, const ph_address* to);
+/* Asks the providers now, since the program waits until they have all messages. */
+void feeds_hurry(ph_core* core, uint64_t now);
+uint64_t feeds_due(ph_core* core, uint64_t now);
+/* Tells the providers what they will not get, and deletes all feeds and subscriptions. */
+void feeds_end(ph_core* core, uint64_t now);

@@ -1,0 +1,314 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Puts the frames of a feed in order, and counts the messages that will not come. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/feeds/feeds.h"
+
+enum {
+    HELD_MAX = FEED_WINDOW_MAX, /* frames of one feed */
+    HELD_BYTES_MAX = 32 << 20,  /* of all feeds */
+    LONG_BYTES_MAX = 64 << 20,  /* of messages that are not complete */
+};
+
+static unsigned count_records(const struct frame* frame) {
+    unsigned count = 0;
+    size_t at = 0;
+    for (; at + 2 <= frame->bytes; at += 2 + (size_t)read16(frame->data + at)) {
+        ++count;
+    }
+    return at == frame->bytes ? count : 0;
+}
+
+/* False: the fragment does not lie where its index says, and so policies have not searched it
+ * there. */
+static bool read_division(struct piece* piece, size_t offset) {
+    const struct frame* const frame = &piece->frame;
+    size_t bytes = 0;
+    const uint8_t* const value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_FRAGMENT, &bytes);
+    if (value == NULL || bytes != FRAGMENT_BYTES || (frame->flags & PACKED) != 0) {
+        return false;
+    }
+    const size_t index = read16(value);
+    const size_t each = piece->each = index != 0 ? latest(1, offset / index) : frame->bytes;
+    return offset == index * each && frame->bytes == earlier(each, piece->total - offset) &&
+           read16(value + 2) == (piece->total + each - 1) / each;
+}
+
+/* Whether both are fragments of one message that policies have not searched together. */
+static bool pieces_differ(const struct piece* a, const struct piece* b) {
+    return a->total != 0 && b->total != 0 && number_at(a->start) == number_at(b->start) &&
+           (a->total != b->total || a->each != b->each ||
+            a->frame.conversation != b->frame.conversation ||
+            latest(a->at, b->at) - earlier(a->at, b->at) >= GIVE_UP_MS * MS);
+}
+
+bool piece_read(struct piece* piece, const struct frame* frame, uint64_t now) {
+    const uint64_t start = position_of(frame->number);
+    *piece =
+        (struct piece){.start = start, .end = start + position_of(1), .at = now, .frame = *frame};
+    if ((frame->flags & PROBE) != 0) {
+        piece->frame.bytes = 0;
+    } else if ((frame->flags & FRAGMENT) != 0) {
+        size_t bytes = 0;
+        const uint8_t* const value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_PIECE, &bytes);
+        if (value == NULL || bytes != PIECE_BYTES) {
+            return false;
+        }
+        const uint64_t end = (uint64_t)read32(value) + frame->bytes;
+        piece->total = read32(value + 4);
+        if (frame->bytes == 0 || end > piece->total || piece->total > MESSAGE_MAX ||
+            !read_division(piece, read32(value))) {
+            return false;
+        }
+        piece->start += read32(value);
+        piece->end = end < piece->total ? start + end : piece->end;
+    } else if ((frame->flags & PACKED) != 0) {
+        piece->end = start + position_of(count_records(frame));
+    }
+    return piece->end > piece->start;
+}
+
+/* --- for the program --- */
+
+static ph_message* message_of(const struct subscription* subscription,
+                              struct block* block,
+                              unsigned index,
+                              const struct frame* frame,
+                              const uint8_t* data,
+                              size_t bytes) {
+    ph_message* const message = message_in(block, index, frame, data, bytes);
+    message->to = subscription->to.id;
+    message->number =
+        (uint64_t)subscription->id << NUMBER_BITS | (number_at(subscription->next) + index);
+    return message;
+}
+
+static void hand_over(ph_core* core, struct subscription* subscription, struct block* block) {
+    const unsigned count = atomic_load_explicit(&block->messages, memory_order_relaxed);
+    block_name(block, subscription->to.capability);
+    block->missed = subscription->missed;
+    subscription->missed = 0;
+    for (unsigned i = 0; i < count; ++i) {
+        block->stored[i].next = i + 1 < count ? &block->stored[i + 1] : NULL;
+        core->inbox_bytes += inbox_room(&block->stored[i].message);
+    }
+    stored_append(&core->messages, &(struct stored_list){block->stored, block->stored + count - 1});
+}
+
+void subscription_drop_partial(ph_core* core, struct subscription* subscription) {
+    if (subscription->partial != NULL) {
+        core->subscriptions.long_bytes -= subscription->partial->bytes;
+        ph_free(subscription->partial);
+        subscription->partial = NULL;
+    }
+}
+
+static void miss_until(ph_core* core, struct subscription* subscription, uint64_t position) {
+    const uint64_t next = next_message_at(position);
+    const uint64_t count = number_at(next) - number_at(subscription->next);
+    subscription_drop_partial(core, subscription);
+    subscription->missed += count;
+    core->subscriptions.missed += count;
+    subscription->next = next;
+}
+
+/* These three return false if there is no room. The piece may begin before `next`. */
+static bool take_messages(ph_core* core,
+                          struct subscription* subscription,
+                          const struct piece* piece) {
+    const struct frame* const frame = &piece->frame;
+    const bool packed = (frame->flags & PACKED) != 0;
+    const unsigned count = (unsigned)(number_at(piece->end) - number_at(subscription->next));
+    struct block* const block = block_new(count, frame->bytes);
+    if (block == NULL) {
+        return false;
+    }
+    subscription_drop_partial(core, subscription);
+    const uint8_t* at = memcpy(block_data(block), frame->data, frame->bytes);
+    for (uint64_t had = number_at(piece->start); had < number_at(subscription->next); ++had) {
+        at += 2 + read16(at);
+    }
+    for (unsigned i = 0; i < count; ++i) {
+        const size_t bytes = packed ? read16(at) : frame->bytes;
+        at += packed ? 2 : 0;
+        message_of(subscription, block, i, frame, at, bytes);
+        at += bytes;
+    }
+    hand_over(core, subscription, block);
+    subscription->next = piece->end;
+    return true;
+}
+
+static bool take_fragment(ph_core* core,
+                          struct subscription* subscription,
+                          const struct piece* piece) {
+    const size_t offset = offset_at(piece->start);
+    if (subscription->partial == NULL) {
+        const bool fits = core->subscriptions.long_bytes + piece->total <= LONG_BYTES_MAX;
+        struct block* const block = fits ? block_new(1, piece->total) : NULL;
+        if (block == NULL) {
+            return false;
+        }
+        subscription->partial =
+            message_of(subscription, block, 0, &piece->frame, block_data(block), piece->total);
+        core->subscriptions.long_bytes += piece->total;
+    }
+    struct block* const block = block_of(subscription->partial);
+    memcpy(block_data(block) + offset, piece->frame.data, piece->frame.bytes);
+    subscription->last = *piece;
+    subscription->next = piece->end;
+    if (offset_at(piece->end) == 0) {
+        core->subscriptions.long_bytes -= piece->total;
+        subscription->partial = NULL;
+        hand_over(core, subscription, block);
+    }
+    return true;
+}
+
+static bool take_piece(ph_core* core,
+                       struct subscription* subscription,
+                       const struct piece* piece) {
+    if ((piece->frame.flags & PROBE) != 0) {
+        miss_until(core, subscription, piece->end);
+        return true;
+    }
+    if (core->closing) {
+        subscription_drop_partial(core, subscription);
+        subscription->next = next_message_at(piece->end);
+        return true;
+    }
+    if (subscription->partial == NULL && core->inbox_bytes >= PH_INBOX_MAX) {
+        return false;
+    }
+    return (piece->total != 0 ? take_fragment : take_messages)(core, subscription, piece);
+}
+
+/* --- held pieces --- */
+
+static size_t size_of_piece(const struct piece* piece) {
+    return sizeof *piece + piece->frame.tlv_bytes + piece->frame.bytes;
+}
+
+/* Without room the frame is lost, and repeated later. */
+static void hold(ph_core* core, struct subscription* subscription, const struct piece* piece) {
+    const struct frame* const frame = &piece->frame;
+    if (subscription->held_count >= HELD_MAX || core->subscriptions.held_bytes >= HELD_BYTES_MAX) {
+        return;
+    }
+    struct link* before = subscription->held.previous;
+    while (before != &subscription->held &&
+           OWNER(before, struct piece, link)->start > piece->start) {
+        before = before->previous;
+    }
+    if (before != &subscription->held && OWNER(before, struct piece, link)->end >= piece->end) {
+        return;
+    }
+    struct piece* const held = malloc(size_of_piece(piece));
+    if (held != NULL) {
+        uint8_t* const bytes = (uint8_t*)(held + 1);
+        *held = *piece;
+        held->frame.tlvs = memcpy(bytes, frame->tlvs, frame->tlv_bytes);
+        held->frame.data = memcpy(bytes + frame->tlv_bytes, frame->data, frame->bytes);
+        list_prepend(before, &held->link);
+        ++subscription->held_count;
+        core->subscriptions.held_bytes += size_of_piece(piece);
+    }
+}
+
+static void drop_piece(ph_core* core, struct subscription* subscription, struct piece* piece) {
+    list_remove(&piece->link);
+    --subscription->held_count;
+    core->subscriptions.held_bytes -= size_of_piece(piece);
+    free(piece);
+}
+
+static void drop_first(ph_core* core, struct subscription* subscription) {
+    drop_piece(core, subscription, OWNER(list_take(&subscription->held), struct piece, link));
+}
+
+/* Begins the long message anew if the sender has divided it otherwise. */
+static void follow_division(ph_core* core,
+                            struct subscription* subscription,
+                            const struct piece* piece) {
+    if (subscription->partial == NULL || piece == NULL ||
+        !pieces_differ(piece, &subscription->last)) {
+        return;
+    }
+    subscription_drop_partial(core, subscription);
+    subscription->next = position_of(number_at(subscription->next));
+    for (struct link *at = subscription->held.next, *next; at != &subscription->held; at = next) {
+        next = at->next;
+        if (pieces_differ(OWNER(at, struct piece, link), piece)) {
+            drop_piece(core, subscription, OWNER(at, struct piece, link));
+        }
+    }
+}
+
+void subscription_drop_held(ph_core* core, struct subscription* subscription) {
+    while (!list_is_empty(&subscription->held)) {
+        drop_first(core, subscription);
+    }
+}
+
+void subscription_release(ph_core* core, struct subscription* subscription) {
+    while (subscription->placed) {
+        follow_division(core, subscription, first_held(subscription));
+        const struct piece* const piece = first_held(subscription);
+        if (piece != NULL && piece->start <= subscription->next) {
+            if (piece->end > subscription->next && !take_piece(core, subscription, piece)) {
+                subscription->full = true;
+                return;
+            }
+            drop_first(core, subscription);
+        } else if (subscription->next < subscription->floor) {
+            miss_until(core,
+                       subscription,
+                       earlier(subscription->floor, piece != NULL ? piece->start : NEVER));
+        } else {
+            break;
+        }
+    }
+    subscription->full = false;
+}
+
+void subscription_take(ph_core* core,
+                       struct subscription* subscription,
+                       const struct piece* piece) {
+    follow_division(core, subscription, piece);
+    if (piece->end <= subscription->next) {
+        return;
+    }
+    const bool has_turn = subscription->placed && piece->start <= subscription->next;
+    const bool taken = has_turn && take_piece(core, subscription, piece);
+    if (!taken) {
+        hold(core, subscription, piece);
+    }
+    subscription_release(core, subscription);
+    subscription->full |= has_turn && !taken;
+}
+
+uint8_t* subscription_gaps(const struct subscription* subscription, uint8_t* at) {
+    const struct link* const held = &subscription->held;
+    const uint8_t* const end = at + (size_t)FEED_GAPS_MAX * GAP_BYTES;
+    uint64_t covered = subscription->next;
+    for (const struct link* each = held->next; each != held && at < end; each = each->next) {
+        const struct piece* const piece = OWNER(each, struct piece, link);
+        if (piece->start > covered) {
+            at = write64(write64(at, covered), piece->start);
+        }
+        covered = latest(covered, piece->end);
+    }
+    return at < end && covered < subscription->top
+               ? write64(write64(at, covered), subscription->top)
+               : at;
+}
+
+uint64_t ph_missed(const ph_message* message) {
+    const struct block* const block = block_of(message);
+    return message == &block->stored[0].message ? block->missed : 0;
+}
+
+uint64_t ph_core_missed(const ph_core* core) {
+    return core->subscriptions.missed;
+}

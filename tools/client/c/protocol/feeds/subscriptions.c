@@ -1,0 +1,339 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The feeds that reach a provider: where it begins in each, and what it reports. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/feeds/feeds.h"
+#include "protocol/registration/registration.h"
+
+enum { SUBSCRIPTIONS_MAX = 16384 }; /* then the idlest is forgotten */
+
+enum { ROOM_FRAMES = 128, ROOM_MAX = 512, ROOM_MIN = 4 }; /* for all senders; the least for one */
+
+enum { REMINDERS_MAX = 32 }; /* about 5 s; then the sender counts as gone */
+
+static const uint64_t kLazy = 100 * MS;       /* up to twice as long */
+static const uint64_t kFirstSpread = 20 * MS; /* while the audience is not known */
+static const uint64_t kReordering = MS;
+static const uint64_t kPeriod = 100 * MS;
+static const uint64_t kLookForRoom = 5 * MS;
+
+static bool is_offered(const ph_core* core, const char* name) {
+    const struct offer_list* const offers = &core->offers.wanted;
+    for (size_t i = 0; i < offers->count && !core->closing && !core->offers.draining; ++i) {
+        const struct offer* const offer = &offers->each[i];
+        if (offer->pattern ? pattern_matches(offer->name, name) : strcmp(offer->name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* --- reports --- */
+
+static void report_within(struct subscription* subscription, uint64_t at) {
+    subscription->report_at = earlier(subscription->report_at, at);
+}
+
+static void report_lazily(ph_core* core, struct subscription* subscription, uint64_t now) {
+    if (subscription->report_at == NEVER) {
+        subscription->report_at = now + kLazy + share_of(core, kLazy);
+    }
+}
+
+/* A large audience spreads its reports, or they would overflow the sender's socket. */
+static void report_soon(ph_core* core, struct subscription* subscription, uint64_t at) {
+    const uint64_t spread =
+        subscription->audience != 0 ? spread_of(subscription->audience) : kFirstSpread;
+    if (subscription->report_at > at + spread) {
+        subscription->report_at = at + (spread != 0 ? share_of(core, spread) : 0);
+    }
+}
+
+/* The senders of bursts share the socket. */
+static unsigned count_senders(struct subscriptions* all, uint64_t now) {
+    const uint64_t period = now / kPeriod + 1;
+    if (period != all->period) {
+        all->senders[1] = period == all->period + 1 ? all->senders[0] : 0;
+        all->senders[0] = 0;
+        all->period = period;
+    }
+    return (unsigned)latest(1, latest(all->senders[0], all->senders[1]));
+}
+
+/* A program with sockets of its own has not said how much they hold. */
+static unsigned room_for_one(ph_core* core, uint64_t now) {
+    const unsigned socket = core->deliveries.burst_frames;
+    const uint64_t all = socket != 0 ? earlier(socket / 3 * 2, ROOM_MAX) : ROOM_FRAMES;
+    return (unsigned)latest(ROOM_MIN, all / count_senders(&core->subscriptions, now));
+}
+
+static void send_report(ph_core* core, struct subscription* subscription, uint64_t now) {
+    const struct piece* const first = first_held(subscription);
+    const unsigned room = room_for_one(core, now);
+    uint8_t tlvs[TLVS_MAX] = {TLV_PROGRESS};
+    tlvs[2] = (uint8_t)((subscription->placed ? 0 : UNPLACED) | (subscription->left ? LEAVES : 0));
+    const uint64_t earliest = first != NULL ? first->start : NEVER;
+    uint8_t* at = write64(tlvs + 3, subscription->placed ? subscription->next : earliest);
+    at = write16(at, subscription->full ? 0 : (uint16_t)room);
+    at = write32(at, (uint32_t)earlier(offered_time(core, now) / MS + 1, UINT32_MAX));
+    at = write16(write32(at, subscription->stamp), (uint16_t)subscription->longest);
+    at = subscription->placed ? subscription_gaps(subscription, at) : at;
+    tlvs[1] = (uint8_t)(at - tlvs - 2);
+    output_frame(core,
+                 &(struct frame){.to = subscription->from,
+                                 .from = core->id,
+                                 .conversation = core->incarnation,
+                                 .number = (uint64_t)subscription->id << NUMBER_BITS,
+                                 .flags = EXTENDED | PART | REPORT,
+                                 .type = TYPE_MESSAGE,
+                                 .tlvs = tlvs,
+                                 .tlv_bytes = (size_t)(at - tlvs)});
+    subscription->report_at = NEVER;
+    subscription->stamp = subscription->longest = 0;
+}
+
+/* --- the table --- */
+
+static void place(struct subscription* subscription, uint64_t position) {
+    subscription->placed = true;
+    subscription->next = latest(subscription->next, next_message_at(position));
+}
+
+/* Waits no longer for what is missing before a position. */
+static void give_up_before(ph_core* core, struct subscription* subscription, uint64_t position) {
+    if (!subscription->placed) {
+        const struct piece* const first = first_held(subscription);
+        place(subscription, first != NULL ? first->start : subscription->top);
+    }
+    subscription->floor = latest(subscription->floor, position);
+    subscription_release(core, subscription);
+}
+
+static void delete_subscription(ph_core* core, struct subscription* subscription) {
+    subscription_drop_held(core, subscription);
+    subscription_drop_partial(core, subscription);
+    table_remove(&core->subscriptions.table, &subscription->entry);
+    list_remove(&subscription->by_age);
+    timer_close(&core->subscriptions.timers, &subscription->timer);
+    free(subscription);
+}
+
+static struct subscription* new_subscription(ph_core* core,
+                                             const struct frame* frame,
+                                             const char* name,
+                                             size_t length) {
+    struct subscriptions* const all = &core->subscriptions;
+    if (all->table.count >= SUBSCRIPTIONS_MAX) {
+        struct subscription* const idlest = OWNER(all->by_age.next, struct subscription, by_age);
+        give_up_before(core, idlest, next_message_at(idlest->top));
+        delete_subscription(core, idlest);
+    }
+    struct subscription* const subscription = calloc(1, sizeof *subscription);
+    if (subscription == NULL || !timer_open(&all->timers, &subscription->timer)) {
+        free(subscription);
+        return NULL;
+    }
+    char text[NAME_MAX_BYTES + 1] = "";
+    memcpy(text, name, length);
+    subscription->to = ph_to_all(text);
+    subscription->from = frame->from;
+    subscription->id = (uint32_t)(frame->number >> NUMBER_BITS);
+    subscription->report_at = NEVER;
+    list_clear(&subscription->held);
+    return subscription;
+}
+
+/* NULL: there is none, and the frame cannot begin one. */
+static struct subscription* subscription_for(ph_core* core,
+                                             const struct frame* frame,
+                                             const char* name,
+                                             size_t length) {
+    struct subscriptions* const all = &core->subscriptions;
+    const uint64_t id = frame->number >> NUMBER_BITS;
+    const uint64_t hash = hash_add(hash_id(&frame->from, core->seed), id);
+    for (struct entry* at = NULL; (at = table_find(&all->table, hash, at)) != NULL;) {
+        struct subscription* const known = OWNER(at, struct subscription, entry);
+        if (known->id == id && same_id(&known->from, &frame->from)) {
+            /* Policies have judged the frame by its name. */
+            const bool same = length == strlen(known->to.capability) &&
+                              memcmp(name, known->to.capability, length) == 0;
+            return same ? known : NULL;
+        }
+    }
+    struct subscription* const subscription =
+        is_name(name, length) && !core->ended ? new_subscription(core, frame, name, length) : NULL;
+    if (subscription != NULL) {
+        table_add(&all->table, &subscription->entry, hash);
+    }
+    return subscription;
+}
+
+/* --- frames --- */
+
+static void take_status(struct subscription* subscription, const uint8_t* status, uint64_t now) {
+    const uint64_t last = position_of(NEVER), begin = read64(status);
+    if (!subscription->placed && begin <= last) {
+        place(subscription, begin);
+    }
+    if (!subscription->left) {
+        subscription->floor = latest(subscription->floor, earlier(read64(status + 8), last));
+        subscription->top = latest(subscription->top, earlier(read64(status + 16), last));
+    }
+    subscription->stamp = read32(status + 24);
+    subscription->longest = (unsigned)latest(subscription->longest, read16(status + 28));
+    subscription->unanswered = 0;
+    if (subscription->stamp != 0) { /* else the sender has ended */
+        report_within(subscription, now);
+    }
+}
+
+static void take_frame(ph_core* core,
+                       struct subscription* subscription,
+                       const struct piece* piece,
+                       uint64_t now) {
+    const struct frame* const frame = &piece->frame;
+    size_t bytes = 0;
+    const uint8_t* pacing = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_PACING, &bytes);
+    pacing = bytes == PACING_BYTES ? pacing : NULL;
+    subscription->audience = pacing != NULL ? read16(pacing + 4) : subscription->audience;
+    if (!subscription->placed) {
+        /* Nothing was sent between the offer and this frame. */
+        if (piece->start == 0 ||
+            (pacing != NULL && read32(pacing) * MS > offered_time(core, now))) {
+            place(subscription, piece->start);
+        }
+        report_soon(core, subscription, now);
+    } else if (piece->start > latest(subscription->top, subscription->next)) {
+        report_soon(core, subscription, now + kReordering);
+    }
+    if ((frame->flags & ATTEMPT_BITS) == WANTS_REPORT) {
+        struct subscriptions* const all = &core->subscriptions;
+        count_senders(all, now);
+        all->senders[0] += subscription->period != all->period;
+        subscription->period = all->period;
+        report_soon(core, subscription, now);
+    }
+    const uint64_t next = subscription->next;
+    subscription->top = latest(subscription->top, piece->end);
+    if (subscription->left) {
+        place(subscription, subscription->placed ? 0 : piece->start);
+        subscription->floor = latest(subscription->floor, piece->start);
+    }
+    subscription_take(core, subscription, piece);
+    subscription->unanswered = subscription->next != next ? 0 : subscription->unanswered;
+    report_lazily(core, subscription, now);
+}
+
+/* An agent misses nothing while it does not offer the capability. */
+static void follow_offers(ph_core* core, struct subscription* subscription) {
+    const bool offered = is_offered(core, subscription->to.capability);
+    if (offered && subscription->left) {
+        subscription->placed = false;
+        subscription_drop_partial(core, subscription);
+        subscription->next = next_message_at(subscription->next);
+    } else if (!offered && !subscription->left && subscription->top != 0) {
+        give_up_before(core, subscription, subscription->top);
+    }
+    subscription->left = !offered;
+}
+
+static void set_timer(ph_core* core, struct subscription* subscription, uint64_t now) {
+    timer_set(&core->subscriptions.timers,
+              &subscription->timer,
+              earlier(subscription->report_at, subscription->full ? now + kLookForRoom : NEVER));
+}
+
+bool subscriptions_frame(ph_core* core, const struct frame* frame, uint64_t now) {
+    size_t length = 0, bytes = 0;
+    const char* const name =
+        (const char*)tlv_find(frame->tlvs, frame->tlv_bytes, TLV_NAME, &length);
+    const bool is_probe_frame = (frame->flags & PROBE) != 0;
+    if (name == NULL || frame->performative != (is_probe_frame ? INFORM : 0) ||
+        (frame->addressing & 15) == TO_ANY) {
+        return false; /* a policy has redirected it, for example */
+    }
+    const uint8_t* const status =
+        is_probe_frame ? tlv_find(frame->tlvs, frame->tlv_bytes, TLV_STATUS, &bytes) : NULL;
+    struct piece piece;
+    const bool valid =
+        status != NULL ? bytes >= STATUS_BYTES
+                       : piece_read(&piece, frame, now) &&
+                             (!is_probe_frame ||
+                              tlv_find(frame->tlvs, frame->tlv_bytes, TLV_VOID, &bytes) != NULL);
+    struct subscription* const subscription =
+        valid ? subscription_for(core, frame, name, length) : NULL;
+    /* Policies have judged the frame by its destination. */
+    if (subscription == NULL ||
+        (!same_id(&frame->to, &core->id) && !same_id(&frame->to, &subscription->to.id))) {
+        return true;
+    }
+    list_append(&core->subscriptions.by_age, &subscription->by_age);
+    subscription->heard_at = now;
+    follow_offers(core, subscription);
+    if (status != NULL) {
+        take_status(subscription, status, now);
+        subscription_release(core, subscription);
+    } else {
+        take_frame(core, subscription, &piece, now);
+    }
+    set_timer(core, subscription, now);
+    return true;
+}
+
+/* --- time --- */
+
+static bool is_waiting(const struct subscription* subscription) {
+    return subscription->placed
+               ? subscription->next < subscription->top || subscription->partial != NULL
+               : !subscription->left;
+}
+
+static void serve_subscription(ph_core* core, struct subscription* subscription, uint64_t now) {
+    if (subscription->full) {
+        subscription_release(core, subscription);
+        report_within(subscription, subscription->full ? NEVER : now);
+    }
+    if (now >= subscription->report_at) {
+        /* Reminders are counted, not timed, since this process may have stood still. */
+        if (now >= subscription->reminded_at + kLazy && !subscription->full &&
+            is_waiting(subscription)) {
+            subscription->reminded_at = now;
+            if (++subscription->unanswered > REMINDERS_MAX) {
+                subscription->unanswered = 0;
+                give_up_before(core, subscription, next_message_at(subscription->top));
+            }
+        }
+        send_report(core, subscription, now);
+        if (!subscription->full && is_waiting(subscription)) {
+            report_lazily(core, subscription, now);
+        }
+    }
+    set_timer(core, subscription, now);
+}
+
+uint64_t subscriptions_due(ph_core* core, uint64_t now) {
+    struct timers* const timers = &core->subscriptions.timers;
+    for (struct timer* timer; (timer = timers_take(timers, now)) != NULL;) {
+        serve_subscription(core, OWNER(timer, struct subscription, timer), now);
+    }
+    return timers_first_at(timers);
+}
+
+void subscriptions_end(ph_core* core, uint64_t now) {
+    struct subscriptions* const all = &core->subscriptions;
+    while (!list_is_empty(&all->by_age)) {
+        struct subscription* const subscription =
+            OWNER(all->by_age.next, struct subscription, by_age);
+        give_up_before(core, subscription, next_message_at(subscription->top));
+        if (now < subscription->heard_at + LEAVE_BEHIND_MS * MS) {
+            subscription->left = true;
+            send_report(core, subscription, now);
+        }
+        delete_subscription(core, subscription);
+    }
+    free(all->table.buckets);
+    free(all->timers.heap);
+    all->table = (struct table){0};
+    all->timers = (struct timers){.heap = NULL};
+}

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What an agent offers, how loaded it is, and for which of its offers a message is. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/registration/registration.h"
+
+enum { TLV_LOAD = 35, TLV_OFFER, TLV_PATTERN, GLOB = 0 };
+
+enum { ASKED_NAMES = 1024 }; /* a name that has lost its place is asked for again */
+
+struct asked_name {
+    ph_id id;
+    char name[NAME_MAX_BYTES + 1];
+};
+
+struct offer* offers_find(const struct offer_list* list, const char* name) {
+    for (size_t i = 0; i < list->count; ++i) {
+        if (strcmp(list->each[i].name, name) == 0) {
+            return &list->each[i];
+        }
+    }
+    return NULL;
+}
+
+bool offers_put(struct offers* offers, const struct offer* offer) {
+    struct offer_list* const list = &offers->wanted;
+    if (offer->pattern && offers->asked == NULL) {
+        offers->asked = calloc(ASKED_NAMES, sizeof *offers->asked);
+        if (offers->asked == NULL) {
+            return false;
+        }
+    }
+    struct offer* place = offers_find(list, offer->name);
+    if (place == NULL) {
+        struct offer* const grown = realloc(list->each, (list->count + 1) * sizeof *grown);
+        if (grown == NULL) {
+            return false;
+        }
+        list->each = grown;
+        place = &grown[list->count++];
+    }
+    *place = *offer;
+    return true;
+}
+
+bool offers_open(struct offers* offers, const char* const* capabilities) {
+    offers->requests = malloc(sizeof *offers->requests);
+    if (offers->requests == NULL) {
+        return false;
+    }
+    atomic_init(&offers->requests->holders, 1);
+    for (const char* const* at = capabilities; at != NULL && *at != NULL; ++at) {
+        struct offer offer;
+        if (!offer_from_text(&offer, *at) || !offers_put(offers, &offer)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void offers_close(struct offers* offers) {
+    free(offers->wanted.each);
+    free(offers->accepted.each);
+    free(offers->asked);
+    request_count_release(offers->requests);
+}
+
+void offers_settled(ph_core* core, ph_error error) {
+    struct offers* const offers = &core->offers;
+    if (!offers->changing) {
+        return;
+    }
+    offers->changing = false;
+    if (error != PH_OK) {
+        const struct offer_list refused = offers->wanted;
+        offers->wanted = offers->accepted;
+        offers->accepted = refused;
+    }
+    core_event(core, &(ph_event){.kind = PH_CHANGED, .error = error});
+}
+
+uint64_t offered_time(const ph_core* core, uint64_t now) {
+    const struct registration* const r = &core->registration;
+    const bool changing = r->state != PH_REGISTERED || r->returning || r->retry_after.waits ||
+                          r->asked == TYPE_REGISTER || r->asked == TYPE_DEREGISTER;
+    return changing ? 0 : now - r->registered_at;
+}
+
+/* --- TLVs --- */
+
+size_t offer_tlv_bytes(const struct offer* offer) {
+    return (offer->pattern ? 7 : 6) + strlen(offer->name);
+}
+
+uint8_t* write_offer(const struct offer* offer, uint8_t* at) {
+    *at++ = offer->pattern ? TLV_PATTERN : TLV_OFFER;
+    *at++ = (uint8_t)(offer_tlv_bytes(offer) - 2);
+    if (offer->pattern) {
+        *at++ = GLOB;
+    }
+    return mempcpy(
+        write16(write16(at, offer->priority), offer->weight), offer->name, strlen(offer->name));
+}
+
+uint8_t* write_settings(const ph_core* core, uint8_t* at) {
+    const struct registration* const r = &core->registration;
+    if (r->name != NULL && r->name[0] != 0) {
+        const size_t length = strnlen(r->name, 255);
+        *at++ = 32;
+        *at++ = (uint8_t)length;
+        memcpy(at, r->name, length);
+        at += length;
+    }
+    if (r->lease_ms != 0) {
+        *at++ = 33;
+        *at++ = 4;
+        at = write32(at, r->lease_ms);
+    }
+    if (core->offers.draining) {
+        *at++ = TLV_STATE;
+        *at++ = 1;
+        *at++ = STATE_DRAINING;
+    }
+    if (r->epoch != 0) {
+        *at++ = 41;
+        *at++ = 5;
+        at = write32(at, r->epoch);
+        *at++ = 0;
+    }
+    return at;
+}
+
+uint8_t* write_load(const struct offers* offers, uint8_t* at) {
+    if (offers->wanted.count == 0) {
+        return at;
+    }
+    const unsigned requests = atomic_load(&offers->requests->holders) - 1;
+    *at++ = TLV_LOAD;
+    *at++ = 6;
+    if (offers->load_set) {
+        return write32(write16(at, offers->load), offers->queued);
+    }
+    return write32(write16(at, (uint16_t)(requests < LOAD_MAX ? requests : LOAD_MAX)), requests);
+}
+
+/* --- names --- */
+
+static const char* offered_name(const struct offer_list* list, const ph_id* id) {
+    for (size_t i = 0; i < list->count; ++i) {
+        if (!list->each[i].pattern && same_id(&list->each[i].id, id)) {
+            return list->each[i].name;
+        }
+    }
+    return NULL;
+}
+
+bool offers_withdrawn(const struct offers* offers, const ph_id* id) {
+    return !offers->changing && offered_name(&offers->accepted, id) != NULL &&
+           offered_name(&offers->wanted, id) == NULL && offers->asked == NULL;
+}
+
+/* The name that a frame to the agent's id has, if the agent offers it. */
+static const char* name_said(struct offers* offers, const struct frame* frame) {
+    size_t length = 0;
+    const char* const said =
+        (const char*)tlv_find(frame->tlvs, frame->tlv_bytes, TLV_NAME, &length);
+    if (said == NULL || (frame->flags & EXTENDED) == 0) {
+        return "";
+    }
+    if (!is_name(said, length)) {
+        return NULL;
+    }
+    *(char*)mempcpy(offers->said, said, length) = 0;
+    for (size_t i = 0; i < offers->wanted.count; ++i) {
+        const struct offer* const offer = &offers->wanted.each[i];
+        if (offer->pattern ? pattern_matches(offer->name, offers->said)
+                           : strcmp(offer->name, offers->said) == 0) {
+            return offers->said;
+        }
+    }
+    return NULL;
+}
+
+ph_id offers_id_of(const ph_core* core, const char* name) {
+    const struct offer* const offer = offers_find(&core->offers.wanted, name);
+    return offer != NULL ? offer->id : ph_to_all(name).id;
+}
+
+const char* offers_name_of(ph_core* core, const struct frame* frame) {
+    const struct offers* const offers = &core->offers;
+    if (same_id(&frame->to, &core->id)) {
+        return frame->tlv_bytes != 0 ? name_said(&core->offers, frame) : "";
+    }
+    const char* name = offered_name(&offers->wanted, &frame->to);
+    if (name == NULL) { /* it may just have been withdrawn */
+        name = offered_name(&offers->accepted, &frame->to);
+    }
+    if (name != NULL || offers->asked == NULL) {
+        return name != NULL ? name : "";
+    }
+    struct asked_name* const asked =
+        &offers->asked[(hash_id(&frame->to, core->seed) >> 32) % ASKED_NAMES];
+    size_t length = 0;
+    const char* const said =
+        (const char*)tlv_find(frame->tlvs, frame->tlv_bytes, TLV_NAME, &length);
+    if (!same_id(&asked->id, &frame->to) && said != NULL && is_name(said, length)) {
+        /* Routers apply the policies of the id, so a name counts only if it belongs to that. */
+        *(char*)mempcpy(asked->name, said, length) = 0;
+        asked->id = ph_to_all(asked->name).id;
+    }
+    return same_id(&asked->id, &frame->to) ? asked->name : NULL;
+}

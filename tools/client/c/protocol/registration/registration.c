@@ -1,0 +1,508 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* An agent's registration: made, kept while the agent lives, and made again after a loss. */
+#include "protocol/registration/registration.h"
+
+#include "protocol/common/common.h"
+#include "protocol/registration/pace.h"
+#include "protocol/registration/retry_after.h"
+#include "protocol/registration/trials.h"
+
+enum {
+    COOKIES_MAX = 12, /* for one request; each repetition may get one */
+    DELAYS_MAX = 4,   /* refusals for a while in a row; then the next router is asked */
+    NARROW_BYTES = DATAGRAM_MIN - HEADER, /* of a payload that fits any path */
+};
+
+/* Until the next round, after all routers have refused a running agent. */
+static const uint64_t kAllRefused = 2000 * MS;
+static const uint64_t kSettle = 2500 * MS; /* after a router's start, until its agents are back */
+
+static bool may_be_held(const ph_core* core) {
+    return core->registration.asked == TYPE_REGISTER && has_cookie(&core->identity);
+}
+
+static bool may_beat(const struct registration* r) {
+    return r->state == PH_REGISTERED && !(r->retry_after.waits && r->returning);
+}
+
+/* Whether another router would serve an agent better than the wait for this one. */
+static bool needs_router(const struct registration* r, uint64_t now) {
+    return r->routers > 1 && !may_beat(r) &&
+           (r->state != PH_REGISTERED || !pace_is_idle(&r->pace, now));
+}
+
+/* A longer wait does not keep the agent from its other routers for long. */
+static unsigned tries_max(const ph_core* core) {
+    const struct registration* const r = &core->registration;
+    if (r->on_trial) {
+        return r->asked == TYPE_HELLO ? 1 : TRIES;
+    }
+    if (may_be_held(core)) {
+        return pace_held_tries(core);
+    }
+    return r->pace.silent < r->routers || r->asked == TYPE_DEREGISTER ? TRIES : TRIES / 2;
+}
+
+static void changed(ph_core* core, ph_state state, ph_error error) {
+    struct registration* const r = &core->registration;
+    const bool ends = state >= PH_REFUSED && r->state < PH_REFUSED;
+    if (state >= PH_REFUSED) {
+        r->asked = 0;
+        r->retry_after.waits = false;
+        r->next_at = r->pace.busy_at = NEVER;
+    }
+    if (r->state == state && state != PH_LOST) {
+        return;
+    }
+    r->state = state;
+    if (ends) { /* the core ends all calls first, and then tells the program */
+        r->end_error = error;
+    } else {
+        core_event(core, &(ph_event){.kind = PH_STATE, .state = state, .error = error});
+    }
+}
+
+static void send_request(ph_core* core) {
+    struct registration* const r = &core->registration;
+    const struct frame frame = {.to = router_id(),
+                                .from = core->id,
+                                .conversation = r->conversation,
+                                .number = r->number,
+                                .flags = EXTENDED,
+                                .type = r->asked,
+                                .bytes = r->request_bytes};
+    uint8_t* const data = output_frame(core, &frame);
+    if (data != NULL) {
+        memcpy(data, r->request, r->request_bytes);
+    }
+}
+
+static void try_again(ph_core* core, uint64_t now) {
+    struct registration* const r = &core->registration;
+    send_request(core);
+    r->retry_after.waits &= r->asked == TYPE_HEARTBEAT;
+    r->next_at = pace_plan_try(core, ++r->tries, may_be_held(core), now);
+}
+
+/* Makes the payload of the request, for a new message id. */
+static void encode_request(ph_core* core, uint64_t now) {
+    struct registration* const r = &core->registration;
+    r->pace.asked_at = now;
+    ++r->number;
+    const struct frame frame = {.from = core->id,
+                                .conversation = r->conversation,
+                                .number = r->number,
+                                .type = r->asked,
+                                .data = r->tlvs,
+                                .bytes = r->tlv_bytes};
+    size_t bytes = 0;
+    if (r->asked == TYPE_HEARTBEAT) {
+        bytes = (size_t)(write_load(&core->offers, r->request) - r->request);
+    } else if (r->asked != TYPE_HELLO) {
+        bytes = identity_prove(&core->identity, &frame, r->request);
+    }
+    memset(r->request + bytes, 0, REASON_ROOM);
+    r->request_bytes = bytes + REASON_ROOM;
+    if (r->narrow) {
+        r->request_bytes = latest(bytes, earlier(r->request_bytes, NARROW_BYTES));
+    }
+}
+
+static void ask(ph_core* core, uint8_t type, uint64_t now) {
+    struct registration* const r = &core->registration;
+    r->asked = type;
+    r->tries = r->cookies = 0;
+    core->identity.offered.tags = TAG_NOTHING;
+    encode_request(core, now);
+    try_again(core, now);
+}
+
+/* Adds as many capabilities as fit. */
+static void ask_offers(ph_core* core, uint8_t* at, uint64_t now) {
+    struct registration* const r = &core->registration;
+    const struct offer_list* const list = &core->offers.wanted;
+    const size_t room = r->narrow ? NARROW_BYTES - PROOF_ROOM : sizeof r->tlvs;
+    while (r->offered < list->count &&
+           (size_t)(at - r->tlvs) + offer_tlv_bytes(&list->each[r->offered]) <= room) {
+        at = write_offer(&list->each[r->offered++], at);
+    }
+    r->tlv_bytes = (size_t)(at - r->tlvs);
+    ask(core, TYPE_REGISTER, now);
+}
+
+static void end_trial(struct registration* r) {
+    if (r->on_trial) {
+        r->on_trial = r->moving = false;
+        r->router = r->joined;
+        r->epoch += r->returning; /* the other router may have taken a register */
+    }
+}
+
+void registration_start(ph_core* core, uint64_t now) {
+    struct registration* const r = &core->registration;
+    end_trial(r);
+    if (!retry_after_holds_back(&r->retry_after, r->router, now)) {
+        r->offered = 0;
+        ask_offers(core, write_settings(core, r->tlvs), now);
+    } else if (r->asked == TYPE_REGISTER || !may_beat(r)) {
+        r->asked = 0;
+        r->next_at = r->retry_after.at;
+    }
+}
+
+static void heartbeat(ph_core* core, uint64_t now) {
+    end_trial(&core->registration);
+    ask(core, TYPE_HEARTBEAT, now);
+}
+
+void registration_check(ph_core* core, uint64_t now) {
+    const struct registration* const r = &core->registration;
+    if (may_beat(r) && (r->asked == 0 || r->asked == TYPE_HELLO)) {
+        heartbeat(core, now);
+    }
+}
+
+/* The router lacks routes. The ack of a heartbeat tells whether it is cut off. */
+void registration_check_routes(ph_core* core, uint64_t now) {
+    const struct registration* const r = &core->registration;
+    if (r->routers > 1 && r->asked == 0 && now >= later(r->pace.renewed_at, TRY_MS * MS)) {
+        registration_check(core, now);
+    }
+}
+
+void registration_end(ph_core* core, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (r->state >= PH_REFUSED) {
+        changed(core, PH_ENDED, PH_OK);
+        return;
+    }
+    if (r->asked == TYPE_DEREGISTER) {
+        return;
+    }
+    end_trial(r);
+    if (r->moving && r->state == PH_REGISTERED) { /* the old router has the registration */
+        r->router = r->joined;
+        r->moving = false;
+    }
+    r->tlv_bytes = r->delays = 0;
+    ask(core, TYPE_DEREGISTER, now);
+}
+
+static void ask_next(ph_core* core, uint64_t pause, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (r->state == PH_REGISTERED || r->state == PH_LOST) {
+        r->epoch += r->routers > 1; /* a session at another router outranks the one left behind */
+        r->moving = r->returning = true;
+    }
+    r->delays = r->retry_after.times = 0;
+    r->router = (r->router + 1) % r->routers;
+    ++r->moves;
+    if (pause != 0) {
+        r->next_at = now + jitter(core, pause);
+    } else {
+        registration_start(core, now);
+    }
+}
+
+static void next_router(ph_core* core, uint64_t now) {
+    ++core->registration.pace.silent;
+    retry_after_cancel(&core->registration.retry_after, core->registration.router);
+    core->registration.refusals = 0;
+    core->registration.narrow |= core->registration.request_bytes > NARROW_BYTES;
+    if (core->registration.state == PH_REGISTERED) {
+        changed(core, PH_LOST, PH_NO_ANSWER);
+    }
+    ask_next(core, 0, now);
+}
+
+static void begin_trial(ph_core* core, enum condition condition, bool urgent, uint64_t now) {
+    struct registration* const r = &core->registration;
+    const unsigned router = trials_choose(core, condition, urgent, now);
+    if (router != r->joined && !core->offers.draining && !r->retry_after.waits) {
+        r->router = router;
+        r->on_trial = r->moving = true;
+        ++r->moves;
+        ask(core, TYPE_HELLO, now);
+    }
+}
+
+static void give_up_trial(ph_core* core, uint64_t retry_at, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (retry_at != 0) {
+        trials_postpone(&r->trials, r->router, retry_at);
+    } else if (r->returning) { /* it has sent a register */
+        trials_failed(&r->trials, now);
+    }
+    if (r->returning && (retry_at == 0 || r->tries > 1)) {
+        registration_start(core, now); /* the other router may have taken a copy */
+        return;
+    }
+    r->epoch -= r->returning;
+    r->returning = false;
+    end_trial(r);
+    r->asked = 0;
+    r->next_at = r->trials.left != 0 ? now : pace_next_beat(core, now);
+}
+
+static void hello_answered(ph_core* core, const struct frame* frame, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (frame->type != TYPE_COOKIE ||
+        !trials_is_better(&r->trials, condition_in(frame, CONDITION_UNKNOWN))) {
+        give_up_trial(core, retry_at_of(core, frame, now), now);
+        return;
+    }
+    ++r->epoch;
+    r->on_trial = false;
+    r->returning = true;
+    registration_start(core, now);
+    r->on_trial = true;
+}
+
+/* The router shuts down. It forwards messages until another one has taken the agent. */
+static void leave_router(ph_core* core, uint64_t now) {
+    struct registration* const r = &core->registration;
+    r->next_at = pace_plan_restart(core, now);
+    if (r->routers > 1) {
+        ask_next(core, 0, now);
+    }
+}
+
+uint64_t registration_due(ph_core* core, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (r->pace.had_work) {
+        r->next_at = earlier(r->next_at, pace_note_work(&r->pace, now));
+    }
+    if (r->retry_after.waits && needs_router(r, now) &&
+        retry_after_asks_others(&r->retry_after, now)) {
+        ask_next(core, 0, now);
+    }
+    if (now < r->next_at) {
+        return r->next_at;
+    }
+    if (r->asked == 0) {
+        if (may_beat(r) && !(r->retry_after.waits && now >= r->retry_after.at)) {
+            heartbeat(core, now);
+        } else {
+            registration_start(core, now);
+        }
+    } else if (r->tries < tries_max(core)) {
+        try_again(core, now);
+    } else if (r->asked == TYPE_DEREGISTER) {
+        changed(core, PH_ENDED, PH_OK);
+    } else if (r->on_trial) {
+        give_up_trial(core, 0, now);
+    } else {
+        next_router(core, now);
+    }
+    return r->next_at;
+}
+
+/* Another endpoint claims the id. A new heartbeat shows that this agent lives. */
+void registration_conflict(ph_core* core, const struct frame* frame, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (r->state != PH_REGISTERED) {
+        return;
+    }
+    if (may_beat(r) && r->asked != TYPE_REGISTER && r->asked != TYPE_DEREGISTER &&
+        pace_answers_conflict(&r->pace, now)) {
+        heartbeat(core, now);
+    }
+    if (pace_tells_conflict(&r->pace, now)) {
+        tell_reason(core, PH_CONFLICT, frame);
+    }
+}
+
+/* Repeats the request with the cookie. Only the first one restarts the wait, so a router that sends
+ * nothing but cookies is left like a silent one. */
+static void return_cookie(ph_core* core, const struct frame* frame, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (r->asked == TYPE_HEARTBEAT || r->cookies == COOKIES_MAX ||
+        !identity_take_cookie(&core->identity, &core->id, frame)) {
+        return;
+    }
+    encode_request(core, now);
+    if (++r->cookies == 1) {
+        r->tries = 0;
+        try_again(core, now);
+    } else {
+        send_request(core);
+    }
+}
+
+/* Tells the program that no router has the agent, and each new cause of that. */
+static void tell_lost(ph_core* core, const struct frame* frame, ph_error error) {
+    struct registration* const r = &core->registration;
+    if (r->refusal != error) {
+        r->refusal = error;
+        tell_reason(core, error, frame);
+        if (r->state != PH_NEW) {
+            changed(core, PH_LOST, error);
+        }
+    }
+}
+
+static void repeat_at(struct registration* r, uint8_t asked, uint64_t at) {
+    r->asked = asked;
+    r->tries = r->cookies = 0;
+    r->next_at = at;
+}
+
+/* Closing does not wait long for a full router. The lease ends the registration then. */
+static void deregistered(ph_core* core, uint64_t retry_at, uint64_t now) {
+    if (retry_at != 0 && !is_long_wait(retry_at, now) && ++core->registration.delays < DELAYS_MAX) {
+        repeat_at(&core->registration, TYPE_DEREGISTER, retry_at);
+    } else {
+        changed(core, PH_ENDED, PH_OK);
+    }
+}
+
+/* The router is full, and has named a time for the register. That is no failure, unless it stays
+ * full and does not have the agent. */
+static void told_to_wait(ph_core* core, const struct frame* frame, uint64_t at, uint64_t now) {
+    struct registration* const r = &core->registration;
+    const bool adds = r->tlv_bytes != 0 && r->tlvs[0] == TLV_ADDS;
+    r->refusals = 0;
+    bool stays = retry_after_take(&r->retry_after, r->router, at, frame->performative, now);
+    if (r->retry_after.times >= DELAYS_MAX && !may_beat(r)) {
+        tell_lost(core, frame, frame->performative);
+        stays = r->routers == 1;
+    }
+    if (!stays) {
+        ask_next(core, 0, now);
+    } else if (may_beat(r) && is_long_wait(at, now) && !adds) {
+        heartbeat(core, now); /* the router has the agent, so heartbeats go on meanwhile */
+    } else {
+        repeat_at(r, TYPE_REGISTER, at);
+    }
+}
+
+static void delayed(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
+    struct registration* const r = &core->registration;
+    const bool drains = frame->performative == DRAINING;
+    /* A change of offers may wait while the router has the agent. */
+    const bool has_agent = asked == TYPE_REGISTER && r->state == PH_REGISTERED && !r->returning &&
+                           !pace_may_have_lapsed(&r->pace, now);
+    ++r->delays;
+    if (drains && ++r->refusals % r->routers != 0) {
+        ask_next(core, 0, now); /* until all have refused: then a pause */
+    } else if (r->delays >= DELAYS_MAX && !has_agent && !drains) {
+        tell_lost(core, frame, frame->performative);
+        ask_next(core, r->routers == 1 ? REFUSED_MS * MS : 0, now);
+    } else {
+        repeat_at(r, asked, pace_plan_refused(core, now));
+    }
+}
+
+static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
+    struct registration* const r = &core->registration;
+    const bool taken = is_taken(frame);
+    const ph_error error = taken ? PH_ID_IN_USE : frame->performative;
+    if (asked == TYPE_HEARTBEAT && (error == SUPERSEDED || taken)) {
+        tell_reason(core, PH_CLOSED, frame);
+        changed(core, PH_TAKEN, PH_CLOSED);
+    } else if (asked == TYPE_HEARTBEAT) {
+        r->returning = true; /* the router has forgotten the agent, or its way has changed */
+        registration_start(core, now);
+    } else if (error == PH_TOO_LARGE && !r->narrow) {
+        r->narrow = true;
+        registration_start(core, now);
+    } else if (core->offers.changing) { /* the previous offers may still be welcome */
+        tell_reason(core, error, frame);
+        offers_settled(core, error);
+        registration_start(core, now);
+    } else if (taken && (r->state == PH_NEW || !is_holder_down(frame))) {
+        tell_reason(core, error, frame);
+        changed(core, PH_REFUSED, error);
+    } else { /* another router may have other rules, and those of this one may change */
+        const bool all_refused = ++r->refusals % r->routers == 0;
+        tell_lost(core, frame, error);
+        if (all_refused && r->state == PH_NEW) {
+            changed(core, PH_REFUSED, error);
+        } else {
+            ask_next(core, all_refused ? kAllRefused : 0, now);
+        }
+    }
+}
+
+static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
+    struct registration* const r = &core->registration;
+    pace_renewed(&r->pace, now);
+    size_t bytes = 0;
+    const uint8_t* const state = tlv_find(frame->data, frame->bytes, TLV_STATE, &bytes);
+    const bool leaves = asked == TYPE_HEARTBEAT && bytes == 1 && state[0] == STATE_DRAINING;
+    const bool may_try = asked == TYPE_HEARTBEAT && r->may_try;
+    const enum condition condition = condition_in(frame, WELL);
+    r->delays = 0;
+    if (leaves && !(may_try && condition == CUT_OFF)) {
+        leave_router(core, now);
+        return;
+    }
+    if (asked == TYPE_REGISTER) {
+        core->identity.session = core->identity.offered;
+        if (r->joined != r->router) {
+            trials_moved(&r->trials, r->router < r->joined, now);
+        }
+        r->joined = r->router;
+        ++r->joins;
+        r->moving = r->on_trial = false;
+        pace_take_lease(&r->pace, frame);
+        if (r->offered < core->offers.wanted.count) {
+            r->tlvs[0] = TLV_ADDS;
+            r->tlvs[1] = 0;
+            ask_offers(core, r->tlvs + 2, now);
+            return;
+        }
+        r->registered_at = now;
+        r->joined_at = r->returning ? now : r->joined_at;
+        r->returning = false;
+        r->refusals = 0;
+        r->refusal = PH_OK;
+        r->retry_after = (struct retry_after){0};
+        offers_settled(core, PH_OK);
+    } else {
+        pace_take_interval(&r->pace, frame);
+    }
+    r->next_at = earlier(pace_plan_beat(core, asked == TYPE_HEARTBEAT, now),
+                         r->retry_after.waits ? r->retry_after.at : NEVER);
+    changed(core, PH_REGISTERED, PH_OK);
+    if (may_try) {
+        begin_trial(core, condition, leaves, now);
+    }
+}
+
+void registration_answer(ph_core* core, const struct frame* frame, uint64_t now) {
+    struct registration* const r = &core->registration;
+    if (frame->number != r->number || r->asked == 0) {
+        return; /* to a request that was repeated */
+    }
+    if (r->asked == TYPE_HELLO) {
+        hello_answered(core, frame, now);
+        return;
+    }
+    pace_answered(&r->pace, frame->type != TYPE_COOKIE && may_be_held(core), now);
+    if (frame->type == TYPE_COOKIE) {
+        return_cookie(core, frame, now);
+        return;
+    }
+    const uint8_t asked = r->asked;
+    r->asked = 0;
+    const uint64_t retry_at = asked == TYPE_HEARTBEAT ? 0 : retry_at_of(core, frame, now);
+    if (asked == TYPE_DEREGISTER) {
+        deregistered(core, retry_at, now);
+    } else if (frame->type == TYPE_ACK) {
+        acknowledged(core, frame, asked, now);
+    } else if (r->on_trial) {
+        give_up_trial(core, retry_at, now);
+    } else if (retry_at != 0) {
+        told_to_wait(core, frame, retry_at, now);
+    } else if (is_for_a_while(frame->performative)) {
+        delayed(core, frame, asked, now);
+    } else {
+        refused(core, frame, asked, now);
+    }
+}
+
+bool is_unsettled(const ph_core* core, uint64_t now) {
+    const struct registration* const r = &core->registration;
+    return r->returning || (r->joined_at != 0 && now < r->joined_at + kSettle);
+}

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "protocol/registration/trials.h"
+
+#include "protocol/common/common.h"
+
+/* Between two rounds. It doubles whenever a router is left soon after the return to it. */
+static const uint64_t kPause = 3000 * MS, kSoon = 10000 * MS;
+static const unsigned kDoublingsMax = 2;
+/* After a router that was well has not taken the agent. */
+static const uint64_t kRefusedPause = 30000 * MS;
+/* A round may be later by so many times what the told interval exceeds a second by. */
+static const uint64_t kSpread = 4, kSecond = 1000 * MS;
+
+unsigned trials_choose(ph_core* core, enum condition condition, bool urgent, uint64_t now) {
+    const struct registration* const r = &core->registration;
+    struct trials* const t = &core->registration.trials;
+    const bool changed = condition != t->condition;
+    const unsigned count = condition == CUT_OFF ? r->routers - 1
+                           : condition == WELL  ? r->joined
+                                                : 0;
+    t->condition = condition;
+    if (changed) {
+        t->left = 0;
+    }
+    if (t->left == 0 && now >= t->round_at && condition == WELL && r->pace.told > kSecond &&
+        count != 0 && !t->is_spread) {
+        t->round_at = now + share_of(core, kSpread * (r->pace.told - kSecond));
+        t->is_spread = true;
+    }
+    if (t->left == 0 && (now >= t->round_at || urgent || (changed && condition == CUT_OFF))) {
+        t->round_at = now + jitter(core, kPause << t->doublings);
+        t->next = 0;
+        t->left = count;
+        t->is_spread = false;
+    }
+    while (t->left != 0 && t->next < count) {
+        --t->left;
+        ++t->next;
+        const unsigned router = t->next <= r->joined ? t->next - 1 : t->next;
+        if (router != t->full || now >= t->full_until) {
+            return router;
+        }
+    }
+    t->left = 0;
+    return r->joined;
+}
+
+bool trials_is_better(const struct trials* trials, enum condition condition) {
+    return condition == WELL || (condition == NO_MOVES && trials->condition == CUT_OFF);
+}
+
+void trials_moved(struct trials* trials, bool returned, uint64_t now) {
+    if (returned) {
+        trials->returned_at = now;
+    } else if (trials->returned_at != 0 && now < trials->returned_at + kSoon) {
+        trials->doublings += trials->doublings < kDoublingsMax;
+    } else {
+        trials->doublings = 0;
+    }
+    trials->condition = WELL;
+    trials->left = 0;
+    trials->is_spread = false;
+    trials->round_at = now + (kPause << trials->doublings);
+}
+
+void trials_failed(struct trials* trials, uint64_t now) {
+    trials->round_at = now + kRefusedPause;
+}
+
+void trials_postpone(struct trials* trials, unsigned router, uint64_t at) {
+    trials->full = router;
+    trials->full_until = trials->round_at = at;
+    trials->is_spread = true;
+}
+
+enum condition condition_in(const struct frame* frame, enum condition otherwise) {
+    size_t bytes = 0;
+    const uint8_t* const value = tlv_find(frame->data, frame->bytes, TLV_CONDITION, &bytes);
+    return bytes != 1 ? otherwise : (enum condition)earlier(value[0], CONDITION_UNKNOWN);
+}

@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Messages to all providers. A feed is what one sender sends to one capability, and a subscription
+ * is what a provider knows of a feed. routing/messages-to-all.md has the rules. */
+#pragma once
+
+#include "protocol/base/containers.h"
+
+enum { TLV_PIECE = 64, TLV_PACING, TLV_STATUS, TLV_PROGRESS, TLV_VOID };
+
+enum { PIECE_BYTES = 8, PACING_BYTES = 6, STATUS_BYTES = 30, PROGRESS_BYTES = 21, GAP_BYTES = 16 };
+
+enum { FEED_GAPS_MAX = 8 }; /* in one report */
+
+enum { UNPLACED = 1, LEAVES = 2 }; /* flags of a report */
+
+/* The attempt bits of a frame. A router's error repeats them. */
+enum {
+    WANTS_REPORT = 1 << ATTEMPT_SHIFT,
+    REPEATS_ONE = 2 << ATTEMPT_SHIFT,
+};
+
+/* A message id has the id of the feed, and then the number of the message. A position has that
+ * number, and then an offset in the message. */
+enum { NUMBER_BITS = 40, OFFSET_BITS = 24, FEED_IDS = 1 << 24 };
+
+static inline uint64_t position_of(uint64_t message_id) {
+    return message_id << OFFSET_BITS;
+}
+
+static inline uint64_t number_at(uint64_t position) {
+    return position >> OFFSET_BITS;
+}
+
+static inline size_t offset_at(uint64_t position) {
+    return position & ((1U << OFFSET_BITS) - 1);
+}
+
+/* The first position at which a message begins, from this one on. */
+static inline uint64_t next_message_at(uint64_t position) {
+    return position_of(number_at(position) + (offset_at(position) != 0 ? 1 : 0));
+}
+
+static inline bool is_of_feed(const struct frame* frame) {
+    return (frame->flags & (EXTENDED | PART | ACKNOWLEDGE)) == (EXTENDED | PART);
+}
+
+/* The time over which so many providers spread their reports. */
+static inline uint64_t spread_of(size_t audience) {
+    return audience > 64 ? 20 * (uint64_t)audience : 0;
+}
+
+/* --- the sender --- */
+
+/* Consecutive messages of one conversation, as records. A long message is alone in its bundle. */
+struct bundle {
+    struct bundle* next;
+    uint64_t conversation;
+    struct trace trace;
+    size_t long_bytes;  /* its record has the length 0 */
+    unsigned divisions; /* how often its messages were divided anew */
+    uint64_t divided_at;
+    size_t used, size;
+    uint8_t data[];
+};
+
+/* Marks in the first byte of a record. */
+enum { STRUCK = 0x80, SUSPECT = 0x40 }; /* a policy drops it; it is repeated outside of packs */
+
+struct cursor {
+    uint64_t position;
+    struct bundle* bundle; /* NULL: the feed has none */
+    size_t at;             /* of the record */
+};
+
+/* A frame that went to all. It ends where the next one begins. */
+struct sent {
+    struct cursor start;
+    uint64_t at;
+};
+
+enum standing {
+    UNHEARD,     /* listed, and never heard: its client may be an earlier one */
+    KEEPS_UP,    /* the feed waits for it */
+    LEFT_BEHIND, /* it gets repetitions, but the feed does not wait */
+    HAS_LEFT,    /* it offers the capability no longer */
+};
+
+struct member {
+    ph_id id;
+    enum standing standing;
+    uint32_t incarnation;
+    bool listed;         /* by the last query */
+    uint64_t since;      /* it is known */
+    uint64_t absent_at;  /* since when queries lack it; NEVER: they do not */
+    uint64_t next;       /* it has all before this position */
+    uint64_t frame;      /* the number of the frame with that position */
+    unsigned room;       /* frames */
+    uint64_t round_trip; /* the least; 0: not measured */
+    bool was_behind;     /* at the last review */
+    uint64_t stuck;      /* time without progress */
+    uint64_t debt;       /* time for which the others have waited */
+    bool must_answer;    /* it is asked at `ask_at`, whatever the feed does */
+    uint64_t ask_at, wait;
+    unsigned asks; /* while it was unheard */
+    /* A round of repetitions lasts until the status behind them is answered. */
+    uint64_t repaired; /* position; 0: there is no round */
+    uint32_t repaired_stamp;
+    unsigned repeats; /* frames in the round */
+    unsigned tries;   /* rounds without progress */
+    unsigned longest; /* status that it has got in them */
+};
+
+struct feed {
+    struct entry by_capability, by_id;
+    struct link by_age;
+    struct timer timer;
+    ph_address to;
+    uint32_t id;
+    uint64_t conversation; /* of messages that name none */
+    uint64_t began_at;
+
+    struct bundle *oldest, *newest;
+    uint64_t messages;    /* that were accepted */
+    struct cursor unsent; /* all before it has gone to all */
+    size_t queued;        /* bytes from there on */
+    size_t kept;          /* bytes of all bundles and frames */
+    struct sent* history; /* a ring; its size is a power of two */
+    size_t history_size;
+    uint64_t first_frame, frames; /* the numbers of the oldest one in it, and of the next one */
+    uint64_t sent_at, dropped_at; /* of the last frame, and of the last one that is forgotten */
+
+    struct member* members; /* sorted by id */
+    size_t member_count, member_size;
+    bool listing, has_list;
+    uint64_t listing_at, listed_at; /* when the last query began; when one last had a result */
+    uint64_t listed_frames;         /* `frames` at `listing_at` */
+    unsigned dense;                 /* frames since then that have followed another one closely */
+    uint64_t long_at;               /* when a long message last began */
+
+    /* What the last review of the members has found. */
+    uint64_t reviewed_at, review_at;
+    uint64_t limit;   /* the number of the first frame that must wait */
+    uint64_t slowest; /* the first frame that a member that keeps up lacks */
+    unsigned allowed; /* the least window of these members */
+    size_t keeping_up, holding_back, unheard;
+    uint64_t unheard_at; /* when the last one was listed */
+    bool has_laggards;   /* someone else may need the history */
+    bool unsettled;      /* a provider is still expected to confirm messages */
+
+    unsigned window, growth;
+    uint64_t recovery; /* losses before this position have shrunk the window; 0: none has */
+    unsigned unmarked; /* frames since the last one that wanted reports */
+    unsigned run;      /* frames since the last pause */
+    unsigned tokens;   /* frames that may leave before `tokens_at`, if no window paces them */
+    uint64_t tokens_at;
+    unsigned size; /* of datagrams that reach all members */
+    uint64_t raise_at;
+    uint64_t packs_at; /* a router has refused a pack, so none is sent before */
+    /* A router of an earlier release is on the way. Repetitions then go to all, and these were the
+     * last ones. */
+    uint64_t old_router_until;
+    uint64_t shared_from, shared_until, shared_at;
+    bool hurried; /* the program waits until it is settled */
+};
+
+struct feeds {
+    struct table by_capability, by_id;
+    struct link by_age;
+    struct timers timers;
+    struct feed* last; /* that got a message */
+    uint32_t next_id;
+    size_t queued, kept, members, unsettled; /* of all */
+    bool closing;
+};
+
+enum {
+    FEED_WINDOW_FIRST = 64,
+    FEED_WINDOW_MIN = 16,
+    FEED_WINDOW_MAX = 1024, /* frames */
+    LEAVE_BEHIND_MS = 2000,
+    UNHEARD_MS = 200, /* after that, one that has not reported probably never will */
+    LAZY_MS = 300,    /* by then a provider has reported unasked */
+    QUIET_MS = 20,    /* after a burst; then the providers that lack its end are asked */
+    FEED_BURST = 8,
+};
+
+static inline struct sent* sent_frame(const struct feed* feed, uint64_t number) {
+    return &feed->history[number & (feed->history_size - 1)];
+}
+
+/* Where a frame begins. One that was not sent yet begins behind all others. */
+static inline uint64_t start_of_frame(const struct feed* feed, uint64_t number) {
+    return number < feed->frames ? sent_frame(feed, number)->start.position : feed->unsent.position;
+}
+
+/* What lies before it cannot be repeated any more. */
+static inline uint64_t floor_of(const struct feed* feed) {
+    return start_of_frame(feed, feed->first_frame);
+}
+
+static inline uint64_t message_id_at(const struct feed* feed, uint64_t position) {
+    return (uint64_t)feed->id << NUMBER_BITS | number_at(position);
+}
+
+/* Whether every provider reads the frames of a feed. */
+static inline bool has_only_members(const struct feed* feed) {
+    return feed->has_list && feed->unheard == 0 && feed->member_count != 0;
+}
+
+/* --- the provider --- */
+
+/* A frame of a feed, and the positions that it covers. */
+struct piece {
+    struct link link; /* among the held ones; then its TLVs and data follow */
+    uint64_t start, end;
+    size_t total; /* bytes of the message, if it is a fragment */
+    size_t each;  /* and of the fragments before the last */
+    uint64_t at;  /* when it came */
+    struct frame frame;
+};
+
+struct subscription {
+    struct entry entry;
+    struct link by_age;
+    struct timer timer;
+    ph_id from;
+    uint32_t id;
+    ph_address to;
+
+    bool placed; /* it knows where it begins */
+    bool left;   /* the agent offers the capability no longer */
+    bool full;   /* a frame waits for room */
+    uint64_t next;
+    uint64_t floor,
+        top;          /* what is missing before the first is missed; the sender is at the second */
+    struct link held; /* pieces, by their start */
+    size_t held_count;
+    ph_message* partial; /* the long message at `next` */
+    struct piece last;   /* of its fragments; without TLVs and data */
+    uint64_t missed;     /* since the last message for the program */
+
+    uint64_t heard_at, report_at, reminded_at;
+    uint64_t period;     /* in which it last counted among the senders */
+    unsigned audience;   /* 0: not known */
+    unsigned unanswered; /* reminders in a row */
+    uint32_t stamp;      /* of the last status */
+    unsigned longest;    /* of those since the last report */
+};
+
+/* NULL: none is held. */
+static inline struct piece* first_held(const struct subscription* subscription) {
+    return list_is_empty(&subscription->held) ? NULL
+                                              : OWNER(subscription->held.next, struct piece, link);
+}
+
+struct subscriptions {
+    struct table table;
+    struct link by_age;
+    struct timers timers;
+    size_t held_bytes, long_bytes;
+    uint64_t missed;
+    uint64_t period;     /* counts tenths of a second */
+    unsigned senders[2]; /* of bursts: in this period, and in the one before */
+};

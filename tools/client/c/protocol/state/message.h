@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Messages that the program gets, the requests that it handles, and the parts of answers. */
+#pragma once
+
+#include <stdatomic.h>
+
+#include "protocol/base/containers.h"
+
+/* Counts the core and the requests that the program has not freed. The last of them frees it. */
+struct request_count {
+    atomic_uint holders;
+};
+
+/* A request that this agent has taken. */
+struct job {
+    struct entry entry;
+    struct link by_age;  /* unlisted: the core has forgotten it */
+    atomic_uint holders; /* the core, the message, and the answers */
+    atomic_bool cancelled;
+    ph_id from;
+    uint64_t conversation, number, deadline;
+    bool extended, takes_parts; /* its caller */
+    struct sequence* sequence;  /* of its parts */
+    size_t parts, part_bytes;   /* on their way */
+    bool abandoned;             /* nothing more is sent for it */
+    uint8_t* collected;         /* the parts for a caller that takes one answer */
+    size_t collected_bytes, collected_size;
+};
+
+static inline bool is_wanted(const struct job* job, uint64_t now) {
+    return job == NULL || (!atomic_load(&job->cancelled) && now < job->deadline);
+}
+
+enum { PARTS_MAX = 256, PART_BYTES_MAX = 1 << 20 }; /* on their way; as many wait for the caller */
+
+static inline bool has_many_parts(const struct job* job) {
+    return job->parts >= PARTS_MAX || job->part_bytes >= PART_BYTES_MAX;
+}
+
+/* A message and its place in a list. ph_free() takes the message. */
+struct stored {
+    struct stored* next;
+    struct block* block;
+    ph_message message;
+};
+
+/* The messages of a frame, and behind them their data. */
+struct block {
+    atomic_uint messages;           /* that were not freed yet */
+    struct request_count* requests; /* if it has a request */
+    struct job* job;                /* of that, if its caller has the flag EXTENDED */
+    size_t header_bytes;            /* behind the data of its only message */
+    uint64_t missed;                /* before its first message */
+    struct trace trace;
+    char capability[NAME_MAX_BYTES + 1];
+    struct stored stored[];
+};
+
+static inline struct block* block_of(const ph_message* message) {
+    return OWNER(message, struct stored, message)->block;
+}
+
+struct stored_list {
+    struct stored *first, *last;
+};
+
+static inline void stored_append(struct stored_list* list, struct stored_list* more) {
+    if (more->first != NULL) {
+        if (list->first == NULL) {
+            list->first = more->first;
+        } else {
+            list->last->next = more->first;
+        }
+        list->last = more->last;
+        more->first = more->last = NULL;
+    }
+}
+
+static inline ph_message* stored_take(struct stored_list* list) {
+    struct stored* const stored = list->first;
+    if (stored == NULL) {
+        return NULL;
+    }
+    list->first = stored->next;
+    return &stored->message;
+}
+
+struct queued {
+    struct queued* next;
+    ph_event event;
+};
+
+/* The parts of an answer that wait for the program. */
+struct stream {
+    struct entry entry;
+    struct link link;
+    uint64_t ticket;
+    struct stored_list parts;
+    size_t count, bytes;
+    bool begun;           /* the request cannot be repeated any more */
+    struct frame refused; /* for lack of room; without flags: none was */
+    bool ended;
+    ph_error error;
+    ph_message* answer;
+};
+
+/* Bytes of messages that the program has not taken. The simulation is built with less. */
+#ifndef PH_INBOX_MAX
+#define PH_INBOX_MAX (64 << 20)
+#endif
+
+/* What a message counts in the inbox. */
+static inline size_t inbox_room(const ph_message* message) {
+    return sizeof(struct stored) + message->bytes;
+}

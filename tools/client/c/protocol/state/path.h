@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What an agent knows of each destination. A path is freed only at the end of ph_core_due(). */
+#pragma once
+
+#include "protocol/base/congestion.h"
+#include "protocol/base/containers.h"
+
+/* Small messages that will leave in one frame. */
+struct pack {
+    uint8_t* bytes;
+    size_t used;
+    unsigned records;
+    uint64_t number;   /* of the first message */
+    size_t last_bytes; /* of the last message, also of an earlier pack */
+    bool uneven;       /* its messages differ in length, from each other or from that one */
+    uint64_t due_at;
+};
+
+/* What is known for packs to a capability. */
+struct flow {
+    /* Of the capability. */
+    uint64_t last_at, count; /* the messages of the present stream */
+    uint64_t alone_until;
+    size_t overdue; /* leads */
+    /* Of an agent. */
+    uint32_t packs_of; /* the incarnation that takes such packs */
+    bool has_packs;    /* it has reported one */
+    bool has_led;      /* it has sent a lead, so reports tell it that packs are taken */
+};
+
+/* A provider, and when a query last had it. */
+struct listed {
+    ph_id id;
+    uint64_t at;
+};
+
+/* The size of a path's datagrams, and its probes. */
+struct sizing {
+    unsigned datagram_bytes; /* the longest that arrives, as far as is known */
+    bool confirmed;          /* by the last round of probes */
+    unsigned long_repeats;   /* since then */
+    bool has_oversized;      /* a message may be divided for a larger size */
+    unsigned round;          /* the number of the one that is on its way; 0: none */
+    /* In a row: without any report, and without that of the size. */
+    unsigned rounds_silent, rounds_lost;
+    unsigned longest_probe; /* that was reported in these rounds */
+    ph_address* to;         /* of probes to a capability; else NULL */
+    uint64_t conversation;
+    uint64_t probe_at; /* no round begins before */
+    uint64_t raise_at; /* then larger sizes are tried */
+};
+
+/* A round of probes to a capability, or a frame that was sent once. */
+struct recent {
+    ph_id path;
+    uint64_t conversation, number;
+};
+
+enum { RECENT = 16 };
+
+/* An agent or a capability. All messages to it share its window. */
+struct path {
+    struct entry entry;
+    struct link by_age, scheduled, packing, reporting;
+    struct timer timer;
+    ph_id id;
+    size_t users, bytes; /* deliveries whose origin it is, and their unreported data */
+
+    bool basic; /* the agent's frames lack the flag EXTENDED */
+    bool unpacks;
+    uint32_t incarnation, previous_incarnation; /* 0: not known */
+    bool named;                                 /* frames to the capability need its name */
+    uint64_t packed_at, asked_at;               /* whether it unpacks */
+    struct pack pack[2];                        /* messages without and with acknowledgement */
+    struct reports* reports;                    /* for the agent */
+
+    struct flow flow;
+    struct sizing sizing;
+    struct round_trip trip;
+    struct window window;
+    struct overflow overflow;
+    struct link flight, ready, deliveries;
+    size_t delivery_count;
+    uint64_t next_number; /* the first is 1 */
+    unsigned in_flight;
+    uint64_t largest_arrived;
+    uint64_t largest_reported; /* the receiver has told of all frames before it that it has got */
+    unsigned reordering;
+    unsigned timeouts; /* in a row */
+    uint64_t sent_at, heard_at, watch_at, pinged_at;
+    double paced_until;
+
+    struct delivery* retried; /* routers refuse the destination; only this one is repeated */
+    uint64_t retry_wait;
+    uint64_t denied_at; /* since when they say that it does not exist */
+    ph_error code;      /* of their last error, until a report comes */
+    bool unreachable;
+    bool gone;   /* the agent, until a frame of it comes */
+    bool lapsed; /* it had been silent when routers forgot it: its lease has ended, but it may live
+                  */
+    struct listed* listed; /* providers, sorted by id */
+    size_t listed_count;
+    uint64_t listed_at;
+    size_t in_hand; /* requests */
+    struct delivery* ping;
+};
+
+/* Whether the messages to a capability may be packed now. */
+static inline bool may_pack(const struct path* capability, uint64_t now) {
+    return capability->flow.overdue == 0 && now >= capability->flow.alone_until;
+}

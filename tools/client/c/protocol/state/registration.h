@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What an agent knows of its routers, and what it offers there. */
+#pragma once
+
+#include "protocol/base/identity.h"
+
+enum {
+    TRIES = 4, /* datagrams without an answer until another router is tried */
+    TRY_MS = 250,
+    REFUSED_MS = 500, /* until a request is repeated that was refused for a while */
+};
+
+struct pace {
+    bool had_work;       /* there was work since pace_note_work() */
+    uint64_t busy_until; /* then the agent is idle, unless it gets more work */
+    uint64_t lease;      /* as granted; NEVER: none */
+    uint64_t renewed_at; /* when the router last renewed it, at the earliest */
+    uint64_t told;       /* the interval for idle agents, by the last ack of a heartbeat */
+    uint64_t beat_at;    /* of the next heartbeat of an agent with work */
+    uint64_t idle_at;    /* one of the times at which the idle agent beats */
+    uint64_t spread;     /* the interval over which that time was spread; 0: there is none yet */
+    uint64_t busy_at;    /* with work, the next request would leave at this time */
+    uint64_t restarts_until; /* a router shuts down, and may be back before this time */
+    unsigned silent;         /* routers that have not answered, in a row */
+    uint64_t asked_at;       /* of the first copy of the request, until its first answer */
+    uint64_t round_trip, last_round_trip; /* to the router; the lesser of the last two */
+    uint64_t conflict_heartbeat_at, conflict_notice_at; /* not before */
+};
+
+/* The time that a full router has named for a register. */
+struct retry_after {
+    unsigned router;
+    uint64_t at;       /* not before */
+    ph_error refusal;  /* the last one that has named a time */
+    unsigned times;    /* that the router which is asked has named */
+    bool waits;        /* a register will leave then */
+    bool asked_others; /* the other routers were asked */
+};
+
+/* What a router says of itself. */
+enum condition { WELL, NO_MOVES, CUT_OFF, CONDITION_UNKNOWN };
+
+struct trials {
+    enum condition condition; /* of the agent's router */
+    unsigned doublings;       /* of the pause between two rounds */
+    uint64_t round_at;        /* not before */
+    bool is_spread;           /* that time has its random part */
+    unsigned full;            /* the router that has named a time */
+    uint64_t full_until;
+    uint64_t returned_at; /* 0: never */
+    unsigned next;        /* index of the router to ask */
+    unsigned left;        /* routers of this round */
+};
+
+struct registration {
+    ph_state state;
+    unsigned routers, router;
+    unsigned moves;  /* counts the changes of the router; it may be the same one again */
+    unsigned joined; /* the router that has last acknowledged a register; messages go there */
+    unsigned joins;  /* counts these acknowledgements */
+    bool moving;     /* `router` has not acknowledged yet, and `joined` is still in use */
+    char* name;
+    size_t offered; /* offers that were sent in this registration */
+    uint32_t lease_ms;
+    uint32_t epoch;
+    uint64_t conversation, number;
+    uint8_t asked; /* type of the request that waits for an answer; 0: none */
+    unsigned tries;
+    unsigned delays;    /* refusals for a while, in a row */
+    unsigned refusals;  /* routers that have turned the agent away, in a row */
+    ph_error refusal;   /* the last one since the agent was registered */
+    ph_error end_error; /* why it has ended */
+    bool narrow;        /* a long register has not arrived, so all are short now */
+    struct trials trials;
+    bool may_try;  /* the program sends each datagram to its own router */
+    bool on_trial; /* `router` is asked although `joined` still has the agent */
+    uint64_t next_at;
+    struct retry_after retry_after;
+    struct pace pace;
+    uint64_t registered_at; /* of the last ack of a register */
+    uint64_t joined_at;     /* of the last one after a router had lost the agent, or a move */
+    bool returning;         /* the next one is such */
+    unsigned cookies;       /* that came for the request */
+    uint8_t tlvs[REQUEST_TLVS_MAX]; /* its payload without key, cookie and proofs */
+    size_t tlv_bytes;
+    uint8_t request[DATAGRAM_SMALL - HEADER]; /* its whole payload */
+    size_t request_bytes;
+};
+
+struct offer_list {
+    struct offer* each;
+    size_t count;
+};
+
+struct offers {
+    struct offer_list wanted;
+    struct offer_list accepted; /* before the changes, while `changing` */
+    bool changing;              /* the router has not answered a change yet */
+    bool draining;
+    struct asked_name* asked; /* names that came with messages; NULL until there is a pattern */
+    char said[NAME_MAX_BYTES + 1]; /* by the last frame to the agent's id */
+    struct request_count* requests;
+    bool load_set; /* by the program */
+    uint16_t load;
+    uint32_t queued;
+};
+
+enum { TLV_STATE = 34, STATE_DRAINING = 2 };

@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Makes deliveries, finds them by their ids, and counts their bytes and copies. */
+#include <stdlib.h>
+
+#include "protocol/base/memory.h"
+#include "protocol/common/common.h"
+#include "protocol/transport/transport.h"
+
+void delivery_undivide(struct delivery* delivery) {
+    if (delivery->arrived != NULL) {
+        free(delivery->fragments);
+    }
+    delivery->only = (struct fragment){.delivery = delivery};
+    delivery->fragments = &delivery->only;
+    delivery->arrived = NULL;
+    delivery->count = delivery->limit = 1;
+    delivery->sent = delivery->settled = 0;
+    list_clear(&delivery->lost);
+}
+
+struct delivery* delivery_new(enum role role,
+                              const ph_address* to,
+                              const void* data,
+                              size_t bytes,
+                              const ph_header* headers) {
+    const size_t header_bytes = headers != NULL ? headers_bytes(headers) : 0;
+    struct delivery* const delivery = memory_take(sizeof *delivery + bytes + header_bytes);
+    if (delivery == NULL) {
+        return NULL;
+    }
+    *delivery = (struct delivery){.role = role,
+                                  .to = *to,
+                                  .flags = ACKNOWLEDGE | EXTENDED,
+                                  .records = 1,
+                                  .again_at = NEVER,
+                                  .bytes = bytes,
+                                  .header_bytes = header_bytes};
+    delivery_undivide(delivery);
+    if (bytes != 0) {
+        memcpy(delivery->data, data, bytes);
+    }
+    if (header_bytes != 0) {
+        write_headers(headers, delivery->data + bytes);
+    }
+    return delivery;
+}
+
+struct delivery* probe_new(ph_core* core,
+                           enum role role,
+                           const struct delivery* about,
+                           const ph_id* agent,
+                           uint8_t wanted) {
+    uint8_t payload[PROBE_BYTES] = {wanted};
+    write64(payload + 1, about->number);
+    const ph_address to = agent != NULL ? ph_to_agent(*agent) : about->to;
+    struct delivery* const probe =
+        delivery_new(role, &to, payload, wanted != 0 ? sizeof payload : 0, NULL);
+    if (probe != NULL) {
+        probe->conversation = about->conversation;
+        probe->number = next_ticket(core);
+        probe->performative = INFORM;
+        probe->flags |= PROBE;
+        probe->deadline = later(about->deadline, 1000 * MS);
+    }
+    return probe;
+}
+
+void delivery_delete(struct delivery* delivery) {
+    delivery_undivide(delivery);
+    job_release(delivery->job);
+    memory_return(delivery);
+}
+
+static uint64_t hash_ids(const ph_core* core, uint64_t conversation, uint64_t number) {
+    return hash_add(hash_add(core->seed, conversation), number);
+}
+
+struct delivery* delivery_find(ph_core* core,
+                               uint64_t conversation,
+                               uint64_t number,
+                               const struct delivery* previous) {
+    const uint64_t hash = hash_ids(core, conversation, number);
+    const struct entry* at = previous != NULL ? &previous->by_ids : NULL;
+    while ((at = table_find(&core->deliveries.by_ids, hash, at)) != NULL) {
+        struct delivery* const delivery = OWNER(at, struct delivery, by_ids);
+        if (delivery->conversation == conversation && delivery->number == number) {
+            return delivery;
+        }
+    }
+    return NULL;
+}
+
+static bool falls_below(size_t* sum, size_t less, size_t mark) {
+    *sum -= less;
+    return *sum <= mark && *sum + less > mark;
+}
+
+void count_unreported(ph_core* core, const struct delivery* delivery, bool unreported) {
+    struct deliveries* const all = &core->deliveries;
+    const size_t bytes = is_probe(delivery) ? 0 : delivery->bytes + HEADER;
+    if (unreported) {
+        all->bytes += bytes;
+        delivery->origin->bytes += bytes;
+    } else {
+        all->has_room |= falls_below(&all->bytes, bytes, ALL_ON_THE_WAY_MAX / 2);
+        all->has_room |= falls_below(&delivery->origin->bytes, bytes, ON_THE_WAY_MAX / 2);
+    }
+}
+
+void delivery_set_timer(ph_core* core, struct delivery* delivery, uint64_t now) {
+    const uint64_t look_at = delivery->repeat == PH_IF_SILENT ? now + IF_SILENT_MS * MS / 4 : NEVER;
+    timer_set(&core->deliveries.timers,
+              &delivery->timer,
+              earlier(earlier(delivery->deadline, delivery->again_at), look_at));
+}
+
+bool delivery_enter(ph_core* core, struct delivery* delivery, uint64_t now) {
+    struct deliveries* const all = &core->deliveries;
+    delivery->origin = path_get(core, &delivery->to.id);
+    if (delivery->origin == NULL || !timer_open(&all->timers, &delivery->timer)) {
+        delivery_delete(delivery);
+        return false;
+    }
+    ++delivery->origin->users;
+    table_add(
+        &all->by_ids, &delivery->by_ids, hash_ids(core, delivery->conversation, delivery->number));
+    if (delivery->role == A_REQUEST) {
+        table_add(&all->by_ticket, &delivery->by_ticket, hash_add(0, delivery->number));
+    }
+    list_append(&all->open, &delivery->in_core);
+    count_unreported(core, delivery, true);
+    delivery_set_timer(core, delivery, now);
+    if (delivery->sequence != NULL) {
+        ++delivery->sequence->users;
+    }
+    return true;
+}
+
+void delivery_rewrite(ph_core* core, struct delivery* pack, size_t bytes, unsigned records) {
+    struct table* const by_ids = &core->deliveries.by_ids;
+    table_remove(by_ids, &pack->by_ids);
+    pack->number = next_ticket(core);
+    for (unsigned i = 1; i < records; ++i) {
+        next_ticket(core);
+    }
+    table_add(by_ids, &pack->by_ids, hash_ids(core, pack->conversation, pack->number));
+    count_unreported(core, pack, false);
+    pack->bytes = pack->payload_bytes = bytes;
+    count_unreported(core, pack, true);
+    delivery_undivide(pack);
+    pack->records = records;
+    pack->fragment_bytes = 0;
+    pack->open = may_have_arrived(pack) ? 1 : 0;
+}
+
+void deliveries_lost(ph_core* core, size_t messages, ph_error error) {
+    struct deliveries* const all = &core->deliveries;
+    all->lost += messages;
+    all->lost_error = all->lost_error != PH_OK ? all->lost_error : error;
+    core->failure = core->failure != PH_OK ? core->failure : error;
+}
+
+bool close_attempt(struct delivery* delivery, unsigned attempt) {
+    const unsigned known = delivery->open & ~1U;
+    const unsigned bit = attempt != 0 ? 1U << attempt : known & -known;
+    const bool was_open = (delivery->open & bit) != 0;
+    delivery->open &= ~bit;
+    return was_open;
+}
+
+void count_loss(const struct delivery* delivery) {
+    struct path* const path = delivery->path;
+    window_lost(&path->window, delivery->first_number, path->next_number, &path->trip);
+}
+
+bool has_reported_fragments(const struct delivery* delivery) {
+    for (unsigned at = 0; delivery->arrived != NULL && 8 * at < delivery->sent; ++at) {
+        if (delivery->arrived[at] != 0) {
+            return true;
+        }
+    }
+    return false;
+}

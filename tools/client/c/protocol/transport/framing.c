@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Divides messages into fragments, and writes their frames. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/transport/transport.h"
+
+/* The fragments of an answer have the TLV too, since the next incarnation may answer as well. */
+static bool has_origin(const struct delivery* delivery) {
+    return delivery->job != NULL && delivery->job->extended;
+}
+
+static size_t write_part(const ph_core* core, const struct delivery* delivery, uint8_t* tlvs) {
+    tlvs[0] = TLV_PART;
+    tlvs[1] = PART_BYTES;
+    write32(write64(tlvs + 2, delivery->job->number), core->incarnation);
+    return 2 + PART_BYTES;
+}
+
+/* All but that of the fragment. */
+static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, uint8_t* tlvs) {
+    const bool named = delivery->held ? !is_probe(delivery) : delivery->path->named;
+    uint8_t* at = tlvs + (named ? write_name(&delivery->to, tlvs) : 0);
+    at += write_trace(&delivery->trace, at);
+    at += delivery->role == A_PART ? write_part(core, delivery, at) : 0;
+    if (delivery->leads) {
+        *at++ = TLV_LEAD;
+        *at++ = 0;
+    }
+    if (delivery->numbered) {
+        *at++ = TLV_ORDER;
+        *at++ = ORDER_BYTES;
+        at = write32(write32(at, delivery->sequence->run), delivery->turn);
+        at = write32(at, first_open(delivery->sequence)->turn);
+    }
+    return (size_t)(at - tlvs);
+}
+
+/* Fragments have room for all TLVs that they may need later. */
+unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery) {
+    const size_t name = strlen(delivery->to.capability);
+    const size_t longest = (name != 0 ? 2 + name : 0) + trace_tlv_bytes(&delivery->trace) +
+                           (has_origin(delivery) ? 2 + PART_BYTES : 0) + (delivery->leads ? 2 : 0) +
+                           (delivery->sequence != NULL ? 2 + ORDER_BYTES : 0) + 2 + FRAGMENT_BYTES;
+    return size_of(core, delivery->path) - HEADER - TAG_ROOM - (unsigned)padded(longest);
+}
+
+static size_t header_bytes(const ph_core* core, size_t tlv_bytes) {
+    return HEADER + tag_room(&core->identity, TYPE_MESSAGE) + padded(tlv_bytes);
+}
+
+static bool is_one_frame(const ph_core* core, const struct delivery* delivery, size_t tlv_bytes) {
+    return header_bytes(core, tlv_bytes) + delivery->payload_bytes <= size_of(core, delivery->path);
+}
+
+bool frames_fit(const ph_core* core, const struct delivery* delivery) {
+    uint8_t tlvs[TLVS_MAX];
+    return delivery->count == 1 ? is_one_frame(core, delivery, write_tlvs(core, delivery, tlvs))
+                                : delivery->fragment_bytes <= fragment_bytes_of(core, delivery);
+}
+
+static unsigned rounded_up(size_t bytes, size_t each) {
+    return (unsigned)((bytes + each - 1) / each);
+}
+
+/* Only by the count can a receiver tell that fragments of another size came before. */
+bool delivery_divide(ph_core* core, struct delivery* delivery, uint64_t now) {
+    const size_t size = delivery->payload_bytes, before = delivery->fragment_bytes;
+    unsigned bytes =
+        (unsigned)earlier(fragment_bytes_of(core, delivery), before != 0 ? before : NEVER);
+    if (bytes < before && bytes < size && rounded_up(size, before) == rounded_up(size, bytes)) {
+        bytes = rounded_up(size, rounded_up(size, bytes) + 1);
+    }
+    const unsigned count = rounded_up(size, bytes);
+    struct fragment* const fragments =
+        count > 1 ? calloc(1, count * sizeof *fragments + count / 8 + 1) : NULL;
+    if (count > 1 && fragments == NULL) {
+        return false;
+    }
+    delivery_undivide(delivery);
+    delivery->fragment_bytes = bytes;
+    delivery->divided_at = now;
+    delivery->follows = false;
+    if (count > 1) {
+        const bool known = delivery->held && delivery->path->incarnation != 0;
+        delivery->fragments = fragments;
+        delivery->arrived = (uint8_t*)(fragments + count);
+        delivery->count = count;
+        delivery->limit =
+            (unsigned)earlier(count, known ? fragments_ahead(delivery) : FIRST_FRAGMENTS);
+    }
+    return true;
+}
+
+/* Counts a copy of the first frame, and returns its flags. No message is complete without this
+ * frame, so errors and reports about it tell whether one can have arrived. */
+static uint16_t count_attempt(struct delivery* delivery, uint64_t now) {
+    const struct path* const path = delivery->path;
+    unsigned flags = WANT_ERROR;
+    if (delivery->open == 0) {
+        delivery->first_at = now;
+        delivery->first_number = path->next_number;
+    } else if (delivery->whole && !is_probe(delivery) && !delivery->follows &&
+               (delivery->repeat == PH_NEVER ||
+                (delivery->repeat == PH_IF_GONE && !delivery->held))) {
+        flags |= REPEATED;
+    }
+    delivery->named |= path->named;
+    const unsigned attempt = delivery->attempt < ATTEMPT_MAX ? delivery->attempt + 1 : 2;
+    delivery->attempt = attempt;
+    delivery->open |= 1U << attempt | (delivery->open >> attempt & 1);
+    const bool is_counted = !path->basic || (delivery->flags & PACKED) != 0;
+    return (uint16_t)(is_counted ? flags | attempt << ATTEMPT_SHIFT : flags);
+}
+
+static uint8_t addressing_of(const struct delivery* delivery) {
+    if (!delivery->held) {
+        return delivery->follows ? TO_ANY : delivery->to.addressing;
+    }
+    return is_batch(delivery) ? TO_PROVIDER : TO_AGENT;
+}
+
+void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now) {
+    uint8_t tlvs[TLVS_MAX];
+    size_t tlv_bytes = write_tlvs(core, delivery, tlvs);
+    if (delivery->count == 1 && !is_one_frame(core, delivery, tlv_bytes)) {
+        if (!delivery_divide(core, delivery, now)) {
+            return;
+        }
+        size_divided(core, delivery, now);
+    }
+    const bool repeated = index < delivery->sent;
+    struct frame frame = {.to = delivery->path->id,
+                          .from = core->id,
+                          .conversation = delivery->conversation,
+                          .number = delivery->number,
+                          .flags = delivery->flags | trace_flag(&delivery->trace),
+                          .type = TYPE_MESSAGE,
+                          .performative = delivery->performative,
+                          .addressing = addressing_of(delivery),
+                          .follows = delivery->follows,
+                          .tlvs = tlvs,
+                          .bytes = delivery->payload_bytes};
+    if (index == 0) {
+        frame.flags |= count_attempt(delivery, now);
+    } else if (repeated) {
+        frame.flags |= WANT_ERROR; /* a policy may drop just this one */
+        delivery->resent = true;
+    }
+    const size_t first = (size_t)index * delivery->fragment_bytes;
+    if (delivery->count > 1) {
+        frame.flags |= FRAGMENT;
+        frame.bytes = earlier(delivery->fragment_bytes, delivery->payload_bytes - first);
+        if (delivery->role == AN_ANSWER && has_origin(delivery)) {
+            tlv_bytes += write_part(core, delivery, tlvs + tlv_bytes);
+        }
+        tlvs[tlv_bytes++] = TLV_FRAGMENT;
+        tlvs[tlv_bytes++] = FRAGMENT_BYTES;
+        write16(write16(tlvs + tlv_bytes, (uint16_t)index), (uint16_t)delivery->count);
+        tlv_bytes += FRAGMENT_BYTES;
+    }
+    if (index == delivery->sent && ++delivery->sent == delivery->count) {
+        delivery->whole = true;
+    }
+    if (delivery->role == A_REQUEST && delivery->deadline != NEVER) {
+        const uint64_t left = delivery->deadline > now ? delivery->deadline - now : 0;
+        frame.lifetime_ms = (uint32_t)latest(1, earlier((left + MS - 1) / MS, UINT32_MAX));
+    }
+    frame.tlv_bytes = tlv_bytes;
+    uint8_t* const data = output_frame(core, &frame);
+    if (data != NULL && frame.bytes != 0) {
+        memcpy(data, delivery->data + first, frame.bytes);
+    }
+    const size_t size = header_bytes(core, tlv_bytes) + frame.bytes;
+    if (repeated && size > DATAGRAM_MIN && delivery->path->code == PH_OK &&
+        delivery->state != EARLY && !throttle_is_recent(core, now)) {
+        size_repeated(core, delivery, size, now);
+    }
+}

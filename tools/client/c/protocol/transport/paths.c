@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The tables of paths and sequences. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/transport/transport.h"
+
+enum { PATHS_MAX = 10000, SEQUENCES_MAX = 65536 }; /* then those that are idle are forgotten */
+
+enum { REORDERING = 3 }; /* later frames that make a missing one a loss (RFC 9002, 6.1.1) */
+
+void paths_open(struct deliveries* all) {
+    all->due_at = all->leads_look_at = NEVER;
+    struct link* const lists[] = {&all->timers.line,
+                                  &all->open,
+                                  &all->ended,
+                                  &all->paths_by_age,
+                                  &all->sequences_by_age,
+                                  &all->scheduled,
+                                  &all->packing,
+                                  &all->batches,
+                                  &all->leads,
+                                  &all->failed};
+    for (size_t i = 0; i < sizeof lists / sizeof(void*); ++i) {
+        list_clear(lists[i]);
+    }
+}
+
+struct path* path_find(ph_core* core, const ph_id* id) {
+    const uint64_t hash = hash_id(id, core->seed);
+    struct entry* at = NULL;
+    while ((at = table_find(&core->deliveries.paths, hash, at)) != NULL) {
+        struct path* const path = OWNER(at, struct path, entry);
+        if (same_id(&path->id, id)) {
+            return path;
+        }
+    }
+    return NULL;
+}
+
+struct path* path_get(ph_core* core, const ph_id* id) {
+    struct deliveries* const all = &core->deliveries;
+    struct path* path = list_is_empty(&all->paths_by_age)
+                            ? NULL
+                            : OWNER(all->paths_by_age.previous, struct path, by_age);
+    if (path != NULL && same_id(&path->id, id)) {
+        return path; /* the one that was used last */
+    }
+    path = path_find(core, id);
+    if (path == NULL) {
+        path = calloc(1, sizeof *path);
+        if (path == NULL || !timer_open(&all->timers, &path->timer)) {
+            free(path);
+            return NULL;
+        }
+        path->timer.of_path = true;
+        path->id = *id;
+        path->window = (struct window){.size = WINDOW_FIRST, .slow_start = true};
+        path->next_number = 1;
+        path->reordering = REORDERING;
+        path->watch_at = path->denied_at = NEVER;
+        path->sizing = (struct sizing){.datagram_bytes = UINT16_MAX, .raise_at = NEVER};
+        list_clear(&path->flight);
+        list_clear(&path->ready);
+        list_clear(&path->deliveries);
+        table_add(&all->paths, &path->entry, hash_id(id, core->seed));
+    }
+    list_append(&all->paths_by_age, &path->by_age);
+    return path;
+}
+
+static void path_delete(struct deliveries* all, struct path* path) {
+    table_remove(&all->paths, &path->entry);
+    list_remove(&path->scheduled);
+    timer_close(&all->timers, &path->timer);
+    free(path->pack[0].bytes);
+    free(path->pack[1].bytes);
+    free(path->reports);
+    free(path->listed);
+    free(path->sizing.to);
+    free(path);
+}
+
+void path_schedule(ph_core* core, struct path* path) {
+    if (!is_listed(&path->scheduled)) {
+        list_append(&core->deliveries.scheduled, &path->scheduled);
+    }
+}
+
+void path_refit(ph_core* core, struct path* path) {
+    path->sizing.has_oversized = true;
+    path_schedule(core, path);
+}
+
+uint64_t path_timeout(const ph_core* core, const struct path* path) {
+    return trip_timeout(&path->trip, core->registration.pace.round_trip);
+}
+
+void sequence_open(ph_core* core, struct sequence* sequence, const ph_address* to) {
+    *sequence = (struct sequence){.to = to->id,
+                                  .held = to->addressing == TO_AGENT,
+                                  .holder = to->id,
+                                  .run = (uint32_t)random_id(core)};
+    list_clear(&sequence->waiting);
+    list_clear(&sequence->open);
+    list_clear(&sequence->parked);
+}
+
+struct sequence* sequence_find(ph_core* core, const ph_id* to, uint64_t conversation) {
+    const uint64_t hash = hash_add(hash_id(to, core->seed), conversation);
+    struct entry* at = NULL;
+    while ((at = table_find(&core->deliveries.sequences, hash, at)) != NULL) {
+        struct sequence* const sequence = OWNER(at, struct sequence, entry);
+        if (sequence->conversation == conversation && same_id(&sequence->to, to)) {
+            return sequence;
+        }
+    }
+    return NULL;
+}
+
+struct sequence* sequence_get(ph_core* core, const ph_address* to, uint64_t conversation) {
+    struct deliveries* const all = &core->deliveries;
+    struct sequence* sequence = sequence_find(core, &to->id, conversation);
+    if (sequence == NULL) {
+        sequence = malloc(sizeof *sequence);
+        if (sequence == NULL) {
+            return NULL;
+        }
+        sequence_open(core, sequence, to);
+        sequence->conversation = conversation;
+        table_add(&all->sequences,
+                  &sequence->entry,
+                  hash_add(hash_id(&to->id, core->seed), conversation));
+    }
+    list_append(&all->sequences_by_age, &sequence->by_age);
+    return sequence;
+}
+
+/* Each of the two loops ends at the first one that is in use. */
+void paths_tidy(ph_core* core) {
+    struct deliveries* const all = &core->deliveries;
+    while (all->paths.count > PATHS_MAX) {
+        struct path* const path = OWNER(list_take(&all->paths_by_age), struct path, by_age);
+        if (path->users != 0 || path->delivery_count != 0 || path->in_flight != 0 ||
+            is_listed(&path->packing) || is_listed(&path->reporting)) {
+            list_append(&all->paths_by_age, &path->by_age);
+            break;
+        }
+        path_delete(all, path);
+    }
+    while (all->sequences.count > SEQUENCES_MAX) {
+        struct sequence* const sequence =
+            OWNER(list_take(&all->sequences_by_age), struct sequence, by_age);
+        if (sequence->users != 0) {
+            list_append(&all->sequences_by_age, &sequence->by_age);
+            break;
+        }
+        table_remove(&all->sequences, &sequence->entry);
+        free(sequence);
+    }
+}
+
+void paths_close(ph_core* core) {
+    struct deliveries* const all = &core->deliveries;
+    for (struct link* at; (at = list_take(&all->paths_by_age)) != NULL;) {
+        path_delete(all, OWNER(at, struct path, by_age));
+    }
+    for (struct link* at; (at = list_take(&all->sequences_by_age)) != NULL;) {
+        free(OWNER(at, struct sequence, by_age));
+    }
+    free(all->paths.buckets);
+    free(all->sequences.buckets);
+}

@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How long the datagrams to each destination may be: path MTU discovery as in RFC 8899.
+ *
+ * Probes leave in rounds, the longest first. A round ends with an empty probe. When that is
+ * reported, the others count as lost; so a dead path says nothing about sizes. The message id of a
+ * probe has the agent's incarnation, the number of the round, and the probe's size. */
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+#include "protocol/transport/transport.h"
+
+enum {
+    REPEATS = 2,     /* of long frames, until a round begins */
+    ROUNDS_LOST = 4, /* in a row, until the size goes down */
+};
+
+static const unsigned kSteps[] = {
+    4000, 1472, 1420, 1352, DATAGRAM_SMALL, 1152, 1024, 768, DATAGRAM_MIN};
+static const uint64_t kCheck = 1000 * MS;  /* for so long a size counts as confirmed */
+static const uint64_t kRaise = 10000 * MS; /* between two tries of larger sizes */
+
+static bool is_extended(const struct path* path) {
+    return path->unpacks && !path->basic;
+}
+
+unsigned size_of(const ph_core* core, const struct path* path) {
+    return (unsigned)earlier(path->sizing.datagram_bytes, core->deliveries.datagram_bytes);
+}
+
+unsigned size_safe(const ph_core* core, const struct path* path) {
+    const unsigned size = size_of(core, path);
+    return path->sizing.confirmed || !is_extended(path) ? size
+                                                        : (unsigned)earlier(size, DATAGRAM_SMALL);
+}
+
+void size_lower(ph_core* core, struct path* path, unsigned size, uint64_t now) {
+    if (latest(size, DATAGRAM_MIN) < size_of(core, path)) {
+        path->sizing.datagram_bytes = (unsigned)latest(size, DATAGRAM_MIN);
+        path->sizing.raise_at = now + kRaise;
+        path->sizing.rounds_lost = 0;
+    }
+}
+
+/* --- what begins a round --- */
+
+static void remember(ph_core* core,
+                     const struct path* path,
+                     uint64_t conversation,
+                     uint64_t number) {
+    struct deliveries* const all = &core->deliveries;
+    all->recent[all->recent_count++ % RECENT] = (struct recent){path->id, conversation, number};
+}
+
+static struct path* recall(ph_core* core, uint64_t conversation, uint64_t number) {
+    const struct deliveries* const all = &core->deliveries;
+    for (size_t i = 0; i < earlier(all->recent_count, RECENT); ++i) {
+        if (all->recent[i].conversation == conversation && all->recent[i].number == number) {
+            return path_find(core, &all->recent[i].path);
+        }
+    }
+    return NULL;
+}
+
+static uint64_t number_of_round(const ph_core* core, unsigned round) {
+    return (uint64_t)core->incarnation << 32 | (uint64_t)round << 16;
+}
+
+static void send_probe(ph_core* core, const struct path* path, unsigned size) {
+    const struct sizing* const sizing = &path->sizing;
+    uint8_t tlvs[TLVS_MAX];
+    const size_t tlv_bytes = sizing->to != NULL && path->named ? write_name(sizing->to, tlvs) : 0;
+    const size_t header = HEADER + padded(tlv_bytes) + tag_room(&core->identity, TYPE_MESSAGE);
+    const struct frame frame = {
+        .to = path->id,
+        .from = core->id,
+        .conversation = sizing->conversation,
+        .number = number_of_round(core, sizing->round) | size,
+        .flags = ACKNOWLEDGE | EXTENDED | PROBE,
+        .type = TYPE_MESSAGE,
+        .performative = INFORM,
+        .addressing = sizing->to != NULL ? sizing->to->addressing : TO_AGENT,
+        .tlvs = tlvs,
+        .tlv_bytes = tlv_bytes,
+        .bytes = size > header ? size - header : 0};
+    uint8_t* const data = output_frame(core, &frame);
+    if (data != NULL) {
+        memset(data, 0, frame.bytes);
+    }
+}
+
+/* Those of the steps between two sizes. */
+static void send_steps(ph_core* core, const struct path* path, unsigned below, unsigned above) {
+    for (size_t i = 0; i < sizeof kSteps / sizeof *kSteps; ++i) {
+        if (kSteps[i] < below && kSteps[i] > above) {
+            send_probe(core, path, kSteps[i]);
+        }
+    }
+}
+
+/* `about`: a message whose conversation leads to its provider, or NULL. */
+static void probe(ph_core* core, struct path* path, const struct delivery* about, uint64_t now) {
+    struct sizing* const sizing = &path->sizing;
+    struct deliveries* const all = &core->deliveries;
+    if (path->basic && !path->unpacks) {
+        return; /* its program would get the probes */
+    }
+    if (about != NULL && !about->held) {
+        if (sizing->to == NULL && (sizing->to = malloc(sizeof *sizing->to)) == NULL) {
+            return;
+        }
+        *sizing->to = about->to;
+        sizing->conversation = about->conversation;
+    }
+    sizing->round = all->round = all->round % 0xffff + 1;
+    if (sizing->to != NULL) {
+        remember(core, path, sizing->conversation, number_of_round(core, sizing->round));
+    }
+    sizing->probe_at = now + earlier(kCheck, path_timeout(core, path) << sizing->rounds_silent);
+    sizing->rounds_silent = (unsigned)earlier(sizing->rounds_silent + 1, 8);
+    const unsigned size = size_of(core, path);
+    if (now >= sizing->raise_at && size < all->datagram_bytes) {
+        sizing->raise_at = now + kRaise;
+        send_probe(core, path, all->datagram_bytes);
+        send_steps(core, path, all->datagram_bytes, size);
+    }
+    send_probe(core, path, size);
+    if (sizing->rounds_lost != 0) {
+        send_steps(core, path, size, 0);
+    } else {
+        sizing->longest_probe = 0;
+    }
+    send_probe(core, path, 0);
+}
+
+/* A receiver that has reported since then is slow, not out of reach. */
+static const uint64_t kHeard = 1000 * MS;
+
+void size_repeated(ph_core* core, const struct delivery* delivery, size_t size, uint64_t now) {
+    struct sizing* const sizing = &delivery->path->sizing;
+    if (size > size_of(core, delivery->path)) {
+        path_refit(core, delivery->path);
+    }
+    if (delivery->state == REPEATING && delivery->count > 1 && delivery->path->heard_at != 0 &&
+        now < delivery->path->heard_at + kHeard) {
+        return; /* it waits for a grant */
+    }
+    if (++sizing->long_repeats >= REPEATS && now >= sizing->probe_at) {
+        probe(core, delivery->path, delivery, now);
+    }
+}
+
+void size_divided(ph_core* core, const struct delivery* delivery, uint64_t now) {
+    if (now >= delivery->path->sizing.raise_at) {
+        probe(core, delivery->path, delivery, now);
+    }
+}
+
+uint16_t size_sent_once(
+    ph_core* core, struct path* path, uint64_t conversation, uint64_t number, uint64_t now) {
+    struct sizing* const sizing = &path->sizing;
+    if (now < sizing->probe_at) {
+        return 0;
+    }
+    if (is_extended(path)) {
+        probe(core, path, NULL, now);
+        return 0;
+    }
+    sizing->probe_at = now + kCheck;
+    remember(core, path, conversation, number);
+    return WANT_ERROR;
+}
+
+/* --- what comes back --- */
+
+static void end_round(ph_core* core, struct path* path, uint64_t now) {
+    struct sizing* const sizing = &path->sizing;
+    sizing->round = sizing->rounds_silent = 0;
+    sizing->confirmed = sizing->longest_probe >= size_of(core, path);
+    if (!sizing->confirmed) {
+        if (++sizing->rounds_lost < ROUNDS_LOST) {
+            probe(core, path, NULL, now);
+            return;
+        }
+        size_lower(core, path, sizing->longest_probe, now);
+    }
+    sizing->confirmed = true;
+    sizing->rounds_lost = sizing->long_repeats = 0;
+    sizing->probe_at = now + kCheck;
+    path_refit(core, path);
+}
+
+void size_reported(ph_core* core, const uint8_t* report, struct path* peer, uint64_t now) {
+    const uint64_t number = read64(report + 8);
+    if (number >> 32 != core->incarnation) {
+        return;
+    }
+    const unsigned size = number & 0xffff;
+    struct path* const capability = recall(core, read64(report), number - size);
+    struct path* const path = capability != NULL ? capability : peer;
+    struct sizing* const sizing = &path->sizing;
+    if (size != 0) {
+        sizing->longest_probe = (unsigned)latest(sizing->longest_probe, size);
+        if (size > size_of(core, path)) {
+            sizing->datagram_bytes = size;
+            sizing->raise_at = size >= core->deliveries.datagram_bytes ? NEVER : sizing->raise_at;
+        }
+    } else if ((number >> 16 & 0xffff) == sizing->round) {
+        end_round(core, path, now);
+    }
+}
+
+void size_refused(ph_core* core, const struct frame* error, unsigned limit, uint64_t now) {
+    struct path* const path = recall(core, error->conversation, error->number);
+    if (path != NULL) {
+        size_lower(core, path, limit, now);
+    }
+}

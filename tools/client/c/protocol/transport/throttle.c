@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The pause that an agent makes after its router has answered a message with rate-limited. A limit
+ * is for the whole agent, so all its windows and feeds pause. */
+#include "protocol/transport/transport.h"
+
+static const uint64_t kThrottlePause = 50 * MS; /* if the error names no time */
+/* A reload may lift the limit, so the router is asked again. */
+static const uint64_t kThrottlePauseMax = 1000 * MS;
+/* By so much a refused path begins after those that have only waited. */
+static const uint64_t kThrottleYield = 1 * MS;
+
+void throttle_pause(ph_core* core, const struct frame* error, uint64_t now) {
+    uint64_t wait;
+    if (!time_in(error, TLV_RETRY, &wait) || wait == 0) {
+        wait = kThrottlePause;
+    }
+    core->deliveries.paused_until =
+        latest(core->deliveries.paused_until, now + earlier(wait, kThrottlePauseMax));
+}
+
+void throttle_retry(ph_core* core, struct delivery* delivery, uint64_t now) {
+    struct path* const path = delivery->path;
+    delivery->limited = true;
+    path->paced_until =
+        larger(path->paced_until, (double)(core->deliveries.paused_until + kThrottleYield));
+    if (delivery->count == 1 || (delivery->arrived[0] & 1) == 0 || !delivery->held ||
+        delivery->grounded) {
+        delivery_resend(core, delivery, false);
+        return;
+    }
+    /* A copy of the first frame could use up all the room that a low limit leaves. */
+    for (unsigned i = 0; delivery->in_flight != 0; ++i) {
+        if (delivery->fragments[i].path != NULL) {
+            fragment_lost(core, &delivery->fragments[i], now);
+        }
+    }
+    delivery->again &= list_is_empty(&delivery->lost);
+}
+
+bool throttle_explains(const ph_core* core,
+                       const struct delivery* delivery,
+                       const struct path* path,
+                       uint64_t now) {
+    if (!throttle_is_recent(core, now) || path->code != PH_OK || is_probe(delivery)) {
+        return false;
+    }
+    return delivery->state == EARLY ||
+           (delivery->state != IN_HAND && (delivery->limited || is_undelivered(delivery)));
+}

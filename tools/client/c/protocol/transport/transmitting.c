@@ -1,0 +1,448 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Sends the frames of deliveries as their windows allow, and finds out which frames are lost. */
+#include "protocol/common/common.h"
+#include "protocol/transport/transport.h"
+
+enum {
+    TURN = 8,         /* frames of one message in a row */
+    BURST_FRAMES = 4, /* these or kBurst may leave without a pause */
+    PERSISTENT = 3,   /* timeouts in a row, after which the window starts anew (RFC 9002, 7.6) */
+    REPEATS_PER_SECOND = 1000, /* to one capability; waits grow beyond kTimeoutMax to keep to it */
+    REORDERING_MAX = 1024,
+    FEW_FRAMES = 4,
+    BURST_MIN = 96, /* frames; two trains, which any socket holds */
+};
+
+static const double kBurst = 4 * MS;
+static const double kNear = 1 * MS; /* a round trip in which nearly all of a window is in queues */
+static const uint64_t kOverflow = 1000 * MS; /* for so long a loss keeps bursts short */
+static const uint64_t kPace = 1 * MS;        /* the shortest pause */
+static const uint64_t kIdle = 10000 * MS;    /* then a window is as small as at first (RFC 7661) */
+static const uint64_t kTimeoutMax = 1000 * MS; /* unless the round trip is longer */
+static const uint64_t kBackOffFirst = 10 * MS, kBackOffMax = 500 * MS;
+
+static void flight_remove(struct fragment* fragment) {
+    list_remove(&fragment->link);
+    --fragment->path->in_flight;
+    --fragment->delivery->in_flight;
+    fragment->path = NULL;
+}
+
+static void flight_send(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now) {
+    struct path* const path = delivery->path;
+    const bool repeated = index < delivery->sent;
+    if (delivery->fragments[index].path != NULL) {
+        flight_remove(&delivery->fragments[index]);
+    }
+    send_frame(core, delivery, index, now); /* it may divide the message */
+    struct fragment* const fragment = &delivery->fragments[index];
+    list_append(&path->flight, &fragment->link);
+    fragment->path = path;
+    fragment->delivery = delivery;
+    fragment->number = path->next_number++;
+    fragment->at = path->sent_at = now;
+    fragment->repeated = repeated;
+    ++path->in_flight;
+    ++delivery->in_flight;
+}
+
+/* Basic clients ignore the flag REPEATED, and a redirect may reach any provider. */
+static bool may_repeat(const struct delivery* delivery) {
+    return delivery->repeat != PH_NEVER || !may_have_arrived(delivery) ||
+           (delivery->held && delivery->path->incarnation != 0 && !delivery->follows);
+}
+
+/* --- the window --- */
+
+static uint64_t backed_off(const ph_core* core, const struct path* path) {
+    const uint64_t first = path_timeout(core, path);
+    /* Many frames may have overflowed a buffer, so they wait no longer on a busy host. */
+    if (path->timeouts == 0 && path->in_flight <= FEW_FRAMES) {
+        return latest(first, core->deliveries.busy_timeout);
+    }
+    return earlier(first << earlier(path->timeouts, 8), latest(kTimeoutMax, 2 * first));
+}
+
+/* On a short path, the frames on their way lie in the socket buffer of the router or the receiver.
+ * A burst that overflows it loses its end, which only a timeout reveals. This host's buffer stands
+ * for theirs. */
+static unsigned burst_of(const ph_core* core, const struct path* path, uint64_t now) {
+    const unsigned own = core->deliveries.burst_frames;
+    return now < path->overflow.until ? (unsigned)earlier(own, path->overflow.frames) : own;
+}
+
+static bool fills_buffers(const ph_core* core, const struct delivery* delivery, uint64_t now) {
+    const struct path* const path = delivery->path;
+    const unsigned most = burst_of(core, path, now);
+    return most != 0 && path->in_flight >= most && path->trip.least < kNear &&
+           delivery->payload_bytes > DATAGRAM_MIN;
+}
+
+/* Their buffer may be smaller, or others fill it too. The window alone would overflow it again
+ * after a few of its short round trips. */
+static void note_overflow(const ph_core* core, struct path* path, uint64_t number, uint64_t now) {
+    if (number >= path->overflow.from) {
+        const uint64_t frames = earlier(burst_of(core, path, now), (uint64_t)path->window.size);
+        path->overflow = (struct overflow){.frames = (unsigned)latest(BURST_MIN, frames / 2),
+                                           .from = path->next_number,
+                                           .until = now + kOverflow};
+    }
+}
+
+void delivery_enqueue(ph_core* core, struct delivery* delivery, bool first) {
+    delivery->state = SENDING;
+    delivery->again_at = NEVER;
+    if (first) {
+        list_prepend(&delivery->path->ready, &delivery->ready);
+    } else if (!is_listed(&delivery->ready)) {
+        list_append(&delivery->path->ready, &delivery->ready);
+    }
+    path_schedule(core, delivery->path);
+}
+
+void transmit_first(ph_core* core, struct delivery* delivery, uint64_t now) {
+    struct path* const path = delivery->path;
+    if (!list_is_empty(&path->ready) || path->retried != NULL ||
+        path->in_flight >= path->window.size || path->trip.smoothed > kBurst ||
+        now < core->deliveries.paused_until || fills_buffers(core, delivery, now)) {
+        delivery_enqueue(core, delivery, false);
+        return;
+    }
+    if (now > path->sent_at + kIdle) {
+        window_restart(&path->window, WINDOW_FIRST);
+    }
+    delivery->state = SENDING;
+    flight_send(core, delivery, 0, now);
+    if (!delivery->whole) {
+        delivery_enqueue(core, delivery, false);
+    } else if (path->timer.at > now + TIMEOUT_MIN) {
+        timer_set(&core->deliveries.timers, &path->timer, now + backed_off(core, path));
+    }
+}
+
+/* -1: it has nothing to send now. */
+static int next_index(struct delivery* delivery) {
+    if (delivery->again || delivery->sent == 0) {
+        delivery->again = false;
+        if (may_repeat(delivery)) {
+            return 0;
+        }
+    }
+    if (delivery->grounded) {
+        return -1;
+    }
+    struct link* const lost = list_take(&delivery->lost);
+    if (lost != NULL) {
+        return (int)(OWNER(lost, struct fragment, link) - delivery->fragments);
+    }
+    return delivery->sent != 0 && delivery->sent < delivery->limit ? (int)delivery->sent : -1;
+}
+
+/* The time between two frames (RFC 9002, 7.7). */
+static double begin_pacing(struct path* path, uint64_t now) {
+    if (path->trip.smoothed <= kBurst) {
+        return 0;
+    }
+    const double pause =
+        path->trip.smoothed / path->window.size / (path->window.slow_start ? 2 : 1.25);
+    path->paced_until =
+        larger(path->paced_until, (double)now - larger(kBurst, BURST_FRAMES * pause));
+    return pause;
+}
+
+struct sequence* path_send_ready(ph_core* core, struct path* path, uint64_t now) {
+    if (list_is_empty(&path->ready)) {
+        return NULL;
+    }
+    if (now > path->sent_at + kIdle) {
+        window_restart(&path->window, WINDOW_FIRST);
+    }
+    const double pause = begin_pacing(path, now);
+    while (!list_is_empty(&path->ready) && path->retried == NULL) {
+        const bool paced = path->paced_until > (double)now;
+        if (paced) {
+            timer_set(&core->deliveries.timers, &path->timer, (uint64_t)path->paced_until + kPace);
+        }
+        if (paced || path->in_flight >= path->window.size) {
+            path->window.limited = true;
+            break;
+        }
+        struct delivery* const delivery = OWNER(path->ready.next, struct delivery, ready);
+        if (fills_buffers(core, delivery, now)) {
+            break;
+        }
+        const int index = next_index(delivery);
+        if (index < 0) {
+            list_remove(&delivery->ready);
+            continue;
+        }
+        const bool was_whole = delivery->whole;
+        flight_send(core, delivery, (unsigned)index, now);
+        path->paced_until += pause;
+        if (delivery->sent >= delivery->limit && list_is_empty(&delivery->lost)) {
+            list_remove(&delivery->ready);
+        } else if (index % TURN == TURN - 1) {
+            list_append(&path->ready, &delivery->ready);
+        }
+        if (delivery->whole && !was_whole && delivery->sequence != NULL) {
+            return delivery->sequence;
+        }
+    }
+    return NULL;
+}
+
+/* --- what arrives --- */
+
+/* One report about one message. */
+struct news {
+    unsigned attempt;
+    uint64_t delay, now;
+    struct path* path; /* of the newest frame that gives a round trip */
+    uint64_t at;
+    bool ambiguous;
+};
+
+static void take_arrived(ph_core* core, struct fragment* fragment, struct news* news) {
+    struct path* const path = fragment->path;
+    if (path == NULL) {
+        list_remove(&fragment->link); /* it was taken for lost */
+        return;
+    }
+    const struct delivery* const delivery = fragment->delivery;
+    const bool first = fragment == delivery->fragments;
+    flight_remove(fragment);
+    path->timeouts = 0;
+    path_schedule(core, path);
+    if (fragment->repeated && (first ? news->attempt != delivery->attempt
+                                     : (double)(news->now - fragment->at) < path->trip.least)) {
+        if (!first && path->reordering < REORDERING_MAX) { /* the first copy was only late */
+            ++path->reordering;
+        }
+        return;
+    }
+    window_arrived(&path->window, fragment->number, path->next_number, &path->trip);
+    if (fragment->number > path->largest_arrived) {
+        path->largest_arrived = fragment->number;
+        if (news->delay != NEVER && delivery->held && path == delivery->path) {
+            path->largest_reported = fragment->number;
+        }
+    }
+    if (news->path == NULL || fragment->at > news->at) {
+        news->path = path;
+        news->at = fragment->at;
+        news->ambiguous = fragment->repeated && !first;
+    }
+}
+
+static unsigned received_byte(const struct received* has, unsigned at) {
+    const unsigned first = has->received / 8;
+    if (at < first) {
+        return 0xff;
+    }
+    const unsigned bits = at - first < has->bytes ? has->bits[at - first] : 0;
+    return at == first ? bits | ((1U << has->received % 8) - 1) : bits;
+}
+
+bool is_received(const struct received* has, unsigned index) {
+    return (received_byte(has, index / 8) >> index % 8 & 1) != 0;
+}
+
+static bool take_received(ph_core* core,
+                          struct delivery* delivery,
+                          const struct received* has,
+                          struct news* news) {
+    /* The receiver may have fragments from before the sender started again. They count once they
+     * were sent again, or they would stay in flight for ever. */
+    const size_t end = earlier((delivery->sent + 7) / 8, has->received / 8 + latest(has->bytes, 1));
+    bool any = false;
+    for (unsigned at = delivery->settled; at < end; ++at) {
+        const unsigned sent = (1U << earlier(8, delivery->sent - 8 * at)) - 1;
+        unsigned fresh = received_byte(has, at) & sent & ~(unsigned)delivery->arrived[at];
+        delivery->arrived[at] |= (uint8_t)fresh;
+        delivery->settled += at == delivery->settled && delivery->arrived[at] == 0xff ? 1 : 0;
+        for (; fresh != 0; fresh &= fresh - 1) {
+            take_arrived(core, &delivery->fragments[8 * at + (unsigned)__builtin_ctz(fresh)], news);
+            any = true;
+        }
+    }
+    return any;
+}
+
+bool fragments_arrived(ph_core* core,
+                       struct delivery* delivery,
+                       const struct received* has,
+                       unsigned attempt,
+                       uint64_t delay,
+                       uint64_t now) {
+    struct news news = {.attempt = attempt, .delay = delay, .now = now};
+    bool any = false;
+    if (has == NULL || is_received(has, 0)) {
+        take_arrived(core, delivery->fragments, &news);
+    }
+    if (has != NULL && delivery->count > 1) {
+        any = take_received(core, delivery, has, &news);
+    }
+    for (unsigned i = delivery->sent; has == NULL && delivery->in_flight != 0 && i-- != 0;) {
+        take_arrived(core, &delivery->fragments[i], &news);
+    }
+    if (news.path != NULL && !news.ambiguous) {
+        trip_sample(&news.path->trip, (double)(now - news.at), delay != NEVER ? (double)delay : 0);
+    }
+    return any;
+}
+
+void flight_discard(ph_core* core, struct delivery* delivery) {
+    for (unsigned i = 0; delivery->in_flight != 0; ++i) {
+        if (delivery->fragments[i].path != NULL) {
+            path_schedule(core, delivery->fragments[i].path);
+            flight_remove(&delivery->fragments[i]);
+        }
+    }
+    delivery->grounded = true;
+    list_remove(&delivery->ready);
+}
+
+/* --- loss --- */
+
+void fragment_lost(ph_core* core, struct fragment* fragment, uint64_t now) {
+    struct delivery* const delivery = fragment->delivery;
+    struct path* const path = fragment->path;
+    if (!is_bound(delivery)) {
+        /* One provider may be slow and the others well. This is a loss only if a provider says that
+         * it has not seen the message. */
+        delivery_repeat(core, delivery, REPEATING, true, now);
+        return;
+    }
+    flight_remove(fragment);
+    note_overflow(core, path, fragment->number, now);
+    window_lost(&path->window, fragment->number, path->next_number, &path->trip);
+    if (fragment == delivery->fragments) {
+        delivery->again = true;
+    } else {
+        list_append(&delivery->lost, &fragment->link);
+    }
+    path_schedule(core, path);
+    delivery_enqueue(core, delivery, true);
+}
+
+void fill_gap(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now) {
+    struct fragment* const fragment = &delivery->fragments[index];
+    if (delivery->grounded || fragment->path != NULL) {
+        return;
+    }
+    delivery->again &= index != 0;
+    if (index != 0 || may_repeat(delivery)) {
+        flight_send(core, delivery, index, now);
+    }
+}
+
+static struct fragment* oldest(const struct path* path) {
+    return path->in_flight != 0 ? OWNER(path->flight.next, struct fragment, link) : NULL;
+}
+
+static void find_losses(ph_core* core, struct path* path, uint64_t now) {
+    for (struct fragment* at; (at = oldest(path)) != NULL && at->number < path->largest_arrived;) {
+        const uint64_t lost_at = at->at + trip_loss_delay(&path->trip);
+        if (path->largest_reported < at->number + path->reordering && lost_at > now) {
+            timer_set(&core->deliveries.timers, &path->timer, lost_at);
+            return;
+        }
+        fragment_lost(core, at, now);
+    }
+}
+
+/* Nothing was reported for too long. A copy of the oldest message's first frame makes the receiver
+ * tell what it has. */
+static void time_out(ph_core* core, struct path* path, uint64_t now) {
+    ++core->deliveries.timeouts;
+    if (++path->timeouts == PERSISTENT) {
+        window_restart(&path->window, WINDOW_MIN);
+        path->trip.least = 0;
+    }
+    for (struct fragment* at; (at = oldest(path)) != NULL;) {
+        if (at->delivery->path == path && is_bound(at->delivery) && may_repeat(at->delivery)) {
+            flight_send(core, at->delivery, 0, now);
+            break;
+        }
+        fragment_lost(core, at, now);
+    }
+    const uint64_t wait = backed_off(core, path);
+    path->sent_at = now - earlier(now, wait - jitter(core, wait));
+}
+
+static void divide_oversized(ph_core* core, struct path* path, uint64_t now) {
+    path->sizing.has_oversized = false;
+    for (struct link* at = path->deliveries.next; at != &path->deliveries && path->retried == NULL;
+         at = at->next) {
+        struct delivery* const delivery = OWNER(at, struct delivery, in_path);
+        if ((delivery->state == SENDING || delivery->state == REPEATING) &&
+            delivery->search == NULL && may_repeat(delivery) && !frames_fit(core, delivery)) {
+            delivery_resend(core, delivery, false);
+            delivery_divide(core, delivery, now);
+        }
+    }
+}
+
+bool path_prepare(ph_core* core, struct path* path, uint64_t now) {
+    if (now < core->deliveries.paused_until) {
+        timer_set(&core->deliveries.timers, &path->timer, core->deliveries.paused_until);
+        return false;
+    }
+    if (path->retried != NULL && path->retried->state == SENDING) { /* it would wait for itself */
+        delivery_back_off(core, path->retried, REPEATING, now);
+    }
+    if (path->sizing.has_oversized) {
+        divide_oversized(core, path, now);
+    }
+    find_losses(core, path, now);
+    return true;
+}
+
+void path_check_timeout(ph_core* core, struct path* path, uint64_t now) {
+    if (path->in_flight != 0) {
+        const uint64_t at = path->sent_at + backed_off(core, path);
+        if (at <= now) {
+            time_out(core, path, now);
+            path_schedule(core, path);
+        } else {
+            timer_set(&core->deliveries.timers, &path->timer, at);
+        }
+    }
+}
+
+/* --- the timers of deliveries --- */
+
+static void wait_again(
+    ph_core* core, struct delivery* delivery, uint64_t first, uint64_t longest, uint64_t now) {
+    delivery->wait = earlier(latest(first, 2 * delivery->wait), latest(longest, 2 * first));
+    delivery->again_at = now + jitter(core, delivery->wait);
+    timer_set(&core->deliveries.timers, &delivery->timer, delivery->again_at);
+}
+
+void delivery_back_off(ph_core* core,
+                       struct delivery* delivery,
+                       enum progress state,
+                       uint64_t now) {
+    flight_discard(core, delivery);
+    delivery->state = state;
+    wait_again(core, delivery, kBackOffFirst, kBackOffMax, now);
+}
+
+void delivery_repeat(
+    ph_core* core, struct delivery* delivery, enum progress state, bool at_once, uint64_t now) {
+    const struct path* const path = delivery->path;
+    flight_discard(core, delivery);
+    delivery->state = state;
+    if (at_once && may_repeat(delivery) && !core->out.blocked) {
+        send_frame(core, delivery, 0, now);
+    }
+    const uint64_t crowded = path->delivery_count * 1000 * MS / REPEATS_PER_SECOND;
+    const uint64_t longest = path->retried == delivery ? kBackOffMax : latest(kTimeoutMax, crowded);
+    wait_again(core, delivery, path_timeout(core, path), longest, now);
+}
+
+void delivery_resend(ph_core* core, struct delivery* delivery, bool first) {
+    flight_discard(core, delivery);
+    delivery->again = true;
+    delivery_enqueue(core, delivery, first);
+}

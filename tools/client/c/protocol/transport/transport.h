@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Frames on a path: their sizes, windows, losses and repetitions. */
+#pragma once
+
+#include "protocol/state/core.h"
+
+/* --- paths.c --- */
+void paths_open(struct deliveries* all);
+struct path* path_find(ph_core* core, const ph_id* id);
+/* Finds the path, or adds it. NULL: no memory. */
+struct path* path_get(ph_core* core, const ph_id* id);
+/* The next deliveries_due() serves the path. */
+void path_schedule(ph_core* core, struct path* path);
+/* Has the messages divided anew whose frames are too long for the path. */
+void path_refit(ph_core* core, struct path* path);
+uint64_t path_timeout(const ph_core* core, const struct path* path);
+void sequence_open(ph_core* core, struct sequence* sequence, const ph_address* to);
+struct sequence* sequence_find(ph_core* core, const ph_id* to, uint64_t conversation);
+struct sequence* sequence_get(ph_core* core, const ph_address* to, uint64_t conversation);
+/* Forgets a few paths and sequences that are idle, if there are too many. */
+void paths_tidy(ph_core* core);
+void paths_close(ph_core* core);
+
+/* --- reporting.c --- */
+/* Tells the sender of a frame how its message is. The report may `wait` for others. */
+void report(ph_core* core,
+            const struct frame* frame,
+            unsigned state,
+            const uint8_t* details,
+            size_t bytes,
+            uint64_t wait,
+            uint64_t now);
+/* To a sender without the flag EXTENDED. `gaps` has `count` pairs. */
+void report_basic(ph_core* core,
+                  const struct frame* frame,
+                  unsigned received,
+                  unsigned granted,
+                  ph_error code,
+                  const uint8_t* gaps,
+                  unsigned count,
+                  uint64_t wait,
+                  uint64_t now);
+/* An answer is on its way, which tells as much as the report. */
+void report_withdraw(ph_core* core, const ph_id* to, uint64_t conversation, uint64_t number);
+/* Call it after all datagrams at hand. */
+uint64_t reports_due(ph_core* core, uint64_t now);
+void reports_flush(ph_core* core, uint64_t now);
+
+/* --- delivery.c --- */
+/* NULL: no memory. The headers must be valid. */
+struct delivery* delivery_new(
+    enum role role, const ph_address* to, const void* data, size_t bytes, const ph_header* headers);
+/* A probe to an agent, or else to the provider of a message's conversation. `wanted`: ASK, CANCEL
+ * or 0. The caller starts it. NULL: no memory. */
+struct delivery* probe_new(ph_core* core,
+                           enum role role,
+                           const struct delivery* about,
+                           const ph_id* agent,
+                           uint8_t wanted);
+void delivery_delete(struct delivery* delivery);
+/* The first with these ids, or the next after `previous`. Answers have the ids of the request,
+ * which another agent chose; so two may have the same. */
+struct delivery* delivery_find(ph_core* core,
+                               uint64_t conversation,
+                               uint64_t number,
+                               const struct delivery* previous);
+/* Takes over the delivery, but neither sends it nor puts it into its sequence. False: no memory. */
+bool delivery_enter(ph_core* core, struct delivery* delivery, uint64_t now);
+void delivery_set_timer(ph_core* core, struct delivery* delivery, uint64_t now);
+/* Gives a pack whose records have changed new ids, which no late error has. */
+void delivery_rewrite(ph_core* core, struct delivery* pack, size_t bytes, unsigned records);
+/* Makes it one frame again, that was never sent. */
+void delivery_undivide(struct delivery* delivery);
+/* Counts it among those that have not arrived, or no longer. */
+void count_unreported(ph_core* core, const struct delivery* delivery, bool unreported);
+/* Counts messages that were accepted and will not arrive. */
+void deliveries_lost(ph_core* core, size_t messages, ph_error error);
+/* A copy was refused; 0: the oldest. False: that was known. */
+bool close_attempt(struct delivery* delivery, unsigned attempt);
+/* Its first copy was lost, so the window of its path shrinks. */
+void count_loss(const struct delivery* delivery);
+bool has_reported_fragments(const struct delivery* delivery);
+
+/* --- sizing.c --- */
+unsigned size_of(const ph_core* core, const struct path* path);
+/* For frames that are sent once. */
+unsigned size_safe(const ph_core* core, const struct path* path);
+void size_lower(ph_core* core, struct path* path, unsigned size, uint64_t now);
+/* A long frame was sent again. */
+void size_repeated(ph_core* core, const struct delivery* delivery, size_t size, uint64_t now);
+void size_divided(ph_core* core, const struct delivery* delivery, uint64_t now);
+/* A long frame is about to be sent once, and so its loss will not be noticed. Returns flags for it:
+ * without probes, only a router's error can tell. */
+uint16_t size_sent_once(
+    ph_core* core, struct path* path, uint64_t conversation, uint64_t number, uint64_t now);
+/* Takes a report, or the error too-large, that is about no open message. */
+void size_reported(ph_core* core, const uint8_t* report, struct path* peer, uint64_t now);
+void size_refused(ph_core* core, const struct frame* error, unsigned limit, uint64_t now);
+
+/* --- framing.c --- */
+/* Whether its frames are short enough for its path. */
+bool frames_fit(const ph_core* core, const struct delivery* delivery);
+unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery);
+/* False: no memory. */
+bool delivery_divide(ph_core* core, struct delivery* delivery, uint64_t now);
+/* Without memory the frame is lost, and sent again later. */
+void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now);
+
+/* --- transmitting.c --- */
+/* The fragments that a report names: those before `received`, and those of the bits. */
+struct received {
+    unsigned received;
+    const uint8_t* bits; /* the lowest of the first byte: received / 8 * 8 */
+    size_t bytes;
+};
+
+bool is_received(const struct received* has, unsigned index);
+/* The delivery has something to send. */
+void delivery_enqueue(ph_core* core, struct delivery* delivery, bool first);
+/* Sends a new message at once if nothing else waits. */
+void transmit_first(ph_core* core, struct delivery* delivery, uint64_t now);
+/* Takes fragments out of the flight; all, if `has` is NULL. `attempt`: the last copy of the first
+ * frame that came. `delay`: of the report; NEVER: this is known without a report. Returns whether
+ * one was not known to have arrived. */
+bool fragments_arrived(ph_core* core,
+                       struct delivery* delivery,
+                       const struct received* has,
+                       unsigned attempt,
+                       uint64_t delay,
+                       uint64_t now);
+/* Forgets its frames on their way. That is no sign of congestion. */
+void flight_discard(ph_core* core, struct delivery* delivery);
+void fragment_lost(ph_core* core, struct fragment* fragment, uint64_t now);
+/* Repeats a lost fragment even if the window is full. A basic receiver reports nothing behind a
+ * gap, so those fragments fill the window until this one arrives. */
+void fill_gap(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now);
+/* It was refused, and is sent again after a while. */
+void delivery_back_off(ph_core* core, struct delivery* delivery, enum progress state, uint64_t now);
+/* Repeats the first frame until a report comes. */
+void delivery_repeat(
+    ph_core* core, struct delivery* delivery, enum progress state, bool at_once, uint64_t now);
+/* Sends the first frame again, within the window. */
+void delivery_resend(ph_core* core, struct delivery* delivery, bool first);
+/* The three steps of serving a path. The first finds losses. False: the agent pauses. */
+bool path_prepare(ph_core* core, struct path* path, uint64_t now);
+/* Sends what the window allows. It returns early with a sequence whose next message may begin, and
+ * must then be called again. */
+struct sequence* path_send_ready(ph_core* core, struct path* path, uint64_t now);
+void path_check_timeout(ph_core* core, struct path* path, uint64_t now);
+
+/* --- throttle.c --- */
+void throttle_pause(ph_core* core, const struct frame* error, uint64_t now);
+/* A frame of the message was refused. It is sent again after the pause. */
+void throttle_retry(ph_core* core, struct delivery* delivery, uint64_t now);
+/* Whether the limit is why the message has not arrived by its deadline. */
+bool throttle_explains(const ph_core* core,
+                       const struct delivery* delivery,
+                       const struct path* path,
+                       uint64_t now);
+
+/* Whether the limit may explain a loss or a timeout. */
+static inline bool throttle_is_recent(const ph_core* core, uint64_t now) {
+    const uint64_t until = core->deliveries.paused_until;
+    return until != 0 && now < until + 1000 * MS;
+}
