@@ -11,3 +11,12 @@ foreach name : ['between', 'closing', 'kernel', 'layout', 'names', 'offers', 'ow
     override_options: unoptimized + 'c_std=c11',
   )
 endforeach
+c_client_programs += executable(
+  'c-client-transport',
+  'transport.c',
+  c_args: ['-D_GNU_SOURCE'],
+  objects: client_lib.extract_all_objects(recursive: false),
+  dependencies: [client_crypto, client_uuid, threads],
+  include_directories: [root, client_folder],
+  override_options: unoptimized + 'c_std=c11',
+)

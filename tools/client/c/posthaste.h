@@ -200,8 +200,8 @@ typedef enum ph_state {
 /* --- an agent with a socket and a thread --- */
 typedef struct ph_agent ph_agent;
 
-/* Registers. `routers`: up to 16 of HOST, HOST:PORT or [IPv6]:PORT, with commas; the first that
- * answers is taken. Up to 8 addresses of each name are tried, IPv4 and IPv6, and names are looked
+/* Registers. `routers`: any number of HOST, HOST:PORT or [IPv6]:PORT, with commas; the first that
+ * answers is taken. All addresses of each name are tried, IPv4 and IPv6, and names are looked
  * up again when the router is lost. `options` may be NULL. NULL: failed; errno is ETIMEDOUT if no
  * router answered or had time in 10 s (longer with more than 8 addresses), EACCES if they refused,
  * EADDRINUSE if the id is in use, EINVAL if no router has an address or an option is wrong. */

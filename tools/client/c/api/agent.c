@@ -28,25 +28,10 @@ static void take_events(ph_agent* agent) {
     }
 }
 
-uint64_t work_and_send(ph_agent* agent, uint64_t now) {
-    const uint64_t due = ph_core_due(agent->core, now);
-    sockets_send(agent, now);
-    routers_due(agent, now); /* after the sockets have followed the core's index of the router */
-    /* sockets_send() may have begun a heartbeat. */
-    return earlier(due, agent->core->registration.next_at);
-}
-
 void work(ph_agent* agent, uint64_t now) {
     const struct output* const out = &agent->core->out;
     const bool was_blocked = out->blocked;
-    if (!agent->routers.started) {
-        const uint64_t start_at = routers_due(agent, now);
-        if (!agent->routers.started) {
-            agent->polling.due_at = earlier(start_at, waiters_due(agent, now));
-            return;
-        }
-    }
-    const uint64_t due = work_and_send(agent, now);
+    const uint64_t due = transport_work(&agent->transport, now);
     take_events(agent);
     const size_t on_the_way = ph_core_unreported(agent->core);
     if (all_sent(agent)) {

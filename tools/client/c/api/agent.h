@@ -2,21 +2,12 @@
 /* The state of an agent with a socket, and what the files of ph_agent share. */
 #pragma once
 
-#include <netinet/in.h>
-#include <pthread.h>
 #include <semaphore.h>
 #include <sys/eventfd.h>
-#include <sys/socket.h>
-#include <time.h>
-#include <unistd.h>
 
-#include "host/trains.h"
-#include "protocol/core.h"
+#include "host/transport.h"
 
 enum {
-    NAMES_MAX = 16,         /* of routers */
-    ADDRESSES_MAX = 8,      /* of one name */
-    SOCKET_BYTES = 4 << 20, /* asked for; the system may grant less */
     STAGE_BYTES = 56 << 10, /* its messages make about one train */
     STAGE_US = 200,         /* a message that follows another one sooner waits for others */
     OPEN_MS = 10000,
@@ -61,50 +52,6 @@ struct stage {
     uint8_t* bytes; /* the length of each, and its data; NULL until the first one */
 };
 
-union endpoint {
-    struct sockaddr any;
-    struct sockaddr_in v4;
-    struct sockaddr_in6 v6;
-};
-
-struct addresses {
-    unsigned count;
-    union endpoint each[ADDRESSES_MAX];
-};
-
-struct router_name {
-    const char* text;
-    char service[8];
-    bool numeric;
-    struct addresses addresses;
-    struct lookup* lookup; /* that is running */
-    uint64_t lookup_at;    /* not again before */
-};
-
-/* The core counts the addresses of all names, in their order. */
-struct routers {
-    char* text;
-    unsigned names;
-    struct router_name name[NAMES_MAX];
-    bool started;      /* the core has its routers */
-    uint64_t start_at; /* from then on, slow lookups are not waited for */
-    unsigned moves;    /* as last seen in the registration */
-};
-
-/* One socket for the router that has the registration, and one for the next router. The thread
- * reads both, so messages that the old router still forwards arrive. */
-struct sockets {
-    int fd[2]; /* the numbers never change */
-    int family[2];
-    unsigned joined;       /* index of the one that carries messages */
-    bool moving;           /* the other one carries the registers */
-    unsigned moves, joins; /* as last seen in the registration */
-    struct trains trains;  /* to the router that has the registration */
-    size_t buffer_bytes;   /* that the kernel has granted for receiving */
-    bool long_trains;      /* came with the last read */
-    uint64_t empty_at;     /* when a read last found no more datagrams */
-};
-
 /* See polling.c. */
 struct polling {
     int set;            /* the epoll instance of the agent's thread */
@@ -140,10 +87,9 @@ struct ph_agent {
     ph_agent* next_open; /* in this process */
     bool forked; /* this is the copy in a child: it has no thread, and its locks may be held */
     bool interruptible;
-    struct sockets sockets;
+    struct transport transport;
     int wake;  /* for the thread, and for the caller that reads */
     int ready; /* readable while messages wait; -1 until ph_fd() */
-    struct routers routers;
     pthread_t thread;
     pthread_mutex_t staging; /* taken before `lock` */
     struct stage stage;
@@ -168,21 +114,6 @@ struct ph_agent {
     bool closing;   /* the thread ends */
 };
 
-static inline uint64_t clock_us(clockid_t clock) {
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
-
-static inline uint64_t now_us(void) {
-    return clock_us(CLOCK_MONOTONIC);
-}
-
-static inline struct timespec time_of(uint64_t us) {
-    return (struct timespec){.tv_sec = (time_t)(us / 1000000),
-                             .tv_nsec = (long)(us % 1000000) * 1000};
-}
-
 static inline uint64_t timeout_of(int timeout_ms) {
     return timeout_ms < 0 ? NEVER : (uint64_t)timeout_ms * MS;
 }
@@ -196,30 +127,12 @@ static inline bool all_sent(const ph_agent* agent) {
     return ph_core_unreported(agent->core) == 0 && !agent->core->out.blocked;
 }
 
-/* A thread must not be cancelled in a system call while it has a lock. */
-static inline int hold_cancel(void) {
-    int before;
-    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
-    return before;
-}
-
-static inline void allow_cancel(int before) {
-    pthread_setcancelstate(before, NULL);
-}
-
 static inline void signal_fd(int fd) {
     if (fd >= 0) {
         const int before = hold_cancel();
         eventfd_write(fd, 1);
         allow_cancel(before);
     }
-}
-
-static inline void close_fd(int* fd) {
-    if (*fd >= 0) {
-        close(*fd);
-    }
-    *fd = -1;
 }
 
 static inline void clear_fd(int fd) {
@@ -230,35 +143,10 @@ static inline void clear_fd(int fd) {
     }
 }
 
-/* --- routers.c --- */
-/* Reads the list of ph_open(), and begins to look up its names. False: no memory. */
-bool routers_open(ph_agent* agent, const char* list, uint16_t port);
-void routers_close(struct routers* routers);
-/* Takes what lookups have found, and begins new ones after a move. Returns when to do it again. */
-uint64_t routers_due(ph_agent* agent, uint64_t now);
-/* NULL: there are not so many. */
-const union endpoint* routers_address(const struct routers* routers, unsigned index);
-
-/* --- sockets.c --- */
-/* False: failed, see errno. */
-bool sockets_open(struct sockets* sockets);
-void sockets_close(struct sockets* sockets);
-/* Sends the datagrams of the core. Never waits: what does not fit stays in its output. */
-void sockets_send(ph_agent* agent, uint64_t now);
-
-/* --- reading.c --- */
-/* Gives one batch of datagrams to the core, with the lock. Never waits. Returns the time. */
-uint64_t read_socket(ph_agent* agent, unsigned index);
-/* Frees the buffers that no agent uses now. */
-void buffers_release(void);
-
 /* --- polling.c: all with the lock, but for the first two --- */
-/* After sockets_open(). False: failed, see errno. */
-bool polling_open(ph_agent* agent);
+/* Opens the transport, too. False: failed, see errno. */
+bool polling_open(ph_agent* agent, const char* routers, uint16_t port);
 void polling_close(ph_agent* agent);
-/* For a socket that is replaced. */
-bool polling_add(ph_agent* agent, unsigned index);
-void polling_remove(ph_agent* agent, unsigned index);
 /* Has the set watch the sockets as the agent's state demands. */
 void polling_sockets(ph_agent* agent);
 /* Reads what has come, for an agent without a thread. Never waits. */
@@ -304,15 +192,10 @@ void waiters_answer(ph_agent* agent, const ph_event* event);
 /* Wakes those whose deadline has passed. Returns when to do it again. */
 uint64_t waiters_due(ph_agent* agent, uint64_t now);
 
-/* --- process.c --- */
-/* The new thread blocks all signals. Returns 0 or an errno. */
-int start_thread(pthread_t* thread, void* (*function)(void*), void* argument);
-/* The number in a variable of the environment, if it is within the limits; else the upper one. */
-unsigned setting(const char* name, unsigned least, unsigned most);
+/* --- forks.c --- */
 /* From now on, fork() marks the child's copy of the agent. */
 void process_add(ph_agent* agent);
-/* Returns whether the process has no other agent. */
-bool process_remove(ph_agent* agent);
+void process_remove(ph_agent* agent);
 
 /* --- agent_life.c --- */
 /* The core and the sockets, without a thread. `key` may be NULL. NULL: failed, see errno. */
@@ -346,8 +229,6 @@ void refuse_requests(ph_agent* agent);
 /* --- agent.c --- */
 /* The agent's thread. */
 void* serve(void* argument);
-/* Does what is due in the core, and sends its datagrams. Returns when to do it again. */
-uint64_t work_and_send(ph_agent* agent, uint64_t now);
 /* Does what is due, and notes when to do it again. With the lock. */
 void work(ph_agent* agent, uint64_t now);
 /* After every use of the core by a thread of the program. */

@@ -6,10 +6,9 @@
 #include "api/agent.h"
 
 void agent_delete(ph_agent* agent) {
-    const bool was_last = process_remove(agent);
-    routers_close(&agent->routers);
+    process_remove(agent);
+    transport_close(&agent->transport);
     if (agent->core != NULL) {
-        agent->core->out.drain = NULL;
         ph_core_delete(agent->core);
     }
     for (ph_message* message; (message = stored_take(&agent->inbox)) != NULL;) {
@@ -18,7 +17,6 @@ void agent_delete(ph_agent* agent) {
     for (ph_message* message; (message = stored_take(&agent->taken)) != NULL;) {
         ph_free(message);
     }
-    sockets_close(&agent->sockets);
     polling_close(agent);
     close_fd(&agent->ready);
     free(agent->stage.bytes);
@@ -26,10 +24,7 @@ void agent_delete(ph_agent* agent) {
     pthread_mutex_destroy(&agent->taking);
     pthread_mutex_destroy(&agent->staging);
     free(agent);
-    if (was_last) {
-        buffers_release();
-        memory_release();
-    }
+    process_buffers_release();
 }
 
 static void stop(ph_agent* agent) {
@@ -42,24 +37,17 @@ static void stop(ph_agent* agent) {
     agent_delete(agent);
 }
 
-static void drain_output(void* agent) {
-    sockets_send(agent, now_us());
-}
-
 /* Returns 0 or an errno. */
 static int open_parts(ph_agent* agent,
                       const char* routers,
                       const ph_options* options,
                       const ph_identity* identity,
                       const ph_key* key) {
-    agent->core = core_new(options, identity, key, 1, now_us()); /* routers_due() counts them */
+    agent->core = core_new(options, identity, key, 1, now_us()); /* the transport counts them */
     if (agent->core == NULL) {
         return EINVAL;
     }
-    agent->core->out.drain = drain_output;
-    agent->core->out.context = agent;
-    if (!sockets_open(&agent->sockets) || !polling_open(agent) ||
-        !routers_open(agent, routers, options != NULL ? options->port : 0)) {
+    if (!polling_open(agent, routers, options != NULL ? options->port : 0)) {
         return errno;
     }
     process_add(agent);
@@ -74,8 +62,9 @@ ph_agent* agent_new(const char* routers,
     if (agent == NULL) {
         return NULL;
     }
+    process_buffers_hold();
     agent->alarm_at = NEVER;
-    agent->wake = agent->ready = agent->sockets.fd[0] = agent->sockets.fd[1] = -1;
+    agent->wake = agent->ready = -1;
     agent->polling.set = agent->polling.alarm = -1;
     pthread_mutex_init(&agent->lock, NULL);
     pthread_mutex_init(&agent->taking, NULL);

@@ -32,21 +32,7 @@ void ph_sockets_read(ph_sockets* sockets) {
 
 uint64_t ph_sockets_work(ph_sockets* sockets) {
     ph_agent* const agent = agent_of(sockets);
-    const uint64_t now = now_us();
-    if (!agent->routers.started && agent->state == PH_NEW) {
-        const uint64_t start_at = routers_due(agent, now);
-        if (agent->state == PH_REFUSED) {
-            core_event(agent->core,
-                       &(ph_event){.kind = PH_STATE, .state = PH_REFUSED, .error = agent->cause});
-        }
-        if (!agent->routers.started) {
-            return start_at;
-        }
-    }
-    if (!agent->routers.started) {
-        return NEVER;
-    }
-    const uint64_t due = work_and_send(agent, now);
+    const uint64_t due = transport_work(&agent->transport, now_us());
     polling_sockets(agent);
     return due;
 }

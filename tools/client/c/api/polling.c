@@ -37,7 +37,30 @@ static bool control(
     return epoll_ctl(polling->set, change, fd, &(struct epoll_event){events, {.u32 = data}}) == 0;
 }
 
-bool polling_open(ph_agent* agent) {
+static bool watch_socket(void* context, unsigned index) {
+    ph_agent* const agent = context;
+    agent->polling.events[index] = EPOLLIN;
+    return control(
+        &agent->polling, EPOLL_CTL_ADD, agent->transport.channel[index].fd, EPOLLIN, index);
+}
+
+static void unwatch_socket(void* context, unsigned index) {
+    ph_agent* const agent = context;
+    control(&agent->polling, EPOLL_CTL_DEL, agent->transport.channel[index].fd, 0, index);
+}
+
+static void socket_changed(void* agent) {
+    polling_rouse(agent); /* the caller may be polling the previous socket */
+}
+
+static void lookup_done(void* context) {
+    const ph_agent* const agent = context;
+    signal_fd(agent->wake);
+}
+
+bool polling_open(ph_agent* agent, const char* routers, uint16_t port) {
+    const struct transport_owner owner = {
+        unwatch_socket, watch_socket, socket_changed, lookup_done, agent};
     struct polling* const polling = &agent->polling;
     polling->set = epoll_create1(EPOLL_CLOEXEC);
     polling->alarm = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
@@ -48,7 +71,8 @@ bool polling_open(ph_agent* agent) {
     return polling->set >= 0 && polling->alarm >= 0 && agent->wake >= 0 &&
            control(polling, EPOLL_CTL_ADD, polling->alarm, EPOLLIN | EPOLLET, NO_SOCKET) &&
            control(polling, EPOLL_CTL_ADD, agent->wake, EPOLLIN | EPOLLET, NO_SOCKET) &&
-           polling_add(agent, 0) && polling_add(agent, 1);
+           transport_open(&agent->transport, agent->core, routers, port, &owner) &&
+           watch_socket(agent, 0) && watch_socket(agent, 1);
 }
 
 void polling_close(ph_agent* agent) {
@@ -57,26 +81,17 @@ void polling_close(ph_agent* agent) {
     close_fd(&agent->wake);
 }
 
-bool polling_add(ph_agent* agent, unsigned index) {
-    agent->polling.events[index] = EPOLLIN;
-    return control(&agent->polling, EPOLL_CTL_ADD, agent->sockets.fd[index], EPOLLIN, index);
-}
-
-void polling_remove(ph_agent* agent, unsigned index) {
-    control(&agent->polling, EPOLL_CTL_DEL, agent->sockets.fd[index], 0, index);
-}
-
 /* --- the agent's thread --- */
 
 void polling_sockets(ph_agent* agent) {
     struct polling* const polling = &agent->polling;
     for (unsigned i = 0; i < 2; ++i) {
-        const bool joined = i == agent->sockets.joined;
+        const bool joined = i == agent->transport.joined;
         const uint32_t events = (joined && polling->lent ? 0U : (uint32_t)EPOLLIN) |
-                                (joined && agent->core->out.blocked ? (uint32_t)EPOLLOUT : 0U);
+                                (joined && agent->transport.awaits_room ? (uint32_t)EPOLLOUT : 0U);
         if (events != polling->events[i]) {
             polling->events[i] = events;
-            control(polling, EPOLL_CTL_MOD, agent->sockets.fd[i], events, i);
+            control(polling, EPOLL_CTL_MOD, agent->transport.channel[i].fd, events, i);
         }
     }
 }
@@ -112,7 +127,7 @@ void wake_at(ph_agent* agent, uint64_t at) {
 static void read_ready(ph_agent* agent, const struct epoll_event* event, int count) {
     for (int i = 0; i < count; ++i) {
         if (event[i].data.u32 != NO_SOCKET && (event[i].events & ~(uint32_t)EPOLLOUT) != 0) {
-            read_socket(agent, event[i].data.u32);
+            transport_read_channel(&agent->transport, event[i].data.u32);
         }
     }
 }
@@ -130,11 +145,11 @@ void polling_sleep(ph_agent* agent) {
     polling->alarm_at = polling->alarm_at > now ? polling->alarm_at : NEVER;
     if (polling->lent && polling->reader == NULL) {
         polling->lent = now < polling->lent_until;
-        read_socket(agent, agent->sockets.joined);
+        transport_read(&agent->transport);
     } else if (polling->lent && now >= later(polling->reader_until, kAbsent)) {
         polling->lent = false;
         polling->reader_until = NEVER;
-        read_socket(agent, agent->sockets.joined);
+        transport_read(&agent->transport);
     }
     read_ready(agent, event, count);
 }
@@ -164,7 +179,7 @@ uint64_t read_in_passing(ph_agent* agent) {
     }
     polling->lent = true;
     const int before = hold_cancel();
-    const uint64_t now = read_socket(agent, agent->sockets.joined);
+    const uint64_t now = transport_read(&agent->transport);
     allow_cancel(before);
     polling->lent_until = now + kLoan;
     return now;
@@ -250,8 +265,8 @@ static bool poll_unlocked(struct turn* turn, struct pollfd* ready, uint64_t time
 static bool sleep_and_work(struct turn* turn, uint64_t longest) {
     ph_agent* const agent = turn->agent;
     struct polling* const polling = &agent->polling;
-    const unsigned index = agent->sockets.joined;
-    struct pollfd ready[] = {{.fd = agent->sockets.fd[index], .events = POLLIN},
+    const unsigned index = agent->transport.joined;
+    struct pollfd ready[] = {{.fd = agent->transport.channel[index].fd, .events = POLLIN},
                              {.fd = agent->wake, .events = POLLIN}};
     polling->lent = true;
     polling->reader_until = latest(turn->now, earlier(polling->due_at, turn->now + longest));
@@ -268,7 +283,7 @@ static bool sleep_and_work(struct turn* turn, uint64_t longest) {
         clear_fd(agent->wake);
     }
     if (ready[0].revents != 0) {
-        turn->now = turn->heard_at = read_socket(agent, index);
+        turn->now = turn->heard_at = transport_read_channel(&agent->transport, index);
     } else {
         turn->now = now_us();
     }

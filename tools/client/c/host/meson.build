@@ -1,10 +1,12 @@
 # Sockets, threads, files and libcrypto.
 client_sources += files(
   'credentials.c',
+  'forks.c',
+  'lookup.c',
   'process.c',
-  'reading.c',
-  'routers.c',
   'signals.c',
-  'sockets.c',
-  'trains.c',
+  'system_linux.c',
+  'transport.c',
+  'transport_read.c',
+  'transport_send.c',
 )

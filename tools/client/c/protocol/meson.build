@@ -51,6 +51,7 @@ client_sources += files(
   'registration/refusals.c',
   'registration/registration.c',
   'registration/retry_after.c',
+  'registration/router_list.c',
   'registration/trials.c',
   'transport/delivery.c',
   'transport/framing.c',
@@ -58,5 +59,6 @@ client_sources += files(
   'transport/reporting.c',
   'transport/sizing.c',
   'transport/throttle.c',
+  'transport/trains.c',
   'transport/transmitting.c',
 )

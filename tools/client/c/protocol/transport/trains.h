@@ -4,7 +4,7 @@
  * way first, and again each second while trains are used. */
 #pragma once
 
-#include "protocol/core.h"
+#include "protocol/transport/transport.h"
 
 enum {
     TRAIN_DATAGRAMS = 64, /* UDP_MAX_SEGMENTS of Linux before 6.9 */

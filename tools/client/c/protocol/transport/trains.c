@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "host/trains.h"
+#include "protocol/transport/trains.h"
 
 enum { WORTH_A_PROBE = 8 }; /* datagrams that could have joined a train */
 

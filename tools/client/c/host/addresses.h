@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Converts between socket addresses and the addresses of a router list. */
+#pragma once
+
+#include <netinet/in.h>
+#include <sys/socket.h>
+
+#include "protocol/registration/router_list.h"
+
+/* The bytes of a router_address: an IPv6 address, a port and a scope. An IPv4 address is mapped,
+ * so a router has the same bytes on sockets of both families. */
+enum { ADDRESS_V4_AT = 12, ADDRESS_PORT_AT = 16, ADDRESS_SCOPE_AT = 20 };
+
+struct socket_address {
+    union {
+        struct sockaddr any;
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+    };
+
+    socklen_t bytes;
+};
+
+static const uint8_t kMappedPrefix[ADDRESS_V4_AT] = {[10] = 0xff, [11] = 0xff};
+
+static inline int family_of(const struct router_address* address) {
+    return memcmp(address->bytes, kMappedPrefix, sizeof kMappedPrefix) == 0 ? AF_INET : AF_INET6;
+}
+
+static inline struct router_address router_address_of(const struct socket_address* from) {
+    struct router_address address = {{0}};
+    if (from->any.sa_family == AF_INET) {
+        memcpy(address.bytes, kMappedPrefix, sizeof kMappedPrefix);
+        memcpy(address.bytes + ADDRESS_V4_AT, &from->v4.sin_addr, sizeof from->v4.sin_addr);
+        memcpy(address.bytes + ADDRESS_PORT_AT, &from->v4.sin_port, sizeof from->v4.sin_port);
+    } else {
+        memcpy(address.bytes, &from->v6.sin6_addr, sizeof from->v6.sin6_addr);
+        memcpy(address.bytes + ADDRESS_PORT_AT, &from->v6.sin6_port, sizeof from->v6.sin6_port);
+        memcpy(address.bytes + ADDRESS_SCOPE_AT, &from->v6.sin6_scope_id, sizeof(uint32_t));
+    }
+    return address;
+}
+
+/* For a socket of this family. BSD kernels refuse a length that is not the family's. */
+static inline struct socket_address socket_address_of(const struct router_address* from,
+                                                      int family) {
+    struct socket_address address;
+    memset(&address, 0, sizeof address);
+    address.any.sa_family = (sa_family_t)family;
+    if (family == AF_INET) {
+        memcpy(&address.v4.sin_addr, from->bytes + ADDRESS_V4_AT, sizeof address.v4.sin_addr);
+        memcpy(&address.v4.sin_port, from->bytes + ADDRESS_PORT_AT, sizeof address.v4.sin_port);
+        address.bytes = sizeof address.v4;
+    } else {
+        memcpy(&address.v6.sin6_addr, from->bytes, sizeof address.v6.sin6_addr);
+        memcpy(&address.v6.sin6_port, from->bytes + ADDRESS_PORT_AT, sizeof address.v6.sin6_port);
+        memcpy(&address.v6.sin6_scope_id, from->bytes + ADDRESS_SCOPE_AT, sizeof(uint32_t));
+        address.bytes = sizeof address.v6;
+    }
+    return address;
+}
+
+/* Without the scope, which the kernel adds to the source of a datagram. */
+static inline bool same_host_and_port(const struct router_address* a,
+                                      const struct router_address* b) {
+    return memcmp(a, b, ADDRESS_SCOPE_AT) == 0;
+}

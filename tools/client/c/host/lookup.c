@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "host/lookup.h"
+
+#include <assert.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "host/addresses.h"
+#include "host/process.h"
+
+static const uint64_t kRecent = 1000 * MS; /* since a lookup began */
+
+struct lookup {
+    struct lookup* next;
+    struct link waiting; /* its users, while it runs */
+    unsigned users;
+    bool running;
+    uint64_t recent_until;
+    struct lookup_result result;
+    uint16_t port;
+    char host[];
+};
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* of the list and all its members */
+static struct lookup* lookups;                           /* the newest first */
+
+static struct lookup_result resolve(const char* host, uint16_t port, int flags) {
+    const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = flags | AI_NUMERICSERV};
+    struct addrinfo* first = NULL;
+    char service[8];
+    snprintf(service, sizeof service, "%u", port);
+    struct lookup_result result = {.error = getaddrinfo(host, service, &hints, &first)};
+    if (result.error != 0) {
+        return result;
+    }
+    size_t most = 1;
+    for (const struct addrinfo* at = first; at != NULL; at = at->ai_next) {
+        ++most;
+    }
+    result.addresses = malloc(most * sizeof *result.addresses);
+    result.error = result.addresses != NULL ? 0 : EAI_MEMORY;
+    for (const struct addrinfo* at = first; at != NULL && result.error == 0; at = at->ai_next) {
+        struct socket_address address = {.bytes = at->ai_addrlen};
+        if ((at->ai_family == AF_INET || at->ai_family == AF_INET6) &&
+            address.bytes <= sizeof address.v6) {
+            memcpy(&address.v6, at->ai_addr, address.bytes);
+            result.addresses[result.count++] = router_address_of(&address);
+        }
+    }
+    freeaddrinfo(first);
+    return result;
+}
+
+struct lookup_result lookup_numeric(const struct router_name* name) {
+    return resolve(name->host, name->port, AI_NUMERICHOST);
+}
+
+/* With the lock. */
+static void free_unused(uint64_t now) {
+    for (struct lookup** at = &lookups; *at != NULL;) {
+        struct lookup* const lookup = *at;
+        if (lookup->running || lookup->users != 0 || now < lookup->recent_until) {
+            at = &lookup->next;
+        } else {
+            *at = lookup->next;
+            free(lookup->result.addresses);
+            free(lookup);
+        }
+    }
+}
+
+static void* look_up(void* argument) {
+    struct lookup* const lookup = argument;
+    const struct lookup_result result = resolve(lookup->host, lookup->port, 0);
+    pthread_mutex_lock(&lock);
+    lookup->result = result;
+    lookup->running = false;
+    for (struct link* at; (at = list_take(&lookup->waiting)) != NULL;) {
+        const struct lookup_user* const user = OWNER(at, struct lookup_user, link);
+        if (user->done != NULL) {
+            user->done(user->context);
+        }
+    }
+    free_unused(now_us());
+    pthread_mutex_unlock(&lock);
+    return NULL;
+}
+
+static void before_fork(void) {
+    pthread_mutex_lock(&lock);
+}
+
+static void in_parent(void) {
+    pthread_mutex_unlock(&lock);
+}
+
+/* The child has none of the threads, so its agents must not wait for them. */
+static void in_child(void) {
+    for (struct lookup* lookup = lookups; lookup != NULL; lookup = lookup->next) {
+        lookup->result.error = lookup->running ? EAI_AGAIN : lookup->result.error;
+        lookup->running = false;
+        lookup->recent_until = 0;
+        while (list_take(&lookup->waiting) != NULL) {
+        }
+    }
+    pthread_mutex_unlock(&lock);
+}
+
+static void watch_forks(void) {
+    pthread_atfork(before_fork, in_parent, in_child);
+}
+
+static void take_lock(void) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, watch_forks);
+    pthread_mutex_lock(&lock);
+}
+
+/* With the lock. */
+static struct lookup* start(const struct router_name* name, uint64_t now) {
+    const size_t bytes = strlen(name->host) + 1;
+    struct lookup* const lookup = malloc(sizeof *lookup + bytes);
+    if (lookup == NULL) {
+        return NULL;
+    }
+    *lookup = (struct lookup){
+        .next = lookups, .running = true, .recent_until = now + kRecent, .port = name->port};
+    list_clear(&lookup->waiting);
+    memcpy(lookup->host, name->host, bytes);
+    pthread_t thread;
+    if (start_thread(&thread, look_up, lookup) != 0) {
+        free(lookup);
+        return NULL;
+    }
+    pthread_detach(thread);
+    return lookups = lookup;
+}
+
+bool lookup_begin(struct lookup_user* user, const struct router_name* name, bool recent) {
+    assert(user->lookup == NULL);
+    const uint64_t now = now_us();
+    take_lock();
+    free_unused(now);
+    struct lookup* lookup = lookups;
+    while (lookup != NULL &&
+           (lookup->port != name->port || strcmp(lookup->host, name->host) != 0)) {
+        lookup = lookup->next;
+    }
+    if (lookup == NULL || !(lookup->running || (recent && now < lookup->recent_until))) {
+        lookup = start(name, now);
+    }
+    if (lookup != NULL) {
+        ++lookup->users;
+        if (lookup->running) {
+            list_append(&lookup->waiting, &user->link);
+        }
+    }
+    pthread_mutex_unlock(&lock);
+    user->lookup = lookup;
+    return lookup != NULL;
+}
+
+bool lookup_take(struct lookup_user* user, struct lookup_result* result) {
+    take_lock();
+    const bool running = user->lookup->running;
+    pthread_mutex_unlock(&lock);
+    if (running) {
+        return false;
+    }
+    const struct lookup_result* const shared = &user->lookup->result; /* it changes no more */
+    const size_t bytes = shared->count * sizeof *shared->addresses;
+    *result = (struct lookup_result){.error = bytes != 0 ? EAI_MEMORY : shared->error};
+    if (bytes != 0 && (result->addresses = malloc(bytes)) != NULL) {
+        memcpy(result->addresses, shared->addresses, bytes);
+        result->count = shared->count;
+        result->error = 0;
+    }
+    lookup_leave(user);
+    return true;
+}
+
+void lookup_leave(struct lookup_user* user) {
+    if (user->lookup != NULL) {
+        take_lock();
+        assert(user->lookup->users != 0);
+        list_remove(&user->link);
+        --user->lookup->users;
+        pthread_mutex_unlock(&lock);
+        user->lookup = NULL;
+    }
+}
+
+void lookups_release(void) {
+    take_lock();
+    free_unused(NEVER);
+    pthread_mutex_unlock(&lock);
+}

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Clocks, threads, descriptors and the environment. */
+#pragma once
+
+#include <pthread.h>
+#include <stdint.h>
+#include <time.h>
+#include <unistd.h>
+
+static inline uint64_t clock_us(clockid_t clock) {
+    struct timespec now;
+    clock_gettime(clock, &now);
+    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
+/* The time of every core that has a transport. */
+static inline uint64_t now_us(void) {
+    return clock_us(CLOCK_MONOTONIC);
+}
+
+static inline struct timespec time_of(uint64_t us) {
+    return (struct timespec){.tv_sec = (time_t)(us / 1000000),
+                             .tv_nsec = (long)(us % 1000000) * 1000};
+}
+
+/* A thread must not be cancelled in a system call while it has a lock. */
+static inline int hold_cancel(void) {
+    int before;
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
+    return before;
+}
+
+static inline void allow_cancel(int before) {
+    pthread_setcancelstate(before, NULL);
+}
+
+static inline void close_fd(int* fd) {
+    if (*fd >= 0) {
+        close(*fd);
+    }
+    *fd = -1;
+}
+
+/* The new thread blocks all signals. Returns 0 or an errno. */
+int start_thread(pthread_t* thread, void* (*function)(void*), void* argument);
+/* The number in a variable of the environment, if it is within the limits; else the upper one. */
+unsigned setting(const char* name, unsigned least, unsigned most);

@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Opens and closes a transport, and keeps the addresses of its routers. */
+#include "host/transport.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <stdlib.h>
+
+enum { IPV4_SAVES = 20 }; /* bytes of the IP header, against IPv6 */
+
+/* Nothing wakes a transport without an owner. It looks for the result of a lookup after a quarter
+ * of the time that has passed, within these limits. */
+static const uint64_t kLookupPollMin = 1 * MS, kLookupPollMax = 100 * MS;
+static const uint64_t kFullSocket = 1 * MS; /* until it is tried again */
+
+static atomic_uint buffer_users;
+
+void process_buffers_hold(void) {
+    ++buffer_users;
+}
+
+void process_buffers_release(void) {
+    if (--buffer_users == 0) {
+        receive_buffers_free();
+        lookups_release();
+        memory_release();
+    }
+}
+
+/* --- names --- */
+
+/* Takes over the result. */
+static void take_addresses(struct transport* transport, unsigned name, struct lookup_result found) {
+    const bool only_ipv4 = !transport->connected && transport->channel[0].family == AF_INET;
+    unsigned usable = 0;
+    for (unsigned i = 0; i < found.count; ++i) {
+        found.addresses[usable] = found.addresses[i];
+        usable += !only_ipv4 || family_of(&found.addresses[i]) == AF_INET;
+    }
+    router_list_update(&transport->routers, transport->core, name, found.addresses, usable);
+    free(found.addresses);
+    if (usable == 0) {
+        transport->lookup_error = found.error != 0 ? found.error : EAI_FAMILY;
+        transport->lookups[name].error = transport->lookup_error;
+    }
+}
+
+/* Begins the lookups that are wanted, and takes their results. Returns when to do it again. */
+static uint64_t run_lookups(struct transport* transport, uint64_t now) {
+    struct router_list* const list = &transport->routers;
+    uint64_t due = NEVER;
+    router_list_follow(list, transport->core, now);
+    for (unsigned i = 0; i < list->name_count; ++i) {
+        const struct router_name* const name = &list->names[i];
+        struct lookup_user* const user = &transport->lookups[i];
+        struct lookup_result found = {.error = EAI_MEMORY};
+        if (name->wanted && lookup_begin(user, name, list->state == ROUTERS_READY)) {
+            router_list_lookup_begun(list, i, now);
+        }
+        if (name->wanted || (name->running && lookup_take(user, &found))) {
+            take_addresses(transport, i, found);
+        } else if (name->running && !transport->connected) {
+            const uint64_t pause = (now - earlier(now, name->lookup_at)) / 4;
+            due = earlier(due, now + earlier(latest(pause, kLookupPollMin), kLookupPollMax));
+        }
+    }
+    return due;
+}
+
+static void tell_left_out(const struct transport* transport) {
+    const struct router_list* const list = &transport->routers;
+    for (unsigned i = 0; transport->lookups != NULL && i < list->name_count; ++i) {
+        if (!router_list_has_address(list, i)) {
+            identity_notify(&transport->core->identity,
+                            PH_INVALID,
+                            "the router %s is left out: %s",
+                            list->names[i].host,
+                            list->names[i].running ? "the name server has not answered yet"
+                                                   : gai_strerror(transport->lookups[i].error));
+        }
+    }
+}
+
+/* --- opening --- */
+
+/* Whether a router has an IPv6 address, or may get one. */
+static bool may_need_ipv6(const struct router_list* list) {
+    bool needed = false;
+    for (unsigned i = 0; i < list->name_count && !needed; ++i) {
+        const struct lookup_result found = lookup_numeric(&list->names[i]);
+        needed = found.count == 0 || family_of(found.addresses) == AF_INET6;
+        free(found.addresses);
+    }
+    return needed;
+}
+
+/* Returns a socket that has a port, and that takes IPv4 too. -1: see errno. */
+static int bound_socket(int family) {
+    const struct socket_address any = socket_address_of(&(struct router_address){{0}}, family);
+    const int no = 0;
+    int fd = transport_socket(family);
+    if (fd >= 0 &&
+        ((family == AF_INET6 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no) != 0) ||
+         bind(fd, &any.any, any.bytes) != 0)) {
+        const int error = errno;
+        close_fd(&fd);
+        errno = error;
+    }
+    return fd;
+}
+
+static bool open_sockets(struct transport* transport) {
+    struct channel* const channel = transport->channel;
+    channel[0].family = channel[1].family = AF_INET;
+    if (transport->connected) {
+        channel[0].fd = transport_socket(AF_INET);
+        channel[1].fd = transport_socket(AF_INET);
+    } else {
+        if (may_need_ipv6(&transport->routers) && (channel[0].fd = bound_socket(AF_INET6)) >= 0) {
+            channel[0].family = AF_INET6;
+        } else { /* perhaps the system has no IPv6 */
+            channel[0].fd = bound_socket(AF_INET);
+        }
+        channel[1] = channel[0];
+    }
+    if (channel[0].fd < 0 || channel[1].fd < 0) {
+        return false;
+    }
+    int granted = 0;
+    getsockopt(channel[0].fd, SOL_SOCKET, SO_RCVBUF, &granted, &(socklen_t){sizeof granted});
+    transport->buffer_bytes = (size_t)granted;
+    return true;
+}
+
+/* Takes the hosts that are addresses. False: no memory. */
+static bool read_names(struct transport* transport) {
+    struct router_list* const list = &transport->routers;
+    bool needs_lookups = false;
+    transport->lookups = calloc(list->name_count + 1, sizeof *transport->lookups);
+    if (transport->lookups == NULL) {
+        return false;
+    }
+    for (unsigned i = 0; i < list->name_count; ++i) {
+        const struct lookup_result found = lookup_numeric(&list->names[i]);
+        transport->lookups[i].done = transport->owner.lookup_done;
+        transport->lookups[i].context = transport->owner.context;
+        list->names[i].numeric = found.error == 0;
+        if (list->names[i].numeric) {
+            take_addresses(transport, i, found);
+        }
+        needs_lookups |= !router_list_has_address(list, i);
+    }
+    if (!needs_lookups) {
+        free(transport->lookups);
+        transport->lookups = NULL;
+    }
+    return true;
+}
+
+static void send_early(void* context) {
+    struct transport* const transport = context;
+    if (transport->routers.state == ROUTERS_READY) {
+        transport_send(transport, now_us());
+    }
+}
+
+bool transport_open(struct transport* transport,
+                    ph_core* core,
+                    const char* routers,
+                    uint16_t port,
+                    const struct transport_owner* owner) {
+    const uint64_t now = now_us();
+    *transport = (struct transport){.core = core,
+                                    .connected = owner != NULL,
+                                    .channel = {{.fd = -1}, {.fd = -1}},
+                                    .moves = ~0U,
+                                    .ipv6_bytes = core->deliveries.datagram_bytes,
+                                    .empty_at = now};
+    if (owner != NULL) {
+        transport->owner = *owner;
+    }
+    process_buffers_hold();
+    if (!router_list_open(&transport->routers, routers, port, now) || !open_sockets(transport) ||
+        !read_names(transport)) {
+        const int error = errno;
+        transport_close(transport);
+        errno = error;
+        return false;
+    }
+    if (owner == NULL) { /* until a router has IPv6; the core's buffers cannot grow later */
+        core->deliveries.datagram_bytes += IPV4_SAVES;
+    }
+    core->out.drain = send_early;
+    core->out.context = transport;
+    return true;
+}
+
+void transport_forked(struct transport* transport) {
+    if (transport->core != NULL) {
+        close_fd(&transport->channel[0].fd);
+        if (transport->connected) {
+            close_fd(&transport->channel[1].fd);
+        }
+        transport->channel[1].fd = -1;
+    }
+}
+
+void transport_close(struct transport* transport) {
+    if (transport->core == NULL) {
+        return;
+    }
+    transport_forked(transport);
+    for (unsigned i = 0; transport->lookups != NULL && i < transport->routers.name_count; ++i) {
+        lookup_leave(&transport->lookups[i]);
+    }
+    free(transport->lookups);
+    transport->lookups = NULL;
+    router_list_close(&transport->routers);
+    transport->core->out.drain = NULL;
+    transport->core = NULL;
+    process_buffers_release();
+}
+
+/* --- work --- */
+
+/* Returns when to call it again. */
+static uint64_t start(struct transport* transport, uint64_t now) {
+    const uint64_t poll_at = transport->lookups != NULL ? run_lookups(transport, now) : NEVER;
+    const uint64_t start_at = router_list_start(&transport->routers, transport->core, now);
+    if (transport->routers.state == ROUTERS_READY && !transport->connected) {
+        tell_left_out(transport);
+    }
+    return earlier(poll_at, start_at);
+}
+
+uint64_t transport_work(struct transport* transport, uint64_t now) {
+    ph_core* const core = transport->core;
+    const uint64_t start_at =
+        transport->routers.state == ROUTERS_PENDING ? start(transport, now) : NEVER;
+    if (transport->routers.state != ROUTERS_READY) {
+        return start_at;
+    }
+    uint64_t due = ph_core_due(core, now);
+    transport_send(transport, now);
+    if (transport->lookups != NULL) { /* after the channels have followed the core's indexes */
+        due = earlier(due, run_lookups(transport, now));
+    }
+    if (core->out.blocked && !(transport->connected && transport->awaits_room)) {
+        due = earlier(due, now + kFullSocket);
+    }
+    return earlier(due, core->registration.next_at); /* sending may have begun a heartbeat */
+}

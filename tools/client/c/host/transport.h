@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Carries the datagrams of a core to its routers and back: the sockets and the routers' addresses.
+ * No function waits. One thread at a time may use a transport and its core. A transport must not be
+ * moved in memory. */
+#pragma once
+
+#include "host/addresses.h"
+#include "host/lookup.h"
+#include "host/process.h"
+#include "protocol/core.h"
+#include "protocol/transport/trains.h"
+
+/* A transport with an owner has two connected sockets, so the kernel finds the way once and not for
+ * each datagram. One is for the router that has the registration, and one for the next router. The
+ * owner reads both, so messages that the old router still forwards arrive. */
+struct transport_owner {
+    /* Before and after a descriptor gets a socket of another family. False: failed. */
+    void (*unwatch)(void* context, unsigned index);
+    bool (*watch)(void* context, unsigned index);
+    /* Another socket carries the messages now. */
+    void (*socket_changed)(void* context);
+    /* transport_work() is due. Another thread calls this one. */
+    void (*lookup_done)(void* context);
+    void* context;
+};
+
+/* The way to one router. */
+struct channel {
+    int fd; /* the number never changes; without an owner both channels have the same */
+    int family;
+    struct router_address router; /* it may have left the list */
+};
+
+struct transport {
+    ph_core* core;
+    struct transport_owner owner;
+    bool connected; /* it has an owner */
+    struct router_list routers;
+    struct lookup_user* lookups; /* one for each name; NULL if all are numeric */
+    int lookup_error;            /* of getaddrinfo(), for the last name that had no address */
+    struct channel channel[2];
+    unsigned joined;       /* index of the channel that carries messages */
+    bool moving;           /* the other one carries the registers */
+    unsigned moves, joins; /* as last seen in the registration */
+    struct trains trains;  /* to the router that has the registration */
+    unsigned ipv6_bytes;   /* of the longest datagram over IPv6 */
+    size_t buffer_bytes;   /* that the kernel has granted for receiving */
+    size_t backlog_bytes;  /* of the core's output that the socket has not taken */
+    bool awaits_room;      /* the output is blocked until the socket is writable */
+    bool long_trains;      /* came with the last read */
+    bool drained;          /* the last read has emptied the socket */
+    uint64_t empty_at;     /* when a read last did */
+    uint64_t datagrams;    /* that the core has got */
+    uint64_t foreign;      /* datagrams that came from no router */
+    uint64_t malformed;    /* datagrams that were no frames for an agent */
+};
+
+/* `routers` and `port` are those of ph_open(). Without an owner there is one socket, which is not
+ * connected, and no other descriptor. If no router has an address, transport_work() gives the core
+ * the event PH_REFUSED with PH_INVALID. False: see errno; the transport is closed. */
+bool transport_open(struct transport* transport,
+                    ph_core* core,
+                    const char* routers,
+                    uint16_t port,
+                    const struct transport_owner* owner);
+/* Before the core is deleted. Does nothing if the transport is closed, or all zero. */
+void transport_close(struct transport* transport);
+/* In the child of a fork(): only closes the descriptors. */
+void transport_forked(struct transport* transport);
+/* Gives one batch of datagrams from a channel's socket to the core. Returns the time. */
+uint64_t transport_read_channel(struct transport* transport, unsigned index);
+/* Does what is due in the core, takes the results of lookups, and sends. What the socket does not
+ * take stays in the core's output. Returns when to call it again. */
+uint64_t transport_work(struct transport* transport, uint64_t now);
+
+/* The socket that carries messages. */
+static inline int transport_fd(const struct transport* transport) {
+    return transport->channel[transport->joined].fd;
+}
+
+static inline uint64_t transport_read(struct transport* transport) {
+    return transport_read_channel(transport, transport->joined);
+}
+
+/* The process keeps buffers for reuse until its last user has left. An open transport is a user. A
+ * caller that frees messages or a core after transport_close() should be one, too. */
+void process_buffers_hold(void);
+void process_buffers_release(void);
+
+/* --- between the transport's own files --- */
+/* -1: see errno. */
+int transport_socket(int family);
+void transport_send(struct transport* transport, uint64_t now);
+void receive_buffers_free(void);

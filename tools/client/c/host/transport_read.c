@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Reads the datagrams of a socket into the core. With UDP GRO one of them may be a train of 64 KiB.
+ * So the buffers belong to the process, and an agent has one only while it reads. */
+#include <stdlib.h>
+#include <sys/time.h>
+
+#include "host/system.h"
+#include "host/transport.h"
+
+enum {
+    SLOTS = 32,      /* datagrams or trains of one system call */
+    TRAIN_SLOTS = 4, /* while long trains come: more would not stay in the processor's cache */
+    SLOT_BYTES = (64 << 10) + 192, /* the excess spreads the slots over the sets of the cache */
+    SPARE_BUFFERS = 8,
+};
+
+struct slot {
+    struct iovec part;
+    struct socket_address source;
+    _Alignas(struct cmsghdr)
+        uint8_t control[CMSG_SPACE(sizeof(struct timeval)) + CMSG_SPACE(sizeof(int))];
+};
+
+/* Only the pages that datagrams have touched take memory. */
+struct buffer {
+    struct system_message message[SLOTS];
+    bool wants_source;
+    struct slot slot[SLOTS];
+    uint8_t bytes[SLOTS][SLOT_BYTES];
+};
+
+static struct buffer* _Atomic spare[SPARE_BUFFERS];
+
+static struct buffer* buffer_take(void) {
+    for (unsigned i = 0; i < SPARE_BUFFERS; ++i) {
+        struct buffer* const buffer = atomic_exchange(&spare[i], NULL);
+        if (buffer != NULL) {
+            return buffer;
+        }
+    }
+    struct buffer* const buffer = malloc(sizeof *buffer);
+    for (unsigned i = 0; buffer != NULL && i < SLOTS; ++i) {
+        buffer->wants_source = false;
+        struct slot* const slot = &buffer->slot[i];
+        slot->part = (struct iovec){buffer->bytes[i], SLOT_BYTES};
+        buffer->message[i].header = (struct msghdr){.msg_iov = &slot->part,
+                                                    .msg_iovlen = 1,
+                                                    .msg_control = slot->control,
+                                                    .msg_controllen = sizeof slot->control};
+    }
+    return buffer;
+}
+
+static void buffer_return(struct buffer* buffer) {
+    for (unsigned i = 0; i < SPARE_BUFFERS && buffer != NULL; ++i) {
+        buffer = atomic_exchange(&spare[i], buffer);
+    }
+    free(buffer);
+}
+
+void receive_buffers_free(void) {
+    for (unsigned i = 0; i < SPARE_BUFFERS; ++i) {
+        free(atomic_exchange(&spare[i], NULL));
+    }
+}
+
+/* What the kernel has noted about a datagram. */
+struct notes {
+    uint64_t came_at; /* by CLOCK_REALTIME */
+    size_t each;      /* bytes of each datagram of a train, but for the last one */
+};
+
+static struct notes notes_of(struct system_message* message) {
+    struct notes notes = {.came_at = NEVER, .each = message->bytes};
+    for (struct cmsghdr* at = CMSG_FIRSTHDR(&message->header); at != NULL;
+         at = CMSG_NXTHDR(&message->header, at)) {
+        if (at->cmsg_level == SOL_SOCKET && at->cmsg_type == SCM_TIMESTAMP) {
+            struct timeval time;
+            memcpy(&time, CMSG_DATA(at), sizeof time);
+            notes.came_at = (uint64_t)time.tv_sec * 1000000 + (uint64_t)time.tv_usec;
+        } else if (system_train_length(at) != 0) {
+            notes.each = system_train_length(at);
+        }
+    }
+    return notes;
+}
+
+/* --- a host that is short of processors --- */
+
+enum {
+    BUSY_READS = 16
+}; /* late ones, each within kBusyFor of the previous; one stall is no sign */
+
+static const uint64_t kBusyWait = 10 * MS; /* of a datagram in its socket makes a read late */
+static const uint64_t kBusyFor = 250 * MS;
+static const uint64_t kBusyTimeout = 200 * MS;
+
+/* Of all agents of the process. An update that is lost in a race does no harm. */
+static _Atomic uint64_t late_at;
+static atomic_uint late_reads;
+
+/* Other agents on such a host are late too. Repetitions would only take more of their time. */
+static void note_wait(ph_core* core, uint64_t waited, uint64_t now) {
+    unsigned count = now < late_at + kBusyFor ? late_reads : 0;
+    if (waited >= kBusyWait) {
+        late_reads = count = (unsigned)earlier(count + 1, BUSY_READS);
+        late_at = now;
+    }
+    core->deliveries.busy_timeout = count == BUSY_READS ? kBusyTimeout : 0;
+}
+
+/* --- reading --- */
+
+/* A connected socket spares the kernel the copy of the source address. */
+static void ask_for_source(struct buffer* buffer, bool wanted) {
+    for (unsigned i = 0; wanted != buffer->wants_source && i < SLOTS; ++i) {
+        buffer->message[i].header.msg_name = wanted ? &buffer->slot[i].source.any : NULL;
+        buffer->message[i].header.msg_namelen = wanted ? sizeof buffer->slot[i].source.v6 : 0;
+    }
+    buffer->wants_source = wanted;
+}
+
+static bool is_router(const struct transport* transport, const struct socket_address* source) {
+    const struct router_address address = router_address_of(source);
+    bool found = same_host_and_port(&address, &transport->channel[0].router) ||
+                 same_host_and_port(&address, &transport->channel[1].router);
+    for (unsigned i = 0; !found && i < transport->routers.entry_count; ++i) {
+        found = same_host_and_port(&address, &transport->routers.entries[i].address);
+    }
+    return found;
+}
+
+/* A datagram, or a train of them. */
+static void give_to_core(struct transport* transport,
+                         const uint8_t* first,
+                         size_t bytes,
+                         size_t each,
+                         uint64_t came_at,
+                         uint64_t now) {
+    for (size_t at = each; at < bytes; at += each) {
+        seen_prefetch(transport->core, first + at, earlier(each, bytes - at));
+    }
+    size_t at = 0;
+    do {
+        transport->malformed += !ph_core_input_late(
+            transport->core, first + at, earlier(each, bytes - at), came_at, now);
+        ++transport->datagrams;
+        at += each;
+    } while (at < bytes);
+}
+
+uint64_t transport_read_channel(struct transport* transport, unsigned index) {
+    const int fd = transport->channel[index].fd;
+    struct buffer* const buffer = buffer_take();
+    if (buffer == NULL) {
+        transport->drained = recv(fd, &(char){0}, 1, 0) < 0; /* lost, or the reader would spin */
+        return now_us();
+    }
+    ask_for_source(buffer, !transport->connected);
+    const int slots = transport->long_trains ? TRAIN_SLOTS : SLOTS;
+    const int count = system_receive(fd, buffer->message, (unsigned)slots);
+    const uint64_t now = now_us();
+    const uint64_t real_now = now > transport->empty_at + kBusyWait ? clock_us(CLOCK_REALTIME) : 0;
+    size_t sum = 0;
+    uint64_t longest_wait = 0;
+    for (int i = 0; i < count; ++i) {
+        struct system_message* const message = &buffer->message[i];
+        const struct notes notes = notes_of(message);
+        const uint64_t late =
+            earlier(real_now - earlier(real_now, notes.came_at), now - transport->empty_at);
+        if (transport->connected || is_router(transport, &buffer->slot[i].source)) {
+            longest_wait = latest(longest_wait, late);
+            give_to_core(transport, buffer->bytes[i], message->bytes, notes.each, now - late, now);
+        } else {
+            transport->foreign += notes.each != 0 ? (message->bytes - 1) / notes.each + 1 : 1;
+        }
+        message->header.msg_controllen = sizeof buffer->slot[i].control;
+        message->header.msg_namelen = buffer->wants_source ? sizeof buffer->slot[i].source.v6 : 0;
+        sum += message->bytes;
+    }
+    if (count > 0) {
+        transport->long_trains = sum / (size_t)count > SLOT_BYTES / 4;
+    }
+    transport->drained = count < slots;
+    transport->empty_at = transport->drained ? now : transport->empty_at;
+    note_wait(transport->core, longest_wait, now);
+    buffer_return(buffer);
+    return now;
+}

@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Sends the output of a core: which datagram leaves by which channel, and in which train. */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "host/system.h"
+#include "host/transport.h"
+
+enum {
+    SOCKET_BYTES = 4 << 20,        /* asked for; the system may grant less */
+    BATCH = 64,                    /* datagrams or trains of one system call */
+    BATCH_BYTES = 8 * TRAIN_BYTES, /* what the socket does not take is tagged again */
+    /* What the kernel counts for a datagram of an Ethernet frame, besides its bytes. */
+    OVERHEAD_ALONE = 852,
+    OVERHEAD_IN_TRAIN = 148,
+};
+
+int transport_socket(int family) {
+    return system_socket(family, (int)setting("POSTHASTE_SOCKET_BUFFER", 1, SOCKET_BYTES));
+}
+
+/* If this fails, the router seems silent, and the next one is asked. */
+static void connect_channel(struct transport* transport, unsigned index) {
+    const struct transport_owner* const owner = &transport->owner;
+    const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
+    struct channel* const channel = &transport->channel[index];
+    const int family = family_of(&channel->router);
+    connect(channel->fd, &nowhere, sizeof nowhere);
+    if (family != channel->family) {
+        int other = transport_socket(family);
+        owner->unwatch(owner->context, index);
+        const bool replaced = other >= 0 && system_replace_socket(channel->fd, other);
+        close_fd(&other);
+        if (!owner->watch(owner->context, index) || !replaced) {
+            return;
+        }
+        channel->family = family;
+        owner->socket_changed(owner->context);
+    }
+    const struct socket_address router = socket_address_of(&channel->router, family);
+    connect(channel->fd, &router.any, router.bytes);
+}
+
+static void follow_registration(struct transport* transport) {
+    ph_core* const core = transport->core;
+    const struct registration* const r = &core->registration;
+    if (transport->moving && transport->joins != r->joins) {
+        transport->joined ^= 1;
+        transport->trains = (struct trains){0};
+        if (transport->connected) {
+            transport->owner.socket_changed(transport->owner.context);
+        }
+    }
+    transport->joins = r->joins;
+    transport->moving = r->moving;
+    if (transport->moves != r->moves) {
+        const unsigned index = transport->joined ^ transport->moving;
+        transport->moves = r->moves;
+        transport->channel[index].router =
+            *router_list_address(&transport->routers, ph_core_router(core));
+        if (transport->connected) {
+            connect_channel(transport, index);
+        }
+    }
+    if (core->deliveries.datagram_bytes > transport->ipv6_bytes &&
+        family_of(&transport->channel[transport->joined].router) == AF_INET6) {
+        core->deliveries.datagram_bytes = transport->ipv6_bytes;
+    }
+}
+
+/* --- sending --- */
+
+struct batch {
+    unsigned count;
+    struct train train[BATCH];
+};
+
+/* BSD kernels report a full queue of the device by ENOBUFS. The socket stays writable then. */
+static bool is_full(int error) {
+    return error == EAGAIN || error == ENOBUFS;
+}
+
+/* The kernel has no GSO, the device no checksum offload, or the path takes only shorter ones. */
+static bool refuses_trains(int error) {
+    return error == EIO || error == EINVAL || error == EMSGSIZE || error == ENOPROTOOPT ||
+           error == EOPNOTSUPP;
+}
+
+/* Returns how many are done with. If not all are, errno means a full socket or a refused train. */
+static unsigned send_batch(const struct transport* transport,
+                           unsigned index,
+                           const struct train* train,
+                           unsigned count) {
+    const struct channel* const channel = &transport->channel[index];
+    struct socket_address to = {.bytes = 0};
+    struct system_message message[BATCH];
+    struct iovec part[BATCH];
+    struct train_control control[BATCH];
+    if (!transport->connected) {
+        to = socket_address_of(&channel->router, channel->family);
+    }
+    for (unsigned i = 0; i < count; ++i) {
+        part[i] = (struct iovec){(void*)train[i].first, train[i].bytes};
+        message[i].header = (struct msghdr){.msg_name = to.bytes != 0 ? &to.any : NULL,
+                                            .msg_namelen = to.bytes,
+                                            .msg_iov = &part[i],
+                                            .msg_iovlen = 1};
+        if (train[i].count > 1) {
+            system_mark_train(&message[i].header, &control[i], train[i].each);
+        }
+    }
+    unsigned sent = 0;
+    while (sent < count) {
+        const int done = system_send(channel->fd, message + sent, count - sent);
+        if (done < 0 && (is_full(errno) || (train[sent].count > 1 && refuses_trains(errno)))) {
+            break;
+        }
+        /* No route now, or an ICMP error: what matters is sent again. */
+        sent += done > 0 ? (unsigned)done : 1;
+    }
+    return sent;
+}
+
+/* False: it has not left. */
+static bool send_probe(struct transport* transport,
+                       const uint8_t* beat,
+                       size_t bytes,
+                       uint64_t now) {
+    uint8_t twice[2 * DATAGRAM_SMALL];
+    memcpy(twice, beat, bytes);
+    memcpy(twice + bytes, beat, bytes);
+    const struct train train = {twice, bytes, 2 * bytes, 2};
+    if (send_batch(transport, transport->joined, &train, 1) == 1) {
+        return true;
+    }
+    if (is_full(errno)) {
+        transport->trains.probing = false;
+        transport->trains.used = true;
+    } else {
+        trains_failed(&transport->trains, now);
+    }
+    return false;
+}
+
+/* Takes datagrams from the core until the batch is full. Some leave at once, ahead of it. */
+static void fill(struct transport* transport, struct batch* batch, uint64_t now) {
+    const struct output* const out = &transport->core->out;
+    const size_t end = earlier(out->used, out->taken + BATCH_BYTES);
+    batch->count = 0;
+    while (batch->count < BATCH && out->taken < end) {
+        const uint8_t* datagram;
+        const size_t bytes = ph_core_output(transport->core, &datagram);
+        if (transport->moving && !output_is_for_old_router(transport->core, datagram)) {
+            send_batch(
+                transport, transport->joined ^ 1, &(struct train){datagram, bytes, bytes, 1}, 1);
+        } else if (transport->trains.pass && batch->count != 0 &&
+                   train_add(&batch->train[batch->count - 1], datagram, bytes)) {
+            transport->trains.used = true;
+        } else if (datagram[3] != TYPE_HEARTBEAT ||
+                   !trains_take_heartbeat(&transport->trains, transport->core) ||
+                   !send_probe(transport, datagram, bytes, now)) {
+            batch->train[batch->count++] = (struct train){datagram, bytes, bytes, 1};
+        }
+    }
+}
+
+static void send_output(struct transport* transport, uint64_t now) {
+    struct output* const out = &transport->core->out;
+    struct batch batch;
+    out->blocked = transport->awaits_room = false;
+    while (out->taken < out->used) {
+        fill(transport, &batch, now);
+        const unsigned sent = send_batch(transport, transport->joined, batch.train, batch.count);
+        if (sent < batch.count && !is_full(errno)) {
+            trains_failed(&transport->trains, now);
+            output_put_back(transport->core, batch.train[sent].first);
+        } else if (sent < batch.count && !transport->moving) {
+            /* During a move the rest is dropped, so that registers do not wait behind it. */
+            transport->awaits_room = errno == EAGAIN;
+            output_put_back(transport->core, batch.train[sent].first);
+            out->blocked = true;
+            transport->backlog_bytes = out->used - out->taken;
+            return;
+        }
+    }
+    out->taken = out->used = 0;
+}
+
+/* The heartbeat leaves ahead of the output, which might fill a queue on the way. */
+static void probe_for_trains(struct transport* transport, uint64_t now) {
+    struct output* const out = &transport->core->out;
+    const struct output waiting = *out;
+    *out = (struct output){0};
+    registration_check(transport->core, now);
+    transport->trains.used = out->used != 0;
+    send_output(transport, now);
+    free(out->bytes);
+    *out = waiting;
+}
+
+/* Moves new frames for the router ahead of the messages that wait for a full socket, so that the
+ * registration lasts. A deregister stays behind them. */
+static void overtake_backlog(struct transport* transport) {
+    const struct output* const out = &transport->core->out;
+    uint8_t* front = out->bytes + out->taken;
+    for (size_t at = out->taken + transport->backlog_bytes, bytes = 0; at < out->used;
+         at += bytes) {
+        uint8_t copy[DATAGRAM_SMALL];
+        uint8_t* const datagram = out->bytes + at;
+        bytes = datagram_length(datagram);
+        if (datagram[3] != TYPE_MESSAGE && datagram[3] != TYPE_DEREGISTER && bytes <= sizeof copy) {
+            memcpy(copy, datagram, bytes);
+            memmove(front + bytes, front, (size_t)(datagram - front));
+            memcpy(front, copy, bytes);
+            front += bytes;
+        }
+    }
+}
+
+void transport_send(struct transport* transport, uint64_t now) {
+    struct deliveries* const all = &transport->core->deliveries;
+    const int before = hold_cancel();
+    follow_registration(transport);
+    trains_follow(&transport->trains, transport->core, now);
+    if (trains_want_probe(&transport->trains, transport->core, now)) {
+        probe_for_trains(transport, now);
+    }
+    if (transport->core->out.blocked) {
+        overtake_backlog(transport);
+    }
+    send_output(transport, now);
+    allow_cancel(before);
+    transport->core->out.in_trains = transport->trains.pass;
+    /* The kernel gives back what was read in steps of a quarter of the buffer. */
+    const size_t each =
+        all->datagram_bytes + (transport->trains.pass ? OVERHEAD_IN_TRAIN : OVERHEAD_ALONE);
+    all->burst_frames = (unsigned)latest(WINDOW_MIN, transport->buffer_bytes / 4 * 3 / each);
+}
