@@ -9,7 +9,7 @@
 enum { ANSWER_BYTES_MAX = 256 << 20 }; /* on their way; then no requests are taken */
 
 static bool is_from(const struct delivery* request, const ph_id* agent) {
-    return request->path != NULL && request->held && same_id(&request->path->id, agent);
+    return request->path != NULL && is_direct(request) && same_id(&request->path->id, agent);
 }
 
 /* The request that a message may answer. */
@@ -23,7 +23,7 @@ static struct delivery* request_for(ph_core* core,
                at->role != A_REQUEST) {
         }
     }
-    if (at == NULL || (!is_for_any(at) && !same_id(&at->to.id, from) && !at->follows) ||
+    if (at == NULL || (!is_for_any(at) && !same_id(&at->to.id, from) && !is_redirected(at)) ||
         (at->stream != NULL && at->stream->begun && !is_from(at, from))) {
         return NULL;
     }
@@ -37,7 +37,7 @@ static struct delivery* stream_for(ph_core* core, const struct arrival* part) {
         part->is_part ? request_for(core, &frame->from, frame->conversation, part->request) : NULL;
     const struct path* const peer = path_find(core, &frame->from);
     if (request == NULL || request->stream == NULL || request->state == WAITING || peer == NULL ||
-        (request->held && request->path != peer && !request->follows) ||
+        (is_direct(request) && request->path != peer && !is_redirected(request)) ||
         part->incarnation == peer->previous_incarnation) {
         return NULL;
     }

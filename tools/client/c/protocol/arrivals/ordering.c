@@ -38,6 +38,7 @@ static struct arrival take(struct arrivals* all, struct early* early) {
     if (list_is_empty(&arrival.order->early)) {
         list_remove(&arrival.order->holding);
     }
+    assert(all->early_bytes >= arrival.frame.bytes + EARLY_OVERHEAD);
     all->early_bytes -= arrival.frame.bytes + EARLY_OVERHEAD;
     free(early);
     return arrival;

@@ -175,6 +175,7 @@ void arrivals_close(ph_core* core) {
         job_forget(core, OWNER(all->jobs_by_age.next, struct job, by_age));
     }
     orders_close(core);
+    assert(all->open_bytes == 0 && all->early_bytes == 0 && all->jobs.count == 0);
     free(all->transfers.buckets);
     free(all->jobs.buckets);
     free(all->seen[0].hash);

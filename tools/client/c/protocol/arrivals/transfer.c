@@ -43,6 +43,7 @@ void transfer_end(ph_core* core, struct transfer* transfer) {
     if (transfer != NULL) {
         table_remove(&core->arrivals.transfers, &transfer->entry);
         list_remove(&transfer->by_age);
+        assert(core->arrivals.open_bytes >= transfer->room);
         core->arrivals.open_bytes -= transfer->room;
         ph_free(transfer->first.message);
         free(transfer);
@@ -120,6 +121,7 @@ static void keep(ph_core* core,
                  unsigned index,
                  uint64_t now) {
     ph_message* const message = transfer->first.message;
+    assert(!has(transfer, index) && index * transfer->fragment_bytes + bytes <= transfer->room);
     memcpy((uint8_t*)message->data + index * transfer->fragment_bytes, data, bytes);
     transfer->bits[index / 8] |= (uint8_t)(1U << index % 8);
     if (index + 1 == transfer->count) {

@@ -2,6 +2,8 @@
 /* Lists, hash tables and timers whose members are parts of other structures. */
 #pragma once
 
+#include <assert.h>
+
 #include "frames/frame.h"
 
 #define OWNER(pointer, type, member) ((type*)(void*)((char*)(pointer)-offsetof(type, member)))

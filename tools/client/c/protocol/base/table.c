@@ -46,6 +46,7 @@ void table_add(struct table* table, struct entry* entry, uint64_t hash) {
 void table_remove(struct table* table, struct entry* entry) {
     struct entry** at = bucket_of(table, entry->hash);
     while (*at != entry) {
+        assert(*at != NULL); /* else it is not in this table */
         at = &(*at)->next;
     }
     *at = entry->next;

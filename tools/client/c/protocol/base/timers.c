@@ -55,6 +55,7 @@ static void unset(struct timers* timers, struct timer* timer) {
 }
 
 void timer_close(struct timers* timers, struct timer* timer) {
+    assert(timers->members != 0);
     unset(timers, timer);
     --timers->members;
 }
@@ -73,6 +74,7 @@ void timer_set(struct timers* timers, struct timer* timer, uint64_t at) {
     if (!in_heap && (list_is_empty(&timers->line) || in_line(timers->line.previous)->at <= at)) {
         list_append(&timers->line, &timer->in_line);
     } else {
+        assert(in_heap ? timers->heap[timer->index] == timer : timers->count < timers->members);
         sift(timers, timer, in_heap ? timer->index : timers->count++);
     }
 }

@@ -83,9 +83,12 @@ static uint64_t start_request(ph_core* core,
         request->sequence = sequence;
         request->stream = stream;
         request->repeat = given.repeat;
-        request->has_context = kind != TRACED && (context != NULL || in_parts);
-        request->careful =
-            request->header_bytes != 0 || given.repeat == PH_NEVER || is_for_offer(to);
+        if (kind != TRACED && (context != NULL || in_parts)) {
+            request->timeout_error = PH_NOT_DELIVERED;
+        }
+        if (request->header_bytes != 0 || given.repeat == PH_NEVER || is_for_offer(to)) {
+            request->route.start = WHEN_RECEIVER_IS_KNOWN;
+        }
         trace_from_text(&request->trace, given.traceparent);
     }
     if (request != NULL && delivery_start(core, request, now)) {

@@ -37,7 +37,7 @@ static void send_pack(ph_core* core, struct path* peer, bool acknowledge, uint64
     peer->packed_at = now;
     if (acknowledge) {
         struct delivery* const delivery =
-            delivery_new(FOR_PROGRAM, &to, pack->bytes, pack->used, NULL);
+            delivery_new(A_MESSAGE, &to, pack->bytes, pack->used, NULL);
         if (delivery != NULL) {
             delivery->conversation = core->own;
             delivery->number = pack->number;
@@ -145,9 +145,9 @@ static const struct path* provider_of(ph_core* core,
                                       uint64_t now) {
     struct sequence* const sequence = sequence_find(core, &to->id, conversation);
     struct path* const peer =
-        sequence != NULL && sequence->held ? path_get(core, &sequence->holder) : NULL;
+        sequence != NULL && sequence->direct ? path_get(core, &sequence->receiver) : NULL;
     if (peer != NULL && peer->gone && first_open(sequence) == NULL) {
-        sequence->held = false;
+        sequence->direct = false;
         return NULL;
     }
     if (peer != NULL) {
@@ -173,14 +173,14 @@ static ph_error send_reliably(ph_core* core,
                               const struct trace* trace,
                               bool ordered,
                               uint64_t now) {
-    struct delivery* const delivery = delivery_new(FOR_PROGRAM, to, data, frame->bytes, NULL);
+    struct delivery* const delivery = delivery_new(A_MESSAGE, to, data, frame->bytes, NULL);
     if (delivery == NULL) {
         return PH_NO_MEMORY;
     }
     delivery->conversation = frame->conversation;
     delivery->number = frame->number;
     delivery->trace = *trace;
-    delivery->careful = is_for_offer(to);
+    delivery->route.start = is_for_offer(to) ? WHEN_RECEIVER_IS_KNOWN : AT_ONCE;
     return start_message(core, delivery, ordered, now) ? PH_OK : PH_NO_MEMORY;
 }
 

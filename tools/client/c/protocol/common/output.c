@@ -10,6 +10,7 @@ uint8_t* output_frame(ph_core* core, const struct frame* frame) {
         output->drain != NULL && !output->blocked && frame->type == TYPE_MESSAGE) {
         output->drain(output->context);
     }
+    assert(frame->tlv_bytes <= TLVS_MAX && frame->bytes <= UINT16_MAX);
     const size_t tag = tag_room(&core->identity, frame->type);
     const size_t header = HEADER + tag + padded(frame->tlv_bytes);
     const size_t bytes = header + frame->bytes;
@@ -50,6 +51,7 @@ size_t ph_core_output(ph_core* core, const uint8_t** datagram) {
         memset(next + HEADER + 2, 0, TAG_BYTES); /* it may have been put back */
         identity_tag(&core->identity, next, length);
     }
+    assert(out->taken + length <= out->used);
     *datagram = next;
     out->taken += length;
     return length;

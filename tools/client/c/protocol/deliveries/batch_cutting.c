@@ -43,7 +43,7 @@ static struct delivery* piece_new(
     ph_core* core, const struct delivery* batch, size_t first, size_t end, unsigned records) {
     const size_t data = first + (records == 1 ? RECORD_HEAD : 0);
     struct delivery* const piece =
-        delivery_new(FOR_PROGRAM, &batch->to, batch->data + data, end - data, NULL);
+        delivery_new(batch->role, &batch->to, batch->data + data, end - data, NULL);
     if (piece == NULL) {
         return NULL;
     }
@@ -51,20 +51,21 @@ static struct delivery* piece_new(
     piece->number = read64(batch->data + first + 11);
     piece->flags |= records > 1 ? PACKED : 0;
     piece->records = records;
-    piece->batched = true;
-    piece->once = batch->once;
+    piece->batching.state = BATCHED;
     piece->repeat = batch->repeat;
     piece->patience = batch->patience;
     piece->deadline = batch->deadline;
     piece->sequence = batch->sequence;
-    piece->doubt = !is_undelivered(batch);
-    piece->attempt = batch->attempt; /* so that late errors for the pack match no open attempt */
+    piece->copies.maybe_elsewhere = !is_undelivered(batch);
+    piece->copies.attempt =
+        batch->copies.attempt; /* so that late errors for the pack match no open attempt */
     return delivery_enter(core, piece, core->now) ? piece : NULL;
 }
 
 /* Ends the batch, and lists its pieces by their link `picked`. None of them is sent yet. */
 static void cut_up(
     ph_core* core, struct delivery* batch, size_t first_room, size_t room, struct link* pieces) {
+    assert(is_batch(batch) && batch->batching.partner == NULL);
     list_clear(pieces);
     for (size_t first = 0, end; first < batch->bytes; first = end) {
         unsigned records = 0;
@@ -72,7 +73,7 @@ static void cut_up(
         struct delivery* const piece = piece_new(core, batch, first, end, records);
         if (piece != NULL) {
             list_append(pieces, &piece->picked);
-        } else if (!batch->once) {
+        } else if (!is_best_effort(batch)) {
             deliveries_lost(core, records, PH_NO_MEMORY);
         }
     }
@@ -101,24 +102,24 @@ static void send_unacknowledged(ph_core* core, struct delivery* message) {
                                 .tlvs = tlvs,
                                 .tlv_bytes = write_name(&message->to, tlvs),
                                 .bytes = message->bytes};
-    uint8_t* const data = message->doubt ? NULL : output_frame(core, &frame);
+    uint8_t* const data = message->copies.maybe_elsewhere ? NULL : output_frame(core, &frame);
     if (data != NULL && frame.bytes != 0) {
         memcpy(data, message->data, frame.bytes);
     }
     delivery_close(core, message, true);
 }
 
-void batch_send_singly(ph_core* core, struct delivery* batch, const ph_id* holder, uint64_t now) {
+void batch_send_singly(ph_core* core, struct delivery* batch, const ph_id* receiver, uint64_t now) {
     struct link pieces;
     const bool uncertain = may_have_arrived(batch);
     cut_up(core, batch, kSingle, kSingle, &pieces);
     for (struct delivery* piece; (piece = take_piece(&pieces)) != NULL;) {
-        if (piece->once) {
+        if (is_best_effort(piece)) {
             send_unacknowledged(core, piece);
         } else {
-            piece->whole = uncertain;
-            piece->open = uncertain ? 1 : 0;
-            delivery_send(core, piece, holder, now);
+            piece->copies.extent = uncertain ? WHOLLY_SENT : PARTLY_SENT;
+            piece->copies.open = uncertain ? 1 : 0;
+            delivery_send(core, piece, receiver, now);
         }
     }
 }
@@ -137,14 +138,14 @@ static void send_lead(ph_core* core, struct delivery* batch, uint64_t now) {
         batch_send_singly(core, lead, NULL, now);
         return;
     }
-    lead->leads = followers != NULL && followers->records == records - 1;
-    if (lead->leads) {
-        lead->partner = followers;
-        followers->partner = lead;
-        list_append(&all->leads, &lead->leading);
+    if (followers != NULL && followers->records == records - 1) {
+        lead->batching.state = LEAD;
+        lead->batching.partner = followers;
+        followers->batching.partner = lead;
+        list_append(&all->leads, &lead->batching.leading);
         all->leads_look_at = earlier(all->leads_look_at, now + kLeadLook);
     }
-    lead->origin->named |= lead->once; /* an error that asks for the name may be lost */
+    lead->origin->named |= is_best_effort(lead); /* an error that asks for the name may be lost */
     delivery_send(core, lead, NULL, now);
 }
 
@@ -165,27 +166,30 @@ static bool cut_in_sequence(ph_core* core,
     while (!list_is_empty(&pieces)) {
         struct delivery* const piece = OWNER(pieces.previous, struct delivery, picked);
         list_remove(&piece->picked);
-        piece->leads = leads && piece->records == 1;
-        list_prepend(&sequence->waiting, &piece->in_sequence);
+        piece->batching.state = leads && piece->records == 1 ? LEAD : BATCHED;
+        list_prepend(&sequence->waiting, &piece->place.link);
     }
     return true;
 }
 
-bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* holder, uint64_t now) {
-    struct path* const peer = holder != NULL ? path_find(core, holder) : NULL;
+bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* receiver, uint64_t now) {
+    struct path* const peer = receiver != NULL ? path_find(core, receiver) : NULL;
     if (batch->sequence != NULL) {
         return cut_in_sequence(core, batch, peer, now);
     }
-    if (holder == NULL && batch->records > 2 && may_pack(batch->origin, now)) {
+    if (receiver == NULL && batch->records > 2 && may_pack(batch->origin, now)) {
         send_lead(core, batch, now);
     } else if (!takes_packs(peer) || now < batch->origin->flow.alone_until) {
-        batch_send_singly(core, batch, batch->doubt ? holder : NULL, now);
+        batch_send_singly(core, batch, batch->copies.maybe_elsewhere ? receiver : NULL, now);
     } else if (batch->bytes > batch_room(core, peer, &batch->to)) {
         struct link pieces;
         const size_t room = batch_room(core, peer, &batch->to);
         cut_up(core, batch, room, room, &pieces);
         for (struct delivery* piece; (piece = take_piece(&pieces)) != NULL;) {
-            delivery_send(core, piece, is_batch(piece) || piece->doubt ? &peer->id : NULL, now);
+            delivery_send(core,
+                          piece,
+                          is_batch(piece) || piece->copies.maybe_elsewhere ? &peer->id : NULL,
+                          now);
         }
     } else {
         return false;
@@ -194,35 +198,37 @@ bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* holder, uint6
 }
 
 struct delivery* batch_separate(struct delivery* delivery) {
-    struct delivery* const partner = delivery->partner;
+    struct delivery* const partner = delivery->batching.partner;
     if (partner != NULL) {
-        delivery->partner = partner->partner = NULL;
-        list_remove(&delivery->leading);
-        list_remove(&partner->leading);
+        assert(partner->batching.partner == delivery);
+        delivery->batching.partner = partner->batching.partner = NULL;
+        list_remove(&delivery->batching.leading);
+        list_remove(&partner->batching.leading);
     }
     return partner;
 }
 
 /* No batch begins while a lead is overdue, so a silent provider keeps its share of the stream. */
 static void look_at_lead(ph_core* core, struct delivery* lead, uint64_t now) {
-    struct delivery* const followers = lead->partner;
+    struct delivery* const followers = lead->batching.partner;
     struct path* const origin = lead->origin;
-    if (followers->first_at == 0) { /* that of the lead moves with each refusal */
-        followers->first_at = lead->first_at;
+    assert(lead->batching.state == LEAD && followers->state == WAITING);
+    if (followers->copies.first_at == 0) { /* that of the lead moves with each refusal */
+        followers->copies.first_at = lead->copies.first_at;
     }
-    const bool sent = followers->first_at != 0;
-    if (sent ? now < followers->first_at + latest(kOverdue, 2 * path_timeout(core, origin))
+    const bool sent = followers->copies.first_at != 0;
+    if (sent ? now < followers->copies.first_at + latest(kOverdue, 2 * path_timeout(core, origin))
              : may_pack(origin, now)) {
         return;
     }
     batch_separate(lead);
-    if (sent && lead->once) {
+    if (sent && is_best_effort(lead)) {
         delivery_close(core, lead, false);
         pause_packs(origin, ALONE_MS * MS, now);
-    } else if (lead->once) {
+    } else if (is_best_effort(lead)) {
         send_unacknowledged(core, lead);
     } else if (sent) {
-        lead->overdue = true;
+        lead->batching.state = OVERDUE_LEAD;
         ++origin->flow.overdue;
     }
     batch_send_singly(core, followers, NULL, now);
@@ -238,7 +244,7 @@ void leads_due(ph_core* core, uint64_t now) {
         }
         for (struct link* at; (at = list_take(&waiting)) != NULL;) {
             list_append(&all->leads, at);
-            look_at_lead(core, OWNER(at, struct delivery, leading), now);
+            look_at_lead(core, OWNER(at, struct delivery, batching.leading), now);
         }
         all->leads_look_at = list_is_empty(&all->leads) ? NEVER : now + kLeadLook;
     }

@@ -37,9 +37,13 @@ struct batch {
 };
 
 static void start_batch(ph_core* core, struct batch* batch, uint64_t now) {
-    struct delivery* delivery =
-        delivery_new(FOR_PROGRAM, &batch->to, batch->bytes, batch->used, NULL);
+    struct delivery* delivery = delivery_new(batch->acknowledge ? A_MESSAGE : A_BEST_EFFORT_MESSAGE,
+                                             &batch->to,
+                                             batch->bytes,
+                                             batch->used,
+                                             NULL);
     list_remove(&batch->link);
+    assert(batch->origin->users != 0 && core->deliveries.packed_bytes >= batch->used);
     --batch->origin->users;
     core->deliveries.packed_bytes -= batch->used;
     if (delivery != NULL && batch->conversation != 0 &&
@@ -52,8 +56,7 @@ static void start_batch(ph_core* core, struct batch* batch, uint64_t now) {
         delivery->number = read64(batch->bytes + 11);
         delivery->flags |= PACKED;
         delivery->records = (unsigned)batch->records;
-        delivery->batched = true;
-        delivery->once = !batch->acknowledge;
+        delivery->batching.state = BATCHED;
         delivery->repeat = batch->acknowledge ? PH_IF_GONE : PH_NEVER;
         delivery->patience = batch->acknowledge ? PATIENCE_MS * MS : 0;
         delivery->deadline = now + (batch->acknowledge ? PATIENCE_MS : ONCE_MS) * MS;
@@ -69,7 +72,8 @@ static bool has_late_lead(const struct path* origin, uint64_t now) {
     if (list_is_empty(&origin->deliveries)) {
         return false;
     }
-    const uint64_t sent_at = OWNER(origin->deliveries.next, struct delivery, in_path)->first_at;
+    const uint64_t sent_at =
+        OWNER(origin->deliveries.next, struct delivery, route.in_path)->copies.first_at;
     return sent_at != 0 && now > sent_at + kLeadIsLate + 2 * (uint64_t)origin->trip.smoothed;
 }
 

@@ -9,39 +9,44 @@
 static const uint64_t kNameAtOnce = 50 * MS;
 
 void join_path(struct delivery* delivery, struct path* path) {
+    assert(delivery->path == NULL && !is_listed(&delivery->route.in_path));
     delivery->path = path;
-    list_append(&path->deliveries, &delivery->in_path);
+    list_append(&path->deliveries, &delivery->route.in_path);
     ++path->delivery_count;
 }
 
 /* Without memory for a path or a probe, the message waits until its deadline. */
-void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* holder, uint64_t now) {
-    if (delivery->follows) { /* only a router may choose the provider of the policy's capability */
-        delivery->follows = false;
-        holder = is_for_any(delivery) ? NULL : &delivery->to.id;
+void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiver, uint64_t now) {
+    assert(delivery->state == WAITING && is_listed(&delivery->in_core));
+    /* Only a router may choose the provider of the policy's capability. */
+    if (is_redirected(delivery)) {
+        delivery->redirect.state = NOT_REDIRECTED;
+        receiver = is_for_any(delivery) ? NULL : &delivery->to.id;
     }
     struct path* const path =
-        holder != NULL && is_for_any(delivery) ? path_get(core, holder) : delivery->origin;
+        receiver != NULL && is_for_any(delivery) ? path_get(core, receiver) : delivery->origin;
     if (path == NULL) {
         return;
     }
-    delivery->held = holder != NULL;
+    delivery->route.kind = receiver != NULL ? DIRECT : VIA_CAPABILITY;
     join_path(delivery, path);
-    path->named |= holder == NULL && core->registration.pace.round_trip > kNameAtOnce;
-    if (delivery->careful && (holder == NULL || path->incarnation == 0)) {
-        struct delivery* const probe = probe_new(core, FINDER, delivery, holder, 0);
+    path->named |= receiver == NULL && core->registration.pace.round_trip > kNameAtOnce;
+    if (delivery->route.start == WHEN_RECEIVER_IS_KNOWN &&
+        (receiver == NULL || path->incarnation == 0)) {
+        struct delivery* const probe = probe_new(core, FINDER, delivery, receiver, 0);
         if (probe != NULL) {
-            probe->probe = delivery;
-            delivery->probe = probe_start(core, probe, now) ? probe : NULL;
+            probe->route.probe = delivery;
+            delivery->route.probe = probe_start(core, probe, now) ? probe : NULL;
         }
         return;
     }
-    delivery->payload_bytes = delivery->bytes + delivery->header_bytes;
+    delivery->fragments.payload_bytes = delivery->bytes + delivery->header_bytes;
     delivery->flags |= delivery->header_bytes != 0 ? HEADERS : 0;
     transmit_first(core, delivery, now);
 }
 
 bool probe_start(ph_core* core, struct delivery* probe, uint64_t now) {
+    assert(is_probe(probe) && probe->sequence == NULL);
     if (!delivery_enter(core, probe, now)) {
         return false;
     }
@@ -50,11 +55,12 @@ bool probe_start(ph_core* core, struct delivery* probe, uint64_t now) {
 }
 
 void search_end(ph_core* core, struct search* search) {
-    search->delivery->search = NULL;
+    assert(search->delivery->search.running == search);
+    search->delivery->search.running = NULL;
     list_remove(&search->link);
     for (struct link* at; (at = list_take(&search->probes)) != NULL;) {
-        struct delivery* const probe = OWNER(at, struct delivery, in_search);
-        probe->search = NULL;
+        struct delivery* const probe = OWNER(at, struct delivery, search.link);
+        probe->search.running = NULL;
         delivery_close(core, probe, false);
     }
     free(search);
@@ -62,29 +68,31 @@ void search_end(ph_core* core, struct search* search) {
 
 void leave_path(ph_core* core, struct delivery* delivery) {
     struct path* const path = delivery->path;
-    list_remove(&delivery->in_path);
-    list_remove(&delivery->ready);
+    assert(is_listed(&delivery->route.in_path) && path->delivery_count != 0);
+    assert(delivery->state != IN_HAND || path->in_hand != 0);
+    list_remove(&delivery->route.in_path);
+    list_remove(&delivery->route.ready);
     --path->delivery_count;
     path->in_hand -= delivery->state == IN_HAND ? 1 : 0;
     if (path->retried == delivery) {
         path->retried = NULL;
         path_schedule(core, path);
     }
-    if (delivery->search != NULL && !is_probe(delivery)) {
-        search_end(core, delivery->search);
+    if (delivery->search.running != NULL && !is_probe(delivery)) {
+        search_end(core, delivery->search.running);
     }
     delivery->path = NULL;
 }
 
 void delivery_unbind(ph_core* core, struct delivery* delivery) {
     flight_discard(core, delivery);
-    delivery->grounded = false;
+    delivery->fragments.mode = SEND_ALL;
     if (delivery->path != NULL) {
         leave_path(core, delivery);
     }
-    if (delivery->probe != NULL && !is_probe(delivery)) {
-        struct delivery* const probe = delivery->probe;
-        delivery->probe = probe->probe = NULL;
+    if (delivery->route.probe != NULL && !is_probe(delivery)) {
+        struct delivery* const probe = delivery->route.probe;
+        delivery->route.probe = probe->route.probe = NULL;
         delivery_close(core, probe, false);
     }
 }
@@ -102,6 +110,7 @@ void delivery_close(ph_core* core, struct delivery* delivery, bool arrived) {
         count_unreported(core, delivery, false);
         all->progress += arrived && !is_probe(delivery) ? 1 : 0;
     }
-    delivery->state = ENDED;
+    delivery_set_state(delivery, ENDED);
+    assert(delivery->origin->users != 0);
     --delivery->origin->users;
 }

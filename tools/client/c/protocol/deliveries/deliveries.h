@@ -7,7 +7,7 @@
 /* --- binding.c --- */
 void join_path(struct delivery* delivery, struct path* path);
 /* Begins to send it to an agent; NULL: to its capability. A batch must fit that agent. */
-void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* holder, uint64_t now);
+void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiver, uint64_t now);
 /* Takes over the probe. False: no memory. */
 bool probe_start(ph_core* core, struct delivery* probe, uint64_t now);
 /* Also ends its probes. */
@@ -47,9 +47,9 @@ void pause_packs(struct path* capability, uint64_t time, uint64_t now);
 size_t batch_room(const ph_core* core, const struct path* path, const ph_address* to);
 /* Called before a batch is sent to a provider; NULL: to the capability. True: it has ended, and
  * its pieces have taken its place. */
-bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* holder, uint64_t now);
+bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* receiver, uint64_t now);
 /* Ends the batch, and sends each message alone: to a provider, or else to the capability. */
-void batch_send_singly(ph_core* core, struct delivery* batch, const ph_id* holder, uint64_t now);
+void batch_send_singly(ph_core* core, struct delivery* batch, const ph_id* receiver, uint64_t now);
 /* Returns the followers of a lead, or the lead of followers. NULL: it has none. */
 struct delivery* batch_separate(struct delivery* delivery);
 /* Releases the messages that wait for a silent lead. */
@@ -57,7 +57,10 @@ void leads_due(ph_core* core, uint64_t now);
 
 /* --- sequences.c --- */
 /* Like delivery_send(), but it cuts a batch first. */
-void delivery_dispatch(ph_core* core, struct delivery* delivery, const ph_id* holder, uint64_t now);
+void delivery_dispatch(ph_core* core,
+                       struct delivery* delivery,
+                       const ph_id* receiver,
+                       uint64_t now);
 /* A policy redirects the message, so its followers need another lead. */
 void batch_dismiss_lead(ph_core* core, struct delivery* lead, uint64_t now);
 /* Takes over the delivery. False: no memory. */

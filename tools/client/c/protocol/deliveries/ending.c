@@ -9,16 +9,17 @@
 /* The probe has ended that precedes a message. */
 static void finder_ended(
     ph_core* core, struct delivery* probe, struct path* peer, ph_error error, uint64_t now) {
-    struct delivery* const delivery = probe->probe;
+    struct delivery* const delivery = probe->route.probe;
     if (delivery == NULL) {
         return;
     }
-    delivery->probe = NULL;
+    assert(delivery->route.probe == probe && delivery->state == WAITING);
+    delivery->route.probe = NULL;
     if (error == PH_NO_ANSWER) { /* the message is patient, and has outlasted its probe */
-        const bool held = delivery->held;
-        const ph_id holder = delivery->path->id;
+        const bool direct = is_direct(delivery);
+        const ph_id receiver = delivery->path->id;
         delivery_unbind(core, delivery);
-        delivery_dispatch(core, delivery, held ? &holder : NULL, now);
+        delivery_dispatch(core, delivery, direct ? &receiver : NULL, now);
     } else if (error != PH_OK) {
         delivery_fail(core, delivery, error == PH_GONE ? probe->code : error, now);
     } else if (peer->incarnation == 0 && !is_for_any(delivery) && delivery->to.capability[0] != 0) {
@@ -27,7 +28,7 @@ static void finder_ended(
         delivery_unbind(core, delivery);
         keep_provider(delivery, peer);
         if (peer->incarnation == 0) {
-            delivery->careful = false;
+            delivery->route.start = AT_ONCE;
             delivery->header_bytes = 0;
             delivery->flags &= (uint16_t)~HEADERS;
         }
@@ -42,11 +43,11 @@ static void finder_ended(
 static void batch_ended(
     ph_core* core, struct delivery* delivery, struct path* peer, ph_error error, uint64_t now) {
     struct delivery* const followers = batch_separate(delivery);
-    delivery->origin->flow.overdue -= delivery->overdue ? 1 : 0;
+    delivery->origin->flow.overdue -= delivery->batching.state == OVERDUE_LEAD ? 1 : 0;
     if (is_batch(delivery) && error == PH_OK && peer != NULL) {
         peer->flow.has_packs = true;
     }
-    if (!delivery->leads || core->ended) {
+    if (!is_lead(delivery) || core->ended) {
         return;
     }
     if (error == PH_OK ? !takes_packs(peer) : error == PH_NO_ANSWER) {
@@ -77,7 +78,7 @@ static void tell_blocked(ph_core* core, const struct delivery* answer, uint64_t 
     if (failure != NULL) {
         failure->performative = FAILURE;
         /* So that late errors for the answer match no open attempt. */
-        failure->attempt = answer->role == AN_ANSWER ? answer->attempt : 0;
+        failure->copies.attempt = answer->role == AN_ANSWER ? answer->copies.attempt : 0;
     }
     answer_start(core, &request, NULL, failure, now);
 }
@@ -87,6 +88,7 @@ static void answer_ended(ph_core* core,
                          ph_error error,
                          uint64_t now) {
     struct job* const job = answer->job;
+    assert(core->deliveries.answer_bytes >= answer->bytes);
     core->deliveries.answer_bytes -= answer->bytes;
     if (job != NULL && !job->abandoned && answer->performative == INFORM &&
         (answer->code == PH_UNAUTHORISED || answer->code == PH_TOO_LARGE)) {
@@ -96,6 +98,7 @@ static void answer_ended(ph_core* core,
         job_forget(core, job);
     } else if (job != NULL) {
         core->deliveries.has_room |= has_many_parts(job);
+        assert(job->parts != 0 && job->part_bytes >= answer->bytes);
         --job->parts;
         job->part_bytes -= answer->bytes;
         if (error != PH_OK && !core->ended) { /* the rest must not arrive without it */
@@ -107,7 +110,7 @@ static void answer_ended(ph_core* core,
 static void end_all(ph_core* core, const struct link* list, uint64_t now) {
     while (!list_is_empty(list)) {
         delivery_finish(
-            core, OWNER(list->previous, struct delivery, in_sequence), PH_CLOSED, NULL, now);
+            core, OWNER(list->previous, struct delivery, place.link), PH_CLOSED, NULL, now);
     }
 }
 
@@ -157,6 +160,7 @@ void delivery_finish(
         if (!in_hand) {
             leave_sequence(core, delivery, error == PH_OK, now);
         }
+        assert(delivery->sequence->users != 0);
         --delivery->sequence->users;
     }
     if (delivery->role == A_REQUEST) {
@@ -168,14 +172,14 @@ void delivery_finish(
     } else if (delivery->role == NOTICE) {
         delivery->origin->ping = delivery->origin->ping != delivery ? delivery->origin->ping : NULL;
     } else {
-        if (error != PH_OK &&
-            (delivery->role == FOR_PROGRAM ? !delivery->once : !has_left(delivery, error))) {
+        const bool answers = delivery->role == AN_ANSWER || delivery->role == A_PART;
+        if (error != PH_OK && (answers ? !has_left(delivery, error) : !is_best_effort(delivery))) {
             failed(core, delivery, error);
         }
-        if (delivery->batched) {
+        if (delivery->batching.state != UNBATCHED) {
             batch_ended(core, delivery, path, error, now);
         }
-        if (delivery->role != FOR_PROGRAM) {
+        if (answers) {
             answer_ended(core, delivery, error, now);
         }
     }

@@ -11,11 +11,11 @@ bool is_repeatable(const struct delivery* delivery) {
 /* A new run, since the next provider knows nothing of this one. */
 static void restart_sequence(ph_core* core, struct sequence* sequence, bool same) {
     for (struct link* at; (at = list_take(&sequence->open)) != NULL;) {
-        struct delivery* const delivery = OWNER(at, struct delivery, in_sequence);
-        list_remove(&delivery->parked);
-        delivery->numbered = false;
+        struct delivery* const delivery = OWNER(at, struct delivery, place.link);
+        list_remove(&delivery->place.parked);
+        delivery->place.state = UNNUMBERED;
     }
-    sequence->held = same;
+    sequence->direct = same;
     sequence->run = (uint32_t)random_id(core);
 }
 
@@ -31,7 +31,7 @@ void deliveries_move(
             list_remove(at);
             continue;
         }
-        if (sequence != NULL && sequence->held && same_id(&sequence->holder, &gone->id)) {
+        if (sequence != NULL && sequence->direct && same_id(&sequence->receiver, &gone->id)) {
             restart_sequence(core, sequence, same);
         }
         if (!is_repeatable(delivery)) {
@@ -41,9 +41,9 @@ void deliveries_move(
         }
         delivery_reset(core, delivery);
         if (sequence != NULL) {
-            list_remove(&delivery->parked);
-            delivery->numbered = false;
-            list_prepend(&sequence->waiting, &delivery->in_sequence);
+            list_remove(&delivery->place.parked);
+            delivery->place.state = UNNUMBERED;
+            list_prepend(&sequence->waiting, &delivery->place.link);
         }
     }
     for (struct link* at; (at = list_take(picked)) != NULL;) {

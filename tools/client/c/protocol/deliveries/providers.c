@@ -9,10 +9,10 @@ static const uint64_t kRelease = 2000 * MS; /* then a receiver takes the room ba
 
 void keep_provider(const struct delivery* delivery, const struct path* peer) {
     struct sequence* const sequence = delivery->sequence;
-    if (sequence != NULL && !sequence->held) {
+    if (sequence != NULL && !sequence->direct) {
         sequence->basic = peer->basic;
-        sequence->held = !peer->basic;
-        sequence->holder = peer->id;
+        sequence->direct = !peer->basic;
+        sequence->receiver = peer->id;
     }
 }
 
@@ -21,14 +21,15 @@ void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer, 
     if (before == peer) {
         return;
     }
-    if (!delivery->held && now < peer->sizing.raise_at) { /* first frames must reach any provider */
+    if (!is_direct(delivery) &&
+        now < peer->sizing.raise_at) { /* first frames must reach any provider */
         size_lower(core, before, peer->sizing.datagram_bytes, now);
     }
     leave_path(core, delivery);
     if (peer->trip.smoothed <= 0 && before->trip.smoothed > 0) {
         trip_sample(&peer->trip, before->trip.smoothed, 0);
     }
-    delivery->held = true;
+    delivery->route.kind = DIRECT;
     join_path(delivery, peer);
     if (delivery->state == IN_HAND) {
         provider_watch(core, peer, now);
@@ -41,12 +42,14 @@ void delivery_reset(ph_core* core, struct delivery* delivery) {
     if (delivery->state == IN_HAND) {
         count_unreported(core, delivery, true);
     }
-    delivery->state = WAITING;
-    delivery->again_at = NEVER;
-    delivery->wait = 0;
-    delivery->doubt |= may_have_arrived(delivery);
-    delivery->whole = delivery->again = delivery->was_silent = delivery->searched = false;
-    delivery->open = 0;
+    delivery_set_state(delivery, WAITING);
+    delivery->retry.at = NEVER;
+    delivery->retry.wait = 0;
+    delivery->copies.maybe_elsewhere |= may_have_arrived(delivery);
+    delivery->copies.extent = PARTLY_SENT;
+    delivery->fragments.first = FIRST_NOT_DUE;
+    delivery->search.state = NOT_SEARCHED;
+    delivery->copies.open = 0;
     delivery_undivide(delivery);
 }
 
@@ -88,8 +91,8 @@ void release_fragments(ph_core* core,
                        const ph_id* agent,
                        uint64_t now) {
     const struct path* const peer = agent != NULL ? path_find(core, agent) : NULL;
-    if (delivery->count == 1 || (delivery->flags & PACKED) != 0 || delivery->role == AN_ANSWER ||
-        (peer != NULL && peer->basic)) {
+    if (delivery->fragments.count == 1 || (delivery->flags & PACKED) != 0 ||
+        delivery->role == AN_ANSWER || (peer != NULL && peer->basic)) {
         return;
     }
     struct delivery* const probe = probe_new(core, NOTICE, delivery, agent, CANCEL);

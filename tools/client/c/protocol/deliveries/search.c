@@ -14,6 +14,7 @@ static const uint64_t kSilent = 100 * MS; /* less than any lease */
 static const uint64_t kNews = 2000 * MS;  /* until all routers have heard of a registration */
 
 static void add(ph_core* core, struct delivery* delivery, const ph_id* candidate, uint8_t flags) {
+    assert(delivery->search.running == NULL && delivery->path != NULL);
     struct search* const search = malloc(sizeof *search);
     if (search != NULL) {
         *search = (struct search){
@@ -22,7 +23,7 @@ static void add(ph_core* core, struct delivery* delivery, const ph_id* candidate
         list_clear(&search->probes);
         list_append(&core->searches, &search->link);
         core->searches_changed = true;
-        delivery->search = search;
+        delivery->search.running = search;
     }
 }
 
@@ -33,22 +34,28 @@ void search_start(ph_core* core,
                   const ph_id* candidate,
                   uint64_t offered,
                   uint64_t now) {
-    delivery->searched = true;
-    delivery->asks_everyone |= delivery->was_silent || delivery->to.addressing != TO_ANY ||
-                               offered < now - delivery->first_at + kNews ||
-                               delivery->first_at < core->registration.joined_at;
-    add(core, delivery, candidate, ALL_STATES | (delivery->asks_everyone ? 0 : ONLY_UNAVAILABLE));
+    delivery->search.state = has_been_silent(delivery) ? SEARCHED_AFTER_SILENCE : SEARCHED;
+    if (has_been_silent(delivery) || delivery->to.addressing != TO_ANY ||
+        offered < now - delivery->copies.first_at + kNews ||
+        delivery->copies.first_at < core->registration.joined_at) {
+        delivery->search.scope = ASK_ALL;
+    }
+    add(core,
+        delivery,
+        candidate,
+        ALL_STATES | (delivery->search.scope == ASK_ALL ? 0 : ONLY_UNAVAILABLE));
 }
 
 void search_note(ph_core* core, struct delivery* delivery, uint64_t now) {
     struct path* const path = delivery->path;
-    if (delivery->searched || is_probe(delivery) || path->code != PH_OK ||
+    if (delivery->search.state >= SEARCHED || is_probe(delivery) || path->code != PH_OK ||
         !may_have_arrived(delivery) ||
-        now < delivery->first_at + latest(kSilent, 2 * path_timeout(core, path))) {
+        now < delivery->copies.first_at + latest(kSilent, 2 * path_timeout(core, path))) {
         return;
     }
-    delivery->was_silent = true;
-    if (path->listed_at < delivery->first_at && query_for_note(core, &delivery->to, now + kQuery)) {
+    delivery->search.state = SILENT;
+    if (path->listed_at < delivery->copies.first_at &&
+        query_for_note(core, &delivery->to, now + kQuery)) {
         path->listed_at = now;
     }
 }
@@ -72,8 +79,8 @@ void search_noted(struct path* path, const ph_provider* providers, size_t count)
     }
     uint64_t oldest = path->listed_at;
     for (const struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
-        const struct delivery* const delivery = OWNER(at, struct delivery, in_path);
-        oldest = earlier(oldest, delivery->was_silent ? delivery->first_at : NEVER);
+        const struct delivery* const delivery = OWNER(at, struct delivery, route.in_path);
+        oldest = earlier(oldest, has_been_silent(delivery) ? delivery->copies.first_at : NEVER);
     }
     size_t kept = 0;
     for (size_t i = 0; i < count; ++i) {
@@ -99,19 +106,19 @@ static bool has_vanished(const struct delivery* delivery,
                          size_t count) {
     const struct path* const path = delivery->path;
     size_t suspects = 0, found = 0;
-    for (size_t i = 0; delivery->was_silent && i < path->listed_count; ++i) {
-        suspects += path->listed[i].at >= delivery->first_at ? 1 : 0;
+    for (size_t i = 0; has_been_silent(delivery) && i < path->listed_count; ++i) {
+        suspects += path->listed[i].at >= delivery->copies.first_at ? 1 : 0;
     }
     for (size_t i = 0; suspects != 0 && i < count; ++i) {
         const struct listed* const listed = find_listed(path, &providers[i].id);
-        found += listed != NULL && listed->at >= delivery->first_at ? 1 : 0;
+        found += listed != NULL && listed->at >= delivery->copies.first_at ? 1 : 0;
     }
     return found < suspects;
 }
 
 void search_replacement(ph_core* core, struct delivery* request) {
-    if (request->search == NULL && (request->stream == NULL || !request->stream->begun)) {
-        add(core, request, request->held ? &request->path->id : NULL, 0);
+    if (request->search.running == NULL && (request->stream == NULL || !request->stream->begun)) {
+        add(core, request, is_direct(request) ? &request->path->id : NULL, 0);
     }
 }
 
@@ -119,13 +126,13 @@ static void conclude(ph_core* core, struct search* search, uint64_t now) {
     struct delivery* const delivery = search->delivery;
     struct path* const peer = search->has_candidate ? path_get(core, &search->candidate) : NULL;
     search_end(core, search);
-    delivery->was_silent = delivery->searched = false;
-    delivery->open = 0;
-    delivery->doubt = true; /* a provider that has left may have had it */
+    delivery->search.state = NOT_SEARCHED;
+    delivery->copies.open = 0;
+    delivery->copies.maybe_elsewhere = true; /* a provider that has left may have had it */
     if (peer != NULL) {
         delivery_bind(core, delivery, peer, now);
     }
-    if (delivery->path->retried != delivery) {
+    if (delivery->path->retried != delivery && delivery->state != IN_HAND) {
         delivery_resend(core, delivery, true);
     }
 }
@@ -133,13 +140,13 @@ static void conclude(ph_core* core, struct search* search, uint64_t now) {
 /* The lease of a provider that has the message may end just as it is asked. So the search for a
  * silent message begins again then, and finds that the provider has vanished. */
 void search_answered(ph_core* core, struct delivery* probe, ph_error error, uint64_t now) {
-    struct search* const search = probe->search;
-    list_remove(&probe->in_search);
+    struct search* const search = probe->search.running;
+    list_remove(&probe->search.link);
     if (search == NULL) {
         return;
     }
     const ph_error code = error == PH_GONE ? probe->code : error;
-    if (code > PH_NO_PROVIDER || (code == PH_UNKNOWN_AGENT && search->delivery->was_silent)) {
+    if (code > PH_NO_PROVIDER || (code == PH_UNKNOWN_AGENT && has_been_silent(search->delivery))) {
         search_end(core, search);
     } else if (list_is_empty(&search->probes)) {
         conclude(core, search, now);
@@ -169,8 +176,8 @@ static void ask(ph_core* core,
             search_end(core, search);
             return;
         }
-        probe->search = search;
-        list_append(&search->probes, &probe->in_search);
+        probe->search.running = search;
+        list_append(&search->probes, &probe->search.link);
     }
     if (list_is_empty(&search->probes)) {
         conclude(core, search, now);
@@ -184,8 +191,8 @@ static void replace_provider(ph_core* core,
                              uint64_t now) {
     sequence_detach(core, request, now);
     delivery_reset(core, request);
-    request->careful = true;
-    request->first_at = now;
+    request->route.start = WHEN_RECEIVER_IS_KNOWN;
+    request->copies.first_at = now;
     delivery_dispatch(core, request, agent, now);
 }
 
@@ -217,7 +224,9 @@ void searches_listed(ph_core* core,
         struct search* const search = OWNER(at, struct search, link);
         if (providers == NULL || unsettled ||
             (search->flags != 0 && has_vanished(search->delivery, providers, count))) {
-            search->delivery->asks_everyone |= unsettled;
+            if (unsettled) {
+                search->delivery->search.scope = ASK_ALL;
+            }
             search_end(core, search);
         } else {
             (search->flags != 0 ? ask : choose_another)(core, search, providers, count, now);
@@ -232,7 +241,7 @@ void searches_due(ph_core* core, uint64_t now) {
     core->searches_changed = false;
     for (struct link *at = core->searches.next, *next; at != &core->searches; at = next) {
         const struct search* const search = OWNER(at, struct search, link);
-        const uint64_t first_at = search->delivery->first_at;
+        const uint64_t first_at = search->delivery->copies.first_at;
         const uint64_t slack = first_at < core->registration.joined_at
                                    ? kNews
                                    : kSlack + core->registration.pace.round_trip;

@@ -5,18 +5,18 @@
 
 void delivery_dispatch(ph_core* core,
                        struct delivery* delivery,
-                       const ph_id* holder,
+                       const ph_id* receiver,
                        uint64_t now) {
     if (!is_batch(delivery) || delivery->sequence != NULL ||
-        !batch_cut(core, delivery, holder, now)) {
-        delivery_send(core, delivery, holder, now);
+        !batch_cut(core, delivery, receiver, now)) {
+        delivery_send(core, delivery, receiver, now);
     }
 }
 
 void batch_dismiss_lead(ph_core* core, struct delivery* lead, uint64_t now) {
     struct delivery* const followers = batch_separate(lead);
-    lead->origin->flow.overdue -= lead->overdue ? 1 : 0;
-    lead->leads = lead->overdue = false;
+    lead->origin->flow.overdue -= lead->batching.state == OVERDUE_LEAD ? 1 : 0;
+    lead->batching.state = is_lead(lead) ? BATCHED : lead->batching.state;
     if (followers != NULL) {
         delivery_dispatch(core, followers, NULL, now);
     }
@@ -30,7 +30,7 @@ bool delivery_start(ph_core* core, struct delivery* delivery, uint64_t now) {
     if (sequence == NULL) {
         delivery_dispatch(core, delivery, is_for_any(delivery) ? NULL : &delivery->to.id, now);
     } else {
-        list_append(&sequence->waiting, &delivery->in_sequence);
+        list_append(&sequence->waiting, &delivery->place.link);
         sequence_advance(core, sequence, now);
     }
     return true;
@@ -40,42 +40,45 @@ bool delivery_start(ph_core* core, struct delivery* delivery, uint64_t now) {
  * All wait until the first one has found a provider. */
 static bool may_send_next(const struct sequence* sequence) {
     const struct delivery* const first = first_open(sequence);
-    return first == NULL || ((sequence->held || sequence->basic) && first->state != BACKING_OFF &&
-                             OWNER(sequence->open.previous, struct delivery, in_sequence)->whole &&
-                             list_is_empty(&sequence->parked));
+    return first == NULL ||
+           ((sequence->direct || sequence->basic) && first->state != BACKING_OFF &&
+            is_wholly_sent(OWNER(sequence->open.previous, struct delivery, place.link)) &&
+            list_is_empty(&sequence->parked));
 }
 
 void sequence_advance(ph_core* core, struct sequence* sequence, uint64_t now) {
     while (!list_is_empty(&sequence->waiting) && may_send_next(sequence)) {
         struct delivery* const delivery =
-            OWNER(list_take(&sequence->waiting), struct delivery, in_sequence);
-        const struct path* const peer = sequence->held ? path_find(core, &sequence->holder) : NULL;
+            OWNER(list_take(&sequence->waiting), struct delivery, place.link);
+        assert(delivery->sequence == sequence && !is_numbered(delivery));
+        const struct path* const peer =
+            sequence->direct ? path_find(core, &sequence->receiver) : NULL;
         if (peer != NULL) {
             sequence->basic = peer->basic;
-            sequence->held = !is_for_any(delivery) ||
-                             !(peer->basic || (peer->gone && first_open(sequence) == NULL));
+            sequence->direct = !is_for_any(delivery) ||
+                               !(peer->basic || (peer->gone && first_open(sequence) == NULL));
         }
         if (is_batch(delivery) &&
-            batch_cut(core, delivery, sequence->held ? &sequence->holder : NULL, now)) {
+            batch_cut(core, delivery, sequence->direct ? &sequence->receiver : NULL, now)) {
             continue;
         }
         if (!sequence->basic) {
-            delivery->numbered = true;
-            delivery->turn = sequence->next_turn++;
-            list_append(&sequence->open, &delivery->in_sequence);
+            delivery->place.state = NUMBERED;
+            delivery->place.turn = sequence->next_turn++;
+            list_append(&sequence->open, &delivery->place.link);
         }
-        delivery_dispatch(core, delivery, sequence->held ? &sequence->holder : NULL, now);
+        delivery_dispatch(core, delivery, sequence->direct ? &sequence->receiver : NULL, now);
     }
 }
 
 static void unpark(ph_core* core, struct sequence* sequence) {
     struct delivery* const first = first_open(sequence);
-    if (first != NULL && is_listed(&first->parked)) {
-        list_prepend(&sequence->parked, &first->parked);
+    if (first != NULL && is_listed(&first->place.parked)) {
+        list_prepend(&sequence->parked, &first->place.parked);
     }
     for (int i = 0; i < 2 && !list_is_empty(&sequence->parked); ++i) {
         struct delivery* const parked =
-            OWNER(list_take(&sequence->parked), struct delivery, parked);
+            OWNER(list_take(&sequence->parked), struct delivery, place.parked);
         if (parked->state == BACKING_OFF) {
             delivery_resend(core, parked, false);
         }
@@ -85,16 +88,17 @@ static void unpark(ph_core* core, struct sequence* sequence) {
 void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived, uint64_t now) {
     struct sequence* const sequence = delivery->sequence;
     const bool was_first = first_open(sequence) == delivery;
-    list_remove(&delivery->in_sequence);
-    list_remove(&delivery->parked);
-    delivery->numbered = false;
+    list_remove(&delivery->place.link);
+    list_remove(&delivery->place.parked);
+    delivery->place.state = UNNUMBERED;
     if (!arrived && is_answer(delivery->performative)) {
         return; /* the parts behind it must not arrive without it */
     }
     struct delivery* const first = first_open(sequence);
     if (was_first && first != NULL && first->state == EARLY) {
         /* Its report may be lost. Or the receiver must learn that nothing comes before it. */
-        delivery_repeat(core, first, EARLY, !arrived || first->turn != delivery->turn + 1, now);
+        delivery_repeat(
+            core, first, EARLY, !arrived || first->place.turn != delivery->place.turn + 1, now);
     }
     if (arrived || was_first) {
         unpark(core, sequence);
@@ -105,17 +109,18 @@ void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived, uint
 void sequence_detach(ph_core* core, struct delivery* delivery, uint64_t now) {
     if (delivery->sequence != NULL) {
         leave_sequence(core, delivery, false, now);
+        assert(delivery->sequence->users != 0);
         --delivery->sequence->users;
         delivery->sequence = NULL;
     }
 }
 
 void take_in_hand(ph_core* core, struct delivery* request, uint64_t now) {
-    list_remove(&request->ready);
-    request->state = IN_HAND;
-    request->again_at = NEVER;
-    request->whole = true;
-    request->open |= 1;
+    list_remove(&request->route.ready);
+    delivery_set_state(request, IN_HAND);
+    request->retry.at = NEVER;
+    request->copies.extent = WHOLLY_SENT;
+    request->copies.open |= 1;
     provider_watch(core, request->path, now);
     count_unreported(core, request, false);
     ++core->deliveries.progress;

@@ -17,7 +17,7 @@ static void expire(ph_core* core, struct delivery* delivery, uint64_t now) {
         path = first != NULL && first->path != NULL ? first->path : delivery->origin;
     }
     if (delivery->patience != 0 &&
-        ((first != NULL && first != delivery) || delivery->attempt == 0)) {
+        ((first != NULL && first != delivery) || delivery->copies.attempt == 0)) {
         const uint64_t heard_at = sequence != NULL ? sequence->heard_at : path->heard_at;
         delivery->deadline = latest(delivery->deadline, heard_at + delivery->patience);
         if (delivery->deadline > now) {
@@ -29,8 +29,8 @@ static void expire(ph_core* core, struct delivery* delivery, uint64_t now) {
         error = path->unreachable ? PH_NOT_DELIVERED : path->code;
     } else if (throttle_explains(core, delivery, path, now)) {
         error = is_undelivered(delivery) ? PH_RATE_LIMITED : PH_LIMITED_NO_ANSWER;
-    } else if (is_undelivered(delivery) && delivery->has_context) {
-        error = PH_NOT_DELIVERED;
+    } else if (is_undelivered(delivery)) {
+        error = delivery->timeout_error;
     }
     if (delivery->state != IN_HAND && has_reported_fragments(delivery)) {
         release_fragments(core, delivery, receiver_of(delivery), now);
@@ -49,9 +49,12 @@ static void delete_all(struct link* list) {
 
 void deliveries_close(ph_core* core) {
     struct deliveries* const all = &core->deliveries;
+    assert(list_is_empty(&all->open) && all->by_ids.count == 0 && all->by_ticket.count == 0);
+    assert(all->bytes == 0 && all->packed_bytes == 0 && all->answer_bytes == 0);
     delete_all(&all->ended);
     delete_all(&all->failed);
     paths_close(core);
+    assert(all->timers.members == 0);
     free(all->by_ids.buckets);
     free(all->by_ticket.buckets);
     free(all->timers.heap);
@@ -64,18 +67,19 @@ static void wake(ph_core* core, struct delivery* delivery, uint64_t now) {
     if (delivery->state == ENDED) {
         return;
     }
-    if (now >= delivery->again_at && delivery->state == BACKING_OFF) {
+    if (now >= delivery->retry.at && delivery->state == BACKING_OFF) {
         delivery_resend(core, delivery, true);
-    } else if (now >= delivery->again_at) {
-        if (delivery->state == REPEATING && !delivery->held && !delivery->follows) {
+    } else if (now >= delivery->retry.at) {
+        if (delivery->state == REPEATING && !is_direct(delivery) && !is_redirected(delivery)) {
             search_note(core, delivery, now);
         }
         delivery_repeat(core, delivery, delivery->state, true, now);
     }
     if (delivery->repeat == PH_IF_SILENT && is_for_any(delivery) && delivery->path != NULL &&
-        delivery->state != BACKING_OFF && delivery->first_at != 0 &&
-        now >= latest(delivery->held ? delivery->path->heard_at : 0, delivery->first_at) +
-                   IF_SILENT_MS * MS) {
+        delivery->state != BACKING_OFF && delivery->copies.first_at != 0 &&
+        now >=
+            latest(is_direct(delivery) ? delivery->path->heard_at : 0, delivery->copies.first_at) +
+                IF_SILENT_MS * MS) {
         search_replacement(core, delivery);
     }
     delivery_set_timer(core, delivery, now);

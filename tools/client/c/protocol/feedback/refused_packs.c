@@ -29,20 +29,19 @@ static void add_single(ph_core* core,
                        struct link* list) {
     const size_t head = head_bytes(record);
     struct delivery* const single =
-        delivery_new(FOR_PROGRAM, &pack->to, record + head, record_bytes(record) - head, NULL);
+        delivery_new(pack->role, &pack->to, record + head, record_bytes(record) - head, NULL);
     if (single != NULL) {
         single->conversation = head == RECORD_HEAD ? read64(record + 3) : pack->conversation;
         single->number = next_ticket(core);
-        single->once = pack->once;
         single->repeat = pack->repeat;
         single->patience = pack->patience;
         single->deadline = pack->deadline;
-        single->doubt = !is_undelivered(pack);
+        single->copies.maybe_elsewhere = !is_undelivered(pack);
         single->sequence = sequence;
     }
     if (single != NULL && delivery_enter(core, single, core->now)) {
         list_append(list, &single->picked);
-    } else if (!pack->once) {
+    } else if (!is_best_effort(pack)) {
         deliveries_lost(core, 1, PH_NO_MEMORY);
     }
 }
@@ -63,8 +62,8 @@ void pack_remove_struck(
     struct link dropped, redirected;
     list_clear(&dropped);
     list_clear(&redirected);
-    const ph_id holder = pack->path->id;
-    const bool held = pack->held;
+    const ph_id receiver = pack->path->id;
+    const bool direct = is_direct(pack);
     size_t at = 0, end = 0;
     unsigned kept = 0;
     for (unsigned place = 0; place < pack->records; ++place) {
@@ -80,7 +79,7 @@ void pack_remove_struck(
         at += size;
     }
     if (kept == 0) {
-        pack->once = true; /* so that its end counts as no loss */
+        pack->role = A_BEST_EFFORT_MESSAGE; /* so that its end counts as no loss */
         delivery_finish(core, pack, PH_UNAUTHORISED, NULL, now);
     } else if (end != pack->bytes) {
         delivery_resend(core, pack, true);
@@ -90,7 +89,8 @@ void pack_remove_struck(
         delivery_fail(core, OWNER(link, struct delivery, picked), PH_UNAUTHORISED, now);
     }
     for (struct link* link; (link = list_take(&redirected)) != NULL;) {
-        delivery_dispatch(core, OWNER(link, struct delivery, picked), held ? &holder : NULL, now);
+        delivery_dispatch(
+            core, OWNER(link, struct delivery, picked), direct ? &receiver : NULL, now);
     }
 }
 
@@ -102,9 +102,9 @@ static void send_unsent_singly(ph_core* core,
     struct link unsent;
     list_clear(&unsent);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
-        struct delivery* const each = OWNER(at, struct delivery, in_path);
+        struct delivery* const each = OWNER(at, struct delivery, route.in_path);
         if (is_batch(each) && each->origin == origin && each->sequence == NULL &&
-            each->attempt == 0) {
+            each->copies.attempt == 0) {
             list_append(&unsent, &each->picked);
         }
     }
@@ -122,14 +122,14 @@ void batch_unpack(ph_core* core,
     const bool is_first = now >= origin->flow.alone_until;
     pause_packs(origin, unknown ? kAloneAtOldRouter : ALONE_MS * MS, now);
     if (unknown && !peer->flow.has_packs) {
-        delivery->open = 0; /* no copy has passed that router */
+        delivery->copies.open = 0; /* no copy has passed that router */
     }
     if (delivery->sequence != NULL) { /* the messages need numbers of their own, so a new run */
         struct link picked;
         list_clear(&picked);
         const struct link* const open = &delivery->sequence->open;
         for (struct link* at = open->next; at != open; at = at->next) {
-            list_append(&picked, &OWNER(at, struct delivery, in_sequence)->picked);
+            list_append(&picked, &OWNER(at, struct delivery, place.link)->picked);
         }
         deliveries_move(core, &picked, peer, error->performative, true, now);
     } else {
@@ -148,16 +148,16 @@ void pack_send_singly(ph_core* core,
                       uint64_t now) {
     struct sequence* const sequence = pack->sequence;
     struct path* const peer = pack->path;
-    if (pack->numbered && first_open(sequence) != pack) {
+    if (is_numbered(pack) && first_open(sequence) != pack) {
         delivery_back_off(core, pack, BACKING_OFF, now);
         return;
     }
-    const struct link* const end = pack->numbered ? &sequence->open : NULL;
-    struct link* const behind = pack->numbered ? pack->in_sequence.next : NULL;
+    const struct link* const end = is_numbered(pack) ? &sequence->open : NULL;
+    struct link* const behind = is_numbered(pack) ? pack->place.link.next : NULL;
     for (struct link* at = behind; at != end && !may_have_arrived(pack); at = at->next) {
-        OWNER(at, struct delivery, in_sequence)->open = 0; /* it has waited for the pack */
+        OWNER(at, struct delivery, place.link)->copies.open = 0; /* it has waited for the pack */
     }
-    if (pack->batched || sequence == NULL) {
+    if (pack->batching.state != UNBATCHED || sequence == NULL) {
         batch_unpack(core, pack, error, now);
         return;
     }
@@ -168,10 +168,10 @@ void pack_send_singly(ph_core* core,
         add_single(core, pack, record, sequence, &picked);
     }
     for (struct link* at = behind; at != end; at = at->next) {
-        list_append(&picked, &OWNER(at, struct delivery, in_sequence)->picked);
+        list_append(&picked, &OWNER(at, struct delivery, place.link)->picked);
     }
-    list_remove(&pack->in_sequence);
-    list_remove(&pack->parked);
+    list_remove(&pack->place.link);
+    list_remove(&pack->place.parked);
     --sequence->users;
     pack->sequence = NULL;
     delivery_finish(core, pack, PH_OK, NULL, now);

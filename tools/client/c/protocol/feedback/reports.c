@@ -19,8 +19,8 @@ static struct delivery* find(ph_core* core,
                              bool taken) {
     struct delivery* at = NULL;
     while ((at = delivery_find(core, read64(ids), read64(ids + 8), at)) != NULL) {
-        if (at->state != WAITING &&
-            (at->path == peer || at->follows || (is_for_any(at) && (taken || !at->held)))) {
+        if (at->state != WAITING && (at->path == peer || is_redirected(at) ||
+                                     (is_for_any(at) && (taken || !is_direct(at))))) {
             break;
         }
     }
@@ -29,7 +29,7 @@ static struct delivery* find(ph_core* core,
 
 static void pick_open(struct link* picked, const struct sequence* sequence) {
     for (struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
-        list_append(picked, &OWNER(at, struct delivery, in_sequence)->picked);
+        list_append(picked, &OWNER(at, struct delivery, place.link)->picked);
     }
 }
 
@@ -49,14 +49,14 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation, uint64_t
     list_clear(&in_hand);
     list_clear(&open);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
-        struct delivery* const delivery = OWNER(at, struct delivery, in_path);
+        struct delivery* const delivery = OWNER(at, struct delivery, route.in_path);
         const struct sequence* const sequence = delivery->sequence;
-        delivery->doubt |= may_have_arrived(delivery);
+        delivery->copies.maybe_elsewhere |= may_have_arrived(delivery);
         if (delivery->state == IN_HAND) {
             list_append(&in_hand, &delivery->picked);
         }
         if ((delivery->state == IN_HAND || delivery->state == EARLY) && sequence != NULL &&
-            sequence->held && same_id(&sequence->holder, &peer->id) &&
+            sequence->direct && same_id(&sequence->receiver, &peer->id) &&
             first_open(sequence) != NULL && !is_listed(&first_open(sequence)->picked)) {
             pick_open(&open, sequence);
         }
@@ -76,7 +76,7 @@ static void heard(ph_core* core, struct delivery* delivery, bool progress, uint6
     if (retried != NULL) {
         path->retried = NULL;
         path_schedule(core, path);
-        if (retried != delivery) {
+        if (retried != delivery && retried->state != IN_HAND) {
             delivery_resend(core, retried, true);
         }
     }
@@ -100,22 +100,23 @@ static void conclude(ph_core* core, struct delivery* delivery, uint64_t now) {
 }
 
 static void taken(ph_core* core, struct delivery* delivery, const struct report* r, uint64_t now) {
-    if (delivery->in_flight != 0) {
+    if (delivery->fragments.in_flight != 0) {
         fragments_arrived(core, delivery, NULL, r->attempt, r->delay, now);
     } else if (r->peer->basic && delivery->state == REPEATING) {
         count_loss(delivery);
     }
-    if (delivery->follows && delivery->has_left && !same_id(&delivery->left, &r->peer->id)) {
-        release_fragments(core, delivery, &delivery->left, now);
-        delivery->has_left = false;
+    if (is_redirected(delivery) && delivery->redirect.has_former &&
+        !same_id(&delivery->redirect.former, &r->peer->id)) {
+        release_fragments(core, delivery, &delivery->redirect.former, now);
+        delivery->redirect.has_former = false;
     }
     delivery_bind(core, delivery, r->peer, now);
     const struct sequence* const sequence = delivery->sequence;
-    if (sequence != NULL && r->bytes == RUN_BYTES && sequence->held &&
-        same_id(&sequence->holder, &r->peer->id) && read32(r->details) == sequence->run) {
+    if (sequence != NULL && r->bytes == RUN_BYTES && sequence->direct &&
+        same_id(&sequence->receiver, &r->peer->id) && read32(r->details) == sequence->run) {
         struct delivery* first;
         while ((first = first_open(sequence)) != NULL && first->state != WAITING &&
-               precedes(first->turn, read32(r->details + 4))) {
+               precedes(first->place.turn, read32(r->details + 4))) {
             fragments_arrived(core, first, NULL, 1, r->delay, now);
             conclude(core, first, now);
         }
@@ -141,38 +142,40 @@ void reports_answered(
 }
 
 static void held(ph_core* core, struct delivery* delivery, const struct report* r, uint64_t now) {
-    if (!delivery->numbered) {
+    if (!is_numbered(delivery)) {
         return;
     }
     fragments_arrived(core, delivery, NULL, r->attempt, r->delay, now);
     delivery_bind(core, delivery, r->peer, now);
-    delivery->whole = true;
-    delivery->open |= 1;
+    delivery->copies.extent = WHOLLY_SENT;
+    delivery->copies.open |= 1;
     if (first_open(delivery->sequence) == delivery) {
         delivery_back_off(core, delivery, EARLY, now);
     } else {
         flight_discard(core, delivery);
-        delivery->state = EARLY;
-        delivery->again_at = NEVER;
+        delivery_set_state(delivery, EARLY);
+        delivery->retry.at = NEVER;
     }
     sequence_advance(core, delivery->sequence, now);
 }
 
 /* False: a report of fragments is from the receiver that had them before a redirect. */
 static bool is_taker(struct delivery* delivery, const struct path* peer, unsigned attempt) {
-    if (!delivery->follows) {
+    if (!is_redirected(delivery)) {
         return true;
     }
-    if (attempt != 0 && (delivery->open >> attempt & 1) == 0) {
-        delivery->left = delivery->has_left ? delivery->left : peer->id;
-        delivery->has_left = true;
+    if (attempt != 0 && (delivery->copies.open >> attempt & 1) == 0) {
+        delivery->redirect.former =
+            delivery->redirect.has_former ? delivery->redirect.former : peer->id;
+        delivery->redirect.has_former = true;
         return false;
     }
-    if (attempt != 0 || !delivery->has_left || !same_id(&delivery->left, &peer->id)) {
-        delivery->taker = peer->id;
-        delivery->has_taker = true;
+    if (attempt != 0 || !delivery->redirect.has_former ||
+        !same_id(&delivery->redirect.former, &peer->id)) {
+        delivery->redirect.taker = peer->id;
+        delivery->redirect.state = TAKER_KNOWN;
     }
-    return !delivery->has_taker || same_id(&delivery->taker, &peer->id);
+    return delivery->redirect.state != TAKER_KNOWN || same_id(&delivery->redirect.taker, &peer->id);
 }
 
 static void partial(ph_core* core,
@@ -183,7 +186,7 @@ static void partial(ph_core* core,
     if (fragments_arrived(core, delivery, has, r->attempt, r->delay, now)) {
         ++core->deliveries.progress;
     }
-    if (!delivery->follows) {
+    if (!is_redirected(delivery)) {
         delivery_bind(core, delivery, r->peer, now);
     }
     if (delivery->sequence != NULL) {
@@ -196,20 +199,24 @@ static void send_more(ph_core* core,
                       struct delivery* delivery,
                       unsigned limit,
                       const struct received* has) {
-    delivery->limit = (unsigned)latest(delivery->limit, earlier(limit, delivery->count));
-    if (delivery->grounded || (delivery->in_flight == 0 && list_is_empty(&delivery->lost) &&
-                               !delivery->again && delivery->sent >= delivery->limit)) {
-        delivery->grounded = false;
-        delivery->again = !is_received(has, 0) && delivery->fragments->path == NULL;
-        delivery->settled = 0;
-        for (unsigned i = 1; i < delivery->sent; ++i) {
-            if (!is_received(has, i) && delivery->fragments[i].path == NULL) {
-                delivery->arrived[i / 8] &= (uint8_t) ~(1U << i % 8);
-                list_append(&delivery->lost, &delivery->fragments[i].link);
+    delivery->fragments.limit =
+        (unsigned)latest(delivery->fragments.limit, earlier(limit, delivery->fragments.count));
+    if (delivery->fragments.mode == SEND_FIRST_ONLY ||
+        (delivery->fragments.in_flight == 0 && list_is_empty(&delivery->fragments.lost) &&
+         delivery->fragments.first == FIRST_NOT_DUE &&
+         delivery->fragments.sent >= delivery->fragments.limit)) {
+        delivery->fragments.mode = SEND_ALL;
+        const bool lacks_first = !is_received(has, 0) && delivery->fragments.each->path == NULL;
+        delivery->fragments.first = lacks_first ? FIRST_DUE : FIRST_NOT_DUE;
+        delivery->fragments.settled = 0;
+        for (unsigned i = 1; i < delivery->fragments.sent; ++i) {
+            if (!is_received(has, i) && delivery->fragments.each[i].path == NULL) {
+                delivery->fragments.arrived[i / 8] &= (uint8_t) ~(1U << i % 8);
+                list_append(&delivery->fragments.lost, &delivery->fragments.each[i].link);
             }
         }
     }
-    delivery->wait = 0;
+    delivery->retry.wait = 0;
     delivery_enqueue(core, delivery, false);
 }
 
@@ -217,19 +224,20 @@ static void not_seen(ph_core* core,
                      struct delivery* delivery,
                      const struct report* r,
                      uint64_t now) {
-    if (delivery->follows) {
+    if (is_redirected(delivery)) {
         delivery_repeat(core, delivery, REPEATING, false, now);
-    } else if (!delivery->held && may_have_arrived(delivery)) {
-        if (delivery->search == NULL && delivery->repeat != PH_NEVER && !is_probe(delivery)) {
+    } else if (!is_direct(delivery) && may_have_arrived(delivery)) {
+        if (delivery->search.running == NULL && delivery->repeat != PH_NEVER &&
+            !is_probe(delivery)) {
             count_loss(delivery);
             delivery_repeat(core, delivery, REPEATING, false, now);
             search_start(core, delivery, &r->peer->id, read32(r->details) * MS, now);
         }
-    } else if (delivery->repeat == PH_NEVER && delivery->doubt) {
+    } else if (delivery->repeat == PH_NEVER && delivery->copies.maybe_elsewhere) {
         delivery_fail(core, delivery, PH_UNKNOWN_AGENT, now);
     } else {
         delivery_bind(core, delivery, r->peer, now);
-        delivery->open = 0;
+        delivery->copies.open = 0;
         delivery_resend(core, delivery, true);
     }
 }
@@ -238,44 +246,45 @@ static void not_seen(ph_core* core,
 static void leave(ph_core* core, struct delivery* delivery, ph_error code, uint64_t now) {
     struct link picked;
     list_clear(&picked);
-    if (delivery->numbered) {
+    if (is_numbered(delivery)) {
         pick_open(&picked, delivery->sequence);
     } else {
         list_append(&picked, &delivery->picked);
     }
     for (struct link* at = picked.next; at != &picked; at = at->next) {
         struct delivery* const each = OWNER(at, struct delivery, picked);
-        each->doubt |= may_have_arrived(each);
-        each->open = 0;
+        each->copies.maybe_elsewhere |= may_have_arrived(each);
+        each->copies.open = 0;
     }
     deliveries_move(core, &picked, delivery->path, code, false, now);
 }
 
 static void refused(ph_core* core, struct delivery* delivery, ph_error code, uint64_t now) {
-    const bool chosen = is_for_any(delivery) && !delivery->follows; /* another one may take it */
-    const bool is_next = !delivery->numbered || first_open(delivery->sequence) == delivery;
-    if (code == PH_UNKNOWN_CAPABILITY && !delivery->held && !delivery->named) {
+    const bool chosen =
+        is_for_any(delivery) && !is_redirected(delivery); /* another one may take it */
+    const bool is_next = !is_numbered(delivery) || first_open(delivery->sequence) == delivery;
+    if (code == PH_UNKNOWN_CAPABILITY && !is_direct(delivery) && !delivery->copies.named) {
         delivery->path->named = true;
         delivery_resend(core, delivery, true);
     } else if (code != OVERLOADED && code != DRAINING &&
                !(code == PH_UNKNOWN_CAPABILITY && chosen)) {
         delivery_finish(core, delivery, code, NULL, now);
-    } else if (chosen && delivery->held &&
+    } else if (chosen && is_direct(delivery) &&
                (code != OVERLOADED ? is_next
                                    : delivery->sequence == NULL && !may_have_arrived(delivery) &&
-                                         !delivery->careful)) {
+                                         delivery->route.start == AT_ONCE)) {
         leave(core, delivery, code, now);
     } else if (delivery->state != BACKING_OFF) {
-        if (delivery->held && !delivery->follows) {
+        if (is_direct(delivery) && !is_redirected(delivery)) {
             count_loss(delivery);
         }
         if (is_next) {
             delivery_back_off(core, delivery, BACKING_OFF, now);
         } else {
             flight_discard(core, delivery);
-            delivery->state = BACKING_OFF;
-            delivery->again_at = NEVER;
-            list_append(&delivery->sequence->parked, &delivery->parked);
+            delivery_set_state(delivery, BACKING_OFF);
+            delivery->retry.at = NEVER;
+            list_append(&delivery->sequence->parked, &delivery->place.parked);
         }
     }
 }
@@ -286,23 +295,26 @@ static void other(ph_core* core, struct delivery* delivery, const struct report*
     } else if (r->state == PARTIAL && r->bytes >= 4) {
         const struct received has = {read16(r->details + 2), r->details + 4, r->bytes - 4};
         /* Without a provider, only the fate of the first frame tells where the rest may go. */
-        if (read16(r->details) == delivery->count && is_taker(delivery, r->peer, r->attempt) &&
-            (delivery->held || is_received(&has, 0) || !delivery->grounded)) {
-            if (delivery->whole && delivery->sent < delivery->count && delivery->path == r->peer) {
+        if (read16(r->details) == delivery->fragments.count &&
+            is_taker(delivery, r->peer, r->attempt) &&
+            (is_direct(delivery) || is_received(&has, 0) || delivery->fragments.mode == SEND_ALL)) {
+            if (is_wholly_sent(delivery) && delivery->fragments.sent < delivery->fragments.count &&
+                delivery->path == r->peer) {
                 /* It has begun the new division, so it has not completed the one before. */
-                delivery->whole = delivery->resent = false;
-                delivery->first_at = now;
+                delivery->copies.extent = PARTLY_SENT;
+                delivery->fragments.resent = false;
+                delivery->copies.first_at = now;
             }
             partial(core, delivery, r, &has, now);
             send_more(core, delivery, has.received + fragments_ahead(delivery), &has);
         }
     } else if (r->state == READY) {
-        if (delivery->numbered && first_open(delivery->sequence)->state == BACKING_OFF) {
+        if (is_numbered(delivery) && first_open(delivery->sequence)->state == BACKING_OFF) {
             delivery_resend(core, first_open(delivery->sequence), true);
         }
     } else if ((r->state == REFUSED || r->state == NOT_SEEN) && r->bytes != 0 &&
                (r->attempt != 0 ? close_attempt(delivery, r->attempt) : r->state == REFUSED)) {
-        if (r->attempt == delivery->attempt) {
+        if (r->attempt == delivery->copies.attempt) {
             fragments_arrived(
                 core, delivery, &(struct received){.received = 1}, r->attempt, r->delay, now);
         }
@@ -332,7 +344,7 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* report, uint6
         refused(core, delivery, report[20] < PH_NO_ANSWER ? report[20] : MALFORMED, now);
         return;
     }
-    if (has.received >= delivery->count) {
+    if (has.received >= delivery->fragments.count) {
         taken(core, delivery, &r, now);
         return;
     }
@@ -343,9 +355,9 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* report, uint6
     for (unsigned gap = 0; gap < report[21]; ++gap) {
         const unsigned first = read16(report + REPORT_BYTES + 4 * gap);
         const unsigned end = first + read16(report + REPORT_BYTES + 4 * gap + 2);
-        for (unsigned i = first; i < end && i < delivery->sent; ++i) {
+        for (unsigned i = first; i < end && i < delivery->fragments.sent; ++i) {
             /* Such a receiver also asks for fragments that are still on their way. */
-            struct fragment* const fragment = &delivery->fragments[i];
+            struct fragment* const fragment = &delivery->fragments.each[i];
             if (fragment->path != NULL && (double)(now - fragment->at) >= peer->trip.smoothed) {
                 fragment_lost(core, fragment, now);
             }

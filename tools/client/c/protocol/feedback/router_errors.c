@@ -14,7 +14,7 @@ enum { SILENT_TIMEOUTS = 2 }; /* an agent that deregisters reports until then */
 
 static bool has_uncertain(const struct sequence* sequence) {
     for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
-        if (may_have_arrived(OWNER(at, struct delivery, in_sequence))) {
+        if (may_have_arrived(OWNER(at, struct delivery, place.link))) {
             return true;
         }
     }
@@ -24,7 +24,7 @@ static bool has_uncertain(const struct sequence* sequence) {
 static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code, uint64_t now) {
     while (!list_is_empty(&sequence->waiting)) {
         delivery_fail(
-            core, OWNER(sequence->waiting.previous, struct delivery, in_sequence), code, now);
+            core, OWNER(sequence->waiting.previous, struct delivery, place.link), code, now);
     }
 }
 
@@ -38,23 +38,23 @@ static void destination_missing(
     path->gone = sure;
     const bool keeps_answers = !core->closing && now < path->denied_at + kAnswerGrace;
     for (struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
-        struct delivery* const delivery = OWNER(at, struct delivery, in_path);
+        struct delivery* const delivery = OWNER(at, struct delivery, route.in_path);
         if (keeps_answers && (delivery->role == AN_ANSWER || delivery->role == A_PART)) {
             continue;
         }
         const bool uncertain = may_have_arrived(delivery) && !is_probe(delivery);
-        const bool chosen = delivery->held && is_for_any(delivery);
+        const bool chosen = is_direct(delivery) && is_for_any(delivery);
         const bool answers =
             delivery->role >= AN_ANSWER && (path->lapsed || delivery->role != QUESTION);
-        if (!chosen && delivery->state == SENDING && delivery->open != 0 &&
-            now < delivery->first_at + path_timeout(core, path)) {
+        if (!chosen && delivery->state == SENDING && delivery->copies.open != 0 &&
+            now < delivery->copies.first_at + path_timeout(core, path)) {
             continue; /* its own error will tell that it was not delivered */
         }
-        if (!delivery->held && uncertain) {
-            if (delivery->search == NULL && delivery->repeat != PH_NEVER) {
+        if (!is_direct(delivery) && uncertain) {
+            if (delivery->search.running == NULL && delivery->repeat != PH_NEVER) {
                 search_start(core, delivery, NULL, 0, now);
             }
-        } else if (sure || !delivery->held || !(uncertain || (answers && !core->closing))) {
+        } else if (sure || !is_direct(delivery) || !(uncertain || (answers && !core->closing))) {
             /* A sequence moves as a whole. */
             if (!chosen) {
                 list_prepend(&failed, &delivery->picked);
@@ -80,7 +80,7 @@ static bool was_silent(const ph_core* core, const struct path* path, uint64_t no
     for (const struct link* at = path->deliveries.next;
          !silent && at != &path->deliveries && has_stalled(core, now);
          at = at->next) {
-        const struct delivery* const each = OWNER(at, struct delivery, in_path);
+        const struct delivery* const each = OWNER(at, struct delivery, route.in_path);
         silent = each->role == QUESTION ||
                  (is_for_any(each) && may_have_arrived(each) && is_repeatable(each));
     }
@@ -95,7 +95,7 @@ static void absent(ph_core* core,
     struct path* const path = delivery->path;
     const ph_error code = frame->performative;
     const bool extended = (frame->flags & EXTENDED) != 0;
-    if (code == PH_UNKNOWN_CAPABILITY && !delivery->held && !delivery->named) {
+    if (code == PH_UNKNOWN_CAPABILITY && !is_direct(delivery) && !delivery->copies.named) {
         path->named = true;
         delivery_resend(core, delivery, true);
         return;
@@ -106,14 +106,14 @@ static void absent(ph_core* core,
         path->retry_wait = 0;
     }
     if (path->retried == delivery) {
-        delivery->wait = path->retry_wait;
+        delivery->retry.wait = path->retry_wait;
         delivery_back_off(core, delivery, REPEATING, now);
-        path->retry_wait = delivery->wait;
+        path->retry_wait = delivery->retry.wait;
     } else if (delivery->state != EARLY) {
         delivery_resend(core, delivery, true);
     }
     if (path->code == PH_OK) {
-        path->lapsed = delivery->held && was_silent(core, path, now);
+        path->lapsed = is_direct(delivery) && was_silent(core, path, now);
     }
     path->code = code;
     path->unreachable = (frame->flags & UNREACHABLE) != 0;
@@ -122,10 +122,10 @@ static void absent(ph_core* core,
         return;
     }
     path->denied_at = earlier(path->denied_at, now);
-    const bool stopped = code == PH_NO_PROVIDER && delivery->held;
-    if (stopped || (!extended && delivery->count == 1) ||
+    const bool stopped = code == PH_NO_PROVIDER && is_direct(delivery);
+    if (stopped || (!extended && delivery->fragments.count == 1) ||
         (path->retried == delivery &&
-         delivery->again_at + core->registration.pace.round_trip > path->denied_at + kGrace)) {
+         delivery->retry.at + core->registration.pace.round_trip > path->denied_at + kGrace)) {
         destination_missing(core, path, code, stopped || (extended && !path->lapsed), now);
     }
 }
@@ -133,9 +133,9 @@ static void absent(ph_core* core,
 static void too_large(ph_core* core, struct delivery* delivery, unsigned limit, uint64_t now) {
     struct path* const path = delivery->path;
     size_lower(core, path, limit, now);
-    const bool fits = delivery->fragment_bytes != 0 &&
-                      delivery->fragment_bytes <= fragment_bytes_of(core, delivery);
-    if (fits && now <= delivery->divided_at + kStale) {
+    const bool fits = delivery->fragments.bytes != 0 &&
+                      delivery->fragments.bytes <= fragment_bytes_of(core, delivery);
+    if (fits && now <= delivery->fragments.divided_at + kStale) {
         if (delivery->state != BACKING_OFF) {
             delivery_back_off(core, delivery, BACKING_OFF, now);
         }
@@ -168,7 +168,7 @@ void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
     if (code != PH_OK && verdicts_error(core, delivery, frame, now)) {
         return;
     }
-    if (delivery->batched && code == MALFORMED) {
+    if (delivery->batching.state != UNBATCHED && code == MALFORMED) {
         if (is_batch(delivery)) { /* else it is about the pack in which it was */
             close_attempt(delivery, attempt);
             batch_unpack(core, delivery, frame, now);
@@ -177,10 +177,11 @@ void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
     }
     /* Without an attempt, it may be about a later fragment that was sent again. */
     if (code == PH_OK ||
-        ((attempt != 0 || !delivery->resent) && !close_attempt(delivery, attempt))) {
+        ((attempt != 0 || !delivery->fragments.resent) && !close_attempt(delivery, attempt))) {
         return;
     }
-    if (attempt == 0 && delivery->resent && !delivery->held && (frame->flags & EXTENDED) != 0) {
+    if (attempt == 0 && delivery->fragments.resent && !is_direct(delivery) &&
+        (frame->flags & EXTENDED) != 0) {
         return; /* about a fragment to a provider that it has left */
     }
     if (code <= PH_NO_PROVIDER) {

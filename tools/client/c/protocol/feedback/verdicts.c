@@ -15,7 +15,7 @@ static bool close_copy(struct delivery* delivery, const struct frame* error) {
     if (attempt_of(error) != 0) {
         return close_attempt(delivery, attempt_of(error));
     }
-    return delivery->count > 1 ||
+    return delivery->fragments.count > 1 ||
            (delivery->path->basic && (delivery->flags & PACKED) == 0 && close_attempt(delivery, 0));
 }
 
@@ -25,32 +25,35 @@ static void close_other_copies(const ph_core* core,
                                struct delivery* delivery,
                                const struct frame* error,
                                uint64_t now) {
-    for (unsigned attempt = attempt_of(error); attempt != 0 && attempt != delivery->attempt;) {
+    for (unsigned attempt = attempt_of(error);
+         attempt != 0 && attempt != delivery->copies.attempt;) {
         attempt = attempt < ATTEMPT_MAX ? attempt + 1 : 2;
         close_attempt(delivery, attempt);
     }
     uint64_t standing = 0;
-    const bool only_copy = attempt_of(error) == 0 && delivery->count > 1 && !delivery->resent &&
-                           !delivery->path->basic;
-    const bool all_judged =
-        time_in(error, TLV_STANDING, &standing) &&
-        delivery->first_at > latest(now - earlier(now, standing), core->registration.joined_at);
+    const bool only_copy = attempt_of(error) == 0 && delivery->fragments.count > 1 &&
+                           !delivery->fragments.resent && !delivery->path->basic;
+    const bool all_judged = time_in(error, TLV_STANDING, &standing) &&
+                            delivery->copies.first_at >
+                                latest(now - earlier(now, standing), core->registration.joined_at);
     if (delivery->state != EARLY && (attempt_of(error) == 1 || only_copy || all_judged)) {
-        delivery->open = 0;
+        delivery->copies.open = 0;
     }
 }
 
 /* The caller gets a failure with the answer's ids, so a copy follows the redirect. */
 static void divert_answer(ph_core* core, const struct delivery* answer, uint64_t now) {
-    struct delivery* const copy = delivery_new(
-        FOR_PROGRAM, &answer->to, answer->data, answer->bytes + answer->header_bytes, NULL);
+    struct delivery* const copy = delivery_new(A_BEST_EFFORT_MESSAGE,
+                                               &answer->to,
+                                               answer->data,
+                                               answer->bytes + answer->header_bytes,
+                                               NULL);
     if (copy != NULL) {
         copy->bytes = answer->bytes;
         copy->header_bytes = answer->header_bytes;
         copy->conversation = answer->conversation;
         copy->number = next_ticket(core);
         copy->performative = answer->performative;
-        copy->once = true;
         copy->patience = kCopy;
         copy->deadline = now + kCopy;
         delivery_start(core, copy, now);
@@ -59,23 +62,23 @@ static void divert_answer(ph_core* core, const struct delivery* answer, uint64_t
 
 /* Sends the message again from its start, outside of its conversation's order. */
 static void follow(ph_core* core, struct delivery* delivery, uint64_t now) {
-    if (delivery->search != NULL) {
-        search_end(core, delivery->search);
+    if (delivery->search.running != NULL) {
+        search_end(core, delivery->search.running);
     }
     sequence_detach(core, delivery, now);
     batch_dismiss_lead(core, delivery, now);
-    delivery->doubt |= may_have_arrived(delivery);
+    delivery->copies.maybe_elsewhere |= may_have_arrived(delivery);
     delivery_resend(core, delivery, true);
-    if (delivery->count > 1 && !delivery_divide(core, delivery, now)) {
+    if (delivery->fragments.count > 1 && !delivery_divide(core, delivery, now)) {
         return; /* the router refuses the next copy too */
     }
-    delivery->limit = (unsigned)earlier(delivery->limit, FIRST_FRAGMENTS);
-    delivery->open = delivery->sent = 0;
-    delivery->whole = delivery->grounded = delivery->has_taker = false;
-    delivery->follows = true;
-    delivery->wait = 0;
-    delivery->has_left = delivery->held;
-    delivery->left = delivery->path->id;
+    delivery->fragments.limit = (unsigned)earlier(delivery->fragments.limit, FIRST_FRAGMENTS);
+    delivery->copies.open = delivery->fragments.sent = 0;
+    delivery->copies.extent = PARTLY_SENT;
+    delivery->fragments.mode = SEND_ALL;
+    delivery->retry.wait = 0;
+    delivery->redirect = (struct redirect){
+        .state = TAKER_UNKNOWN, .has_former = is_direct(delivery), .former = delivery->path->id};
 }
 
 static void obey_policy(ph_core* core,
@@ -102,7 +105,7 @@ static void obey_policy(ph_core* core,
         return;
     }
     if (attempt_of(error) == 0 || has_reported_fragments(delivery)) { /* so some have passed */
-        release_fragments(core, delivery, delivery->held ? &delivery->path->id : NULL, now);
+        release_fragments(core, delivery, is_direct(delivery) ? &delivery->path->id : NULL, now);
     }
     delivery_fail(core, delivery, code, now);
 }
@@ -113,22 +116,22 @@ static void begin_again(ph_core* core,
                         struct delivery* delivery,
                         const struct frame* error,
                         uint64_t now) {
-    if (delivery->grounded && attempt_of(error) == 0) {
+    if (delivery->fragments.mode == SEND_FIRST_ONLY && attempt_of(error) == 0) {
         return;
     }
-    const unsigned each =
-        (unsigned)((delivery->payload_bytes - 1) / delivery->count); /* gives a higher count */
+    const unsigned each = (unsigned)((delivery->fragments.payload_bytes - 1) /
+                                     delivery->fragments.count); /* gives a higher count */
     if (each < FRAGMENT_BYTES_MIN) {
         delivery_back_off(core, delivery, BACKING_OFF, now);
         return;
     }
-    delivery->resent = may_have_arrived(delivery);
-    delivery->open = delivery->resent ? 1 : 0;
+    delivery->fragments.resent = may_have_arrived(delivery);
+    delivery->copies.open = delivery->fragments.resent ? 1 : 0;
     delivery_resend(core, delivery, true);
-    const unsigned before = delivery->fragment_bytes;
-    delivery->fragment_bytes = each;
+    const unsigned before = delivery->fragments.bytes;
+    delivery->fragments.bytes = each;
     if (!delivery_divide(core, delivery, now)) {
-        delivery->fragment_bytes = before;
+        delivery->fragments.bytes = before;
     }
 }
 
@@ -143,11 +146,12 @@ bool verdicts_error(ph_core* core,
                     uint64_t now) {
     const ph_error code = error->performative;
     const bool is_verdict = (error->flags & FINAL) != 0 || code == REDIRECT;
-    const bool again = code == OVERLOADED && has_tlv(error, TLV_BEGIN_AGAIN) && delivery->count > 1;
-    if (!is_verdict && !again && !(delivery->follows && code <= PH_NO_PROVIDER)) {
+    const bool again =
+        code == OVERLOADED && has_tlv(error, TLV_BEGIN_AGAIN) && delivery->fragments.count > 1;
+    if (!is_verdict && !again && !(is_redirected(delivery) && code <= PH_NO_PROVIDER)) {
         return false;
     }
-    if ((code == REDIRECT && (delivery->follows || is_probe(delivery))) ||
+    if ((code == REDIRECT && (is_redirected(delivery) || is_probe(delivery))) ||
         (has_tlv(error, TLV_STRUCK) && (delivery->flags & PACKED) == 0) ||
         !close_copy(delivery, error)) {
         return true;
@@ -157,7 +161,8 @@ bool verdicts_error(ph_core* core,
         obey_policy(core, delivery, error, now);
     } else if (again) {
         begin_again(core, delivery, error, now);
-    } else if (delivery->wait >= kAbsentWait && (error->flags & (UNREACHABLE | UNSETTLED)) == 0) {
+    } else if (delivery->retry.wait >= kAbsentWait &&
+               (error->flags & (UNREACHABLE | UNSETTLED)) == 0) {
         /* The policy's capability has no provider. That says nothing about the path. */
         delivery_fail(core, delivery, code, now);
     } else if (delivery->state != BACKING_OFF) {

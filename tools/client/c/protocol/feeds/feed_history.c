@@ -18,6 +18,7 @@ static const uint64_t kKeep = 5000 * MS;
 static const uint64_t kDivision = 200 * MS; /* errors may come so late after their frames */
 
 static void count_kept(ph_core* core, struct feed* feed, size_t added, size_t removed) {
+    assert(removed <= feed->kept && feed->kept <= core->feeds.kept);
     feed->kept = feed->kept + added - removed;
     core->feeds.kept = core->feeds.kept + added - removed;
 }
@@ -305,6 +306,7 @@ bool history_send(ph_core* core, struct feed* feed, const struct cut* cut, uint6
     history_cut(core, feed, &feed->unsent, cut);
     const size_t end =
         feed->unsent.bundle == start.bundle ? bytes_before(&feed->unsent) : start.bundle->used;
+    assert(feed->queued >= end - bytes_before(&start));
     feed->queued -= end - bytes_before(&start);
     core->feeds.queued -= end - bytes_before(&start);
     feed->sent_at = now;
@@ -364,7 +366,7 @@ void history_close(ph_core* core, struct feed* feed) {
          all->keeps_failed && number_at(at.position) < feed->messages;
          pass_message(&at)) {
         struct delivery* const unsent =
-            delivery_new(FOR_PROGRAM, &feed->to, record_at(&at) + 2, length_at(&at), NULL);
+            delivery_new(A_MESSAGE, &feed->to, record_at(&at) + 2, length_at(&at), NULL);
         if (unsent != NULL) {
             unsent->error = PH_CLOSED;
             list_prepend(&all->failed, &unsent->in_core);

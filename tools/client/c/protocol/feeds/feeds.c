@@ -252,6 +252,7 @@ void feeds_end(ph_core* core, uint64_t now) {
         send_queued(core, feed, now);
         delete_feed(core, feed);
     }
+    assert(all->queued == 0 && all->kept == 0 && all->members == 0 && all->unsettled == 0);
     free(all->by_capability.buckets);
     free(all->by_id.buckets);
     free(all->timers.heap);

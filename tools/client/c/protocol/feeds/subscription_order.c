@@ -155,6 +155,7 @@ static bool take_fragment(ph_core* core,
         core->subscriptions.long_bytes += piece->total;
     }
     struct block* const block = block_of(subscription->partial);
+    assert(offset + piece->frame.bytes <= subscription->partial->bytes);
     memcpy(block_data(block) + offset, piece->frame.data, piece->frame.bytes);
     subscription->last = *piece;
     subscription->next = piece->end;
@@ -218,6 +219,7 @@ static void hold(ph_core* core, struct subscription* subscription, const struct 
 
 static void drop_piece(ph_core* core, struct subscription* subscription, struct piece* piece) {
     list_remove(&piece->link);
+    assert(subscription->held_count != 0 && core->subscriptions.held_bytes >= size_of_piece(piece));
     --subscription->held_count;
     core->subscriptions.held_bytes -= size_of_piece(piece);
     free(piece);

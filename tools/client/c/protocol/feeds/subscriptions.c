@@ -332,6 +332,7 @@ void subscriptions_end(ph_core* core, uint64_t now) {
         }
         delete_subscription(core, subscription);
     }
+    assert(all->held_bytes == 0 && all->long_bytes == 0);
     free(all->table.buckets);
     free(all->timers.heap);
     all->table = (struct table){0};

@@ -79,6 +79,7 @@ static void send_request(ph_core* core) {
 
 static void try_again(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
+    assert(r->asked != 0 && r->request_bytes <= sizeof r->request);
     send_request(core);
     r->retry_after.waits &= r->asked == TYPE_HEARTBEAT;
     r->next_at = pace_plan_try(core, ++r->tries, may_be_held(core), now);

@@ -5,25 +5,85 @@
 
 #include "protocol/state/path.h"
 
-enum role {
-    FOR_PROGRAM, /* an acknowledged message, or a pack */
+/* A delivery is made for each message, so its states take one byte each. */
+#define ONE_BYTE __attribute__((packed))
+
+enum ONE_BYTE role {
+    A_MESSAGE,             /* an acknowledged one, or a pack of them */
+    A_BEST_EFFORT_MESSAGE, /* the same, but the program is not told if it fails */
     A_REQUEST,
     AN_ANSWER,
     A_PART,
     /* Probes. */
-    FINDER,   /* finds the receiver of a careful message */
-    QUESTION, /* in a search */
+    FINDER,   /* finds the receiver of a message, and learns whether that is extended */
+    QUESTION, /* asks a provider whether it has a message */
     NOTICE,   /* a ping or a cancellation */
 };
 
-enum progress {
-    WAITING,     /* for its turn in the sequence, or for the answer to a probe */
+/* It is changed only by delivery_set_state(). */
+enum ONE_BYTE delivery_state {
+    WAITING,     /* for its turn in the sequence, for its lead, or for its FINDER */
     SENDING,     /* has frames to send, or on their way */
     BACKING_OFF, /* was refused; its timer puts it back into the window */
     REPEATING,   /* its timer repeats the first frame, outside the window */
     EARLY,       /* is complete at the receiver, and waits there for its turn */
     IN_HAND,     /* a request that its provider has taken */
     ENDED,
+};
+
+/* Where the frames of a delivery go. */
+struct route {
+    enum ONE_BYTE { VIA_CAPABILITY, DIRECT /* to an agent's id */ } kind;
+
+    enum ONE_BYTE { AT_ONCE, WHEN_RECEIVER_IS_KNOWN } start;
+
+    struct link in_path, ready;
+    struct delivery* probe; /* the FINDER that it waits for; of a FINDER: the one that waits */
+};
+
+/* A policy gives the frames to another capability, so any agent may report them. */
+struct redirect {
+    enum ONE_BYTE { NOT_REDIRECTED, TAKER_UNKNOWN, TAKER_KNOWN } state;
+
+    bool has_former;
+    ph_id taker;  /* the agent that reports them */
+    ph_id former; /* the receiver from before the redirect, which may keep fragments */
+};
+
+/* The place of a delivery in its sequence. */
+struct place {
+    enum ONE_BYTE { UNNUMBERED, NUMBERED /* it is open in the sequence */ } state;
+
+    uint32_t turn;
+    struct link link, parked;
+};
+
+/* The part that a delivery has in a batch. */
+struct batching {
+    enum ONE_BYTE {
+        UNBATCHED,
+        BATCHED,      /* a batch to a capability, or a piece of one */
+        LEAD,         /* a piece that asks its provider whether that takes packs */
+        OVERDUE_LEAD, /* no batch begins until it ends */
+    } state;
+
+    struct delivery* partner; /* the followers of a lead, and the lead of followers */
+    struct link leading;      /* while it has followers */
+};
+
+/* What was done since the first copy to find the provider that has it. */
+struct searching {
+    enum ONE_BYTE {
+        NOT_SEARCHED,
+        SILENT, /* no provider has said anything of it for a while */
+        SEARCHED,
+        SEARCHED_AFTER_SILENCE,
+    } state;
+
+    enum ONE_BYTE { ASK_UNAVAILABLE, ASK_ALL } scope; /* of the providers */
+
+    struct search* running; /* of a QUESTION: the search that asks */
+    struct link link;       /* of a QUESTION, in that search */
 };
 
 struct fragment {
@@ -34,82 +94,105 @@ struct fragment {
     bool repeated;
 };
 
+/* How a delivery is divided, and which of its fragments must be sent. */
+struct fragments {
+    enum ONE_BYTE { FIRST_NOT_DUE, FIRST_DUE /* it must be sent again */ } first;
+
+    enum ONE_BYTE { SEND_ALL, SEND_FIRST_ONLY /* until a report comes */ } mode;
+
+    bool resent;           /* a later one was sent again, so errors may be about that */
+    size_t payload_bytes;  /* with the headers, if they are sent */
+    unsigned count, bytes; /* all but the last have that length */
+    uint64_t divided_at;
+    unsigned sent;  /* at least once */
+    unsigned limit; /* that may be sent */
+    unsigned in_flight;
+    unsigned settled; /* bytes of `arrived` that are full */
+    struct fragment* each;
+    struct fragment only; /* if there is one */
+    uint8_t* arrived;     /* a bit for each, behind `each`; NULL for `only` */
+    struct link lost;     /* to be sent again, but for the first */
+};
+
+/* The copies of the first frame. They tell whether the message can have arrived. */
+struct copies {
+    enum ONE_BYTE { PARTLY_SENT, WHOLLY_SENT } extent;
+
+    bool named;           /* one had the capability's name */
+    bool limited;         /* a rate limit has refused a frame */
+    bool maybe_elsewhere; /* a receiver that it has left may have got it */
+    unsigned attempt;     /* of the last one */
+    unsigned open; /* a bit for each attempt that nobody has refused; bit 0: for older ones */
+    uint64_t first_at, first_number; /* of the first one */
+};
+
+/* While a delivery backs off or is repeated. */
+struct retry {
+    uint64_t wait, at;
+};
+
 struct delivery {
     struct entry by_ids;
     struct entry by_ticket; /* of a request */
     struct link in_core;    /* open; or ended, until it is freed */
-    struct link in_path, ready, in_sequence, parked, in_search;
-    struct link picked; /* in the list of a function that changes the others */
+    struct link picked;     /* in the list of a function that changes the others */
     struct timer timer;
 
+    /* What is sent. */
     enum role role;
-    ph_address to;
-    uint64_t conversation, number;
     uint8_t performative;
     uint16_t flags;
+    unsigned records; /* messages in it, if it is packed */
+    ph_address to;
     struct trace trace;
+    uint64_t conversation, number;
     ph_repeat repeat;
+    ph_error timeout_error; /* if it has certainly not arrived by its deadline */
     uint64_t deadline;
-    uint64_t patience;   /* each report moves the deadline so far ahead */
-    bool careful;        /* is sent only when its receiver is known */
-    bool has_context;    /* its caller expects PH_NOT_DELIVERED at a timeout */
-    unsigned records;    /* messages in it, if it is packed */
+    uint64_t patience; /* each report moves the deadline so far ahead */
+
+    /* What it belongs to. */
     struct path* origin; /* of `to` */
-    struct job* job;     /* of an answer or a part */
+    struct path* path;   /* that its frames take now */
+    struct sequence* sequence;
+    struct job* job; /* of an answer or a part */
     struct stream* stream;
 
-    bool batched;             /* it is a batch to a capability, or a piece of one */
-    bool once;                /* its program has asked for no acknowledgement */
-    bool leads, overdue;      /* it asks its provider whether that takes packs */
-    struct delivery* partner; /* the followers of a lead, and the lead of followers */
-    struct link leading;      /* while it has followers */
-
-    enum progress state;
-    bool held;         /* its frames go to an agent, and not to the capability */
-    struct path* path; /* of that destination */
-    struct sequence* sequence;
-    bool numbered; /* it is open in the sequence */
-    uint32_t turn;
-    struct delivery* probe; /* that it waits for; of a probe that FINDER: the one that waits */
-    struct search* search;  /* for it; of a probe that QUESTION: its search */
-    bool asks_everyone;
-    bool searched;   /* since the first copy */
-    bool was_silent; /* no provider has said anything of it for a while */
-
-    bool follows; /* a policy redirects its frames, and any agent may report them */
-    bool has_taker, has_left;
-    ph_id taker; /* the agent that does so */
-    ph_id left;  /* the receiver from before the redirect */
-
-    size_t payload_bytes; /* with the headers, if they are sent */
-    unsigned count, fragment_bytes;
-    uint64_t divided_at;
-    unsigned sent;  /* fragments that were sent at least once */
-    unsigned limit; /* that may be sent */
-    unsigned in_flight;
-    struct fragment* fragments;
-    struct fragment only; /* if there is one */
-    uint8_t* arrived;     /* a bit for each, behind `fragments`; NULL for `only` */
-    unsigned settled;     /* bytes of `arrived` that are full */
-    struct link lost;     /* fragments to be sent again, but for the first */
-    bool again;           /* the first one is */
-    bool resent;          /* another one was */
-    bool grounded;        /* only the first one is sent until a report comes */
-
-    unsigned attempt; /* counts the copies of the first frame */
-    unsigned open;    /* a bit for each attempt that nobody has refused; bit 0: for older ones */
-    bool named;       /* the last one had the capability's name */
-    bool whole;       /* all fragments were sent */
-    bool doubt;       /* an agent that is gone may have got it */
-    bool limited;     /* a rate limit has refused a frame of it */
-    uint64_t first_at, first_number; /* of the first copy */
-    uint64_t wait, again_at;
+    /* How far it is. */
+    enum delivery_state state;
+    struct route route;
+    struct redirect redirect;
+    struct place place;
+    struct batching batching;
+    struct searching search;
+    struct fragments fragments;
+    struct copies copies;
+    struct retry retry;
     ph_error code;  /* of the router, with which it has failed */
     ph_error error; /* in the list of failed ones */
 
     size_t bytes, header_bytes;
     uint8_t data[]; /* then the headers */
 };
+
+static inline bool may_become(const struct delivery* delivery, enum delivery_state state) {
+    if (delivery->state == ENDED || (state != SENDING && delivery->fragments.in_flight != 0)) {
+        return false;
+    }
+    if (state == WAITING || state == ENDED) {
+        return delivery->path == NULL;
+    }
+    if (delivery->path == NULL || delivery->state == IN_HAND) {
+        return false;
+    }
+    return delivery->state == WAITING ? state == SENDING
+                                      : state != IN_HAND || delivery->role == A_REQUEST;
+}
+
+static inline void delivery_set_state(struct delivery* delivery, enum delivery_state state) {
+    assert(may_become(delivery, state));
+    delivery->state = state;
+}
 
 static inline bool is_probe(const struct delivery* delivery) {
     return delivery->role >= FINDER;
@@ -120,23 +203,51 @@ static inline bool is_for_any(const struct delivery* delivery) {
     return delivery->to.addressing != TO_AGENT;
 }
 
+static inline bool is_direct(const struct delivery* delivery) {
+    return delivery->route.kind == DIRECT;
+}
+
+static inline bool is_redirected(const struct delivery* delivery) {
+    return delivery->redirect.state != NOT_REDIRECTED;
+}
+
+static inline bool is_numbered(const struct delivery* delivery) {
+    return delivery->place.state == NUMBERED;
+}
+
+static inline bool is_lead(const struct delivery* delivery) {
+    return delivery->batching.state >= LEAD;
+}
+
+static inline bool is_best_effort(const struct delivery* delivery) {
+    return delivery->role == A_BEST_EFFORT_MESSAGE;
+}
+
+static inline bool has_been_silent(const struct delivery* delivery) {
+    return delivery->search.state == SILENT || delivery->search.state == SEARCHED_AFTER_SILENCE;
+}
+
+static inline bool is_wholly_sent(const struct delivery* delivery) {
+    return delivery->copies.extent == WHOLLY_SENT;
+}
+
 /* Whether one known agent reports its frames, so that a missing report means a loss. */
 static inline bool is_bound(const struct delivery* delivery) {
-    return delivery->follows ? delivery->has_taker : delivery->held;
+    return is_redirected(delivery) ? delivery->redirect.state == TAKER_KNOWN : is_direct(delivery);
 }
 
 /* Whether a copy may have reached the program where it is sent to now. */
 static inline bool may_have_arrived(const struct delivery* delivery) {
-    return delivery->whole && delivery->open != 0;
+    return is_wholly_sent(delivery) && delivery->copies.open != 0;
 }
 
 static inline bool is_undelivered(const struct delivery* delivery) {
-    return !delivery->doubt && !may_have_arrived(delivery);
+    return !delivery->copies.maybe_elsewhere && !may_have_arrived(delivery);
 }
 
 /* Of the first missing one. A report about them is no longer than a fragment. */
 static inline unsigned fragments_ahead(const struct delivery* delivery) {
-    return (unsigned)earlier(FRAGMENTS_AHEAD, 8 * (uint64_t)(delivery->fragment_bytes - 32));
+    return (unsigned)earlier(FRAGMENTS_AHEAD, 8 * (uint64_t)(delivery->fragments.bytes - 32));
 }
 
 enum { RECORD_HEAD = 19 }; /* each record of a batch has its length and its own ids */
@@ -148,10 +259,10 @@ static inline bool is_batch(const struct delivery* delivery) {
 
 /* The agent that has some of a message. NULL: that is not known. */
 static inline const ph_id* receiver_of(const struct delivery* delivery) {
-    if (delivery->follows && delivery->has_taker) {
-        return &delivery->taker;
+    if (delivery->redirect.state == TAKER_KNOWN) {
+        return &delivery->redirect.taker;
     }
-    return delivery->held && delivery->path != NULL ? &delivery->path->id : NULL;
+    return is_direct(delivery) && delivery->path != NULL ? &delivery->path->id : NULL;
 }
 
 /* The acknowledged messages of one conversation with one destination. */
@@ -161,8 +272,8 @@ struct sequence {
     ph_id to;
     uint64_t conversation;
     size_t users; /* deliveries */
-    bool held;    /* a provider has reported; or else it goes to an agent */
-    ph_id holder;
+    bool direct;  /* a provider has reported; or else it goes to an agent */
+    ph_id receiver;
     bool basic; /* the provider's client keeps no order, and takes nothing by its id */
     uint32_t run, next_turn;
     struct link waiting, open;
@@ -173,9 +284,8 @@ struct sequence {
 
 /* NULL: none is open. */
 static inline struct delivery* first_open(const struct sequence* sequence) {
-    return list_is_empty(&sequence->open)
-               ? NULL
-               : OWNER(sequence->open.next, struct delivery, in_sequence);
+    return list_is_empty(&sequence->open) ? NULL
+                                          : OWNER(sequence->open.next, struct delivery, place.link);
 }
 
 /* Finds out whether another provider has a message. */

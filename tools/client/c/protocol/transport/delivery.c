@@ -7,15 +7,16 @@
 #include "protocol/transport/transport.h"
 
 void delivery_undivide(struct delivery* delivery) {
-    if (delivery->arrived != NULL) {
-        free(delivery->fragments);
+    assert(delivery->fragments.in_flight == 0);
+    if (delivery->fragments.arrived != NULL) {
+        free(delivery->fragments.each);
     }
-    delivery->only = (struct fragment){.delivery = delivery};
-    delivery->fragments = &delivery->only;
-    delivery->arrived = NULL;
-    delivery->count = delivery->limit = 1;
-    delivery->sent = delivery->settled = 0;
-    list_clear(&delivery->lost);
+    delivery->fragments.only = (struct fragment){.delivery = delivery};
+    delivery->fragments.each = &delivery->fragments.only;
+    delivery->fragments.arrived = NULL;
+    delivery->fragments.count = delivery->fragments.limit = 1;
+    delivery->fragments.sent = delivery->fragments.settled = 0;
+    list_clear(&delivery->fragments.lost);
 }
 
 struct delivery* delivery_new(enum role role,
@@ -32,7 +33,8 @@ struct delivery* delivery_new(enum role role,
                                   .to = *to,
                                   .flags = ACKNOWLEDGE | EXTENDED,
                                   .records = 1,
-                                  .again_at = NEVER,
+                                  .timeout_error = PH_NO_ANSWER,
+                                  .retry.at = NEVER,
                                   .bytes = bytes,
                                   .header_bytes = header_bytes};
     delivery_undivide(delivery);
@@ -67,6 +69,10 @@ struct delivery* probe_new(ph_core* core,
 
 void delivery_delete(struct delivery* delivery) {
     delivery_undivide(delivery);
+    assert(delivery->path == NULL && !is_listed(&delivery->route.ready));
+    assert(!is_listed(&delivery->place.link) && !is_listed(&delivery->place.parked));
+    assert(delivery->search.running == NULL || is_probe(delivery));
+    assert(delivery->batching.partner == NULL && !is_listed(&delivery->picked));
     job_release(delivery->job);
     memory_return(delivery);
 }
@@ -91,6 +97,7 @@ struct delivery* delivery_find(ph_core* core,
 }
 
 static bool falls_below(size_t* sum, size_t less, size_t mark) {
+    assert(*sum >= less);
     *sum -= less;
     return *sum <= mark && *sum + less > mark;
 }
@@ -111,11 +118,12 @@ void delivery_set_timer(ph_core* core, struct delivery* delivery, uint64_t now) 
     const uint64_t look_at = delivery->repeat == PH_IF_SILENT ? now + IF_SILENT_MS * MS / 4 : NEVER;
     timer_set(&core->deliveries.timers,
               &delivery->timer,
-              earlier(earlier(delivery->deadline, delivery->again_at), look_at));
+              earlier(earlier(delivery->deadline, delivery->retry.at), look_at));
 }
 
 bool delivery_enter(ph_core* core, struct delivery* delivery, uint64_t now) {
     struct deliveries* const all = &core->deliveries;
+    assert(delivery->state == WAITING && !is_listed(&delivery->in_core));
     delivery->origin = path_get(core, &delivery->to.id);
     if (delivery->origin == NULL || !timer_open(&all->timers, &delivery->timer)) {
         delivery_delete(delivery);
@@ -145,12 +153,12 @@ void delivery_rewrite(ph_core* core, struct delivery* pack, size_t bytes, unsign
     }
     table_add(by_ids, &pack->by_ids, hash_ids(core, pack->conversation, pack->number));
     count_unreported(core, pack, false);
-    pack->bytes = pack->payload_bytes = bytes;
+    pack->bytes = pack->fragments.payload_bytes = bytes;
     count_unreported(core, pack, true);
     delivery_undivide(pack);
     pack->records = records;
-    pack->fragment_bytes = 0;
-    pack->open = may_have_arrived(pack) ? 1 : 0;
+    pack->fragments.bytes = 0;
+    pack->copies.open = may_have_arrived(pack) ? 1 : 0;
 }
 
 void deliveries_lost(ph_core* core, size_t messages, ph_error error) {
@@ -161,21 +169,22 @@ void deliveries_lost(ph_core* core, size_t messages, ph_error error) {
 }
 
 bool close_attempt(struct delivery* delivery, unsigned attempt) {
-    const unsigned known = delivery->open & ~1U;
+    const unsigned known = delivery->copies.open & ~1U;
     const unsigned bit = attempt != 0 ? 1U << attempt : known & -known;
-    const bool was_open = (delivery->open & bit) != 0;
-    delivery->open &= ~bit;
+    const bool was_open = (delivery->copies.open & bit) != 0;
+    delivery->copies.open &= ~bit;
     return was_open;
 }
 
 void count_loss(const struct delivery* delivery) {
     struct path* const path = delivery->path;
-    window_lost(&path->window, delivery->first_number, path->next_number, &path->trip);
+    window_lost(&path->window, delivery->copies.first_number, path->next_number, &path->trip);
 }
 
 bool has_reported_fragments(const struct delivery* delivery) {
-    for (unsigned at = 0; delivery->arrived != NULL && 8 * at < delivery->sent; ++at) {
-        if (delivery->arrived[at] != 0) {
+    for (unsigned at = 0; delivery->fragments.arrived != NULL && 8 * at < delivery->fragments.sent;
+         ++at) {
+        if (delivery->fragments.arrived[at] != 0) {
             return true;
         }
     }

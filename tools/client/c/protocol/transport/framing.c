@@ -19,19 +19,19 @@ static size_t write_part(const ph_core* core, const struct delivery* delivery, u
 
 /* All but that of the fragment. */
 static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, uint8_t* tlvs) {
-    const bool named = delivery->held ? !is_probe(delivery) : delivery->path->named;
+    const bool named = is_direct(delivery) ? !is_probe(delivery) : delivery->path->named;
     uint8_t* at = tlvs + (named ? write_name(&delivery->to, tlvs) : 0);
     at += write_trace(&delivery->trace, at);
     at += delivery->role == A_PART ? write_part(core, delivery, at) : 0;
-    if (delivery->leads) {
+    if (is_lead(delivery)) {
         *at++ = TLV_LEAD;
         *at++ = 0;
     }
-    if (delivery->numbered) {
+    if (is_numbered(delivery)) {
         *at++ = TLV_ORDER;
         *at++ = ORDER_BYTES;
-        at = write32(write32(at, delivery->sequence->run), delivery->turn);
-        at = write32(at, first_open(delivery->sequence)->turn);
+        at = write32(write32(at, delivery->sequence->run), delivery->place.turn);
+        at = write32(at, first_open(delivery->sequence)->place.turn);
     }
     return (size_t)(at - tlvs);
 }
@@ -40,7 +40,8 @@ static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, u
 unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery) {
     const size_t name = strlen(delivery->to.capability);
     const size_t longest = (name != 0 ? 2 + name : 0) + trace_tlv_bytes(&delivery->trace) +
-                           (has_origin(delivery) ? 2 + PART_BYTES : 0) + (delivery->leads ? 2 : 0) +
+                           (has_origin(delivery) ? 2 + PART_BYTES : 0) +
+                           (is_lead(delivery) ? 2 : 0) +
                            (delivery->sequence != NULL ? 2 + ORDER_BYTES : 0) + 2 + FRAGMENT_BYTES;
     return size_of(core, delivery->path) - HEADER - TAG_ROOM - (unsigned)padded(longest);
 }
@@ -50,13 +51,15 @@ static size_t header_bytes(const ph_core* core, size_t tlv_bytes) {
 }
 
 static bool is_one_frame(const ph_core* core, const struct delivery* delivery, size_t tlv_bytes) {
-    return header_bytes(core, tlv_bytes) + delivery->payload_bytes <= size_of(core, delivery->path);
+    return header_bytes(core, tlv_bytes) + delivery->fragments.payload_bytes <=
+           size_of(core, delivery->path);
 }
 
 bool frames_fit(const ph_core* core, const struct delivery* delivery) {
     uint8_t tlvs[TLVS_MAX];
-    return delivery->count == 1 ? is_one_frame(core, delivery, write_tlvs(core, delivery, tlvs))
-                                : delivery->fragment_bytes <= fragment_bytes_of(core, delivery);
+    return delivery->fragments.count == 1
+               ? is_one_frame(core, delivery, write_tlvs(core, delivery, tlvs))
+               : delivery->fragments.bytes <= fragment_bytes_of(core, delivery);
 }
 
 static unsigned rounded_up(size_t bytes, size_t each) {
@@ -65,7 +68,7 @@ static unsigned rounded_up(size_t bytes, size_t each) {
 
 /* Only by the count can a receiver tell that fragments of another size came before. */
 bool delivery_divide(ph_core* core, struct delivery* delivery, uint64_t now) {
-    const size_t size = delivery->payload_bytes, before = delivery->fragment_bytes;
+    const size_t size = delivery->fragments.payload_bytes, before = delivery->fragments.bytes;
     unsigned bytes =
         (unsigned)earlier(fragment_bytes_of(core, delivery), before != 0 ? before : NEVER);
     if (bytes < before && bytes < size && rounded_up(size, before) == rounded_up(size, bytes)) {
@@ -78,15 +81,15 @@ bool delivery_divide(ph_core* core, struct delivery* delivery, uint64_t now) {
         return false;
     }
     delivery_undivide(delivery);
-    delivery->fragment_bytes = bytes;
-    delivery->divided_at = now;
-    delivery->follows = false;
+    delivery->fragments.bytes = bytes;
+    delivery->fragments.divided_at = now;
+    delivery->redirect.state = NOT_REDIRECTED;
     if (count > 1) {
-        const bool known = delivery->held && delivery->path->incarnation != 0;
-        delivery->fragments = fragments;
-        delivery->arrived = (uint8_t*)(fragments + count);
-        delivery->count = count;
-        delivery->limit =
+        const bool known = is_direct(delivery) && delivery->path->incarnation != 0;
+        delivery->fragments.each = fragments;
+        delivery->fragments.arrived = (uint8_t*)(fragments + count);
+        delivery->fragments.count = count;
+        delivery->fragments.limit =
             (unsigned)earlier(count, known ? fragments_ahead(delivery) : FIRST_FRAGMENTS);
     }
     return true;
@@ -97,25 +100,26 @@ bool delivery_divide(ph_core* core, struct delivery* delivery, uint64_t now) {
 static uint16_t count_attempt(struct delivery* delivery, uint64_t now) {
     const struct path* const path = delivery->path;
     unsigned flags = WANT_ERROR;
-    if (delivery->open == 0) {
-        delivery->first_at = now;
-        delivery->first_number = path->next_number;
-    } else if (delivery->whole && !is_probe(delivery) && !delivery->follows &&
+    if (delivery->copies.open == 0) {
+        delivery->copies.first_at = now;
+        delivery->copies.first_number = path->next_number;
+    } else if (is_wholly_sent(delivery) && !is_probe(delivery) && !is_redirected(delivery) &&
                (delivery->repeat == PH_NEVER ||
-                (delivery->repeat == PH_IF_GONE && !delivery->held))) {
+                (delivery->repeat == PH_IF_GONE && !is_direct(delivery)))) {
         flags |= REPEATED;
     }
-    delivery->named |= path->named;
-    const unsigned attempt = delivery->attempt < ATTEMPT_MAX ? delivery->attempt + 1 : 2;
-    delivery->attempt = attempt;
-    delivery->open |= 1U << attempt | (delivery->open >> attempt & 1);
+    delivery->copies.named |= path->named;
+    const unsigned attempt =
+        delivery->copies.attempt < ATTEMPT_MAX ? delivery->copies.attempt + 1 : 2;
+    delivery->copies.attempt = attempt;
+    delivery->copies.open |= 1U << attempt | (delivery->copies.open >> attempt & 1);
     const bool is_counted = !path->basic || (delivery->flags & PACKED) != 0;
     return (uint16_t)(is_counted ? flags | attempt << ATTEMPT_SHIFT : flags);
 }
 
 static uint8_t addressing_of(const struct delivery* delivery) {
-    if (!delivery->held) {
-        return delivery->follows ? TO_ANY : delivery->to.addressing;
+    if (!is_direct(delivery)) {
+        return is_redirected(delivery) ? TO_ANY : delivery->to.addressing;
     }
     return is_batch(delivery) ? TO_PROVIDER : TO_AGENT;
 }
@@ -123,13 +127,14 @@ static uint8_t addressing_of(const struct delivery* delivery) {
 void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now) {
     uint8_t tlvs[TLVS_MAX];
     size_t tlv_bytes = write_tlvs(core, delivery, tlvs);
-    if (delivery->count == 1 && !is_one_frame(core, delivery, tlv_bytes)) {
+    if (delivery->fragments.count == 1 && !is_one_frame(core, delivery, tlv_bytes)) {
         if (!delivery_divide(core, delivery, now)) {
             return;
         }
         size_divided(core, delivery, now);
     }
-    const bool repeated = index < delivery->sent;
+    assert(index <= delivery->fragments.sent && index < delivery->fragments.count);
+    const bool repeated = index < delivery->fragments.sent;
     struct frame frame = {.to = delivery->path->id,
                           .from = core->id,
                           .conversation = delivery->conversation,
@@ -138,29 +143,30 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64
                           .type = TYPE_MESSAGE,
                           .performative = delivery->performative,
                           .addressing = addressing_of(delivery),
-                          .follows = delivery->follows,
+                          .follows = is_redirected(delivery),
                           .tlvs = tlvs,
-                          .bytes = delivery->payload_bytes};
+                          .bytes = delivery->fragments.payload_bytes};
     if (index == 0) {
         frame.flags |= count_attempt(delivery, now);
     } else if (repeated) {
         frame.flags |= WANT_ERROR; /* a policy may drop just this one */
-        delivery->resent = true;
+        delivery->fragments.resent = true;
     }
-    const size_t first = (size_t)index * delivery->fragment_bytes;
-    if (delivery->count > 1) {
+    const size_t first = (size_t)index * delivery->fragments.bytes;
+    if (delivery->fragments.count > 1) {
         frame.flags |= FRAGMENT;
-        frame.bytes = earlier(delivery->fragment_bytes, delivery->payload_bytes - first);
+        frame.bytes = earlier(delivery->fragments.bytes, delivery->fragments.payload_bytes - first);
         if (delivery->role == AN_ANSWER && has_origin(delivery)) {
             tlv_bytes += write_part(core, delivery, tlvs + tlv_bytes);
         }
         tlvs[tlv_bytes++] = TLV_FRAGMENT;
         tlvs[tlv_bytes++] = FRAGMENT_BYTES;
-        write16(write16(tlvs + tlv_bytes, (uint16_t)index), (uint16_t)delivery->count);
+        write16(write16(tlvs + tlv_bytes, (uint16_t)index), (uint16_t)delivery->fragments.count);
         tlv_bytes += FRAGMENT_BYTES;
     }
-    if (index == delivery->sent && ++delivery->sent == delivery->count) {
-        delivery->whole = true;
+    if (index == delivery->fragments.sent &&
+        ++delivery->fragments.sent == delivery->fragments.count) {
+        delivery->copies.extent = WHOLLY_SENT;
     }
     if (delivery->role == A_REQUEST && delivery->deadline != NEVER) {
         const uint64_t left = delivery->deadline > now ? delivery->deadline - now : 0;

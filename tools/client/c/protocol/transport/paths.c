@@ -70,6 +70,9 @@ struct path* path_get(ph_core* core, const ph_id* id) {
 }
 
 static void path_delete(struct deliveries* all, struct path* path) {
+    assert(path->users == 0 && path->bytes == 0 && path->flow.overdue == 0);
+    assert(path->delivery_count == 0 && path->in_flight == 0 && path->in_hand == 0);
+    assert(path->retried == NULL && path->ping == NULL && list_is_empty(&path->ready));
     table_remove(&all->paths, &path->entry);
     list_remove(&path->scheduled);
     timer_close(&all->timers, &path->timer);
@@ -98,8 +101,8 @@ uint64_t path_timeout(const ph_core* core, const struct path* path) {
 
 void sequence_open(ph_core* core, struct sequence* sequence, const ph_address* to) {
     *sequence = (struct sequence){.to = to->id,
-                                  .held = to->addressing == TO_AGENT,
-                                  .holder = to->id,
+                                  .direct = to->addressing == TO_AGENT,
+                                  .receiver = to->id,
                                   .run = (uint32_t)random_id(core)};
     list_clear(&sequence->waiting);
     list_clear(&sequence->open);
@@ -166,6 +169,7 @@ void paths_close(ph_core* core) {
         path_delete(all, OWNER(at, struct path, by_age));
     }
     for (struct link* at; (at = list_take(&all->sequences_by_age)) != NULL;) {
+        assert(OWNER(at, struct sequence, by_age)->users == 0);
         free(OWNER(at, struct sequence, by_age));
     }
     free(all->paths.buckets);

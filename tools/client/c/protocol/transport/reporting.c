@@ -94,6 +94,7 @@ static uint8_t* add(ph_core* core,
     if (all->used + bytes > REPORT_ROOM || all->extended != extended) {
         send_reports(core, peer, now);
     }
+    assert(all->used + bytes <= REPORT_ROOM && all->count < REPORTS_MAX);
     uint8_t* const one = all->bytes + all->used;
     all->extended = extended;
     all->at[all->count] = now;

@@ -104,7 +104,7 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
     if (path->basic && !path->unpacks) {
         return; /* its program would get the probes */
     }
-    if (about != NULL && !about->held) {
+    if (about != NULL && !is_direct(about)) {
         if (sizing->to == NULL && (sizing->to = malloc(sizeof *sizing->to)) == NULL) {
             return;
         }
@@ -140,8 +140,8 @@ void size_repeated(ph_core* core, const struct delivery* delivery, size_t size, 
     if (size > size_of(core, delivery->path)) {
         path_refit(core, delivery->path);
     }
-    if (delivery->state == REPEATING && delivery->count > 1 && delivery->path->heard_at != 0 &&
-        now < delivery->path->heard_at + kHeard) {
+    if (delivery->state == REPEATING && delivery->fragments.count > 1 &&
+        delivery->path->heard_at != 0 && now < delivery->path->heard_at + kHeard) {
         return; /* it waits for a grant */
     }
     if (++sizing->long_repeats >= REPEATS && now >= sizing->probe_at) {

@@ -20,21 +20,23 @@ void throttle_pause(ph_core* core, const struct frame* error, uint64_t now) {
 
 void throttle_retry(ph_core* core, struct delivery* delivery, uint64_t now) {
     struct path* const path = delivery->path;
-    delivery->limited = true;
+    delivery->copies.limited = true;
     path->paced_until =
         larger(path->paced_until, (double)(core->deliveries.paused_until + kThrottleYield));
-    if (delivery->count == 1 || (delivery->arrived[0] & 1) == 0 || !delivery->held ||
-        delivery->grounded) {
+    if (delivery->fragments.count == 1 || (delivery->fragments.arrived[0] & 1) == 0 ||
+        !is_direct(delivery) || delivery->fragments.mode == SEND_FIRST_ONLY) {
         delivery_resend(core, delivery, false);
         return;
     }
     /* A copy of the first frame could use up all the room that a low limit leaves. */
-    for (unsigned i = 0; delivery->in_flight != 0; ++i) {
-        if (delivery->fragments[i].path != NULL) {
-            fragment_lost(core, &delivery->fragments[i], now);
+    for (unsigned i = 0; delivery->fragments.in_flight != 0; ++i) {
+        if (delivery->fragments.each[i].path != NULL) {
+            fragment_lost(core, &delivery->fragments.each[i], now);
         }
     }
-    delivery->again &= list_is_empty(&delivery->lost);
+    if (!list_is_empty(&delivery->fragments.lost)) {
+        delivery->fragments.first = FIRST_NOT_DUE;
+    }
 }
 
 bool throttle_explains(const ph_core* core,
@@ -45,5 +47,5 @@ bool throttle_explains(const ph_core* core,
         return false;
     }
     return delivery->state == EARLY ||
-           (delivery->state != IN_HAND && (delivery->limited || is_undelivered(delivery)));
+           (delivery->state != IN_HAND && (delivery->copies.limited || is_undelivered(delivery)));
 }

@@ -22,20 +22,22 @@ static const uint64_t kTimeoutMax = 1000 * MS; /* unless the round trip is longe
 static const uint64_t kBackOffFirst = 10 * MS, kBackOffMax = 500 * MS;
 
 static void flight_remove(struct fragment* fragment) {
+    assert(is_listed(&fragment->link) && fragment->path->in_flight != 0);
+    assert(fragment->delivery->fragments.in_flight != 0);
     list_remove(&fragment->link);
     --fragment->path->in_flight;
-    --fragment->delivery->in_flight;
+    --fragment->delivery->fragments.in_flight;
     fragment->path = NULL;
 }
 
 static void flight_send(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now) {
     struct path* const path = delivery->path;
-    const bool repeated = index < delivery->sent;
-    if (delivery->fragments[index].path != NULL) {
-        flight_remove(&delivery->fragments[index]);
+    const bool repeated = index < delivery->fragments.sent;
+    if (delivery->fragments.each[index].path != NULL) {
+        flight_remove(&delivery->fragments.each[index]);
     }
     send_frame(core, delivery, index, now); /* it may divide the message */
-    struct fragment* const fragment = &delivery->fragments[index];
+    struct fragment* const fragment = &delivery->fragments.each[index];
     list_append(&path->flight, &fragment->link);
     fragment->path = path;
     fragment->delivery = delivery;
@@ -43,13 +45,13 @@ static void flight_send(ph_core* core, struct delivery* delivery, unsigned index
     fragment->at = path->sent_at = now;
     fragment->repeated = repeated;
     ++path->in_flight;
-    ++delivery->in_flight;
+    ++delivery->fragments.in_flight;
 }
 
 /* Basic clients ignore the flag REPEATED, and a redirect may reach any provider. */
 static bool may_repeat(const struct delivery* delivery) {
     return delivery->repeat != PH_NEVER || !may_have_arrived(delivery) ||
-           (delivery->held && delivery->path->incarnation != 0 && !delivery->follows);
+           (is_direct(delivery) && delivery->path->incarnation != 0 && !is_redirected(delivery));
 }
 
 /* --- the window --- */
@@ -75,7 +77,7 @@ static bool fills_buffers(const ph_core* core, const struct delivery* delivery, 
     const struct path* const path = delivery->path;
     const unsigned most = burst_of(core, path, now);
     return most != 0 && path->in_flight >= most && path->trip.least < kNear &&
-           delivery->payload_bytes > DATAGRAM_MIN;
+           delivery->fragments.payload_bytes > DATAGRAM_MIN;
 }
 
 /* Their buffer may be smaller, or others fill it too. The window alone would overflow it again
@@ -90,12 +92,12 @@ static void note_overflow(const ph_core* core, struct path* path, uint64_t numbe
 }
 
 void delivery_enqueue(ph_core* core, struct delivery* delivery, bool first) {
-    delivery->state = SENDING;
-    delivery->again_at = NEVER;
+    delivery_set_state(delivery, SENDING);
+    delivery->retry.at = NEVER;
     if (first) {
-        list_prepend(&delivery->path->ready, &delivery->ready);
-    } else if (!is_listed(&delivery->ready)) {
-        list_append(&delivery->path->ready, &delivery->ready);
+        list_prepend(&delivery->path->ready, &delivery->route.ready);
+    } else if (!is_listed(&delivery->route.ready)) {
+        list_append(&delivery->path->ready, &delivery->route.ready);
     }
     path_schedule(core, delivery->path);
 }
@@ -111,9 +113,9 @@ void transmit_first(ph_core* core, struct delivery* delivery, uint64_t now) {
     if (now > path->sent_at + kIdle) {
         window_restart(&path->window, WINDOW_FIRST);
     }
-    delivery->state = SENDING;
+    delivery_set_state(delivery, SENDING);
     flight_send(core, delivery, 0, now);
-    if (!delivery->whole) {
+    if (!is_wholly_sent(delivery)) {
         delivery_enqueue(core, delivery, false);
     } else if (path->timer.at > now + TIMEOUT_MIN) {
         timer_set(&core->deliveries.timers, &path->timer, now + backed_off(core, path));
@@ -122,20 +124,22 @@ void transmit_first(ph_core* core, struct delivery* delivery, uint64_t now) {
 
 /* -1: it has nothing to send now. */
 static int next_index(struct delivery* delivery) {
-    if (delivery->again || delivery->sent == 0) {
-        delivery->again = false;
+    if (delivery->fragments.first == FIRST_DUE || delivery->fragments.sent == 0) {
+        delivery->fragments.first = FIRST_NOT_DUE;
         if (may_repeat(delivery)) {
             return 0;
         }
     }
-    if (delivery->grounded) {
+    if (delivery->fragments.mode == SEND_FIRST_ONLY) {
         return -1;
     }
-    struct link* const lost = list_take(&delivery->lost);
+    struct link* const lost = list_take(&delivery->fragments.lost);
     if (lost != NULL) {
-        return (int)(OWNER(lost, struct fragment, link) - delivery->fragments);
+        return (int)(OWNER(lost, struct fragment, link) - delivery->fragments.each);
     }
-    return delivery->sent != 0 && delivery->sent < delivery->limit ? (int)delivery->sent : -1;
+    return delivery->fragments.sent != 0 && delivery->fragments.sent < delivery->fragments.limit
+               ? (int)delivery->fragments.sent
+               : -1;
 }
 
 /* The time between two frames (RFC 9002, 7.7). */
@@ -167,24 +171,26 @@ struct sequence* path_send_ready(ph_core* core, struct path* path, uint64_t now)
             path->window.limited = true;
             break;
         }
-        struct delivery* const delivery = OWNER(path->ready.next, struct delivery, ready);
+        struct delivery* const delivery = OWNER(path->ready.next, struct delivery, route.ready);
         if (fills_buffers(core, delivery, now)) {
             break;
         }
+        assert(delivery->path == path && delivery->state == SENDING);
         const int index = next_index(delivery);
         if (index < 0) {
-            list_remove(&delivery->ready);
+            list_remove(&delivery->route.ready);
             continue;
         }
-        const bool was_whole = delivery->whole;
+        const bool was_whole = is_wholly_sent(delivery);
         flight_send(core, delivery, (unsigned)index, now);
         path->paced_until += pause;
-        if (delivery->sent >= delivery->limit && list_is_empty(&delivery->lost)) {
-            list_remove(&delivery->ready);
+        if (delivery->fragments.sent >= delivery->fragments.limit &&
+            list_is_empty(&delivery->fragments.lost)) {
+            list_remove(&delivery->route.ready);
         } else if (index % TURN == TURN - 1) {
-            list_append(&path->ready, &delivery->ready);
+            list_append(&path->ready, &delivery->route.ready);
         }
-        if (delivery->whole && !was_whole && delivery->sequence != NULL) {
+        if (is_wholly_sent(delivery) && !was_whole && delivery->sequence != NULL) {
             return delivery->sequence;
         }
     }
@@ -209,11 +215,11 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
         return;
     }
     const struct delivery* const delivery = fragment->delivery;
-    const bool first = fragment == delivery->fragments;
+    const bool first = fragment == delivery->fragments.each;
     flight_remove(fragment);
     path->timeouts = 0;
     path_schedule(core, path);
-    if (fragment->repeated && (first ? news->attempt != delivery->attempt
+    if (fragment->repeated && (first ? news->attempt != delivery->copies.attempt
                                      : (double)(news->now - fragment->at) < path->trip.least)) {
         if (!first && path->reordering < REORDERING_MAX) { /* the first copy was only late */
             ++path->reordering;
@@ -223,7 +229,7 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
     window_arrived(&path->window, fragment->number, path->next_number, &path->trip);
     if (fragment->number > path->largest_arrived) {
         path->largest_arrived = fragment->number;
-        if (news->delay != NEVER && delivery->held && path == delivery->path) {
+        if (news->delay != NEVER && is_direct(delivery) && path == delivery->path) {
             path->largest_reported = fragment->number;
         }
     }
@@ -253,15 +259,18 @@ static bool take_received(ph_core* core,
                           struct news* news) {
     /* The receiver may have fragments from before the sender started again. They count once they
      * were sent again, or they would stay in flight for ever. */
-    const size_t end = earlier((delivery->sent + 7) / 8, has->received / 8 + latest(has->bytes, 1));
+    const size_t end =
+        earlier((delivery->fragments.sent + 7) / 8, has->received / 8 + latest(has->bytes, 1));
     bool any = false;
-    for (unsigned at = delivery->settled; at < end; ++at) {
-        const unsigned sent = (1U << earlier(8, delivery->sent - 8 * at)) - 1;
-        unsigned fresh = received_byte(has, at) & sent & ~(unsigned)delivery->arrived[at];
-        delivery->arrived[at] |= (uint8_t)fresh;
-        delivery->settled += at == delivery->settled && delivery->arrived[at] == 0xff ? 1 : 0;
+    for (unsigned at = delivery->fragments.settled; at < end; ++at) {
+        const unsigned sent = (1U << earlier(8, delivery->fragments.sent - 8 * at)) - 1;
+        unsigned fresh = received_byte(has, at) & sent & ~(unsigned)delivery->fragments.arrived[at];
+        delivery->fragments.arrived[at] |= (uint8_t)fresh;
+        delivery->fragments.settled +=
+            at == delivery->fragments.settled && delivery->fragments.arrived[at] == 0xff ? 1 : 0;
         for (; fresh != 0; fresh &= fresh - 1) {
-            take_arrived(core, &delivery->fragments[8 * at + (unsigned)__builtin_ctz(fresh)], news);
+            take_arrived(
+                core, &delivery->fragments.each[8 * at + (unsigned)__builtin_ctz(fresh)], news);
             any = true;
         }
     }
@@ -277,13 +286,14 @@ bool fragments_arrived(ph_core* core,
     struct news news = {.attempt = attempt, .delay = delay, .now = now};
     bool any = false;
     if (has == NULL || is_received(has, 0)) {
-        take_arrived(core, delivery->fragments, &news);
+        take_arrived(core, delivery->fragments.each, &news);
     }
-    if (has != NULL && delivery->count > 1) {
+    if (has != NULL && delivery->fragments.count > 1) {
         any = take_received(core, delivery, has, &news);
     }
-    for (unsigned i = delivery->sent; has == NULL && delivery->in_flight != 0 && i-- != 0;) {
-        take_arrived(core, &delivery->fragments[i], &news);
+    for (unsigned i = delivery->fragments.sent;
+         has == NULL && delivery->fragments.in_flight != 0 && i-- != 0;) {
+        take_arrived(core, &delivery->fragments.each[i], &news);
     }
     if (news.path != NULL && !news.ambiguous) {
         trip_sample(&news.path->trip, (double)(now - news.at), delay != NEVER ? (double)delay : 0);
@@ -292,14 +302,14 @@ bool fragments_arrived(ph_core* core,
 }
 
 void flight_discard(ph_core* core, struct delivery* delivery) {
-    for (unsigned i = 0; delivery->in_flight != 0; ++i) {
-        if (delivery->fragments[i].path != NULL) {
-            path_schedule(core, delivery->fragments[i].path);
-            flight_remove(&delivery->fragments[i]);
+    for (unsigned i = 0; delivery->fragments.in_flight != 0; ++i) {
+        if (delivery->fragments.each[i].path != NULL) {
+            path_schedule(core, delivery->fragments.each[i].path);
+            flight_remove(&delivery->fragments.each[i]);
         }
     }
-    delivery->grounded = true;
-    list_remove(&delivery->ready);
+    delivery->fragments.mode = SEND_FIRST_ONLY;
+    list_remove(&delivery->route.ready);
 }
 
 /* --- loss --- */
@@ -316,27 +326,30 @@ void fragment_lost(ph_core* core, struct fragment* fragment, uint64_t now) {
     flight_remove(fragment);
     note_overflow(core, path, fragment->number, now);
     window_lost(&path->window, fragment->number, path->next_number, &path->trip);
-    if (fragment == delivery->fragments) {
-        delivery->again = true;
+    if (fragment == delivery->fragments.each) {
+        delivery->fragments.first = FIRST_DUE;
     } else {
-        list_append(&delivery->lost, &fragment->link);
+        list_append(&delivery->fragments.lost, &fragment->link);
     }
     path_schedule(core, path);
     delivery_enqueue(core, delivery, true);
 }
 
 void fill_gap(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now) {
-    struct fragment* const fragment = &delivery->fragments[index];
-    if (delivery->grounded || fragment->path != NULL) {
+    struct fragment* const fragment = &delivery->fragments.each[index];
+    if (delivery->fragments.mode == SEND_FIRST_ONLY || fragment->path != NULL) {
         return;
     }
-    delivery->again &= index != 0;
+    if (index == 0) {
+        delivery->fragments.first = FIRST_NOT_DUE;
+    }
     if (index != 0 || may_repeat(delivery)) {
         flight_send(core, delivery, index, now);
     }
 }
 
 static struct fragment* oldest(const struct path* path) {
+    assert((path->in_flight == 0) == list_is_empty(&path->flight));
     return path->in_flight != 0 ? OWNER(path->flight.next, struct fragment, link) : NULL;
 }
 
@@ -374,9 +387,10 @@ static void divide_oversized(ph_core* core, struct path* path, uint64_t now) {
     path->sizing.has_oversized = false;
     for (struct link* at = path->deliveries.next; at != &path->deliveries && path->retried == NULL;
          at = at->next) {
-        struct delivery* const delivery = OWNER(at, struct delivery, in_path);
+        struct delivery* const delivery = OWNER(at, struct delivery, route.in_path);
         if ((delivery->state == SENDING || delivery->state == REPEATING) &&
-            delivery->search == NULL && may_repeat(delivery) && !frames_fit(core, delivery)) {
+            delivery->search.running == NULL && may_repeat(delivery) &&
+            !frames_fit(core, delivery)) {
             delivery_resend(core, delivery, false);
             delivery_divide(core, delivery, now);
         }
@@ -414,25 +428,29 @@ void path_check_timeout(ph_core* core, struct path* path, uint64_t now) {
 
 static void wait_again(
     ph_core* core, struct delivery* delivery, uint64_t first, uint64_t longest, uint64_t now) {
-    delivery->wait = earlier(latest(first, 2 * delivery->wait), latest(longest, 2 * first));
-    delivery->again_at = now + jitter(core, delivery->wait);
-    timer_set(&core->deliveries.timers, &delivery->timer, delivery->again_at);
+    delivery->retry.wait =
+        earlier(latest(first, 2 * delivery->retry.wait), latest(longest, 2 * first));
+    delivery->retry.at = now + jitter(core, delivery->retry.wait);
+    timer_set(&core->deliveries.timers, &delivery->timer, delivery->retry.at);
 }
 
 void delivery_back_off(ph_core* core,
                        struct delivery* delivery,
-                       enum progress state,
+                       enum delivery_state state,
                        uint64_t now) {
     flight_discard(core, delivery);
-    delivery->state = state;
+    delivery_set_state(delivery, state);
     wait_again(core, delivery, kBackOffFirst, kBackOffMax, now);
 }
 
-void delivery_repeat(
-    ph_core* core, struct delivery* delivery, enum progress state, bool at_once, uint64_t now) {
+void delivery_repeat(ph_core* core,
+                     struct delivery* delivery,
+                     enum delivery_state state,
+                     bool at_once,
+                     uint64_t now) {
     const struct path* const path = delivery->path;
     flight_discard(core, delivery);
-    delivery->state = state;
+    delivery_set_state(delivery, state);
     if (at_once && may_repeat(delivery) && !core->out.blocked) {
         send_frame(core, delivery, 0, now);
     }
@@ -443,6 +461,6 @@ void delivery_repeat(
 
 void delivery_resend(ph_core* core, struct delivery* delivery, bool first) {
     flight_discard(core, delivery);
-    delivery->again = true;
+    delivery->fragments.first = FIRST_DUE;
     delivery_enqueue(core, delivery, first);
 }

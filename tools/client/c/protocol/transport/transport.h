@@ -135,10 +135,16 @@ void fragment_lost(ph_core* core, struct fragment* fragment, uint64_t now);
  * gap, so those fragments fill the window until this one arrives. */
 void fill_gap(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now);
 /* It was refused, and is sent again after a while. */
-void delivery_back_off(ph_core* core, struct delivery* delivery, enum progress state, uint64_t now);
+void delivery_back_off(ph_core* core,
+                       struct delivery* delivery,
+                       enum delivery_state state,
+                       uint64_t now);
 /* Repeats the first frame until a report comes. */
-void delivery_repeat(
-    ph_core* core, struct delivery* delivery, enum progress state, bool at_once, uint64_t now);
+void delivery_repeat(ph_core* core,
+                     struct delivery* delivery,
+                     enum delivery_state state,
+                     bool at_once,
+                     uint64_t now);
 /* Sends the first frame again, within the window. */
 void delivery_resend(ph_core* core, struct delivery* delivery, bool first);
 /* The three steps of serving a path. The first finds losses. False: the agent pauses. */
