@@ -196,6 +196,10 @@ bool ph_core_input_late(
         return false;
     }
     if (frame.type != TYPE_MESSAGE) {
+        const ph_id router = router_id();
+        if (!same_id(&frame.from, &router)) {
+            return false;
+        }
         if ((frame.type == TYPE_QUERY_REPLY || frame.type == TYPE_ERROR) &&
             query_answer(core, &frame, now)) {
             return true;

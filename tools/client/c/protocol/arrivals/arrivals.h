@@ -34,6 +34,8 @@ void orders_drop_silent(ph_core* core, uint64_t silence, uint64_t now);
 void orders_close(ph_core* core);
 
 /* --- inbox.c --- */
+/* Whether its sender can, and should, go to another provider of the capability. */
+bool is_for_withdrawn_offer(ph_core* core, const struct frame* frame);
 /* An error code if the message cannot be taken now. Else it sets the arrival's name. */
 ph_error inbox_refusal(ph_core* core, struct arrival* arrival);
 /* Copies the data out of the datagram, unless that is done. False: no memory. */

@@ -44,6 +44,15 @@ static struct delivery* stream_for(ph_core* core, const struct arrival* part) {
     return request;
 }
 
+bool is_for_withdrawn_offer(ph_core* core, const struct frame* frame) {
+    if (core->offers.withdrawn.count == 0 || same_id(&frame->to, &core->id) ||
+        (frame->flags & (EXTENDED | ACKNOWLEDGE)) != (EXTENDED | ACKNOWLEDGE)) {
+        return false;
+    }
+    const char* const name = offers_name_of(core, frame);
+    return name != NULL && offers_withdrawn(&core->offers, name);
+}
+
 ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
     struct frame* const frame = &arrival->frame;
     if (is_answer(frame->performative)) {
@@ -53,9 +62,7 @@ ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
         const struct delivery* const request = stream_for(core, arrival);
         return request != NULL ? stream_refusal(request->stream, frame) : SUPERSEDED;
     }
-    if (core->closing || (arrival->message == NULL &&
-                          (frame->flags & (EXTENDED | ACKNOWLEDGE)) == (EXTENDED | ACKNOWLEDGE) &&
-                          offers_withdrawn(&core->offers, &frame->to))) {
+    if (core->closing || (arrival->message == NULL && is_for_withdrawn_offer(core, frame))) {
         return DRAINING;
     }
     if (frame->addressing == TO_PROVIDER && arrival->order == NULL && core->offers.draining) {

@@ -326,8 +326,19 @@ void transfer_fragment(ph_core* core, struct arrival* arrival, uint64_t now) {
     }
 }
 
+/* When a basic sender is asked again. Its fragments queue behind those of the other senders. */
+static uint64_t ask_at(const struct transfer* transfer, size_t senders) {
+    return latest(transfer->asked_at, transfer->progress_at) +
+           earlier(transfer->wait * senders, kAskMax);
+}
+
 uint64_t transfers_due(ph_core* core, uint64_t now) {
     const struct link* const all = &core->arrivals.transfers_by_age;
+    size_t senders = 0;
+    for (const struct link* at = all->next; at != all; at = at->next) {
+        senders += now < OWNER(at, struct transfer, by_age)->progress_at + STALLED_MS * MS ? 1 : 0;
+    }
+    senders = latest(senders, 1);
     uint64_t first = NEVER;
     for (struct link *at = all->next, *next; at != all; at = next) {
         struct transfer* const transfer = OWNER(at, struct transfer, by_age);
@@ -338,13 +349,12 @@ uint64_t transfers_due(ph_core* core, uint64_t now) {
         }
         first = earlier(first, transfer->progress_at + GIVE_UP_MS * MS);
         if ((transfer->first.frame.flags & EXTENDED) == 0) {
-            if (now >= latest(transfer->asked_at, transfer->progress_at) + transfer->wait) {
+            if (now >= ask_at(transfer, senders)) {
                 transfer->wait = earlier(2 * transfer->wait, kAskMax);
                 transfer->asked_at = now;
                 ask(core, transfer, transfer->received, transfer->granted, now);
             }
-            first =
-                earlier(first, latest(transfer->asked_at, transfer->progress_at) + transfer->wait);
+            first = earlier(first, ask_at(transfer, senders));
         }
     }
     return first;

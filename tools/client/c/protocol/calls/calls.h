@@ -11,6 +11,10 @@ void query_forget(ph_core* core, uint64_t ticket);
 /* With the time NEVER it ends all, since the agent is closed. */
 uint64_t queries_due(ph_core* core, uint64_t now);
 
+/* --- offers.c --- */
+/* As ph_core_withdraw(), but it holds at once, and also if the router refuses the register. */
+ph_error core_withdraw_for_good(ph_core* core, const char* capability, uint64_t now);
+
 /* --- datagrams.c --- */
 /* False: the frame is no datagram, or the program takes none. */
 bool datagrams_frame(ph_core* core, const struct frame* frame);

@@ -2,6 +2,7 @@
 /* The program changes its offers, drains, or sets its load. */
 #include <stdlib.h>
 
+#include "protocol/calls/calls.h"
 #include "protocol/registration/registration.h"
 
 /* Keeps a copy of the offers, in case the router refuses the change. */
@@ -39,20 +40,31 @@ ph_error ph_core_offer(ph_core* core, const char* capability, uint64_t now) {
     return offers_put(&core->offers, &offer) ? register_change(core, now) : PH_NO_MEMORY;
 }
 
-ph_error ph_core_withdraw(ph_core* core, const char* capability, uint64_t now) {
-    struct offer_list* const list = &core->offers.wanted;
+static ph_error withdraw(ph_core* core, const char* capability, bool for_good, uint64_t now) {
+    struct offers* const offers = &core->offers;
     struct offer offer;
     const ph_error error = offer_from_text(&offer, capability) ? prepare_change(core) : PH_INVALID;
     if (error != PH_OK) {
         return error;
     }
-    struct offer* const found = offers_find(list, offer.name);
-    if (found == NULL) {
+    if (offers_find(&offers->wanted, offer.name) == NULL) {
         return PH_UNKNOWN_CAPABILITY;
     }
-    --list->count;
-    memmove(found, found + 1, (size_t)(list->each + list->count - found) * sizeof *found);
+    if (!offers_withdraw(offers, &offer)) {
+        return PH_NO_MEMORY;
+    }
+    if (for_good) {
+        offers_remove(&offers->accepted, offer.name);
+    }
     return register_change(core, now);
+}
+
+ph_error ph_core_withdraw(ph_core* core, const char* capability, uint64_t now) {
+    return withdraw(core, capability, false, now);
+}
+
+ph_error core_withdraw_for_good(ph_core* core, const char* capability, uint64_t now) {
+    return withdraw(core, capability, true, now);
 }
 
 ph_error ph_core_drain(ph_core* core, uint64_t now) {

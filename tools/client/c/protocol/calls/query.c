@@ -10,6 +10,9 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
+/* For a router that knows no provider to ask the other routers. */
+static const uint64_t kDiscover = 100 * MS;
+
 /* For a query of the program. Returns its ticket. */
 static uint64_t begin_query(ph_core* core, struct query* query, uint64_t now) {
     if (query == NULL) {
@@ -88,9 +91,22 @@ static void end(ph_core* core, struct query** at, ph_error error) {
     end_with(core, at, error, query->providers, query->count * sizeof *query->providers);
 }
 
+/* The cursor counts providers. So one that registers between two pages moves the last ones of a
+ * page to the next. */
+static bool is_repeated(const struct query* query, size_t before_page, const uint8_t* id) {
+    enum { LOOK_BACK = 256 };
+
+    for (size_t i = before_page - earlier(before_page, LOOK_BACK); i < before_page; ++i) {
+        if (memcmp(&query->providers[i].id, id, sizeof(ph_id)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Adds the providers of a reply. */
 static ph_error take_page(struct query* query, const struct frame* frame) {
-    const size_t most = query->count + frame->bytes / PROVIDER_BYTES + 1;
+    const size_t before = query->count, most = before + frame->bytes / PROVIDER_BYTES + 1;
     if (query->count >= PROVIDERS_MAX) {
         return PH_TOO_LARGE;
     }
@@ -104,7 +120,7 @@ static ph_error take_page(struct query* query, const struct frame* frame) {
     for (const uint8_t* at = frame->data;
          (at = tlv_find(at, (size_t)(end - at), TLV_PROVIDER, &bytes)) != NULL;
          at += bytes) {
-        if (bytes >= PROVIDER_BYTES) {
+        if (bytes >= PROVIDER_BYTES && !is_repeated(query, before, at)) {
             ph_provider* const provider = &grown[query->count++];
             *provider = (ph_provider){
                 .priority = read16(at + 16), .weight = read16(at + 18), .load = read16(at + 20)};
@@ -130,6 +146,11 @@ bool query_answer(ph_core* core, const struct frame* frame, uint64_t now) {
     if (frame->type == TYPE_ERROR && frame->performative == PH_TOO_LARGE && !query->small) {
         query->small = true;
         query_send(core, query, QUERY_WAIT_FIRST, now);
+    } else if (frame->type == TYPE_ERROR && frame->performative == PH_UNKNOWN_CAPABILITY &&
+               !query->asked_again && !query->feeds && now + 2 * kDiscover <= query->deadline) {
+        query->asked_again = true;
+        query->wait = 1; /* not 0, since it has been sent */
+        query->again_at = now + kDiscover;
     } else if (frame->type == TYPE_ERROR && !is_transient(frame->performative)) {
         const bool nobody = frame->performative == PH_UNKNOWN_CAPABILITY;
         end(core, at, nobody ? PH_OK : (ph_error)frame->performative);

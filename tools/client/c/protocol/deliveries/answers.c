@@ -19,8 +19,8 @@ ph_error answer_start(ph_core* core,
     answer->flags |= last ? 0 : PART;
     answer->job = job_hold(job);
     answer->sequence = job != NULL ? job->sequence : NULL;
-    answer->deadline = job != NULL ? job->deadline : NEVER;
-    if (answer->deadline == NEVER) {
+    answer->deadline = job != NULL ? job->deadline : answer->deadline;
+    if (answer->deadline == NEVER || answer->deadline == 0) {
         answer->patience = PATIENCE_MS * MS;
         answer->deadline = now + answer->patience;
     }

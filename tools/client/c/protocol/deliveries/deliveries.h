@@ -87,7 +87,8 @@ void batches_send_to(ph_core* core, const ph_id* capability, uint64_t now);
 uint64_t batches_due(ph_core* core, uint64_t until, uint64_t now);
 
 /* --- answers.c --- */
-/* Takes over the answer. If that is NULL, there was no memory for it. `job` may be NULL. */
+/* Takes over the answer. If that is NULL, there was no memory for it. Without a `job`, the answer
+ * keeps its own deadline, if it has one. */
 ph_error answer_start(ph_core* core,
                       const ph_message* request,
                       struct job* job,

@@ -77,6 +77,7 @@ static void tell_blocked(ph_core* core, const struct delivery* answer, uint64_t 
     struct delivery* const failure = delivery_new(AN_ANSWER, &to, text, strlen(text), NULL);
     if (failure != NULL) {
         failure->performative = FAILURE;
+        failure->deadline = job->deadline;
         /* So that late errors for the answer match no open attempt. */
         failure->copies.attempt = answer->role == AN_ANSWER ? answer->copies.attempt : 0;
     }

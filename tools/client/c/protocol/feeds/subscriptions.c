@@ -19,14 +19,7 @@ static const uint64_t kPeriod = 100 * MS;
 static const uint64_t kLookForRoom = 5 * MS;
 
 static bool is_offered(const ph_core* core, const char* name) {
-    const struct offer_list* const offers = &core->offers.wanted;
-    for (size_t i = 0; i < offers->count && !core->closing && !core->offers.draining; ++i) {
-        const struct offer* const offer = &offers->each[i];
-        if (offer->pattern ? pattern_matches(offer->name, name) : strcmp(offer->name, name) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return !core->closing && !core->offers.draining && offers_cover(&core->offers.wanted, name);
 }
 
 /* --- reports --- */

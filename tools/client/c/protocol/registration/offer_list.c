@@ -9,6 +9,8 @@ enum { TLV_LOAD = 35, TLV_OFFER, TLV_PATTERN, GLOB = 0 };
 
 enum { ASKED_NAMES = 1024 }; /* a name that has lost its place is asked for again */
 
+enum { WITHDRAWN_MAX = 256 };
+
 struct asked_name {
     ph_id id;
     char name[NAME_MAX_BYTES + 1];
@@ -23,14 +25,17 @@ struct offer* offers_find(const struct offer_list* list, const char* name) {
     return NULL;
 }
 
-bool offers_put(struct offers* offers, const struct offer* offer) {
-    struct offer_list* const list = &offers->wanted;
-    if (offer->pattern && offers->asked == NULL) {
-        offers->asked = calloc(ASKED_NAMES, sizeof *offers->asked);
-        if (offers->asked == NULL) {
-            return false;
+bool offers_cover(const struct offer_list* list, const char* name) {
+    for (size_t i = 0; i < list->count; ++i) {
+        const struct offer* const offer = &list->each[i];
+        if (offer->pattern ? pattern_matches(offer->name, name) : strcmp(offer->name, name) == 0) {
+            return true;
         }
     }
+    return false;
+}
+
+static bool put_in(struct offer_list* list, const struct offer* offer) {
     struct offer* place = offers_find(list, offer->name);
     if (place == NULL) {
         struct offer* const grown = realloc(list->each, (list->count + 1) * sizeof *grown);
@@ -41,6 +46,35 @@ bool offers_put(struct offers* offers, const struct offer* offer) {
         place = &grown[list->count++];
     }
     *place = *offer;
+    return true;
+}
+
+bool offers_put(struct offers* offers, const struct offer* offer) {
+    if (offer->pattern && offers->asked == NULL) {
+        offers->asked = calloc(ASKED_NAMES, sizeof *offers->asked);
+        if (offers->asked == NULL) {
+            return false;
+        }
+    }
+    return put_in(&offers->wanted, offer);
+}
+
+void offers_remove(struct offer_list* list, const char* name) {
+    struct offer* const found = offers_find(list, name);
+    if (found != NULL) {
+        --list->count;
+        memmove(found, found + 1, (size_t)(list->each + list->count - found) * sizeof *found);
+    }
+}
+
+bool offers_withdraw(struct offers* offers, const struct offer* offer) {
+    if (offers->withdrawn.count == WITHDRAWN_MAX) {
+        offers_remove(&offers->withdrawn, offers->withdrawn.each->name);
+    }
+    if (!put_in(&offers->withdrawn, offer)) {
+        return false;
+    }
+    offers_remove(&offers->wanted, offer->name);
     return true;
 }
 
@@ -62,6 +96,7 @@ bool offers_open(struct offers* offers, const char* const* capabilities) {
 void offers_close(struct offers* offers) {
     free(offers->wanted.each);
     free(offers->accepted.each);
+    free(offers->withdrawn.each);
     free(offers->asked);
     request_count_release(offers->requests);
 }
@@ -155,9 +190,9 @@ static const char* offered_name(const struct offer_list* list, const ph_id* id) 
     return NULL;
 }
 
-bool offers_withdrawn(const struct offers* offers, const ph_id* id) {
-    return !offers->changing && offered_name(&offers->accepted, id) != NULL &&
-           offered_name(&offers->wanted, id) == NULL && offers->asked == NULL;
+bool offers_withdrawn(const struct offers* offers, const char* name) {
+    return offers_cover(&offers->withdrawn, name) && !offers_cover(&offers->wanted, name) &&
+           !(offers->changing && offers_cover(&offers->accepted, name));
 }
 
 /* The name that a frame to the agent's id has, if the agent offers it. */
@@ -172,14 +207,7 @@ static const char* name_said(struct offers* offers, const struct frame* frame) {
         return NULL;
     }
     *(char*)mempcpy(offers->said, said, length) = 0;
-    for (size_t i = 0; i < offers->wanted.count; ++i) {
-        const struct offer* const offer = &offers->wanted.each[i];
-        if (offer->pattern ? pattern_matches(offer->name, offers->said)
-                           : strcmp(offer->name, offers->said) == 0) {
-            return offers->said;
-        }
-    }
-    return NULL;
+    return offers_cover(&offers->wanted, offers->said) ? offers->said : NULL;
 }
 
 ph_id offers_id_of(const ph_core* core, const char* name) {
@@ -194,7 +222,7 @@ const char* offers_name_of(ph_core* core, const struct frame* frame) {
     }
     const char* name = offered_name(&offers->wanted, &frame->to);
     if (name == NULL) { /* it may just have been withdrawn */
-        name = offered_name(&offers->accepted, &frame->to);
+        name = offered_name(&offers->withdrawn, &frame->to);
     }
     if (name != NULL || offers->asked == NULL) {
         return name != NULL ? name : "";

@@ -25,6 +25,7 @@ struct query {
     uint64_t since;       /* providers whose router was out of use before are left out */
     struct link searches; /* that wait for it, if it has no ticket */
     bool unsettled;       /* the list may be incomplete */
+    bool asked_again;     /* after the router had no provider */
     bool small;           /* its pages */
 };
 

@@ -18,6 +18,12 @@ enum { LOAD_MAX = 1000 };
 bool offers_open(struct offers* offers, const char* const* capabilities);
 void offers_close(struct offers* offers);
 struct offer* offers_find(const struct offer_list* list, const char* name);
+/* Whether one of them is the name, or a pattern that matches it. */
+bool offers_cover(const struct offer_list* list, const char* name);
+/* Does nothing if the list has no offer with this name. */
+void offers_remove(struct offer_list* list, const char* name);
+/* Moves a wanted offer to the withdrawn ones. False: no memory. */
+bool offers_withdraw(struct offers* offers, const struct offer* offer);
 /* Adds the offer, or replaces the one with its name. False: no memory. */
 bool offers_put(struct offers* offers, const struct offer* offer);
 size_t offer_tlv_bytes(const struct offer* offer);
@@ -33,8 +39,8 @@ void offers_settled(ph_core* core, ph_error error);
 /* The name of the capability that a frame is for; empty if there is none. NULL: only a pattern can
  * cover it, and the sender must say the name; or it names one that the agent does not offer. */
 const char* offers_name_of(ph_core* core, const struct frame* frame);
-/* Whether the router has acknowledged that this capability was withdrawn by the last change. */
-bool offers_withdrawn(const struct offers* offers, const ph_id* id);
+/* Whether the router has acknowledged that the capability with this name is withdrawn. */
+bool offers_withdrawn(const struct offers* offers, const char* name);
 ph_id offers_id_of(const ph_core* core, const char* name);
 
 /* --- registration.c --- */

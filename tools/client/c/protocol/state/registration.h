@@ -94,8 +94,9 @@ struct offer_list {
 
 struct offers {
     struct offer_list wanted;
-    struct offer_list accepted; /* before the changes, while `changing` */
-    bool changing;              /* the router has not answered a change yet */
+    struct offer_list accepted;  /* before the changes, while `changing` */
+    struct offer_list withdrawn; /* the last ones; messages for them may still come */
+    bool changing;               /* the router has not answered a change yet */
     bool draining;
     struct asked_name* asked; /* names that came with messages; NULL until there is a pattern */
     char said[NAME_MAX_BYTES + 1]; /* by the last frame to the agent's id */

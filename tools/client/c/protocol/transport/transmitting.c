@@ -295,6 +295,10 @@ bool fragments_arrived(ph_core* core,
          has == NULL && delivery->fragments.in_flight != 0 && i-- != 0;) {
         take_arrived(core, &delivery->fragments.each[i], &news);
     }
+    /* If the report was lost, a late answer tells the time of the handler or of repetitions. */
+    if (news.path != NULL && has == NULL && delay == NEVER && news.path->trip.smoothed > 0) {
+        news.ambiguous |= now - news.at > path_timeout(core, news.path);
+    }
     if (news.path != NULL && !news.ambiguous) {
         trip_sample(&news.path->trip, (double)(now - news.at), delay != NEVER ? (double)delay : 0);
     }
