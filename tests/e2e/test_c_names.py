@@ -74,6 +74,20 @@ def test_the_name_of_a_lost_router_is_looked_up_again(program, bench):
 
 
 @pytest.mark.timed
+def test_a_name_keeps_its_address_while_the_name_server_fails(program, bench):
+    with start(program, bench, "box.test") as scenario:
+        scenario.expect("box.test")
+        scenario.go_on("127.0.0.1")
+        bench.register()
+        scenario.expect("box.test")  # the heartbeats have had no answer
+        scenario.go_on()
+        scenario.expect("box.test")  # so the failure has been taken
+        bench.quiet = True
+        bench.acknowledge(register_at(bench, 0))
+        end(bench, scenario)
+
+
+@pytest.mark.timed
 def test_a_lookup_without_an_answer_stops_neither_start_nor_heartbeats_nor_end(program, bench):
     with start(program, bench, "slow.test,127.0.0.2") as scenario:
         scenario.expect("slow.test")

@@ -1,33 +1,25 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""When the cores of both clients ask a crowded or full router, in virtual time."""
+"""When a core asks a crowded or full router, in virtual time."""
 import collections
-import sys
 
 import pytest
 
-from lab.hosts import CLIENT
-
-sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance")]
-from clients.c_core import core_of  # noqa: E402
-from clients.calls import Call  # noqa: E402
-from clients.processes import World  # noqa: E402
-from clients.python_core import PythonCore  # noqa: E402
-from clients.routers import DEREGISTER, HEARTBEAT, HELLO, REGISTER  # noqa: E402
+from clients.calls import Call
+from clients.processes import World
+from clients.routers import DEREGISTER, HEARTBEAT, HELLO, REGISTER
 
 TLV_LOAD, TLV_SESSION = 35, 41
 
 
 class Site(World):
-    """Routers with the default lease, and agents of one language."""
+    """Routers with the default lease, and their agents."""
 
     def __init__(self, core, routers, told, lease):
         super().__init__(1, {"": core}, routers=routers)
         self.cluster.lease, self.cluster.idle_seconds, self.cluster.greets = lease, told, True
 
     def add(self, *offers):
-        process = self.start("", offers)
-        process.core.take_key()
-        return process
+        return self.start("", offers)
 
     def requests(self, seconds, kind=None, process=None):
         """Those of the next seconds."""
@@ -51,10 +43,8 @@ class Site(World):
         return session and session.router
 
 
-@pytest.fixture(name="sites", params=["python", "c"])
-def maker_of_sites(build, request):
-    core = PythonCore if request.param == "python" else \
-        core_of(build / "tests/sim/libclient-simulation.so")
+@pytest.fixture(name="sites")
+def maker_of_sites(core):
     made = []
 
     def make(routers=1, told=0, lease=30):
@@ -139,13 +129,10 @@ def test_a_provider_beats_every_second_while_it_handles_a_request(sites):
 
 def test_a_change_of_the_load_reaches_the_router_within_a_second(sites):
     site = sites(1, 10)
-    caller = site.add()
     provider = idle_agent(site, "job")
     for load in (7, 0):
         site.clock.run(6.5)
         provider.later(0, provider.core.set_load, load)
-        if load and isinstance(provider.core, PythonCore):
-            caller.call(Call("job", is_request=False, once=True))
         assert load in [int.from_bytes(each.tlvs[TLV_LOAD][:2], "big")
                         for each in site.requests(1.001, HEARTBEAT, provider)]
 

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Streams of small messages to a capability: both cores against each other, in virtual time."""
+"""Streams of small messages to a capability: cores against each other, in virtual time."""
 import collections
 
 import pytest
 
-from test_client_simulation import (  # noqa: F401  (fixtures)
-    HISTORIES, History, cores_by_language, maker_of_scenes, seeds_in_two_parts)
+from clients.history import History
+from clients.mixes import HISTORIES, seeds_in_parts
+from test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
 
 PACKED = 32
 
@@ -91,7 +92,7 @@ def test_a_refused_pack_goes_again_message_by_message(scenes, fault, conversatio
     passing = [call for call in scene.calls if call.data != scene.cluster.forbidden]
     received = scene.providers[0].received
     assert (received if conversation else sorted(received, key=lambda call: call.number)) == passing
-    if scene.languages[0] == "python":
+    if scene.caller.core.tells_each_outcome:
         assert [call for call in scene.calls if call.outcome == "ok"] == passing
 
 
@@ -162,7 +163,7 @@ def test_a_stream_to_a_mistyped_name_fails_soon(scenes):
     assert not any(call.outcome == "ok" for call in calls) and not scene.caller.core.leftovers()
 
 
-@seeds_in_two_parts(HISTORIES // 6)
+@seeds_in_parts(HISTORIES // 6)
 def test_histories_with_streams_keep_the_contract(cores, seeds):
     for seed in seeds:
         try:

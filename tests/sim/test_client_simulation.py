@@ -1,58 +1,36 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The cores of both clients against each other, in virtual time. POSTHASTE_HISTORIES=1000 runs more
-histories, and POSTHASTE_FIRST_SEED others."""
+"""Cores against each other, in virtual time. POSTHASTE_HISTORIES=1000 runs more histories, and
+POSTHASTE_FIRST_SEED others."""
 import itertools
 import math
-import os
-import sys
 
 import pytest
 
-from lab.hosts import CLIENT
+from clients.calls import INBOX_BYTES, Call, data_of
+from clients.damage import run_damaged
+from clients.history import History
+from clients.mixes import ALONE_AND_MIXED, HISTORIES, PAIRS, cores_for, seeds_in_parts
+from clients.processes import World
 
-sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance")]
-from clients.c_core import core_of  # noqa: E402
-from clients.calls import INBOX_BYTES, Call, data_of  # noqa: E402
-from clients.damage import run_damaged  # noqa: E402
-from clients.history import History  # noqa: E402
-from clients.processes import World  # noqa: E402
-from clients.python_core import PythonCore  # noqa: E402
-
-HISTORIES = int(os.environ.get("POSTHASTE_HISTORIES", "60"))
-FIRST_SEED = int(os.environ.get("POSTHASTE_FIRST_SEED", "0"))
-LANGUAGES = ("python", "c")
 MIB = 2**20
 
 
-def seeds_in_two_parts(count):
-    """Gives a test the argument `seeds`. The first third of them is quick, and the rest slow."""
-    seeds = range(FIRST_SEED, FIRST_SEED + count)
-    return pytest.mark.parametrize("seeds", [
-        pytest.param(seeds[:count // 3], id="first"),
-        pytest.param(seeds[count // 3:], id="others", marks=pytest.mark.slow)])
-
-
-@pytest.fixture(name="cores", scope="module")
-def cores_by_language(build):
-    return {"python": PythonCore, "c": core_of(build / "tests/sim/libclient-simulation.so")}
-
-
 class Scene(World):
-    """A caller, and providers of the other language or the same."""
+    """A caller, and providers of the same kind or the other."""
 
-    def __init__(self, cores, languages):
+    def __init__(self, cores, kinds):
         super().__init__(1, cores)
-        self.languages = languages
+        self.kinds = kinds
 
     def begin(self, providers=1, **link):
         """`link`: the caller's."""
-        self.caller = self.start(self.languages[0], **link)
+        self.caller = self.start(self.kinds[0], **link)
         self.providers = [self.join() for _ in range(providers)]
         self.clock.run(8)
         return self
 
     def join(self, like=None):
-        return self.start(self.languages[1], ["job"], like)
+        return self.start(self.kinds[1], ["job"], like)
 
     def ask(self, to="job", *arguments, **options):
         return self.caller.call(Call(to, *arguments, **options))
@@ -69,9 +47,9 @@ class Scene(World):
         return call.begun[0][1]
 
 
-@pytest.fixture(name="scenes", params=itertools.product(LANGUAGES, repeat=2), ids="-".join)
-def maker_of_scenes(cores, request):
-    made = []
+@pytest.fixture(name="scenes", params=PAIRS)
+def maker_of_scenes(request):
+    made, cores = [], cores_for(request.param, request)
 
     def make(*arguments, **link):
         made.append(Scene(cores, request.param).begin(*arguments, **link))
@@ -81,11 +59,10 @@ def maker_of_scenes(cores, request):
         scene.close()
 
 
-@pytest.mark.parametrize("share", [0, pytest.param(1, marks=pytest.mark.slow),
-                                   pytest.param(2, marks=pytest.mark.slow)])
-def test_seeded_histories_keep_the_contract(cores, share):
+@seeds_in_parts(HISTORIES)
+def test_seeded_histories_keep_the_contract(cores, seeds):
     outcomes = set()
-    for seed in range(FIRST_SEED + share, FIRST_SEED + HISTORIES, 3):
+    for seed in seeds:
         try:
             outcomes.update(call.outcome for call in History(seed, cores).run().world.calls)
         except AssertionError as error:
@@ -93,7 +70,7 @@ def test_seeded_histories_keep_the_contract(cores, share):
     assert {"ok", "NoAnswer", "cancelled"} <= outcomes
 
 
-@seeds_in_two_parts(HISTORIES // 6)
+@seeds_in_parts(HISTORIES // 6)
 def test_histories_at_crowded_routers_keep_the_contract(cores, seeds):
     for seed in seeds:
         try:
@@ -102,12 +79,13 @@ def test_histories_at_crowded_routers_keep_the_contract(cores, seeds):
             raise AssertionError(f"seed {seed}: {error}") from error
 
 
-@seeds_in_two_parts(HISTORIES // 3)
+@seeds_in_parts(HISTORIES // 3)
 def test_damaged_frames_break_no_core(cores, seeds):
     for seed in seeds:
         assert any(call.ended_at < math.inf for call in run_damaged(seed, cores))
 
 
+@ALONE_AND_MIXED
 @pytest.mark.parametrize("seed", [91, 460, 600, 1043])
 def test_histories_that_once_broke_the_contract(cores, seed):
     History(seed, cores).run()
@@ -329,6 +307,17 @@ def test_a_caller_learns_that_a_policy_drops_its_answer(scenes, parts):
     assert call.outcome == "Failed" and call.parts_taken <= 5
 
 
+def test_the_failure_for_a_dropped_answer_is_repeated_only_until_the_deadline(scenes):
+    scene = scenes()
+    scene.cluster.forbidden = data_of(0, 100)
+    scene.caller.down.cut = True
+    scene.ask(scene.providers[0].id, answer_size=100, timeout=0.5)
+    scene.clock.run(0.4)
+    assert scene.providers[0].core.leftovers()
+    scene.clock.run(0.2)
+    assert not scene.providers[0].core.leftovers()
+
+
 def test_conversations_leave_a_provider_at_once_that_is_known_to_be_gone(scenes):
     scene = scenes()
     for conversation in range(1, 4):
@@ -404,8 +393,7 @@ def test_repetitions_back_off_and_drift_apart(scenes):
     assert len({round(process.wake_at, 2) for process in scene.providers}) > 5
 
 
-def test_heartbeats_of_c_agents_that_have_registered_together_spread_out(cores):
-    """Python agents take their phase from their process, which the simulation lacks."""
+def test_heartbeats_of_agents_that_have_registered_together_spread_out(cores):
     scene = Scene(cores, ("c", "c")).begin(20)
     phases = {int(process.wake_at * 20) for process in scene.providers}
     scene.close()

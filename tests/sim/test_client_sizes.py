@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The cores of both clients find the size of datagrams that a path takes, in virtual time."""
+"""Cores find the size of datagrams that a path takes, in virtual time."""
 import pytest
 
-# The first import extends the search path for the others.
-from test_client_simulation import cores_by_language, maker_of_scenes  # noqa: F401
-from clients.history import History  # isort: skip
+from clients.history import History
+from clients.mixes import HISTORIES, seeds_in_parts
+from test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
 
 
 def narrow(process, size, ways=("up", "down")):
@@ -102,12 +102,12 @@ def test_messages_that_are_sent_once_to_a_capability_follow_a_router_s_error(sce
     assert scene.providers[0].received == [last]
 
 
-@pytest.mark.parametrize("seed", [*range(4), *(pytest.param(seed, marks=pytest.mark.slow)
-                                               for seed in range(4, 12))])
-def test_histories_keep_the_contract_while_paths_become_narrow(cores, seed):
-    history = History(seed, cores)
-    random = history.random
-    for process in random.sample(history.world.processes, 3):
-        history.clock.after(random.uniform(0, 2), narrow, process,
-                            random.choice((1_372, 1_172, 900)), [random.choice(("up", "down"))])
-    history.run()
+@seeds_in_parts(HISTORIES // 5)
+def test_histories_keep_the_contract_while_paths_become_narrow(cores, seeds):
+    for seed in seeds:
+        history = History(seed, cores)
+        random = history.random
+        for process in random.sample(history.world.processes, 3):
+            history.clock.after(random.uniform(0, 2), narrow, process,
+                                random.choice((1_372, 1_172, 900)), [random.choice(("up", "down"))])
+        history.run()

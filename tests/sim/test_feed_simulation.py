@@ -1,36 +1,35 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Messages to all providers between the cores of both clients, in virtual time."""
+"""Messages to all providers, in virtual time."""
 import struct
 
 import pytest
 
-from lab.tshark import DISSECTOR, read_fields
-from test_client_simulation import FIRST_SEED, HISTORIES, cores_by_language  # noqa: F401
-
 from clients.feeds import (
     FRAGMENT, HEADER, PACKED, REPORT, Audience, number_of, payload_of, run_history)
+from clients.mixes import HISTORIES, KINDS, PAIRS, cores_for, seeds_in_parts
+from lab.tshark import DISSECTOR, read_fields
 
-LANGUAGES = ("python", "c")
 
-
-@pytest.fixture(name="world", params=LANGUAGES)
-def audience_of_a_sender(cores, request):
-    world = Audience(1, cores, request.param, LANGUAGES)
+@pytest.fixture(name="world", params=PAIRS)
+def audience_of_a_sender(request):
+    world = Audience(1, cores_for(request.param, request), request.param[0], KINDS)
     yield world
     world.close()
 
 
-def test_seeded_histories_bring_all_messages_in_order(cores):
-    for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 10):
-        world, senders = run_history(seed, cores, LANGUAGES)
+@seeds_in_parts(HISTORIES // 10)
+def test_seeded_histories_bring_all_messages_in_order(cores, seeds):
+    for seed in seeds:
+        world, senders = run_history(seed, cores, KINDS)
         assert all(each.has_all(sender) for each in world.listeners for sender in senders), seed
         assert not any(sender.core.leftovers() for sender in senders), seed
         world.close()
 
 
-def test_damaged_frames_break_no_feed(cores):
-    for seed in range(FIRST_SEED, FIRST_SEED + HISTORIES // 15):
-        world, senders = run_history(seed, cores, LANGUAGES, damage=0.05)
+@seeds_in_parts(HISTORIES // 10)
+def test_damaged_frames_break_no_feed(cores, seeds):
+    for seed in seeds:
+        world, senders = run_history(seed, cores, KINDS, damage=0.05)
         assert not any(sender.core.leftovers() for sender in senders), seed
         world.close()
 
@@ -215,7 +214,7 @@ def test_a_draining_listener_gets_no_more_and_misses_nothing(world):
 
 
 def test_several_senders_share_the_socket_of_a_listener(world):
-    senders = [world.sender, *(world.start(each) for each in LANGUAGES)]
+    senders = [world.sender, *(world.start(each) for each in KINDS)]
     listener = world.begin(1).listeners[0]
     for each in senders:
         each.send([100] * 4_000)
@@ -264,7 +263,7 @@ def test_a_gap_ends_when_the_sender_has_died(world):
 
 
 def test_a_large_audience_spreads_its_reports(world):
-    world.languages = ["c"] * 9 + ["python"]
+    world.kinds = ["c"] * 9 + ["peer"]
     world.begin(200).sender.send([100] * 400)
     assert world.seconds_until_all_have_all() < 0.3
     world.clock.run(1)
@@ -273,7 +272,7 @@ def test_a_large_audience_spreads_its_reports(world):
 
 @pytest.mark.slow
 def test_wireshark_shows_the_fields_of_a_feed(cores):
-    world, frames = Audience(1, cores, "c", ["python"]).begin(1), []
+    world, frames = Audience(1, cores, "c", ["c"]).begin(1), []
     world.cluster.lose = lambda frame: frames.append(frame) or len(frames) == 2
     world.sender.send([8, 8, 2_000])
     world.seconds_until_all_have_all()

@@ -1,18 +1,17 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What both cores do about the verdicts of content policies, in virtual time."""
+"""What cores do about the verdicts of content policies, in virtual time."""
 import contextlib
 import struct
 
 import pytest
 
-from test_client_packs import flags_of, frames_to
-from test_client_simulation import (  # noqa: F401  (fixtures)
-    HISTORIES, LANGUAGES, MIB, cores_by_language, maker_of_scenes, seeds_in_two_parts)
-
 from clients.damage import run_damaged
 from clients.feeds import NAME, Audience, Malformed
+from clients.mixes import HISTORIES, KINDS, PAIRS, cores_for, seeds_in_parts
 from clients.policies import (
     DIVERTED, DROPPED, OVERLOADED, PROBE, SCAN, UNAUTHORISED, PolicedHistory, Policies)
+from test_client_packs import flags_of, frames_to
+from test_client_simulation import MIB, maker_of_scenes  # noqa: F401  (a fixture)
 
 
 @pytest.fixture(name="scene")
@@ -20,7 +19,7 @@ def scene_with_policies(scenes):
     scene = scenes()
     scene.policies = Policies(scene.cluster)
     scene.provider, = scene.providers
-    scene.scanner = scene.start(scene.languages[1], [SCAN])
+    scene.scanner = scene.start(scene.kinds[1], [SCAN])
     scene.clock.run(3)
     return scene
 
@@ -30,7 +29,7 @@ def address(scene, by):
 
 
 @pytest.mark.parametrize("faults", [False, True])
-@seeds_in_two_parts(HISTORIES // 10)
+@seeds_in_parts(HISTORIES // 10)
 def test_seeded_histories_with_policies_keep_the_contract(cores, seeds, faults):
     outcomes = set()
     for seed in seeds:
@@ -42,7 +41,7 @@ def test_seeded_histories_with_policies_keep_the_contract(cores, seeds, faults):
     assert {"ok", "Refused"} <= outcomes
 
 
-@seeds_in_two_parts(HISTORIES // 20)
+@seeds_in_parts(HISTORIES // 20)
 def test_damaged_verdicts_break_no_core(cores, seeds):
     for seed in seeds:
         assert any(call.text and call.outcome for call in run_damaged(seed, cores, PolicedHistory))
@@ -106,7 +105,7 @@ def test_only_the_messages_of_a_pack_that_match_are_taken_out(scene, by, convers
         assert scene.caller.up.datagrams - before < 100
     assert received == [call for call in calls if not call.text]
     assert sorted(call.number for call in scene.scanner.received) == [502, 601]
-    if scene.languages[0] == "python":
+    if scene.caller.core.tells_each_outcome:
         assert [call.outcome for call in calls] == \
             ["Refused" if call.text == DROPPED else "ok" for call in calls]
 
@@ -220,9 +219,9 @@ def test_a_message_that_is_dropped_after_it_has_begun_again_is_not_delivered(sce
     assert (call.outcome, call.delivered) == ("Refused", False)
 
 
-@pytest.fixture(name="audience", params=LANGUAGES)
-def audience_with_policies(cores, request):
-    world = Audience(1, cores, request.param, LANGUAGES).begin(2)
+@pytest.fixture(name="audience", params=PAIRS)
+def audience_with_policies(request):
+    world = Audience(1, cores_for(request.param, request), request.param[0], KINDS).begin(2)
     world.policies = Policies(world.cluster)
     yield world
     world.close()
@@ -242,9 +241,9 @@ def test_a_feed_loses_only_the_messages_that_match(audience, text, loss):
         assert each.core.missed() == 3
 
 
-@pytest.mark.parametrize("language", LANGUAGES)
-def test_a_redirected_message_to_all_is_taken_once(audience, language):
-    scanner = audience.start(language, [SCAN])
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_redirected_message_to_all_is_taken_once(audience, kind):
+    scanner = audience.start(kind, [SCAN])
     frames = frames_to(scanner)
     audience.clock.run(1)
     audience.sender.send([100], DIVERTED)

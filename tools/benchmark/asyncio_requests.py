@@ -132,9 +132,11 @@ async def nats_py(keys: Keys, serves: bool, take: Take | None) -> AsyncIterator[
 async def agent(keys: Keys, serves: bool, take: Take | None) -> AsyncIterator[Client]:
     name = keys["name"]
     made = posthaste.Agent(keys["host"], port=int(keys["port"]))
-    if serves:
-        made.serve(name, (lambda message: message.data) if take is None else
-                   (lambda message: take(message.data)))
+    if take is not None:
+        sink = take
+        made.serve(name, lambda message: sink(message.data))
+    elif serves:
+        made.serve(name, lambda message: message.data)
     async with made:
         yield Client(functools.partial(made.request, name),
                      functools.partial(made.send, name, acknowledge=False),

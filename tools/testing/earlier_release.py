@@ -157,6 +157,16 @@ def compile_into(folder: pathlib.Path, name: str, optimized: bool, jobs: int, lo
         shutil.rmtree(tree, ignore_errors=True)
 
 
+def sources_of(folder: pathlib.Path, commit: str, *paths: str) -> pathlib.Path:
+    """Unpacks these files and folders of a commit into a folder, and returns that."""
+    archive = subprocess.run(["git", "-C", ROOT, "archive", full_name(commit), *paths],
+                             stdout=subprocess.PIPE, check=False)
+    if archive.returncode != 0 or subprocess.run(["tar", "--directory", folder, "--extract"],
+                                                 input=archive.stdout, check=False).returncode != 0:
+        raise BuildFailure(f"{commit[:12]}: cannot unpack {' '.join(paths)}")
+    return folder
+
+
 def clients_of(folder: pathlib.Path, commit: str = RELEASE) -> pathlib.Path:
     """Makes an empty folder look like a checkout of a commit with a release build, as far as the
     client libraries go, and returns it. The first call compiles the C library, which is kept."""
@@ -164,11 +174,10 @@ def clients_of(folder: pathlib.Path, commit: str = RELEASE) -> pathlib.Path:
         if subprocess.run(command, stdout=2, check=False).returncode != 0:
             raise BuildFailure(f"{commit[:12]}: failed: {' '.join(map(str, command))}")
 
-    archive, sources = folder / "client.tar", folder / "tools/client/c"
+    sources = folder / "tools/client/c"
     library = folder / "build-release/tools/client/c"
     library.mkdir(parents=True)
-    run("git", "-C", ROOT, "archive", "--output", archive, full_name(commit), "tools/client")
-    run("tar", "--directory", folder, "--extract", "--file", archive)
+    sources_of(folder, commit, "tools/client")
     kept = folder_of(full_name(commit), optimized=True).with_suffix(".so")
     if not kept.exists():
         kept.parent.mkdir(parents=True, exist_ok=True)

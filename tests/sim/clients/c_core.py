@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The C client's core, with the methods of python_core.py."""
+"""The client's core, as processes.py drives it. released_core.py has the same methods."""
 import ctypes
 from ctypes import POINTER, byref, c_bool, c_char_p, c_int, c_size_t, c_uint, c_uint64, c_void_p
 
@@ -42,7 +42,13 @@ PROTOTYPES = {
     "ph_core_set_load": (c_int, P, c_uint, ctypes.c_uint32), "ph_core_end": (None, P, TIME),
     "ph_to_all": (Address, P), "ph_missed": (c_uint64, P), "ph_core_missed": (c_uint64, P),
     "ph_core_unreported": (SIZE, P), "ph_core_failure": (c_int, P),
-    "ph_next_header": (c_bool, P, P), "ph_may_have_arrived": (c_bool, c_int)}
+    "ph_next_header": (c_bool, P, P), "ph_may_have_arrived": (c_bool, c_int),
+    "ph_core_offer": (c_int, P, c_char_p, TIME), "ph_core_withdraw": (c_int, P, c_char_p, TIME),
+    "withdraw_for_good": (c_int, P, c_char_p, TIME),
+    "ph_core_providers": (TIME, P, c_char_p, TIME, TIME),
+    "first_train_of": (c_uint, P, SIZE),
+    "leftovers_of": (SIZE, P), "set_burst_frames": (None, P, c_uint),
+    "window_after_loss": (ctypes.c_double, ctypes.c_double, ctypes.c_double)}
 
 
 def core_of(path):
@@ -64,6 +70,8 @@ def header_list(headers):
 
 
 class CCore:
+    tells_each_outcome = False  # of messages
+
     def __init__(self, agent, offers, routers, seed, now):
         self.c.seed_entropy(seed)
         names = (c_char_p * (len(offers) + 1))(*(name.encode() for name in offers))
@@ -73,8 +81,8 @@ class CCore:
         self.held = set()  # addresses of messages
 
     def input(self, datagram, now, waited):
-        self.c.ph_core_input_late(self.core, datagram, len(datagram), micro(now - waited),
-                                  micro(now))
+        return self.c.ph_core_input_late(self.core, datagram, len(datagram), micro(now - waited),
+                                         micro(now))
 
     def due(self, now):
         due = self.c.ph_core_due(self.core, micro(now))
@@ -185,9 +193,6 @@ class CCore:
     def drain(self, now):
         assert self.c.ph_core_drain(self.core, micro(now)) == OK
 
-    def take_key(self):
-        pass
-
     def set_load(self, per_mille):
         assert self.c.ph_core_set_load(self.core, per_mille, per_mille) == OK
 
@@ -195,7 +200,7 @@ class CCore:
         self.c.ph_core_end(self.core, micro(now))
 
     def leftovers(self):
-        return self.c.ph_core_unreported(self.core)
+        return self.c.leftovers_of(self.core)
 
     def close(self):
         for message in [*self.held]:

@@ -129,21 +129,21 @@ class Member(Process):
 
 
 class Audience(World):
-    """A sender, and listeners that take turns in `languages`."""
+    """A sender, and listeners that take turns in `kinds`."""
 
-    def __init__(self, seed, cores, sender, languages):
+    def __init__(self, seed, cores, sender, kinds):
         super().__init__(seed, cores, Member, 1)
         self.cluster = CopyingCluster(self.clock)
         self.processes = self.cluster.processes
-        self.languages = languages
+        self.kinds = kinds
         self.has_pauses = False  # a listener stops offering for a while
         self.sender = self.start(sender)
         self.listeners = []
 
     def join(self, count=1, like=None, **link):
         for _ in range(count):
-            language = self.languages[len(self.listeners) % len(self.languages)]
-            self.listeners.append(self.start(language, [NAME], like, **link))
+            kind = self.kinds[len(self.listeners) % len(self.kinds)]
+            self.listeners.append(self.start(kind, [NAME], like, **link))
         return self.listeners[-1]
 
     def begin(self, count, **link):
@@ -161,11 +161,11 @@ class Audience(World):
         return self.clock.now - began
 
 
-def run_history(seed, cores, languages, damage=0.0):
+def run_history(seed, cores, kinds, damage=0.0):
     """Two senders, and listeners on bad links who stand still now and then."""
     pick = random.Random(seed)
-    world = Audience(seed, cores, pick.choice(languages), languages)
-    senders = [world.sender, world.start(pick.choice(languages))]
+    world = Audience(seed, cores, pick.choice(kinds), kinds)
+    senders = [world.sender, world.start(pick.choice(kinds))]
     world.begin(pick.randint(1, 4)).cluster.is_old = seed % 4 == 3
     for each in senders:
         each.send([8])

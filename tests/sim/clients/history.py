@@ -18,7 +18,7 @@ class History:
         self.world = world = World(seed, cores, process)
         world.cluster.lease = lease
         self.clock, self.random = world.clock, world.clock.random
-        self.languages = sorted(cores)
+        self.kinds = sorted(cores)
         self.callers = [self._start() for _ in range(2)]
         self.providers = [self._start([JOB]) for _ in range(3)]
         self.steady = self.providers[0]  # is never killed or drained
@@ -58,7 +58,7 @@ class History:
             self.clock.after(choice((0.001, 0.01, 0.05)), self._fault)
 
     def _start(self, offers=(), like=None):
-        return self.world.start(self.random.choice(self.languages), offers, like,
+        return self.world.start(self.random.choice(self.kinds), offers, like,
                                 delay=self.random.choice((0.0001, 0.0001, 0.005, 0.03)))
 
     def _spoil_links(self):

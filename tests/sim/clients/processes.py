@@ -10,7 +10,7 @@ LOOK_SECONDS = 0.005  # a program that waits for room or for a part looks again
 
 
 class World:
-    """`cores`: classes by the name of their language."""
+    """`cores`: classes by the name of their kind."""
 
     def __init__(self, seed, cores, process=None, routers=2):
         self.process = process or Process
@@ -20,9 +20,9 @@ class World:
         self.calls = []
         self.processes = self.cluster.processes
 
-    def start(self, language, offers=(), like=None, **link):
+    def start(self, kind, offers=(), like=None, **link):
         """A new agent; or the next process with the id of another one."""
-        self.processes.append(self.process(self, self.cores[language], [*offers], like, link))
+        self.processes.append(self.process(self, self.cores[kind], [*offers], like, link))
         return self.processes[-1]
 
     def settle(self, seconds=40.0):

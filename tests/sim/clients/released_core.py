@@ -1,30 +1,38 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The Python client's core, as processes.py drives it. c_core.py has the same methods."""
+"""The Python core of release 0.2.0, an independent implementation of the protocol. It has the
+methods of c_core.py."""
 import collections
+import importlib.util
 import random
+import sys
 import uuid
 
-import posthaste
-from posthaste.base import destination
-from posthaste.core import Core
-from posthaste.delivery import REPEATS, ignore
-from posthaste.frame import DRAINING, FAILURE, INFORM, OVERLOADED, REQUEST
-from posthaste.headers import encode_headers
-from posthaste.identity import identify
-from posthaste.streams import Parts
-
 from .calls import INBOX_BYTES, Received
+from .routers import OVERLOADED
+
+DRAINING, FAILURE, INFORM, REQUEST = 9, 0x07, 0x08, 0x13
 
 
-class PythonCore:
+def core_of(folder):
+    """The class of the cores of the package in this folder, which gets a name of its own."""
+    spec = importlib.util.spec_from_file_location("released_posthaste", folder / "__init__.py")
+    package = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(package)
+    return type("ReleasedCore", (ReleasedCore,), {"package": package})
+
+
+class ReleasedCore:
+    tells_each_outcome = True  # of messages
+
     def __init__(self, agent, offers, routers, seed, now):
         numbers = random.Random(seed)
         self.router = 0
         self.inbox = collections.deque()
         self.inbox_bytes = 0
         self.closing = False
-        self.core = Core(agent, 1_472, routers, lambda *_: None, self._moved, self._accept,
-                         self._refusal, lambda: numbers.getrandbits(64))
+        self.core = self.package.core.Core(
+            agent, 1_472, routers, lambda *_: None, self._moved, self._accept, self._refusal,
+            lambda: numbers.getrandbits(64))
         self.core.registration.settings.capabilities = offers
         self.core.registration.start(now)
 
@@ -67,23 +75,23 @@ class PythonCore:
         pass
 
     def _to(self, call):
-        return destination(uuid.UUID(bytes=call.to) if isinstance(call.to, bytes) else call.to,
-                           call.strategy, False)
+        to = uuid.UUID(bytes=call.to) if isinstance(call.to, bytes) else call.to
+        return self.package.base.destination(to, call.strategy, False)
 
     def request(self, call, now):
         def answered(answer):
-            if isinstance(answer, posthaste.PosthasteError):
+            if isinstance(answer, self.package.PosthasteError):
                 call.fail(type(answer).__name__, answer.delivered)
             elif answer.frame.performative == FAILURE:
                 call.fail("Failed", True)
             else:
                 call.answer(answer.data, answer.headers or {})
 
-        call.stream = Parts(lambda: None) if call.parts else None
+        call.stream = self.package.streams.Parts(lambda: None) if call.parts else None
         call.handle = self.core.request(
             self._to(call), call.data, answered, now, conversation=call.conversation,
-            timeout=call.timeout, headers=encode_headers(call.headers), repeat=REPEATS[call.repeat],
-            parts=call.stream)
+            timeout=call.timeout, headers=self.package.headers.encode_headers(call.headers),
+            repeat=self.package.delivery.REPEATS[call.repeat], parts=call.stream)
 
     def next_part(self, call, now):
         return self.core.next_part(call.stream, now).data if call.stream.waiting else None
@@ -99,13 +107,14 @@ class PythonCore:
                        timeout=call.timeout, done=None if call.once else done)
 
     def send_to_all(self, name, data, now):
-        self.core.send(destination(name, "sticky", True), data, now)
+        self.core.send(self.package.base.destination(name, "sticky", True), data, now)
 
     def missed(self):
         return self.core.subscriptions.inlet.missed
 
     def reply(self, arrival, data, headers, last, now):
-        self.core.reply(arrival, data, now, ignore, INFORM, encode_headers(headers), last)
+        self.core.reply(arrival, data, now, lambda _: None, INFORM,
+                        self.package.headers.encode_headers(headers), last)
 
     @staticmethod
     def has_room(arrival):
@@ -114,14 +123,6 @@ class PythonCore:
     def drain(self, now):
         self.core.registration.settings.draining = True
         self.core.registration.start(now)
-
-    def take_key(self):
-        """Only an agent with a key tries other routers. Those of the C client always have one."""
-        self.core.registration.identity = identify(None, None, None)[1]
-
-    def set_load(self, per_mille):
-        """In a program, the load changes only when a message comes or a handler ends."""
-        self.core.registration.load = lambda: (per_mille, per_mille)
 
     def end(self, now):
         self.core.end(now)

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What the tests read or set in a core, beyond its public interface. */
+#include "protocol/core.h"
+#include "protocol/transport/trains.h"
+
+#pragma GCC visibility push(default)
+size_t leftovers_of(const ph_core* core);
+void set_burst_frames(ph_core* core, unsigned frames);
+double window_after_loss(double least_trip, double recent_trip);
+ph_error withdraw_for_good(ph_core* core, const char* capability, uint64_t now);
+unsigned first_train_of(const uint8_t* datagrams, size_t bytes);
+#pragma GCC visibility pop
+
+/* 0: the core holds nothing for any message. */
+size_t leftovers_of(const ph_core* core) {
+    const struct deliveries* const all = &core->deliveries;
+    size_t sum = ph_core_unreported(core) + all->by_ids.count + all->answer_bytes +
+                 core->arrivals.transfers.count + core->arrivals.open_bytes +
+                 core->arrivals.early_bytes + (core->queries != NULL ? 1 : 0);
+    for (const struct link* at = all->paths_by_age.next; at != &all->paths_by_age; at = at->next) {
+        const struct path* const path = OWNER(at, struct path, by_age);
+        sum += path->in_flight + path->in_hand + path->delivery_count;
+    }
+    return sum;
+}
+
+/* As a host does for the size of its socket buffers. */
+void set_burst_frames(ph_core* core, unsigned frames) {
+    core->deliveries.burst_frames = frames;
+}
+
+ph_error withdraw_for_good(ph_core* core, const char* capability, uint64_t now) {
+    return core_withdraw_for_good(core, capability, now);
+}
+
+/* How many of these datagrams leave in the first train. */
+unsigned first_train_of(const uint8_t* datagrams, size_t bytes) {
+    const size_t each = datagram_length(datagrams);
+    struct train train = {datagrams, each, each, 1};
+    while (train.bytes < bytes &&
+           train_add(&train, datagrams + train.bytes, datagram_length(datagrams + train.bytes))) {
+    }
+    return train.count;
+}
+
+/* The size of a new window after one loss on a path with a queue. */
+double window_after_loss(double least_trip, double recent_trip) {
+    struct window window = {.size = WINDOW_FIRST};
+    window_lost(&window,
+                1,
+                2,
+                &(struct round_trip){.least = least_trip, .recent = recent_trip, .queued = true});
+    return window.size;
+}

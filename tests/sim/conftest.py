@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The cores that the simulations of clients run. See tests/README.md."""
+import sys
+
+import pytest
+
+from lab.hosts import CLIENT
+from testing import earlier_release
+
+sys.path[:0] = [str(CLIENT), str(CLIENT / "conformance")]
+from clients import c_core, released_core  # noqa: E402
+
+
+@pytest.fixture(name="core", scope="session")
+def class_of_the_cores(build):
+    return c_core.core_of(build / "tests/sim/libclient-simulation.so")
+
+
+@pytest.fixture(name="earlier_core", scope="session")
+def class_of_the_cores_of_a_release(tmp_path_factory):
+    try:
+        return released_core.core_of(earlier_release.sources_of(
+            tmp_path_factory.mktemp("released"), earlier_release.RELEASES["0.2.0"],
+            "tools/client/posthaste") / "tools/client/posthaste")
+    except earlier_release.MissingCommit as missing:
+        pytest.skip(str(missing))
+
+
+@pytest.fixture(name="cores")
+def cores_by_kind(core, request):
+    """The kind "c" is this core. So is the kind "peer", except in a case of mixes.py."""
+    mixed = getattr(request, "param", False)
+    return {"c": core, "peer": request.getfixturevalue("earlier_core") if mixed else core}
