@@ -82,9 +82,11 @@ def test_a_name_keeps_its_address_while_the_name_server_fails(program, bench):
         scenario.expect("box.test")  # the heartbeats have had no answer
         scenario.go_on()
         scenario.expect("box.test")  # so the failure has been taken
-        bench.quiet = True
+        while bench.receive(0) is not None:
+            pass  # they were sent before
         bench.acknowledge(register_at(bench, 0))
-        end(bench, scenario)
+        bench.tell(b"end")
+        bench.expect("the end", lambda frame: frame.type == suite.DEREGISTER)
 
 
 @pytest.mark.timed

@@ -196,8 +196,9 @@ bool ph_core_input_late(
         return false;
     }
     if (frame.type != TYPE_MESSAGE) {
+        /* A program that plays the router itself may turn a request into its answer. */
         const ph_id router = router_id();
-        if (!same_id(&frame.from, &router)) {
+        if (!same_id(&frame.from, &router) && !same_id(&frame.from, &core->id)) {
             return false;
         }
         if ((frame.type == TYPE_QUERY_REPLY || frame.type == TYPE_ERROR) &&
