@@ -14,6 +14,7 @@ from lab.namespaces import NeedsRoot  # noqa: E402
 from lab.users import is_only_user  # noqa: E402
 from testing.turns import TURNS  # noqa: E402
 
+BUILD = pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build-test"))
 MARKERS = ("timed: judges real time, or needs every process to run without a pause",
            "slow: takes long, or needs a program that tools/test does not install or build",
            "root: needs root for more than the namespaces of a laboratory",
@@ -27,6 +28,8 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
+    # Child processes inherit it. Without it, the package would take the newest build folder's.
+    os.environ["POSTHASTE_LIBRARY"] = str(BUILD.resolve() / "tools/client/c/libposthaste.so.1")
     for marker in MARKERS:
         config.addinivalue_line("markers", marker)
 
@@ -67,4 +70,4 @@ def pytest_runtest_makereport(item, call):
 
 @pytest.fixture(name="build", scope="session")
 def build_folder():
-    return pathlib.Path(os.environ.get("POSTHASTE_BUILD", ROOT / "build-test"))
+    return BUILD

@@ -9,13 +9,13 @@ client_in_test = declare_dependency(
   link_with: static_library(
     'client_in_test',
     client_sources,
-    c_args: ['-D_GNU_SOURCE'] + steering,
+    c_args: client_arguments + steering,
     include_directories: client_folder,
-    dependencies: [client_crypto, uuid, threads],
+    dependencies: client_dependencies,
     override_options: unoptimized + ['c_std=c11', 'unity=off'],
   ),
   include_directories: client_folder,
-  dependencies: [client_crypto, uuid, threads],
+  dependencies: client_dependencies,
 )
 
 # name: what it links

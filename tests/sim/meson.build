@@ -79,8 +79,8 @@ test(
 client_simulation = shared_module(
   'client-simulation',
   [client_sources, 'clients/inspection.c', 'clients/seeded_entropy.c'],
-  c_args: ['-D_GNU_SOURCE', '-DPH_INBOX_MAX=200000', '-Dgetentropy=seeded_entropy'],
-  dependencies: [client_crypto, client_uuid, client_threads],
+  c_args: client_arguments + ['-DPH_INBOX_MAX=200000', '-Dgetentropy=seeded_entropy'],
+  dependencies: client_dependencies,
   gnu_symbol_visibility: 'hidden',
   include_directories: client_folder,
   override_options: control_optimization + ['c_std=c11', 'unity=off'],

@@ -16,7 +16,7 @@ c_client_programs += executable(
   'transport.c',
   c_args: ['-D_GNU_SOURCE'],
   objects: client_lib.extract_all_objects(recursive: false),
-  dependencies: [client_crypto, client_uuid, threads],
+  dependencies: client_dependencies,
   include_directories: [root, client_folder],
   override_options: unoptimized + 'c_std=c11',
 )

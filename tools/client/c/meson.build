@@ -1,8 +1,11 @@
 # The client library for C, and for what can call C. Other projects may use it as a subproject.
 add_languages('c', native: false)
-client_uuid = dependency('uuid')
-client_crypto = dependency('libcrypto', version: '>=3.0', include_type: 'system')
-client_threads = dependency('threads')
+# libcrypto is no dependency: the library loads it at run time.
+client_dependencies = [
+  dependency('threads'),
+  meson.get_compiler('c').find_library('dl', required: false),
+]
+client_arguments = ['-D_GNU_SOURCE', '-DPOSTHASTE_VERSION="@0@"'.format(meson.project_version())]
 client_folder = include_directories('.')
 client_sources = []
 subdir('frames')
@@ -12,8 +15,8 @@ subdir('api')
 client_lib = library(
   'posthaste',
   client_sources,
-  c_args: ['-D_GNU_SOURCE'],
-  dependencies: [client_crypto, client_uuid, client_threads],
+  c_args: client_arguments,
+  dependencies: client_dependencies,
   gnu_symbol_visibility: 'hidden',
   # Threads and the handlers for fork() may outlast dlclose().
   link_args: ['-Wl,-z,nodelete'],

@@ -31,6 +31,9 @@ extern "C" {
 #endif
 #pragma GCC visibility push(default)
 
+/* The version of the library that runs, as MAJOR.MINOR.PATCH. */
+const char* ph_version(void);
+
 /* 1 to 16 are the error codes of the wire format. */
 typedef enum ph_error {
     PH_OK = 0,
@@ -140,7 +143,8 @@ typedef struct ph_options {
     uint16_t mtu;      /* of the network, 1280 to 9216; 0: 1500 */
 } ph_options;
 
-/* How an agent proves who it is. Each member may be NULL. No other user may access the files. */
+/* How an agent proves who it is. Each member may be NULL. No other user may access the files. The
+ * files need OpenSSL's libcrypto 3. Where that is missing, an agent without files has no key. */
 typedef struct ph_identity {
     /* An Ed25519 key in PEM format; created if it is missing. NULL: a new key in memory. */
     const char* key_file;
@@ -529,6 +533,59 @@ typedef struct ph_key {
 bool ph_key_open(const ph_identity* identity, ph_key* key);
 /* The id that only the holder of this key can register. */
 ph_id ph_key_id(const uint8_t public_key[PH_KEY_BYTES]);
+
+/* --- a core without files and libcrypto, for hosts such as WebAssembly --- */
+enum {
+    PH_DIGEST_BYTES = 32,
+    PH_SIGNATURE_BYTES = 64,
+    PH_TAG_KEY_BYTES = 16,
+    PH_TAG_BYTES = 8,
+    PH_SECRET_MAX = 256
+};
+
+/* Each function writes its result to `to`. False: failed. A core without a key uses only random. */
+typedef struct ph_crypto {
+    /* Up to 256 bytes that nobody can guess. */
+    bool (*random)(void* context, void* to, size_t bytes);
+    /* These two write PH_DIGEST_BYTES. */
+    bool (*sha256)(void* context, const void* data, size_t bytes, uint8_t* to);
+    bool (*hmac_sha256)(void* context,
+                        const void* key,
+                        size_t key_bytes,
+                        const void* data,
+                        size_t bytes,
+                        uint8_t* to);
+    /* Ed25519 (RFC 8032); writes PH_SIGNATURE_BYTES. */
+    bool (*sign)(void* context, const ph_key* key, const void* data, size_t bytes, uint8_t* to);
+    /* The function X25519 of RFC 7748. Both arguments and the result have PH_KEY_BYTES. */
+    bool (*x25519)(void* context, const uint8_t* scalar, const uint8_t* point, uint8_t* to);
+    /* SipHash-2-4 with PH_TAG_KEY_BYTES and PH_TAG_BYTES. `to` lies within the data. It may be
+     * called for each datagram. */
+    void (*siphash)(void* context, const uint8_t* key, const void* data, size_t bytes, uint8_t* to);
+    void* context;
+} ph_crypto;
+
+/* What a core needs from outside. All members but `crypto` may be NULL. The functions must not use
+ * the core. */
+typedef struct ph_host {
+    ph_crypto crypto;
+    /* Without a key, the agent proves nothing, and routers that want proofs refuse it. */
+    const ph_key* key;
+    /* Writes the tenant's secret and returns its length. It is called at the start, and for each
+     * registration. 0: failed; after the start, the previous secret is used. It needs a key. */
+    size_t (*secret)(void* context, char secret[PH_SECRET_MAX]);
+    void (*notify)(void* context, ph_error what, const char* text); /* see ph_identity */
+    /* Called once: by ph_core_delete(), or when ph_core_new_with() fails. */
+    void (*release)(void* context);
+    void* context;
+} ph_host;
+
+/* Like ph_core_new(), and copies the host and its key. The id of `options`, if all zero, becomes
+ * the id of the key, or else a new one. */
+ph_core* ph_core_new_with(const ph_options* options,
+                          const ph_host* host,
+                          unsigned routers,
+                          uint64_t now);
 
 /* --- sockets without a thread; one thread at a time may use them --- */
 /* A ph_core with the sockets of a ph_agent, for programs with an event loop of their own. */

@@ -104,7 +104,7 @@ static void say_losses(const struct identity* identity, const struct losses* los
              losses->count,
              losses->count == 1 ? "was" : "were",
              ph_error_text(losses->error));
-    if (identity->notify != NULL) {
+    if (identity->host.notify != NULL) {
         identity_notify(identity, losses->error, "%s", text);
     } else {
         fprintf(stderr, "posthaste: %s\n", text);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "api/agent.h"
+#include "host/credentials.h"
 
 void agent_delete(ph_agent* agent) {
     process_remove(agent);
@@ -43,7 +44,7 @@ static int open_parts(ph_agent* agent,
                       const ph_options* options,
                       const ph_identity* identity,
                       const ph_key* key) {
-    agent->core = core_new(options, identity, key, 1, now_us()); /* the transport counts them */
+    agent->core = core_open(options, identity, key, 1, now_us()); /* the transport counts them */
     if (agent->core == NULL) {
         return EINVAL;
     }

@@ -10,5 +10,6 @@ client_sources += files(
   'agent_streams.c',
   'loop.c',
   'polling.c',
+  'version.c',
   'waiting.c',
 )

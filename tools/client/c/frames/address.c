@@ -1,34 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Where messages go, and what an agent offers: ids and names. */
-#include <ctype.h>
 #include <stdlib.h>
-#include <uuid/uuid.h>
 
-#include "frames/frame.h"
+#include "frames/ids.h"
 
 enum { NUMBER_MAX = 65535 };
-
-static ph_id capability_id(const char* name, size_t length) {
-    static const uuid_t kNamespace = {0x97,
-                                      0x13,
-                                      0x77,
-                                      0xdb,
-                                      0xe5,
-                                      0x40,
-                                      0x59,
-                                      0x5a,
-                                      0x95,
-                                      0x65,
-                                      0x2b,
-                                      0xe4,
-                                      0x27,
-                                      0xee,
-                                      0x1e,
-                                      0x9c};
-    ph_id id;
-    uuid_generate_sha1(id.bytes, kNamespace, name, length);
-    return id;
-}
 
 static bool in_words(char letter) {
     return (letter >= 'a' && letter <= 'z') || (letter >= '0' && letter <= '9');
@@ -58,7 +34,7 @@ ph_address ph_to_agent(ph_id agent) {
 }
 
 static ph_address to_capability(const char* name, uint8_t addressing) {
-    const size_t length = strnlen(name, NAME_MAX_BYTES + 1);
+    const size_t length = text_length(name, NAME_MAX_BYTES + 1);
     if (!is_name(name, length)) {
         return (ph_address){.addressing = TO_NOWHERE};
     }
@@ -69,9 +45,8 @@ static ph_address to_capability(const char* name, uint8_t addressing) {
 
 ph_address ph_to(const char* agent_or_capability) {
     ph_id id;
-    return uuid_parse(agent_or_capability, id.bytes) == 0
-               ? ph_to_agent(id)
-               : to_capability(agent_or_capability, TO_ANY);
+    return id_from_text(&id, agent_or_capability) ? ph_to_agent(id)
+                                                  : to_capability(agent_or_capability, TO_ANY);
 }
 
 ph_address ph_to_any(const char* capability, ph_strategy strategy) {
@@ -96,7 +71,7 @@ static bool read_number(const char** text, char mark, uint16_t* value) {
     if (**text != mark) {
         return true;
     }
-    if (!isdigit((unsigned char)(*text)[1])) {
+    if ((*text)[1] < '0' || (*text)[1] > '9') {
         return false;
     }
     char* end = NULL;

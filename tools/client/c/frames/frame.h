@@ -192,6 +192,20 @@ static inline void write_header(const struct frame* frame, size_t header, uint8_
     write64(at + 56, frame->number);
 }
 
+/* Returns the end of the copy. */
+static inline uint8_t* write_bytes(void* at, const void* data, size_t bytes) {
+    return (uint8_t*)memcpy(at, data, bytes) + bytes;
+}
+
+/* The length of a text, but at most `limit`. */
+static inline size_t text_length(const char* text, size_t limit) {
+    size_t length = 0;
+    while (length < limit && text[length] != 0) {
+        ++length;
+    }
+    return length;
+}
+
 static inline bool same_id(const ph_id* a, const ph_id* b) {
     return memcmp(a, b, sizeof *a) == 0;
 }

@@ -22,7 +22,8 @@ bool headers_are_valid(const ph_header* headers) {
 void write_headers(const ph_header* headers, uint8_t* to) {
     char* at = (char*)to;
     for (; headers->name != NULL; ++headers) {
-        at = stpcpy(stpcpy(at, headers->name) + 1, headers->value) + 1;
+        at = (char*)write_bytes(at, headers->name, strlen(headers->name) + 1);
+        at = (char*)write_bytes(at, headers->value, strlen(headers->value) + 1);
     }
     write16((uint8_t*)at, (uint16_t)(at - (char*)to));
 }

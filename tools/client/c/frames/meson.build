@@ -4,6 +4,7 @@ client_sources += files(
   'errors.c',
   'frame.c',
   'headers.c',
+  'ids.c',
   'pattern.c',
   'trace.c',
 )

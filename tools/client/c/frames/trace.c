@@ -58,7 +58,7 @@ void trace_from_frame(struct trace* trace, const struct frame* frame) {
 bool trace_to_text(const struct trace* trace, char text[PH_TRACEPARENT_BYTES]) {
     if (trace->present) {
         const uint8_t* at = trace->value + 1;
-        text = stpcpy(text, "00");
+        text = (char*)write_bytes(text, "00", 2);
         for (unsigned field = 0; field < FIELDS; ++field) {
             *text++ = '-';
             ++at;

@@ -1,179 +1,166 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Key files and secret files. Errors name the file and the cause, never its content. */
+/* The ph_host of this library: libcrypto, and the files of a ph_identity. */
+#include "host/credentials.h"
+
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
-#include <openssl/err.h>
-#include <openssl/pem.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "protocol/core.h"
+#include "frames/ids.h"
+#include "host/key_files.h"
+#include "host/libcrypto.h"
+#include "protocol/base/identity.h"
 
-enum { FILE_MAX = 64 << 10, SECRET_MIN = 32 };
+static const ph_identity kNoFiles;
 
-/* The text of a file to which other users have no access. NULL: failed, and the program is told. */
-static char* read_private(const struct identity* identity, const char* path, size_t* bytes) {
-    /* Without O_NONBLOCK, opening a named pipe would wait for a writer. */
-    const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    struct stat status;
-    char* text = NULL;
-    if (fd < 0 || fstat(fd, &status) != 0) {
-        identity_notify(identity, PH_IDENTITY, "%s: %s", path, strerror(errno));
-    } else if (!S_ISREG(status.st_mode) || status.st_size > FILE_MAX) {
-        identity_notify(identity, PH_IDENTITY, "%s: not a regular file of at most 64 KiB", path);
-    } else if ((status.st_mode & S_IRWXO) != 0) {
-        identity_notify(
-            identity, PH_IDENTITY, "%s: other users have access to it; use chmod 600", path);
-    } else {
-        text = OPENSSL_malloc(FILE_MAX);
-        const ssize_t count = text != NULL ? read(fd, text, FILE_MAX) : -1;
-        if (count < 0) {
-            identity_notify(identity, PH_IDENTITY, "%s: %s", path, strerror(errno));
-            OPENSSL_free(text);
-            text = NULL;
-        }
-        *bytes = (size_t)count;
-    }
-    if (fd >= 0) {
-        close(fd);
-    }
-    return text;
+/* Tells the program why the identity cannot be used. `path` may be NULL. Returns false. */
+static bool fail(const ph_identity* identity, const char* path, const char* cause) {
+    const struct identity told = {
+        .host = {.notify = identity->notify, .context = identity->context}};
+    identity_notify(&told, PH_IDENTITY, "%s%s%s", path ? path : "", path ? ": " : "", cause);
+    return false;
 }
 
-static bool is_white_space(char c) {
-    return c == ' ' || (c >= '\t' && c <= '\r');
+static bool require_libcrypto(const ph_identity* identity) {
+    return libcrypto_load() ||
+           fail(identity, NULL, "keys and secrets need OpenSSL's libcrypto, version 3 or later");
 }
 
-static bool is_secret(const char* text, size_t bytes) {
-    for (size_t i = 0; i < bytes; ++i) {
-        if (text[i] < '!' || text[i] > '~') {
-            return false;
-        }
-    }
-    return bytes >= SECRET_MIN && bytes <= SECRET_MAX;
-}
+/* --- keys and ids --- */
 
-/* LF, or CR without an LF behind it. */
-static bool is_line_end(const char* at, const char* end) {
-    return *at == '\n' || (*at == '\r' && (at + 1 == end || at[1] != '\n'));
-}
-
-/* Moves `at` to the first line that is neither blank nor a comment. Returns its length without the
- * white space around it; 0: there is none. */
-static size_t first_entry(const char** at, const char* end, unsigned* line) {
-    for (bool comment = false; *at < end; ++*at) {
-        const bool ends_line = is_line_end(*at, end);
-        *line += ends_line;
-        comment = **at == '#' || (comment && !ends_line);
-        if (!comment && !is_white_space(**at)) {
-            break;
-        }
-    }
-    size_t length = 0;
-    for (const char* next = *at; next < end && !is_line_end(next, end); ++next) {
-        if (!is_white_space(*next)) {
-            length = (size_t)(next + 1 - *at);
-        }
-    }
-    return length;
-}
-
-bool credentials_read_secret(struct identity* identity) {
-    const char* const path = identity->secret_file;
-    size_t bytes = 0;
-    char* const text = read_private(identity, path, &bytes);
-    if (text == NULL) {
+bool ph_key_open(const ph_identity* identity, ph_key* key) {
+    char cause[CAUSE_MAX];
+    if (!require_libcrypto(identity)) {
         return false;
     }
-    const bool byte_order_mark = bytes >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0;
-    const char* secret = byte_order_mark ? text + 3 : text;
-    unsigned line = 1;
-    const size_t length = first_entry(&secret, text + bytes, &line);
-    const bool valid = is_secret(secret, length);
-    if (valid) {
-        memcpy(identity->secret, secret, length);
-        identity->secret_bytes = length;
-    } else if (length == 0) {
-        identity_notify(identity, PH_IDENTITY, "%s: the file has no secret", path);
-    } else {
-        identity_notify(identity,
-                        PH_IDENTITY,
-                        "%s: line %u: a secret has 32 to 256 printable ASCII characters without "
-                        "spaces",
-                        path,
-                        line);
+    if (identity->key_file == NULL) {
+        return libcrypto_new_key(key) || fail(identity, NULL, "libcrypto cannot make a key");
     }
-    OPENSSL_clear_free(text, bytes);
-    return valid;
+    return key_file_load(identity->key_file, key, cause) ||
+           fail(identity, identity->key_file, cause);
 }
 
-EVP_PKEY* credentials_new_key(int type) {
-    uint8_t seed[KEY_BYTES];
-    EVP_PKEY* const key = getentropy(seed, sizeof seed) == 0
-                              ? EVP_PKEY_new_raw_private_key(type, NULL, seed, sizeof seed)
-                              : NULL;
-    OPENSSL_cleanse(seed, sizeof seed);
-    return key;
+ph_id ph_key_id(const uint8_t public_key[PH_KEY_BYTES]) {
+    return identity_key_id(libcrypto_table(), public_key);
 }
 
-/* The file appears complete. If several processes create it at once, the first key stays. Returns
- * 0 or an errno. */
-static int create_key(const char* path) {
-    char temporary[PATH_MAX];
-    if (snprintf(temporary, sizeof temporary, "%s.XXXXXX", path) >= (int)sizeof temporary) {
-        return ENAMETOOLONG;
-    }
-    const int fd = mkostemp(temporary, O_CLOEXEC);
-    if (fd < 0) {
-        return errno;
-    }
-    EVP_PKEY* const key = credentials_new_key(EVP_PKEY_ED25519);
-    BIO* const file = BIO_new_fd(fd, BIO_NOCLOSE);
-    const bool created = key != NULL && file != NULL &&
-                         PEM_write_bio_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL) == 1 &&
-                         fsync(fd) == 0 && (link(temporary, path) == 0 || errno == EEXIST);
-    const int error = created ? 0 : errno;
-    BIO_free(file);
-    EVP_PKEY_free(key);
-    close(fd);
-    unlink(temporary);
-    return error;
+static bool check_secret(const ph_identity* identity) {
+    char secret[PH_SECRET_MAX], cause[CAUSE_MAX];
+    const size_t bytes = secret_file_read(identity->secret_file, secret, cause);
+    wipe(secret, sizeof secret);
+    return bytes != 0 || fail(identity, identity->secret_file, cause);
 }
 
-EVP_PKEY* credentials_load_key(const struct identity* identity, const char* path) {
-    struct stat status;
-    const int error = lstat(path, &status) == 0 ? 0 : create_key(path);
-    if (error != 0) {
-        identity_notify(identity, PH_IDENTITY, "%s: cannot create it: %s", path, strerror(error));
+bool credentials_open(const ph_identity* identity, ph_id* id, ph_key* key, bool* has_key) {
+    identity = identity != NULL ? identity : &kNoFiles;
+    *has_key = libcrypto_load() || identity->key_file != NULL || identity->secret_file != NULL;
+    if (*has_key && !(require_libcrypto(identity) &&
+                      (identity->secret_file == NULL || check_secret(identity)) &&
+                      ph_key_open(identity, key))) {
+        return false;
+    }
+    /* A program may keep its id for a later run, when a key in memory is gone. */
+    const bool wants_random_id = is_nil_id(id) && identity->key_file == NULL;
+    const struct identity settling = {.host = {.crypto = *libcrypto_table(),
+                                               .key = *has_key && !wants_random_id ? key : NULL,
+                                               .notify = identity->notify,
+                                               .context = identity->context}};
+    return identity_settle_id(&settling, id);
+}
+
+/* --- the host of a core --- */
+
+struct credentials {
+    ph_identity identity; /* without its paths */
+    void* crypto;         /* the context of the table */
+    bool has_secret;      /* the core has got one */
+    char secret_file[];   /* absolute, since the program may change its directory */
+};
+
+static size_t read_secret(void* context, char secret[PH_SECRET_MAX]) {
+    struct credentials* const credentials = context;
+    char cause[CAUSE_MAX], text[2 * CAUSE_MAX];
+    const size_t bytes = secret_file_read(credentials->secret_file, secret, cause);
+    if (bytes == 0) { /* the file may be being replaced */
+        const char* const outcome = credentials->has_secret ? "; the previous secret is used" : "";
+        snprintf(text, sizeof text, "%s%s", cause, outcome);
+        fail(&credentials->identity, credentials->secret_file, text);
+    }
+    credentials->has_secret |= bytes != 0;
+    return bytes;
+}
+
+static void pass_notice(void* context, ph_error what, const char* text) {
+    const ph_identity* const identity = &((struct credentials*)context)->identity;
+    identity->notify(identity->context, what, text);
+}
+
+static void credentials_delete(void* context) {
+    struct credentials* const credentials = context;
+    if (credentials->crypto != NULL) {
+        libcrypto_delete_context(credentials->crypto);
+    }
+    free(credentials);
+}
+
+static struct credentials* credentials_new(const ph_identity* identity, bool has_key) {
+    const char* const path = identity->secret_file != NULL ? identity->secret_file : "/";
+    char folder[PATH_MAX] = "";
+    if (path[0] != '/' && getcwd(folder, sizeof folder) == NULL) {
+        fail(identity, path, strerror(errno));
         return NULL;
     }
-    size_t bytes = 0;
-    char* const text = read_private(identity, path, &bytes);
-    if (text == NULL) {
+    const size_t bytes = strlen(folder) + 1 + strlen(path) + 1;
+    struct credentials* const credentials = calloc(1, sizeof *credentials + bytes);
+    if (credentials == NULL) {
         return NULL;
     }
-    for (char* at = text; at < text + bytes; ++at) { /* libcrypto ends a line at LF only */
-        if (is_line_end(at, text + bytes)) {
-            *at = '\n';
-        }
+    snprintf(credentials->secret_file, bytes, "%s%s%s", folder, folder[0] != 0 ? "/" : "", path);
+    credentials->identity = (ph_identity){.notify = identity->notify, .context = identity->context};
+    if (has_key && (credentials->crypto = libcrypto_new_context()) == NULL) {
+        fail(identity, NULL, "libcrypto cannot compute SipHash");
+        credentials_delete(credentials);
+        return NULL;
     }
-    char password[] = ""; /* so that libcrypto asks for none */
-    BIO* const source = BIO_new_mem_buf(text, (int)bytes);
-    EVP_PKEY* const key =
-        source != NULL ? PEM_read_bio_PrivateKey(source, NULL, NULL, password) : NULL;
-    BIO_free(source);
-    OPENSSL_clear_free(text, bytes);
-    if (key != NULL && EVP_PKEY_is_a(key, "ED25519") == 1) {
-        return key;
+    return credentials;
+}
+
+ph_core* core_open(const ph_options* options,
+                   const ph_identity* identity,
+                   const ph_key* key,
+                   unsigned routers,
+                   uint64_t now) {
+    ph_options settled = options != NULL ? *options : (ph_options){0};
+    identity = identity != NULL ? identity : &kNoFiles;
+    ph_key opened;
+    bool has_key = true;
+    const bool usable = key != NULL ? require_libcrypto(identity)
+                                    : credentials_open(identity, &settled.id, &opened, &has_key);
+    ph_host host = {.crypto = *libcrypto_table(),
+                    .key = key == NULL && has_key ? &opened : key,
+                    .secret = identity->secret_file != NULL ? read_secret : NULL,
+                    .notify = identity->notify != NULL ? pass_notice : NULL,
+                    .release = credentials_delete};
+    struct credentials* const credentials = usable ? credentials_new(identity, has_key) : NULL;
+    ph_core* core = NULL;
+    if (credentials != NULL) {
+        host.context = credentials;
+        host.crypto.context = credentials->crypto;
+        core = ph_core_new_with(&settled, &host, routers, now);
     }
-    EVP_PKEY_free(key);
-    ERR_clear_error();
-    identity_notify(identity,
-                    PH_IDENTITY,
-                    "%s: not an Ed25519 private key in PEM format without a password",
-                    path);
-    return NULL;
+    wipe(&opened, sizeof opened);
+    return core;
+}
+
+ph_core* ph_core_new(const ph_options* options, unsigned routers, uint64_t now) {
+    return core_open(options, NULL, NULL, routers, now);
+}
+
+ph_core* ph_core_new_as(const ph_options* options,
+                        const ph_identity* identity,
+                        unsigned routers,
+                        uint64_t now) {
+    return core_open(options, identity, NULL, routers, now);
 }

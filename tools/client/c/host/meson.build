@@ -2,6 +2,8 @@
 client_sources += files(
   'credentials.c',
   'forks.c',
+  'key_files.c',
+  'libcrypto.c',
   'lookup.c',
   'process.c',
   'signals.c',

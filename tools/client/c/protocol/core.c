@@ -13,38 +13,35 @@ enum { MTU_MIN = 1280, MTU_MAX = 9216, IP_UDP = 48 };
 
 static bool set_options(ph_core* core, const ph_options* options) {
     struct registration* const r = &core->registration;
-    if (options->name != NULL && (r->name = strdup(options->name)) == NULL) {
-        return false;
+    if (options->name != NULL) {
+        const size_t bytes = strlen(options->name) + 1;
+        if ((r->name = malloc(bytes)) == NULL) {
+            return false;
+        }
+        memcpy(r->name, options->name, bytes);
     }
     r->lease_ms = options->lease_ms;
     return offers_open(&core->offers, options->capabilities);
 }
 
-ph_core* ph_core_new(const ph_options* options, unsigned routers, uint64_t now) {
-    return ph_core_new_as(options, NULL, routers, now);
-}
-
-ph_core* ph_core_new_as(const ph_options* options,
-                        const ph_identity* identity,
-                        unsigned routers,
-                        uint64_t now) {
-    return core_new(options, identity, NULL, routers, now);
-}
-
-ph_core* core_new(const ph_options* options,
-                  const ph_identity* identity,
-                  const ph_key* key,
-                  unsigned routers,
-                  uint64_t now) {
+ph_core* ph_core_new_with(const ph_options* options,
+                          const ph_host* host,
+                          unsigned routers,
+                          uint64_t now) {
     static const ph_options kDefaults;
-    static const ph_identity kNewKey;
     ph_core* const core = calloc(1, sizeof *core);
     if (core == NULL) {
+        identity_close(&(struct identity){.host = *host});
         return NULL;
     }
     options = options != NULL ? options : &kDefaults;
     const unsigned mtu = options->mtu != 0 ? options->mtu : 1500;
     core->id = options->id;
+    if (!identity_open(&core->identity, host, &core->id)) {
+        identity_close(&core->identity);
+        free(core);
+        return NULL;
+    }
     core->own = random_id(core);
     core->number = random_id(core);
     core->seed = random_id(core);
@@ -59,8 +56,7 @@ ph_core* core_new(const ph_options* options,
     core->deliveries.datagram_bytes = mtu - IP_UDP;
     core->registration.routers = routers != 0 ? routers : 1;
     core->registration.conversation = random_id(core);
-    if (mtu < MTU_MIN || mtu > MTU_MAX || !set_options(core, options) ||
-        !identity_open(&core->identity, identity != NULL ? identity : &kNewKey, key, &core->id)) {
+    if (mtu < MTU_MIN || mtu > MTU_MAX || !set_options(core, options)) {
         ph_core_delete(core);
         return NULL;
     }

@@ -11,11 +11,5 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-/* ph_core_new_as() with a key in place of the key file. `key` may be NULL. */
-ph_core* core_new(const ph_options* options,
-                  const ph_identity* identity,
-                  const ph_key* key,
-                  unsigned routers,
-                  uint64_t now);
 /* Nothing can be sent or answered any more. */
 void core_ended(ph_core* core);

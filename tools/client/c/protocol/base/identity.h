@@ -2,17 +2,13 @@
 /* How an agent proves who it is. routing/identity-protocol.md describes it. */
 #pragma once
 
-#include <openssl/types.h>
-
 #include "frames/frame.h"
 
-/* --- identity.c --- */
 enum {
-    KEY_BYTES = 32,
+    KEY_BYTES = PH_KEY_BYTES,
     COOKIE_BYTES = 24,
-    SESSION_KEY_BYTES = 16,
-    SECRET_MAX = 256,
-    TAG_BYTES = 8,
+    SESSION_KEY_BYTES = PH_TAG_KEY_BYTES,
+    TAG_BYTES = PH_TAG_BYTES,
     TAG_ROOM = 16,     /* bytes that a tag adds to a header */
     PROOF_ROOM = 186,  /* in a register: the TLVs of both keys, cookie, token and signature */
     REASON_ROOM = 160, /* an answer is never longer than its request: for the reason of a refusal */
@@ -26,19 +22,20 @@ struct session {
 };
 
 struct identity {
-    EVP_PKEY* key;
-    EVP_PKEY* exchange_key; /* made when a router first asks for it */
-    uint8_t public_key[KEY_BYTES], public_exchange_key[KEY_BYTES];
-    EVP_MAC_CTX* siphash;
-    char* secret_file;
-    char secret[SECRET_MAX];
+    ph_host host; /* its key is NULL or points to the copy below */
+    ph_key key;
+    ph_key exchange_key; /* X25519; made when a router first asks for it */
+    bool has_exchange_key;
+    char secret[PH_SECRET_MAX];
     size_t secret_bytes;
     uint8_t cookie[COOKIE_BYTES];
     struct session offered; /* by the cookie; valid once a register with it is acknowledged */
     struct session session;
-    void (*notify)(void* context, ph_error what, const char* text);
-    void* context;
 };
+
+static inline bool has_key(const struct identity* identity) {
+    return identity->host.key != NULL;
+}
 
 /* Whether the present request has got a cookie. */
 static inline bool has_cookie(const struct identity* identity) {
@@ -52,15 +49,18 @@ static inline size_t tag_room(const struct identity* identity, uint8_t type) {
     return tagged ? TAG_ROOM : 0;
 }
 
-/* Replaces a nil id: see ph_options. `key` may be NULL. False: failed, and the program is told. */
-bool identity_open(struct identity* identity,
-                   const ph_identity* options,
-                   const ph_key* key,
-                   ph_id* id);
+/* The nil id: the table cannot compute it. */
+ph_id identity_key_id(const ph_crypto* crypto, const uint8_t* public_key);
+/* Replaces a nil id by that of the key, or else by a random one. False: the id cannot be used, and
+ * the program is told. */
+bool identity_settle_id(const struct identity* identity, ph_id* id);
+/* Settles the id too. False: failed, and the program is told. identity_close() must follow. */
+bool identity_open(struct identity* identity, const ph_host* host, ph_id* id);
 void identity_close(struct identity* identity);
 void identity_notify(const struct identity* identity, ph_error what, const char* format, ...)
     __attribute__((format(printf, 3, 4)));
-/* False: the frame is malformed, and nothing has changed. */
+bool identity_random(const struct identity* identity, void* to, size_t bytes);
+/* False: the frame is malformed, or the agent has no key. Nothing has changed then. */
 bool identity_take_cookie(struct identity* identity, const ph_id* agent, const struct frame* frame);
 /* Writes the payload of a register or deregister with the key added, and with the proofs if it has
  * a cookie. Returns the length. */
@@ -68,9 +68,5 @@ size_t identity_prove(struct identity* identity, const struct frame* request, ui
 /* Fills in the tag of a datagram. */
 void identity_tag(struct identity* identity, uint8_t* datagram, size_t bytes);
 
-/* --- credentials.c --- */
-EVP_PKEY* credentials_new_key(int type);
-/* Creates the file if it is missing. NULL: failed, and the program is told. */
-EVP_PKEY* credentials_load_key(const struct identity* identity, const char* path);
-/* False: failed, the program is told, and the previous secret stays. */
-bool credentials_read_secret(struct identity* identity);
+/* Sets memory to zero, also where the compiler sees no later use of it. */
+void wipe(void* secret, size_t bytes);

@@ -3,12 +3,14 @@
  * page faults of the next one cost more than all its copies. So the process keeps some pieces. */
 #include "protocol/base/memory.h"
 
-#include <malloc.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
+#if defined(__linux__) && defined(_GNU_SOURCE)
+#include <sys/mman.h> /* only for a hint */
+#endif
 
 #if defined(__SANITIZE_ADDRESS__)
 #define SANITIZED true
@@ -21,6 +23,30 @@
 enum { SPARES = 4, SPARE_MIN = 48 << 10, SPARE_MAX = 4 << 20 };
 
 static void* _Atomic spare[SPARES];
+
+/* Precedes each piece. It keeps the alignment of malloc(). */
+struct head {
+    _Alignas(max_align_t) size_t size;
+};
+
+static void* piece_new(size_t size) {
+    struct head* const head = size <= SIZE_MAX / 2 ? malloc(sizeof *head + size) : NULL;
+    if (head == NULL) {
+        return NULL;
+    }
+    head->size = size;
+    return head + 1;
+}
+
+static size_t piece_size(const void* piece) {
+    return piece != NULL ? ((const struct head*)piece)[-1].size : 0;
+}
+
+static void piece_delete(void* piece) {
+    if (piece != NULL) {
+        free((struct head*)piece - 1);
+    }
+}
 
 /* --- pieces for one datagram, which are too long for the caches of malloc() --- */
 
@@ -79,22 +105,22 @@ void* memory_take(size_t bytes) {
     const size_t steps = (bytes + STEP - 1) / STEP;
     if (fits_shelf(steps)) {
         void* const piece = unshelve(steps);
-        return piece != NULL ? piece : malloc(steps * STEP);
+        return piece != NULL ? piece : piece_new(steps * STEP);
     }
     for (unsigned i = 0; bytes >= SPARE_MIN && bytes <= SPARE_MAX && i < SPARES; ++i) {
         void* const piece = atomic_exchange(&spare[i], NULL);
-        const size_t size = malloc_usable_size(piece);
+        const size_t size = piece_size(piece);
         if (size >= bytes && size / 2 <= bytes) {
             return piece;
         }
-        free(atomic_exchange(&spare[i], piece));
+        piece_delete(atomic_exchange(&spare[i], piece));
     }
-    return malloc(bytes);
+    return piece_new(bytes);
 }
 
 /* The oldest one gives way. */
 void memory_return(void* piece) {
-    const size_t size = malloc_usable_size(piece);
+    const size_t size = piece_size(piece);
     if (fits_shelf(size / STEP)) {
         piece = shelve(piece, size / STEP);
     }
@@ -102,7 +128,7 @@ void memory_return(void* piece) {
          ++i) {
         piece = atomic_exchange(&spare[i], piece);
     }
-    free(piece);
+    piece_delete(piece);
 }
 
 void* memory_for_table(size_t bytes) {
@@ -113,7 +139,9 @@ void* memory_for_table(size_t bytes) {
     }
     void* const table = aligned_alloc(HUGE_PAGE, bytes);
     if (table != NULL) {
+#ifdef MADV_HUGEPAGE
         madvise(table, bytes, MADV_HUGEPAGE);
+#endif
         memset(table, 0, bytes);
     }
     return table;
@@ -122,10 +150,10 @@ void* memory_for_table(size_t bytes) {
 void memory_release(void) {
     for (size_t steps = STEP_FIRST; steps < STEPS; ++steps) {
         for (void* piece; (piece = unshelve(steps)) != NULL;) {
-            free(piece);
+            piece_delete(piece);
         }
     }
     for (unsigned i = 0; i < SPARES; ++i) {
-        free(atomic_exchange(&spare[i], NULL));
+        piece_delete(atomic_exchange(&spare[i], NULL));
     }
 }

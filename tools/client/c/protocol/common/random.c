@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Random ids and times. */
-#include <unistd.h>
-
 #include "protocol/common/common.h"
 
 uint64_t random_id(ph_core* core) {
     const unsigned size = sizeof core->random / sizeof *core->random;
     if (core->random_left == 0) {
-        if (getentropy(core->random, sizeof core->random) != 0) {
+        if (!identity_random(&core->identity, core->random, sizeof core->random)) {
             return ++core->own; /* a very early boot; it is unique all the same */
         }
         core->random_left = size;

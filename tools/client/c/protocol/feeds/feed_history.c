@@ -179,9 +179,10 @@ static void cut_fragment(const struct feed* feed,
         each = (total - 1) / ((total + each - 1) / each);
     }
     const size_t index = offset_at(cursor->position) / each, first = index * each;
-    uint8_t* at = mempcpy(tlvs + frame->tlv_bytes, (uint8_t[]){TLV_FRAGMENT, FRAGMENT_BYTES}, 2);
+    uint8_t* at =
+        write_bytes(tlvs + frame->tlv_bytes, (uint8_t[]){TLV_FRAGMENT, FRAGMENT_BYTES}, 2);
     at = write16(write16(at, (uint16_t)index), (uint16_t)((total + each - 1) / each));
-    at = mempcpy(at, (uint8_t[]){TLV_PIECE, PIECE_BYTES}, 2);
+    at = write_bytes(at, (uint8_t[]){TLV_PIECE, PIECE_BYTES}, 2);
     write32(write32(at, (uint32_t)first), (uint32_t)total);
     frame->tlv_bytes += added;
     frame->flags |= FRAGMENT;
@@ -245,7 +246,7 @@ void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const 
     } else if (cursor == &feed->unsent &&
                header + padded(frame.tlv_bytes + 2 + PACING_BYTES) + frame.bytes <= feed->size) {
         uint8_t* const at =
-            mempcpy(tlvs + frame.tlv_bytes, (uint8_t[]){TLV_PACING, PACING_BYTES}, 2);
+            write_bytes(tlvs + frame.tlv_bytes, (uint8_t[]){TLV_PACING, PACING_BYTES}, 2);
         write16(write32(at, cut->pause_ms), feed->has_list ? (uint16_t)feed->member_count : 0);
         frame.tlv_bytes += 2 + PACING_BYTES;
     }

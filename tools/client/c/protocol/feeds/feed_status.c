@@ -11,7 +11,7 @@ static void send_status(ph_core* core,
                         unsigned size) {
     uint8_t tlvs[TLVS_MAX];
     uint8_t* at =
-        mempcpy(tlvs + write_name(&feed->to, tlvs), (uint8_t[]){TLV_STATUS, STATUS_BYTES}, 2);
+        write_bytes(tlvs + write_name(&feed->to, tlvs), (uint8_t[]){TLV_STATUS, STATUS_BYTES}, 2);
     at = write64(at, member->standing != UNHEARD ? member->next : NEVER);
     at = write32(write64(write64(at, status[0]), status[1]), (uint32_t)status[2]);
     const size_t tlv_bytes = (size_t)(write16(at, (uint16_t)size) - tlvs);

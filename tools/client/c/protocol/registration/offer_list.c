@@ -134,14 +134,14 @@ uint8_t* write_offer(const struct offer* offer, uint8_t* at) {
     if (offer->pattern) {
         *at++ = GLOB;
     }
-    return mempcpy(
+    return write_bytes(
         write16(write16(at, offer->priority), offer->weight), offer->name, strlen(offer->name));
 }
 
 uint8_t* write_settings(const ph_core* core, uint8_t* at) {
     const struct registration* const r = &core->registration;
     if (r->name != NULL && r->name[0] != 0) {
-        const size_t length = strnlen(r->name, 255);
+        const size_t length = text_length(r->name, 255);
         *at++ = 32;
         *at++ = (uint8_t)length;
         memcpy(at, r->name, length);
@@ -206,7 +206,7 @@ static const char* name_said(struct offers* offers, const struct frame* frame) {
     if (!is_name(said, length)) {
         return NULL;
     }
-    *(char*)mempcpy(offers->said, said, length) = 0;
+    *write_bytes(offers->said, said, length) = 0;
     return offers_cover(&offers->wanted, offers->said) ? offers->said : NULL;
 }
 
@@ -234,7 +234,7 @@ const char* offers_name_of(ph_core* core, const struct frame* frame) {
         (const char*)tlv_find(frame->tlvs, frame->tlv_bytes, TLV_NAME, &length);
     if (!same_id(&asked->id, &frame->to) && said != NULL && is_name(said, length)) {
         /* Routers apply the policies of the id, so a name counts only if it belongs to that. */
-        *(char*)mempcpy(asked->name, said, length) = 0;
+        *write_bytes(asked->name, said, length) = 0;
         asked->id = ph_to_all(asked->name).id;
     }
     return same_id(&asked->id, &frame->to) ? asked->name : NULL;

@@ -24,8 +24,8 @@ void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now)
     if (at != NULL) {
         memset(at, 0, frame.bytes);
         if (query->wants_tenant) {
-            at = mempcpy(at, (uint8_t[]){TLV_ABOUT, sizeof query->to.id}, 2);
-            at = mempcpy(at, &query->to.id, sizeof query->to.id);
+            at = write_bytes(at, (uint8_t[]){TLV_ABOUT, sizeof query->to.id}, 2);
+            at = write_bytes(at, &query->to.id, sizeof query->to.id);
         } else {
             at += write_name(&query->to, at);
         }
@@ -33,7 +33,7 @@ void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now)
         *at++ = 4;
         at = write32(at, query->cursor);
         if (query->flags != 0) {
-            at = mempcpy(at, (uint8_t[]){TLV_FLAGS, 1, query->flags, TLV_SINCE, 4}, 5);
+            at = write_bytes(at, (uint8_t[]){TLV_FLAGS, 1, query->flags, TLV_SINCE, 4}, 5);
             write32(at, (uint32_t)earlier((now - query->since) / MS, UINT32_MAX));
         }
     }

@@ -34,7 +34,12 @@ bool is_holder_down(const struct frame* frame) {
     if ((frame->flags & EXTENDED) != 0) {
         return (frame->flags & UNREACHABLE) != 0;
     }
-    return text != NULL && memmem(text, bytes, kDown, sizeof kDown - 1) != NULL;
+    for (size_t at = 0; text != NULL && at + sizeof kDown - 1 <= bytes; ++at) {
+        if (memcmp(text + at, kDown, sizeof kDown - 1) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool is_for_a_while(ph_error refusal) {

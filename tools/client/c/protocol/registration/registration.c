@@ -18,7 +18,10 @@ static const uint64_t kAllRefused = 2000 * MS;
 static const uint64_t kSettle = 2500 * MS; /* after a router's start, until its agents are back */
 
 static bool may_be_held(const ph_core* core) {
-    return core->registration.asked == TYPE_REGISTER && has_cookie(&core->identity);
+    const struct registration* const r = &core->registration;
+    /* An agent without a key gets no cookie, so it cannot tell whether the router is there. */
+    return r->asked == TYPE_REGISTER &&
+           (has_key(&core->identity) ? has_cookie(&core->identity) : r->pace.silent < r->routers);
 }
 
 static bool may_beat(const struct registration* r) {
@@ -431,7 +434,8 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
     size_t bytes = 0;
     const uint8_t* const state = tlv_find(frame->data, frame->bytes, TLV_STATE, &bytes);
     const bool leaves = asked == TYPE_HEARTBEAT && bytes == 1 && state[0] == STATE_DRAINING;
-    const bool may_try = asked == TYPE_HEARTBEAT && r->may_try;
+    /* Without a key, an agent cannot be sure that another router takes it. */
+    const bool may_try = asked == TYPE_HEARTBEAT && r->may_try && has_key(&core->identity);
     const enum condition condition = condition_in(frame, WELL);
     r->delays = 0;
     if (leaves && !(may_try && condition == CUT_OFF)) {

@@ -1,0 +1,262 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* OpenSSL's libcrypto, version 3 or later. This file declares what it uses of the library's ABI, so
+ * the client is compiled without OpenSSL's headers, and runs without the library. */
+#include "host/libcrypto.h"
+
+#include <dlfcn.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+enum {
+    NID_X25519 = 1034,
+    NID_ED25519 = 1087,
+    PARAM_UNSIGNED_INTEGER = 2,
+    INIT_NO_ATEXIT = 1 << 19
+};
+
+/* OSSL_PARAM. A list of them ends with one that has no name. */
+struct parameter {
+    const char* name;
+    unsigned type;
+    void* value;
+    size_t bytes, returned;
+};
+
+/* The result, the name and the parameters of each function. Opaque types are void. */
+/* clang-format off */
+#define FUNCTIONS(F) \
+    F(int, BIO_free, void*) \
+    F(void*, BIO_new, const void*) \
+    F(void*, BIO_new_mem_buf, const void*, int) \
+    F(int, BIO_read, void*, void*, int) \
+    F(const void*, BIO_s_mem, void) \
+    F(void, ERR_clear_error, void) \
+    F(int, EVP_DigestSign, void*, uint8_t*, size_t*, const uint8_t*, size_t) \
+    F(int, EVP_DigestSignInit, void*, void*, const void*, void*, void*) \
+    F(void, EVP_MAC_CTX_free, void*) \
+    F(void*, EVP_MAC_CTX_new, void*) \
+    F(int, EVP_MAC_CTX_set_params, void*, const struct parameter*) \
+    F(void*, EVP_MAC_fetch, void*, const char*, const char*) \
+    F(int, EVP_MAC_final, void*, uint8_t*, size_t*, size_t) \
+    F(void, EVP_MAC_free, void*) \
+    F(int, EVP_MAC_init, void*, const uint8_t*, size_t, const struct parameter*) \
+    F(int, EVP_MAC_update, void*, const uint8_t*, size_t) \
+    F(void, EVP_MD_CTX_free, void*) \
+    F(void*, EVP_MD_CTX_new, void) \
+    F(void, EVP_PKEY_CTX_free, void*) \
+    F(void*, EVP_PKEY_CTX_new, void*, void*) \
+    F(int, EVP_PKEY_derive, void*, uint8_t*, size_t*) \
+    F(int, EVP_PKEY_derive_init, void*) \
+    F(int, EVP_PKEY_derive_set_peer, void*, void*) \
+    F(void, EVP_PKEY_free, void*) \
+    F(int, EVP_PKEY_get_raw_private_key, const void*, uint8_t*, size_t*) \
+    F(int, EVP_PKEY_get_raw_public_key, const void*, uint8_t*, size_t*) \
+    F(int, EVP_PKEY_is_a, const void*, const char*) \
+    F(void*, EVP_PKEY_new_raw_private_key, int, void*, const uint8_t*, size_t) \
+    F(void*, EVP_PKEY_new_raw_public_key, int, void*, const uint8_t*, size_t) \
+    F(const void*, EVP_sha256, void) \
+    F(uint8_t*, HMAC, const void*, const void*, int, const uint8_t*, size_t, uint8_t*, unsigned*) \
+    F(int, OPENSSL_init_crypto, uint64_t, const void*) \
+    F(void*, PEM_read_bio_PrivateKey, void*, void*, void*, void*) \
+    F(int, PEM_write_bio_PrivateKey, void*, const void*, const void*, const void*, int, void*, \
+      void*) \
+    F(uint8_t*, SHA256, const uint8_t*, size_t, uint8_t*)
+/* clang-format on */
+
+#define AS_MEMBER(result, name, ...) result (*name)(__VA_ARGS__); /* NOLINT(*-parentheses) */
+#define AS_SYMBOL(result, name, ...) {#name, (void*)&lib.name},
+
+static struct { FUNCTIONS(AS_MEMBER) } lib;
+
+/* --- loading --- */
+
+/* On Apple silicon, dlopen() does not search the folder of Homebrew. */
+static const char kUsualNames[] =
+    "libcrypto.so.3:libcrypto.so.4:libcrypto.3.dylib:/opt/homebrew/lib/libcrypto.3.dylib";
+
+static _Thread_local const char* chosen_names; /* pthread_once() passes no argument */
+static bool loaded;
+
+static bool find_functions(void* library) {
+    static const struct {
+        const char* name;
+        void* member;
+    } kSymbols[] = {FUNCTIONS(AS_SYMBOL)};
+
+    for (size_t i = 0; i < sizeof kSymbols / sizeof *kSymbols; ++i) {
+        void* const address = dlsym(library, kSymbols[i].name);
+        if (address == NULL) {
+            return false;
+        }
+        memcpy(kSymbols[i].member, (const void*)&address, sizeof address);
+    }
+    return true;
+}
+
+static void load(void) {
+    for (const char* rest = chosen_names; *rest != 0 && !loaded;) {
+        const size_t length = strcspn(rest, ":");
+        char name[PATH_MAX];
+        snprintf(name, sizeof name, "%.*s", (int)length, rest);
+        rest += length + (rest[length] == ':');
+        void* const library = length != 0 ? dlopen(name, RTLD_NOW | RTLD_LOCAL) : NULL;
+        loaded = library != NULL && find_functions(library);
+        if (library != NULL && !loaded) {
+            dlclose(library);
+        }
+    }
+    if (loaded) {
+        /* The thread of an open agent still uses libcrypto while the program exits. */
+        lib.OPENSSL_init_crypto(INIT_NO_ATEXIT, NULL);
+    }
+}
+
+void libcrypto_choose(const char* names) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    chosen_names = names;
+    pthread_once(&once, load);
+}
+
+bool libcrypto_load(void) {
+    libcrypto_choose(kUsualNames);
+    return loaded;
+}
+
+/* Clears the thread's errors after a failure, or the program's own use of OpenSSL would find them.
+ */
+static bool checked(bool succeeded) {
+    if (!succeeded) {
+        lib.ERR_clear_error();
+    }
+    return succeeded;
+}
+
+/* --- the table --- */
+
+static bool random_bytes(void* context, void* to, size_t bytes) {
+    (void)context;
+    return getentropy(to, bytes) == 0;
+}
+
+static bool sha256(void* context, const void* data, size_t bytes, uint8_t* digest) {
+    (void)context;
+    return checked(lib.SHA256(data, bytes, digest) != NULL);
+}
+
+static bool hmac_sha256(void* context,
+                        const void* key,
+                        size_t key_bytes,
+                        const void* data,
+                        size_t bytes,
+                        uint8_t* mac) {
+    (void)context;
+    return checked(lib.HMAC(lib.EVP_sha256(), key, (int)key_bytes, data, bytes, mac, NULL) != NULL);
+}
+
+static void* open_private_key(int type, const uint8_t* private_key) {
+    return lib.EVP_PKEY_new_raw_private_key(type, NULL, private_key, PH_KEY_BYTES);
+}
+
+static bool sign(void* context, const ph_key* key, const void* data, size_t bytes, uint8_t* to) {
+    (void)context;
+    size_t length = PH_SIGNATURE_BYTES;
+    void* const own = open_private_key(NID_ED25519, key->private_key);
+    void* const signer = lib.EVP_MD_CTX_new();
+    const bool made = own != NULL && signer != NULL &&
+                      lib.EVP_DigestSignInit(signer, NULL, NULL, NULL, own) == 1 &&
+                      lib.EVP_DigestSign(signer, to, &length, data, bytes) == 1;
+    lib.EVP_MD_CTX_free(signer);
+    lib.EVP_PKEY_free(own);
+    return checked(made);
+}
+
+static bool x25519(void* context, const uint8_t* scalar, const uint8_t* point, uint8_t* product) {
+    (void)context;
+    size_t bytes = PH_KEY_BYTES;
+    void* const own = open_private_key(NID_X25519, scalar);
+    void* const peer = lib.EVP_PKEY_new_raw_public_key(NID_X25519, NULL, point, PH_KEY_BYTES);
+    void* const exchange = own != NULL ? lib.EVP_PKEY_CTX_new(own, NULL) : NULL;
+    const bool agreed = peer != NULL && exchange != NULL &&
+                        lib.EVP_PKEY_derive_init(exchange) == 1 &&
+                        lib.EVP_PKEY_derive_set_peer(exchange, peer) == 1 &&
+                        lib.EVP_PKEY_derive(exchange, product, &bytes) == 1;
+    lib.EVP_PKEY_CTX_free(exchange);
+    lib.EVP_PKEY_free(peer);
+    lib.EVP_PKEY_free(own);
+    return checked(agreed);
+}
+
+static void siphash(
+    void* context, const uint8_t* key, const void* data, size_t bytes, uint8_t* to) {
+    checked(lib.EVP_MAC_init(context, key, PH_TAG_KEY_BYTES, NULL) == 1 &&
+            lib.EVP_MAC_update(context, data, bytes) == 1 &&
+            lib.EVP_MAC_final(context, to, NULL, PH_TAG_BYTES) == 1);
+}
+
+const ph_crypto* libcrypto_table(void) {
+    static const ph_crypto kRandomOnly = {.random = random_bytes};
+    static const ph_crypto kWhole = {.random = random_bytes,
+                                     .sha256 = sha256,
+                                     .hmac_sha256 = hmac_sha256,
+                                     .sign = sign,
+                                     .x25519 = x25519,
+                                     .siphash = siphash};
+    return libcrypto_load() ? &kWhole : &kRandomOnly;
+}
+
+void* libcrypto_new_context(void) {
+    size_t bytes = PH_TAG_BYTES;
+    const struct parameter size[2] = {{"size", PARAM_UNSIGNED_INTEGER, &bytes, sizeof bytes, 0}};
+    void* const algorithm = lib.EVP_MAC_fetch(NULL, "SIPHASH", NULL);
+    void* const context = algorithm != NULL ? lib.EVP_MAC_CTX_new(algorithm) : NULL;
+    lib.EVP_MAC_free(algorithm);
+    if (checked(context != NULL && lib.EVP_MAC_CTX_set_params(context, size) == 1)) {
+        return context;
+    }
+    lib.EVP_MAC_CTX_free(context);
+    return NULL;
+}
+
+void libcrypto_delete_context(void* context) {
+    lib.EVP_MAC_CTX_free(context);
+}
+
+/* --- Ed25519 keys --- */
+
+/* Copies the bytes of libcrypto's key, which may be NULL, and frees it. */
+static bool take_key(ph_key* key, void* opened) {
+    size_t bytes = PH_KEY_BYTES;
+    const bool taken = opened != NULL && lib.EVP_PKEY_is_a(opened, "ED25519") == 1 &&
+                       lib.EVP_PKEY_get_raw_private_key(opened, key->private_key, &bytes) == 1 &&
+                       lib.EVP_PKEY_get_raw_public_key(opened, key->public_key, &bytes) == 1;
+    lib.EVP_PKEY_free(opened);
+    return checked(taken);
+}
+
+bool libcrypto_new_key(ph_key* key) {
+    return random_bytes(NULL, key->private_key, PH_KEY_BYTES) &&
+           take_key(key, open_private_key(NID_ED25519, key->private_key));
+}
+
+bool libcrypto_key_from_pem(ph_key* key, const char* text, size_t bytes) {
+    char password[] = ""; /* so that libcrypto asks for none */
+    void* const source = lib.BIO_new_mem_buf(text, (int)bytes);
+    void* const opened =
+        source != NULL ? lib.PEM_read_bio_PrivateKey(source, NULL, NULL, password) : NULL;
+    lib.BIO_free(source);
+    return take_key(key, opened);
+}
+
+size_t libcrypto_key_to_pem(const ph_key* key, char text[PEM_BYTES_MAX]) {
+    void* const opened = open_private_key(NID_ED25519, key->private_key);
+    void* const sink = lib.BIO_new(lib.BIO_s_mem());
+    const bool written = opened != NULL && sink != NULL &&
+                         lib.PEM_write_bio_PrivateKey(sink, opened, NULL, NULL, 0, NULL, NULL) == 1;
+    const int bytes = written ? lib.BIO_read(sink, text, PEM_BYTES_MAX) : 0;
+    lib.BIO_free(sink);
+    lib.EVP_PKEY_free(opened);
+    return checked(bytes > 0) ? (size_t)bytes : 0;
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A ph_crypto made of OpenSSL's libcrypto, which is loaded at run time, and keys in PEM format. */
+#pragma once
+
+#include "frames/frame.h"
+
+enum { PEM_BYTES_MAX = 256 };
+
+/* Loads libcrypto by one of its usual names. Only the first call of a process, of this function or
+ * the next, tries that. False: there is no libcrypto. */
+bool libcrypto_load(void);
+/* The same with other file names, which are separated by colons. The first that fits is taken. */
+void libcrypto_choose(const char* names);
+/* The table without a context, so without SipHash. If there is no libcrypto, it has only random. */
+const ph_crypto* libcrypto_table(void);
+
+/* The functions below need a loaded libcrypto. */
+
+/* The context for the table of one core. NULL: libcrypto has no SipHash, or there is no memory. */
+void* libcrypto_new_context(void);
+void libcrypto_delete_context(void* context);
+
+bool libcrypto_new_key(ph_key* key);
+/* False: the text has no Ed25519 key, or an encrypted one. */
+bool libcrypto_key_from_pem(ph_key* key, const char* text, size_t bytes);
+/* Returns the length of the text; 0: failed. */
+size_t libcrypto_key_to_pem(const ph_key* key, char text[PEM_BYTES_MAX]);
