@@ -89,6 +89,21 @@ def test_a_named_conversation_has_one_provider(peers, calling, providing):
                 [(size, conversation, peers.name) for size in sizes]
 
 
+@pytest.mark.parametrize("release, shared", [(name, None) for name in releases.RELEASES],
+                         indirect=["shared"], scope="module")
+@pytest.mark.parametrize("calling, providing", [
+    ("asyncio", "earlier-c"), ("c", "earlier-blocking"), ("earlier-c", "asyncio"),
+    ("earlier-blocking", "c")])
+def test_a_stream_to_a_capability_and_a_long_request_arrive_once(peers, calling, providing):
+    """The stream is long enough for packs, where both sides know them."""
+    provider, caller = peers.provider(providing, "receiving"), peers.caller(calling)
+    caller.post(peers.name, [100] * 1_500)
+    assert caller.outcome().name == "ok"
+    assert sorted(int(provider.got().word) for _ in range(1_500)) == [*range(1_500)]
+    assert caller.request(peers.name, "hello", 10**6).data == padded("hello", 10**6)
+    assert provider.got()[:2] == ("hello", 10**6)
+
+
 @with_clients_of([releases.FIRST])
 @pytest.mark.parametrize("calling, providing", zip(NEW, reversed(EARLIER)))
 def test_an_earlier_provider_answers_a_stream_and_gets_no_headers(peers, calling, providing):

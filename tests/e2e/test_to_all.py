@@ -11,7 +11,8 @@ import threading
 
 import pytest
 
-from c_programs import program_of
+import releases
+from c_programs import SOURCES, compile_c, program_of
 from client_peers import PAIRS, PATIENCE, Peer
 from lab.cluster import Cluster
 from lab.hosts import CLIENT, TwoHosts
@@ -202,17 +203,29 @@ def test_a_stopped_listener_stalls_nobody_and_is_told_what_it_has_missed(place):
     assert any(line.get("missed") and line["capability"] == place.name for line in lines)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("release", releases.RELEASES)
 @pytest.mark.parametrize("kind", KINDS[:2])
-def test_earlier_clients_listen_and_send_beside_new_ones(place, earlier_clients, kind):
-    earlier = {"client": earlier_clients / "tools/client"}
-    listeners = [place.listener(kind), place.listener("blocking", **earlier)]
-    place.await_providers(2)
-    said = send(place.sender(kind), (100, 100))  # the socket of the earlier one holds these
-    assert [each.words() for each in listeners] == [said] * 2
-    place.name += "/more"
-    listener = place.listener(kind)
-    place.await_providers(1)
-    assert send(place.sender("blocking", **earlier), (100, 100)) == listener.words()
+def test_earlier_clients_listen_and_send_beside_new_ones(place, request, tmp_path, release, kind):
+    checkout = releases.clients_of(release, request)
+    library, is_first = checkout / "build-release/tools/client/c", release == releases.FIRST
+    place.programs = place.programs | {"earlier-c": [
+        "env", f"LD_LIBRARY_PATH={library}",
+        compile_c(tmp_path / "to_all", *["-DEARLIER_RELEASE"] * is_first, SOURCES / "to_all.c",
+                  library / "libposthaste.so.1", headers=checkout / "tools/client/c")]}
+    earlier = {"client": checkout / "tools/client"}
+    # The socket of a client of the first release holds these, and it takes no long message.
+    bursts = [(100, 100)] if is_first else [(2_000, 100), (1, 100_000)]
+    listeners = [place.listener(kind), place.listener("blocking", **earlier),
+                 place.listener("earlier-c")]
+    place.await_providers(3)
+    said = send(place.sender(kind), *bursts)
+    assert [each.words() for each in listeners] == [said] * 3
+    for sending in ("blocking", "earlier-c"):
+        place.name += "/more"
+        listener = place.listener(kind)
+        place.await_providers(1)
+        assert send(place.sender(sending, **earlier), *bursts) == listener.words()
 
 
 @pytest.mark.parametrize("kind", KINDS[:2])

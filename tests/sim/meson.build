@@ -82,6 +82,6 @@ client_simulation = shared_module(
   c_args: client_arguments + ['-DPH_INBOX_MAX=200000', '-Dgetentropy=seeded_entropy'],
   dependencies: client_dependencies,
   gnu_symbol_visibility: 'hidden',
-  include_directories: client_folder,
+  include_directories: [root, client_folder],
   override_options: control_optimization + ['c_std=c11', 'unity=off'],
 )

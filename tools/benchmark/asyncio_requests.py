@@ -168,7 +168,8 @@ class Load:
     def __init__(self, keys: Keys) -> None:
         self.keys = keys
         self.rest = random.Random(1).randbytes(int(keys["bytes"]) - NUMBER_BYTES)
-        self.sent = self.last_ns = 0
+        self.sent = self.last_ns = self.expected = 0
+        self.has_all = asyncio.Event()
         self.arrived: list[bytes] = []
 
     def messages(self) -> Iterator[bytes]:
@@ -182,6 +183,8 @@ class Load:
     def take(self, data: bytes) -> None:
         self.arrived.append(data)
         self.last_ns = time.monotonic_ns()
+        if len(self.arrived) == self.expected:
+            self.has_all.set()
 
     async def ask(self, client: Client) -> dict[str, int]:
         async def in_turn() -> None:
@@ -218,11 +221,12 @@ class Load:
     async def receive(self, _: Client) -> dict[str, int]:
         with measured() as figures:
             print(self.keys["name"], flush=True)
-            expected = int(await asyncio.to_thread(sys.stdin.readline))
-            told_ns, patience_ns = time.monotonic_ns(), int(self.keys["patience_ms"]) * 1_000_000
-            while len(self.arrived) < expected and \
-                    time.monotonic_ns() < max(told_ns, self.last_ns) + patience_ns:
-                await asyncio.sleep(0.02)
+            self.expected = int(await asyncio.to_thread(sys.stdin.readline))
+            before = -1
+            while before < len(self.arrived) < self.expected:
+                before = len(self.arrived)
+                with contextlib.suppress(asyncio.TimeoutError):
+                    await asyncio.wait_for(self.has_all.wait(), int(self.keys["patience_ms"]) / 1e3)
         intact = [data[:NUMBER_BYTES] for data in self.arrived if data[NUMBER_BYTES:] == self.rest]
         return figures | {"received": len(set(intact)), "repeated": len(intact) - len(set(intact)),
                           "damaged": len(self.arrived) - len(intact), "last_ns": self.last_ns}

@@ -5,6 +5,13 @@
 
 #include "tests/e2e/c_client/steps.h"
 
+#ifdef EARLIER_RELEASE /* 0.1.0 counts no missed messages, and has no ph_finish() */
+#define ph_missed(message) 0
+#define ph_agent_missed(agent) UINT64_C(0)
+#define ph_capability(message) capability
+#define ph_finish(agent, timeout, ...) ph_flush(agent, PATIENCE_MS)
+#endif
+
 enum { DIGITS = 8, BYTES_MAX = 10 << 20 };
 
 static const char* capability;

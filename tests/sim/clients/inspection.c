@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What the tests read or set in a core, beyond its public interface. */
-#include "protocol/core.h"
-#include "protocol/transport/trains.h"
+#include "tools/client/c/protocol/core.h"
+#include "tools/client/c/protocol/transport/trains.h"
 
 #pragma GCC visibility push(default)
 size_t leftovers_of(const ph_core* core);

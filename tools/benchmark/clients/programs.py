@@ -41,7 +41,8 @@ class Libraries(NamedTuple):
         return found
 
     def environment(self) -> dict[str, str]:
-        return {"PYTHONPATH": str(self.python), "LD_LIBRARY_PATH": str(self.c)}
+        return {"PYTHONPATH": str(self.python), "LD_LIBRARY_PATH": str(self.c),
+                "POSTHASTE_LIBRARY": str(self.c / "libposthaste.so.1")}
 
 
 @contextlib.contextmanager
