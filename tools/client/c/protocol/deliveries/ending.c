@@ -15,7 +15,7 @@ static void finder_ended(
     }
     assert(delivery->route.probe == probe && delivery->state == WAITING);
     delivery->route.probe = NULL;
-    if (error == PH_NO_ANSWER) { /* the message is patient, and has outlasted its probe */
+    if (error == PH_NO_ANSWER) { /* the deadline of the message has moved past its probe */
         const bool direct = is_direct(delivery);
         const ph_id receiver = delivery->path->id;
         delivery_unbind(core, delivery);

@@ -12,7 +12,7 @@ enum { PAGE_PROVIDERS = 39, ASKS_AT_ONCE = 64, ASKS_MAX = 4 };
 enum { SOCKET_FRAMES = 128 }; /* what the socket of a provider holds at least */
 
 static const uint64_t kRefresh = 20 * MS;    /* for each page of the list */
-static const uint64_t kCheckList = 100 * MS; /* while a member is in doubt */
+static const uint64_t kCheckList = 100 * MS; /* while a member is silent */
 static const uint64_t kForget = 10000 * MS;  /* a member that queries lack */
 static const uint64_t kTolerated = 50 * MS;  /* a wait of the others that is no debt */
 static const uint64_t kLateReview = 50 * MS; /* beyond that, the sender has stood still itself */
