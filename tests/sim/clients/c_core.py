@@ -46,7 +46,7 @@ PROTOTYPES = {
     "ph_core_offer": (c_int, P, c_char_p, TIME), "ph_core_withdraw": (c_int, P, c_char_p, TIME),
     "withdraw_for_good": (c_int, P, c_char_p, TIME),
     "ph_core_providers": (TIME, P, c_char_p, TIME, TIME),
-    "first_train_of": (c_uint, P, SIZE),
+    "first_train_of": (c_uint, P, SIZE), "has_ended": (c_bool, P),
     "leftovers_of": (SIZE, P), "set_burst_frames": (None, P, c_uint),
     "window_after_loss": (ctypes.c_double, ctypes.c_double, ctypes.c_double)}
 
@@ -198,6 +198,9 @@ class CCore:
 
     def end(self, now):
         self.c.ph_core_end(self.core, micro(now))
+
+    def has_ended(self):
+        return self.c.has_ended(self.core)
 
     def leftovers(self):
         return self.c.leftovers_of(self.core)

@@ -29,6 +29,8 @@ class DamagedProcess(Process):
     def _input(self, datagram, waited):
         with contextlib.suppress(Malformed):
             super()._input(datagram, waited)
+        if self.core.has_ended():  # a damaged error may say that another process has the id
+            self.kill()
 
     def _handle(self, message):
         if message.wants_reply:
@@ -37,7 +39,7 @@ class DamagedProcess(Process):
 
     def call(self, call):
         call.answer, call.parts = lambda *_: call.fail("ok", None), 0
-        return super().call(call)
+        return super().call(call) if self.alive else call
 
 
 def run_damaged(seed, cores, kind=History):

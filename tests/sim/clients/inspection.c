@@ -4,12 +4,17 @@
 #include "tools/client/c/protocol/transport/trains.h"
 
 #pragma GCC visibility push(default)
+bool has_ended(const ph_core* core);
 size_t leftovers_of(const ph_core* core);
 void set_burst_frames(ph_core* core, unsigned frames);
 double window_after_loss(double least_trip, double recent_trip);
 ph_error withdraw_for_good(ph_core* core, const char* capability, uint64_t now);
 unsigned first_train_of(const uint8_t* datagrams, size_t bytes);
 #pragma GCC visibility pop
+
+bool has_ended(const ph_core* core) {
+    return core->ended;
+}
 
 /* 0: the core holds nothing for any message. */
 size_t leftovers_of(const ph_core* core) {

@@ -127,6 +127,9 @@ class ReleasedCore:
     def end(self, now):
         self.core.end(now)
 
+    def has_ended(self):
+        return bool(self.core.ended)
+
     def leftovers(self):
         core = self.core
         paths = core.deliveries.paths.values()
