@@ -71,13 +71,13 @@ steering = fuzzing ? ['-fsanitize=fuzzer-no-link'] : []
 
 threads = dependency('threads')
 crypto = dependency('libcrypto', version: '>=3.0', include_type: 'system')
-uuid = dependency('uuid', include_type: 'system')
 
 # Lowest layer first; a layer links only what stands above it here.
 if get_option('router')
   # System headers: DPDK 22.11's own warn under C++20.
   dpdk = dependency('libdpdk', version: '>=22.11', include_type: 'system')
   hyperscan = dependency('libhs', include_type: 'system')
+  uuid = dependency('uuid', include_type: 'system')
   subdir('routing')
   subdir('gossip')
   subdir('dataplane')

@@ -70,6 +70,7 @@ test(
     client_examples,
     client_lib,
     client_simulation,
+    client_static,
     posthaste,
     posthaste_link,
     posthastectl,

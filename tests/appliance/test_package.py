@@ -196,6 +196,12 @@ def test_all_that_is_installed_has_one_version(debian: Container) -> None:
     assert f"\nVersion: {RELEASE}\n" in (libraries / "pkgconfig/posthaste.pc").read_text()
 
 
+def test_the_python_package_has_its_own_library(debian: Container) -> None:
+    source = "import posthaste.library, posthaste_commands; print(posthaste.library.path())"
+    assert debian.output(f"python3 -c '{source}'") == \
+        "/usr/lib/python3/dist-packages/posthaste/libposthaste.so.1"
+
+
 def test_the_service_runs_without_root(debian: Container) -> None:
     assert debian.service("ActiveState") == "active"
     assert debian.service("UnitFileState") == "enabled"

@@ -38,7 +38,8 @@ class Terminal:
                 self.space.command("unshare", "--uts", "--pid", "--kill-child", "--mount-proc",
                                    "bash"),
                 stdin=subprocess.PIPE, stdout=log, stderr=log, bufsize=0, cwd=self.home,
-                env={"HOME": str(self.home), "PATH": f"{os.defpath}:{os.environ['PATH']}"},
+                env={"HOME": str(self.home), "PATH": f"{os.defpath}:{os.environ['PATH']}",
+                     "POSTHASTE_LIBRARY": os.environ["POSTHASTE_LIBRARY"]},
                 start_new_session=True)
         lab.processes.append(self.shell)
         self.type(SET_UP.format(name=name, root=ROOT, build=lab.build))

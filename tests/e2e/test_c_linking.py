@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The names that the C library exports, and programs that were linked with its earlier releases."""
 import collections
+import os
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -9,6 +11,7 @@ import pytest
 import releases
 from c_programs import (
     CLIENT, SOURCES, MockRouter, compile_c, linked_with, output_of, run_scenario, suite)
+from testing.turns import TURNS
 
 Earlier = collections.namedtuple("Earlier", "release headers library")
 HEADERS = ("posthaste.h", "posthaste_loop.h", "posthaste_missed.h", "posthaste_tenant.h")
@@ -30,6 +33,11 @@ def earlier_library(request):
 def names(*arguments):
     listed = output_of("nm", "--defined-only", "--extern-only", *arguments)
     return set(re.findall(r"^\w+ \w (\w+)$", listed, flags=re.M))
+
+
+def without_binding(exported):
+    """The functions for the Python package are no part of the API."""
+    return {name for name in exported if not name.startswith("ph_binding_")}
 
 
 def earlier_program(source, earlier, library, folder):
@@ -64,7 +72,7 @@ def layout_program(earlier):
 
 
 def test_the_shared_library_exports_what_the_header_declares(library, tmp_path):
-    assert names("--dynamic", library / "libposthaste.so") == declared_functions()
+    assert without_binding(names("--dynamic", library / "libposthaste.so")) == declared_functions()
     output_of(compile_c(tmp_path / "program", SOURCES / "own_names.c", *linked_with(library)))
 
 
@@ -79,15 +87,39 @@ def test_each_released_header_gives_the_whole_api(library, tmp_path, header, lan
               source, *linked_with(library))
 
 
+def check_static_library(archive):
+    own = {name for name in names(archive) if not name.startswith("__")}
+    assert without_binding(own) == declared_functions()
+
+
 def test_the_static_library_has_ph_names_only(library, tmp_path):
-    archive = tmp_path / "libposthaste.a"  # of the objects that Meson uses for both kinds
-    objects = f"{(library / 'libposthaste.so').resolve().name}.p"
-    output_of("ar", "rcs", archive, *(library / objects / f"{source.name}.o"
-                                      for source in CLIENT.glob("c/*.c")))
-    others = {name for name in names(archive) if not name.startswith(("ph_", "__"))}
-    assert not others, "add them to private_names.h"
-    output_of(compile_c(tmp_path / "program", SOURCES / "own_names.c", archive, "-lcrypto",
-                        "-luuid"))
+    check_static_library(library / "libposthaste.a")
+    output_of(compile_c(tmp_path / "program", SOURCES / "own_names.c", library / "libposthaste.a"))
+
+
+@pytest.mark.slow
+def test_a_project_links_the_static_subproject_without_other_packages(tmp_path):
+    shutil.copytree(CLIENT / "c", tmp_path / "subprojects/posthaste/tools/client/c")
+    for file in CLIENT.parents[1].glob("meson*"):
+        shutil.copy(file, tmp_path / "subprojects/posthaste")
+    shutil.copy(SOURCES / "own_names.c", tmp_path)
+    (tmp_path / "meson.build").write_text(
+        "project('user', 'c')\n"
+        "executable('program', 'own_names.c', dependencies: dependency('posthaste'))\n")
+    build = tmp_path / "build"
+    subprocess.run(["meson", "setup", build, tmp_path, "-Ddefault_library=static", "-Db_lto=true",
+                    "--force-fallback-for=posthaste"], check=True,
+                   env={**os.environ, "PKG_CONFIG_LIBDIR": str(tmp_path)})
+    with TURNS.compiling():
+        subprocess.run(["ninja", "-j2", "-C", build], check=True)
+    check_static_library(build / "subprojects/posthaste/tools/client/c/libposthaste.a")
+    assert "posthaste" not in output_of("readelf", "-d", build / "program")
+    output_of(build / "program")
+
+
+def test_the_shared_library_needs_only_the_c_library(library):
+    needed = re.findall(r"NEEDED.*\[lib(\w+)", output_of("readelf", "-d", library / "libposthaste.so"))
+    assert "c" in needed and set(needed) <= {"c", "dl", "pthread"}
 
 
 def test_names_types_and_layouts_of_the_earlier_release_are_kept(library, earlier, tmp_path):

@@ -113,8 +113,8 @@ def test_it_runs_installed_as_nobody_on_one_core_and_a_read_only_system(lab):
     for name in ("posthaste", "posthastectl"):
         shutil.copy(program(lab.build, name), stage / "bin")
     shutil.copy(ROOT / "tools/packaging/posthaste-agent", stage / "bin")
-    shutil.copytree(CLIENT / "posthaste", stage / "lib/posthaste")
-    shutil.copy(CLIENT / "posthaste_client.py", stage / "lib")
+    wheel = run("python3", "-B", CLIENT / "wheel_builder.py", lab.folder).stdout.strip()
+    shutil.unpack_archive(lab.folder / wheel, stage / "lib", "zip")
     shutil.copy(ROOT / "tests/support/lsan.supp", stage)
     run("chmod", "-R", "a+rX", stage)
     # Root has used DPDK before, and another user has taken the name of the run folder in $TMPDIR.

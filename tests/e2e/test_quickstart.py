@@ -44,7 +44,8 @@ def test_each_mode_builds_only_its_programs(lab, has_sudo, words, programs, scri
         run("chown", "-R", PLAIN_USER["user"], lab.folder)
     run(tools / "quickstart", *words, cwd=lab.folder, env={"PATH": f"{tools}:{os.defpath}"},
         **PLAIN_USER)
-    assert set((lab.folder / "build-release/log/quickstart.txt").read_text().split()) == programs
+    assert set((lab.folder / "build-release/log/quickstart.txt").read_text().split()) == {
+        *programs, "libposthaste"}
 
 
 def test_without_namespaces_it_shows_the_appliance_and_the_flows(build):

@@ -66,6 +66,21 @@ def python_version(folder: pathlib.Path) -> str:
     return run(sys.executable, "-ISBc", source, folder).stdout.strip()
 
 
+def library_version(library: pathlib.Path) -> str:
+    source = ("import ctypes, sys; version = ctypes.CDLL(sys.argv[1]).ph_version; "
+              "version.restype = ctypes.c_char_p; print(version().decode())")
+    return run(sys.executable, "-c", source, library).stdout.strip()
+
+
+def client_of(release: str, folder: pathlib.Path) -> pathlib.Path:
+    """The clients of checkout_of(), with a library that is quickly compiled."""
+    client = checkout_of(release, folder) / "tools/client"
+    for source in client.glob("c/**/*.c"):
+        if source.name != "version.c":
+            source.unlink()
+    return client
+
+
 def wheel_of(client: pathlib.Path, folder: pathlib.Path) -> pathlib.Path:
     return folder / run(sys.executable, "-B", client / "wheel_builder.py", folder).stdout.strip()
 
@@ -80,7 +95,7 @@ def test_a_program_names_its_release_and_commit(build: pathlib.Path, path: str) 
 
 def test_the_built_library_has_the_release_and_keeps_its_soname(build: pathlib.Path) -> None:
     library = (build / "tools/client/c/libposthaste.so").resolve()
-    assert library.name == f"libposthaste.so.{RELEASE}"
+    assert library.name == f"libposthaste.so.{RELEASE}" and library_version(library) == RELEASE
     assert f"tools/client/c/{library.name}" in TARGETS
     assert "[libposthaste.so.1]" in run("readelf", "-d", library).stdout
     assert run("pkg-config", "--modversion",
@@ -103,17 +118,19 @@ def test_a_subproject_follows_meson_build(tmp_path: pathlib.Path) -> None:
 
 def test_the_python_package_follows_meson_build(tmp_path: pathlib.Path) -> None:
     assert python_version(ROOT / "tools/client") == RELEASE
-    client = checkout_of(OTHER, tmp_path / "checkout") / "tools/client"
+    client = client_of(OTHER, tmp_path / "checkout")
     assert python_version(client) == OTHER
     wheel = wheel_of(client, tmp_path)
-    assert wheel.name == f"posthaste-{OTHER}-py3-none-any.whl"
+    assert wheel.name == f"posthaste-{OTHER}-py3-none-linux_x86_64.whl"
     metadata = zipfile.Path(wheel, f"posthaste-{OTHER}.dist-info/METADATA").read_text()
     assert f"\nVersion: {OTHER}\n" in metadata
     assert python_version(wheel) == OTHER
+    shutil.unpack_archive(wheel, tmp_path / "site", "zip")
+    assert library_version(tmp_path / "site/posthaste/libposthaste.so.1") == OTHER
 
 
 def test_a_copy_of_the_python_package_takes_no_foreign_version(tmp_path: pathlib.Path) -> None:
-    client = checkout_of(OTHER, tmp_path) / "tools/client"
+    client = client_of(OTHER, tmp_path)
     (tmp_path / "meson.build").write_text("project('user', 'c', version: '3.0.0')\n")
     assert python_version(client) == "0+unknown"
     (tmp_path / "meson.build").unlink()
@@ -124,7 +141,7 @@ def test_pip_upgrades_the_package_of_the_earlier_releases(tmp_path: pathlib.Path
     """Their Python packages were numbered 1.0.0."""
     run(sys.executable, "-m", "venv", "--without-pip", "--system-site-packages", tmp_path / "venv")
     site, = tmp_path.glob("venv/lib/python*/site-packages")
-    earlier = checkout_of("1.0.0", tmp_path / "earlier") / "tools/client"
+    earlier = client_of("1.0.0", tmp_path / "earlier")
     shutil.unpack_archive(wheel_of(earlier, tmp_path), site, "zip")
     wheel_of(ROOT / "tools/client", tmp_path)
     run(tmp_path / "venv/bin/python", "-I", "-m", "pip", "install", "--no-index", "--no-compile",
@@ -134,7 +151,7 @@ def test_pip_upgrades_the_package_of_the_earlier_releases(tmp_path: pathlib.Path
 
 @pytest.mark.slow
 def test_pip_finds_the_version_in_a_git_repository(tmp_path: pathlib.Path) -> None:
-    checkout = checkout_of(OTHER, tmp_path / "checkout")
+    checkout = client_of(OTHER, tmp_path / "checkout").parents[1]
     for words in (["init"], ["add", "."], ["commit", "-m", "First"]):
         git(checkout, *words)
     run(sys.executable, "-m", "pip", "install", "--no-index", "--no-cache-dir", "--no-compile",

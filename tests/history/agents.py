@@ -105,8 +105,9 @@ def compile_agents(build: pathlib.Path, folder: pathlib.Path) -> dict[tuple[str,
             *([] if current else ["-DEARLIER_RELEASE"]), f"-I{client / 'c'}", HERE / "c_agent.c",
             library / "libposthaste.so.1", f"-Wl,-rpath,{library}")
         commands["c", current] = [str(program)]
-        commands["py", current] = ["env", f"PYTHONPATH={client}", sys.executable, "-B",
-                                   str(HERE / "python_agent.py")]
+        commands["py", current] = ["env", f"PYTHONPATH={client}",
+                                   f"POSTHASTE_LIBRARY={library / 'libposthaste.so.1'}",
+                                   sys.executable, "-B", str(HERE / "python_agent.py")]
     return commands
 
 

@@ -1,23 +1,96 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Makes the wheel for pip (PEP 517, PEP 660, PEP 427), with Python's own library alone: pip then
-needs no package registry. Run it to make a wheel by hand: python3 wheel_builder.py FOLDER"""
+"""Makes the wheel for pip (PEP 517, PEP 660, PEP 427), with Python's own library and a C compiler:
+pip then needs no package registry. To make a wheel by hand: python3 wheel_builder.py FOLDER"""
 from __future__ import annotations
 
 import base64
+import concurrent.futures
 import hashlib
 import os
 import pathlib
+import platform
 import re
-import runpy
+import shlex
+import shutil
+import subprocess
 import sys
+import sysconfig
+import tempfile
 import zipfile
 from typing import Any
 
+from posthaste import library
+from posthaste.version import VERSION
+
 HERE = pathlib.Path(__file__).resolve().parent
-SOURCES = ("posthaste/*.py", "posthaste/py.typed", "posthaste_client.py")
+SOURCES = ("posthaste/*.py", "posthaste/py.typed", "posthaste_client.py", "posthaste_commands.py")
 VERSION_FILE = "posthaste/version.py"
-VERSION: str = runpy.run_path(str(HERE / VERSION_FILE))["VERSION"]
 TIME = (2026, 1, 1, 0, 0, 0)  # so that equal sources make equal wheels
+
+# As in c/meson.build. Threads and the handlers for fork() may outlast dlclose(), hence nodelete.
+COMPILE_FLAGS = ["-std=c11", "-O3", "-DNDEBUG", "-D_GNU_SOURCE", f'-DPOSTHASTE_VERSION="{VERSION}"',
+                 "-fPIC", "-fvisibility=hidden", "-I."]
+if sys.platform == "darwin":
+    PLATFORM = f"macosx_11_0_{platform.machine()}"
+    TARGET_FLAGS = ["-arch", platform.machine(), "-mmacosx-version-min=11.0", "-D_DARWIN_C_SOURCE"]
+    LINK_FLAGS = ["-dynamiclib", f"-Wl,-install_name,@rpath/{library.NAME}"]
+else:
+    PLATFORM = re.sub("[-.]", "_", sysconfig.get_platform()).lower()
+    if sys.maxsize < 2**32:  # that name is the kernel's, which may have 64 bits
+        PLATFORM = PLATFORM.replace("x86_64", "i686").replace("aarch64", "armv8l")
+    TARGET_FLAGS = ["-pthread"]
+    LINK_FLAGS = ["-shared", "-Wl,-z,nodelete", *(["-ldl"] if sys.platform == "linux" else [])]
+
+
+class CannotCompile(Exception):
+    pass
+
+
+def words_of(variable: str) -> list[str]:
+    return shlex.split(os.environ.get(variable, ""))
+
+
+def compile_library() -> bytes:
+    """Raises CannotCompile."""
+    name, *options = words_of("CC") or ["cc"]
+    compiler = shutil.which(name)
+    if compiler is None:
+        raise CannotCompile(f"there is no C compiler {name}")
+    command = [os.path.abspath(compiler), *options, *TARGET_FLAGS]
+
+    def run(*arguments: str) -> None:
+        done = subprocess.run([*command, *arguments], cwd=HERE / "c", text=True, errors="replace",
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+        if done.returncode != 0:
+            lines = done.stdout.splitlines() or [f"status {done.returncode}"]
+            cause = next((line for line in lines if "error" in line), lines[0])
+            raise CannotCompile(f"the C compiler {name} failed ({cause})")
+
+    sources = sorted(str(path.relative_to(HERE / "c")) for path in HERE.glob("c/**/*.c"))
+    flags = [*COMPILE_FLAGS, *words_of("CPPFLAGS"), *words_of("CFLAGS")]
+    cores = len(os.sched_getaffinity(0)) if sys.platform == "linux" else os.cpu_count()
+    with tempfile.TemporaryDirectory() as folder:
+        objects = [f"{folder}/{number}.o" for number in range(len(sources))]
+        with concurrent.futures.ThreadPoolExecutor(cores) as pool:
+            list(pool.map(lambda source, to: run(*flags, "-c", source, "-o", to), sources, objects))
+        linked = pathlib.Path(folder, library.NAME)
+        run(*flags, *objects, "-o", str(linked), *LINK_FLAGS, *words_of("LDFLAGS"))
+        return linked.read_bytes()
+
+
+def library_in(folder: str) -> dict[str, bytes]:
+    """The library as a file of the wheel. Empty: the package is going to use the installed one."""
+    chosen = library.chosen()
+    if chosen is not None and library.fault_of(chosen) is None:
+        return {f"{folder}/{library.NAME}": pathlib.Path(chosen).read_bytes()}
+    try:
+        return {f"{folder}/{library.NAME}": compile_library()}
+    except CannotCompile as cause:
+        if library.fault_of(library.NAME) is not None:
+            raise SystemExit("posthaste needs a C compiler with the C library's headers, or an "
+                             f"installed libposthaste {VERSION}: {cause}") from None
+        print(f"posthaste uses the installed {library.NAME}: {cause}", file=sys.stderr)
+        return {}
 
 
 def read_table(name: str) -> dict[str, str]:
@@ -33,15 +106,19 @@ def build_wheel(folder: str, config_settings: Any = None, metadata_directory: An
     files = {path.relative_to(HERE).as_posix(): path.read_bytes()
              for pattern in SOURCES for path in sorted(HERE.glob(pattern))}
     files[VERSION_FILE] = f'VERSION = "{VERSION}"\n'.encode()
-    return write_wheel(folder, files)
+    return write_wheel(folder, files, library_in("posthaste"))
 
 
 def build_editable(folder: str, config_settings: Any = None, metadata_directory: Any = None) -> str:
-    """The same for `pip install -e`: this wheel only puts the sources on Python's path."""
-    return write_wheel(folder, {"posthaste.pth": os.fsencode(HERE) + b"\n"})
+    """The same for `pip install -e`: this wheel has the library, and puts the sources on Python's
+    path."""
+    return write_wheel(folder, {"posthaste.pth": os.fsencode(HERE) + b"\n"},
+                       library_in(library.EDITABLE_FOLDER))
 
 
-def write_wheel(folder: str, files: dict[str, bytes]) -> str:
+def write_wheel(folder: str, files: dict[str, bytes], compiled: dict[str, bytes]) -> str:
+    files.update(compiled)
+    tag = f"py3-none-{PLATFORM if compiled else 'any'}"  # ctypes needs no certain Python
     project = read_table("project")
     stem = f"{project['name']}-{VERSION}"
     scripts = "".join(f"{name} = {to}\n" for name, to in read_table("project.scripts").items())
@@ -50,17 +127,18 @@ def write_wheel(folder: str, files: dict[str, bytes]) -> str:
                 f"Classifier: Typing :: Typed\nRequires-Python: {project['requires-python']}\n")
     files[f"{stem}.dist-info/LICENSE"] = (HERE / "LICENSE").read_bytes()
     files[f"{stem}.dist-info/METADATA"] = metadata.encode()
-    files[f"{stem}.dist-info/WHEEL"] = (b"Wheel-Version: 1.0\nGenerator: posthaste\n"
-                                        b"Root-Is-Purelib: true\nTag: py3-none-any\n")
+    files[f"{stem}.dist-info/WHEEL"] = (
+        "Wheel-Version: 1.0\nGenerator: posthaste\n"
+        f"Root-Is-Purelib: {str(not compiled).lower()}\nTag: {tag}\n").encode()
     files[f"{stem}.dist-info/entry_points.txt"] = f"[console_scripts]\n{scripts}".encode()
     record = f"{stem}.dist-info/RECORD"
     files[record] = "".join(f"{name},sha256={digest(data)},{len(data)}\n"
                             for name, data in files.items()).encode() + f"{record},,\n".encode()
-    wheel = f"{stem}-py3-none-any.whl"
+    wheel = f"{stem}-{tag}.whl"
     os.makedirs(folder, exist_ok=True)
-    with zipfile.ZipFile(pathlib.Path(folder) / wheel, "w", zipfile.ZIP_DEFLATED) as archive:
+    with zipfile.ZipFile(pathlib.Path(folder) / wheel, "w") as archive:
         for name, data in files.items():
-            archive.writestr(zipfile.ZipInfo(name, TIME), data)
+            archive.writestr(zipfile.ZipInfo(name, TIME), data, zipfile.ZIP_DEFLATED)
     return wheel
 
 

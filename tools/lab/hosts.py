@@ -37,7 +37,8 @@ class TwoHosts:
         words = [self.addresses[host] if word == "ROUTER" else str(word) for word in command]
         process = subprocess.Popen(
             self.hosts[host].command(*words), stdout=subprocess.PIPE, text=True,
-            env={**os.environ, "PYTHONPATH": str(CLIENT), "LD_LIBRARY_PATH": str(self.library)},
+            env={**os.environ, "PYTHONPATH": str(CLIENT), "LD_LIBRARY_PATH": str(self.library),
+                 "POSTHASTE_LIBRARY": str(self.library / "libposthaste.so.1")},
             start_new_session=True, **options)
         self.lab.processes.append(process)
         return process

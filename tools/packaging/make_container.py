@@ -23,9 +23,10 @@ NAME = "localhost/posthaste:latest"
 USER_ID = 4747
 SECOND = 10**9  # the format counts nanoseconds
 PACKAGES = (*OWN_PACKAGES, "posthaste-link", "libposthaste1")
-# The libraries that these load are added. DPDK finds its drivers only at run time.
+# The libraries that these load are added. DPDK finds its drivers only at run time, and so does
+# libposthaste with libcrypto.
 KEPT_PACKAGES = (*PACKAGES, "base-files", "busybox", "netbase", "librte-mempool-ring*",
-                 "librte-net-null*", "ncurses-base", "gcc-*-base", "python3-minimal",
+                 "librte-net-null*", "libssl3*", "ncurses-base", "gcc-*-base", "python3-minimal",
                  "python3.*-minimal", "libpython3.*-minimal", "libpython3.*-stdlib")
 LEFT_OUT = ("usr/lib/*/gconv/*", "usr/lib/systemd/*", "usr/bin/py3*", "usr/share/python3/*",
             "usr/share/bash-completion/*", "usr/share/lintian/*", "usr/share/gdb/*",

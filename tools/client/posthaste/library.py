@@ -9,48 +9,59 @@ from collections.abc import Iterator
 
 from .version import VERSION
 
-VARIABLE = "POSTHASTE_LIBRARY"
-ON_MACOS = sys.platform == "darwin"
-INSTALLED = "libposthaste.1.dylib" if ON_MACOS else "libposthaste.so.1"
-PACKAGED = "libposthaste.dylib" if ON_MACOS else "libposthaste.so"  # in the package's folder
+NAME = "libposthaste.1.dylib" if sys.platform == "darwin" else "libposthaste.so.1"
 PACKAGE = os.path.dirname(os.path.realpath(__file__))
-CHECKOUT = PACKAGE.removesuffix("/tools/client/posthaste")  # PACKAGE, outside a checkout
+CHECKOUT = PACKAGE.removesuffix("/tools/client/posthaste")  # equals PACKAGE outside a checkout
 BUILD_FOLDERS = ("build-release", "build", "build-test")
+EDITABLE_FOLDER = "posthaste.libs"  # on Python's path; `pip install -e` puts the library there
 
 
 def fault_of(name: str) -> str | None:
     """Why this package cannot use a library. None: it can."""
+    other_version = f"{name} is of another version"
     try:
+        if name != NAME:
+            # A loaded library stays, and the loader would return it for NAME too. So a file is
+            # searched for the two texts first.
+            with open(name, "rb") as file:
+                content = file.read()
+            if not all(f"{text}\0".encode() in content for text in (VERSION, "ph_version")):
+                return other_version
         library = ctypes.CDLL(name)
     except OSError as error:
         return " ".join(str(error).split())
     if not hasattr(library, "ph_version"):
-        return f"{name} is of an earlier version"
+        return other_version
     library.ph_version.restype = ctypes.c_char_p
-    version = library.ph_version().decode()
-    return None if version == VERSION else f"{name} has version {version}"
+    return None if library.ph_version() == VERSION.encode() else other_version
+
+
+def chosen() -> str | None:
+    """The file that the environment names."""
+    name = os.environ.get("POSTHASTE_LIBRARY")
+    return os.path.abspath(name) if name else None
 
 
 def candidates() -> Iterator[str]:
-    if os.environ.get(VARIABLE):
-        yield os.path.abspath(os.environ[VARIABLE])
-    packaged = os.path.join(PACKAGE, PACKAGED)
-    if os.path.exists(packaged):
-        yield packaged
+    if (name := chosen()) is not None:
+        yield name
+    if os.path.exists(name := os.path.join(PACKAGE, NAME)):
+        yield name
     if CHECKOUT != PACKAGE:
-        built = (os.path.join(CHECKOUT, each, "tools/client/c", INSTALLED) for each in BUILD_FOLDERS)
+        built = [os.path.join(CHECKOUT, each, "tools/client/c", NAME) for each in BUILD_FOLDERS]
+        built += [os.path.join(each, EDITABLE_FOLDER, NAME) for each in sys.path
+                  if os.path.isabs(each)]
         yield from sorted(filter(os.path.exists, built), key=os.path.getmtime, reverse=True)
-    yield INSTALLED
+    yield NAME  # an installed one
 
 
 def path() -> str:
     """The file name for ctypes. Raises ImportError, with one line, if no library fits."""
     faults = []
     for name in candidates():
-        fault = fault_of(name)
-        if fault is None:
+        if (fault := fault_of(name)) is None:
             return name
         faults.append(fault)
-    remedy = "run tools/quickstart, or " if CHECKOUT != PACKAGE else ""
-    raise ImportError(f"posthaste needs its C library libposthaste {VERSION}: {remedy}install this "
-                      f"package with pip and a C compiler ({'; '.join(faults)})")
+    build = "run tools/build_release libposthaste, or " if CHECKOUT != PACKAGE else ""
+    raise ImportError(f"the C library libposthaste {VERSION} is missing: {build}install the "
+                      f"package posthaste with pip and a C compiler ({'; '.join(faults)})")
