@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A transport without an owner, as bindings use it, for test_c_transport.py. It is no part of the
  * API, so this program is linked with the library's objects. */
-#include "host/transport.h"
+#include "tools/client/c/host/transport.h"
 
 #include <netdb.h>
 #include <poll.h>

@@ -14,14 +14,14 @@ struct losses {
 
 /* From now on the agent takes no messages, from the program or from others. */
 static void begin_to_end(ph_agent* agent) {
-    pthread_mutex_lock(&agent->staging);
+    pthread_mutex_lock(&agent->queue_lock);
     pthread_mutex_lock(&agent->lock);
     atomic_store(&agent->ending, true);
     agent->core->closing = agent->core->deliveries.keeps_failed = true;
     waiters_wake(agent, FOR_ROOM);
     pthread_mutex_unlock(&agent->lock);
-    unstage(agent);
-    pthread_mutex_unlock(&agent->staging);
+    queue_flush_locked(agent);
+    pthread_mutex_unlock(&agent->queue_lock);
     refuse_requests(agent);
 }
 
@@ -39,7 +39,7 @@ static void give_up(ph_agent* agent, struct losses* losses) {
     all->lost = 0;
     all->lost_error = PH_OK;
     ph_core_end(agent->core, now);
-    settle(agent, now);
+    agent_work(agent, now);
 }
 
 static void await_deregistration(ph_agent* agent, uint64_t deadline) {
@@ -74,7 +74,7 @@ static void tell_and_free(struct link* kept, ph_undelivered* undelivered, void* 
 }
 
 ph_error ph_finish(ph_agent* agent, int timeout_ms, ph_undelivered* undelivered, void* context) {
-    if (agent->forked) {
+    if (agent->sockets.forked) {
         return PH_FORKED;
     }
     const uint64_t deadline = deadline_in(timeout_ms);
@@ -112,7 +112,7 @@ static void say_losses(const struct identity* identity, const struct losses* los
 }
 
 void ph_end(ph_agent* agent) {
-    if (agent->forked) {
+    if (agent->sockets.forked) {
         return;
     }
     const struct deliveries* const all = &agent->core->deliveries;

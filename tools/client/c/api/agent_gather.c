@@ -70,10 +70,10 @@ ph_error ph_gather(ph_agent* agent,
             gathered[asked++].provider = providers[i].id;
         }
     }
-    settle(agent, now);
+    agent_work(agent, now);
     error = gathered != NULL && waiters != NULL ? await_all(agent, waiters, gathered, asked)
                                                 : PH_NO_MEMORY;
-    settle(agent, now_us());
+    agent_work(agent, now_us());
     pthread_mutex_unlock(&agent->lock);
     free(waiters);
     free(providers);

@@ -2,7 +2,6 @@
 /* How the threads of a program send and receive messages through an agent with a socket. */
 #include <errno.h>
 #include <limits.h>
-#include <stdlib.h>
 
 #include "api/agent.h"
 
@@ -18,7 +17,7 @@ static bool has_room(ph_core* core, const ph_address* to) {
 /* Waits while very much is on its way. Without any lock, so that all else goes on. Returns why no
  * message can be sent. */
 static ph_error await_room(ph_agent* agent, const ph_address* to) {
-    if (agent->forked) {
+    if (agent->sockets.forked) {
         return PH_FORKED;
     }
     ph_error error = PH_OK;
@@ -36,11 +35,11 @@ ph_error prepare_request(ph_agent* agent,
                          const ph_address* to,
                          size_t bytes,
                          const ph_context* context) {
-    const ph_error error = agent->forked ? PH_FORKED : request_error(to, bytes, context);
+    const ph_error error = agent->sockets.forked ? PH_FORKED : request_error(to, bytes, context);
     if (error != PH_OK || !is_open(agent)) {
         return error != PH_OK ? error : PH_CLOSED;
     }
-    unstage_all(agent);
+    queue_flush(agent);
     return PH_OK;
 }
 
@@ -49,7 +48,7 @@ ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_message
         return PH_NO_MEMORY;
     }
     struct waiter waiter = {
-        .topic = FOR_ANSWER, .ticket = ticket, .deadline = NEVER, .settles = true};
+        .topic = FOR_ANSWER, .ticket = ticket, .deadline = NEVER, .has_work = true};
     waiter_add(agent, &waiter);
     /* The reports that wait would have to wake this thread before the answer does. */
     if (now + 2 * agent->polling.last_wait > agent->core->arrivals.report_at) {
@@ -58,7 +57,7 @@ ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_message
     if (!waiter_sleep(&waiter) && waiter.listed) {
         now = now_us();
         ph_core_forget(agent->core, ticket, now);
-        settle(agent, now);
+        agent_work(agent, now);
         errno = EINTR;
         return PH_INTERRUPTED;
     }
@@ -109,67 +108,9 @@ ph_error ph_request_in(ph_agent* agent,
     return error;
 }
 
-/* The thread sends what is left in the stage soon. */
-static void wake_soon(ph_agent* agent, uint64_t now) {
-    pthread_mutex_lock(&agent->lock);
-    agent->polling.stage_at = now + STAGE_US;
-    atomic_store_explicit(&agent->holds_back, true, memory_order_relaxed);
-    polling_plan(agent, now);
-    pthread_mutex_unlock(&agent->lock);
-}
-
-/* Adds a message to the stage. False: there is no room, or the stage is for others. */
-static bool put_on_stage(
-    struct stage* stage, const ph_address* to, const void* data, size_t bytes, ph_flags flags) {
-    const uint32_t length = (uint32_t)bytes;
-    /* What may be refused goes to the core at once. */
-    if ((to->addressing == TO_ALL && flags != PH_ONCE) || message_error(to, bytes) != PH_OK ||
-        to->addressing != stage->to.addressing || is_for_offer(to) || is_for_offer(&stage->to) ||
-        bytes > STAGE_BYTES / 8 || stage->used + sizeof length + bytes > STAGE_BYTES ||
-        flags != stage->flags || !same_id(&to->id, &stage->to.id)) {
-        return false;
-    }
-    if (stage->bytes == NULL && (stage->bytes = malloc(STAGE_BYTES)) == NULL) {
-        return false;
-    }
-    memcpy(stage->bytes + stage->used, &length, sizeof length);
-    if (bytes != 0) {
-        memcpy(stage->bytes + stage->used + sizeof length, data, bytes);
-    }
-    stage->used += sizeof length + bytes;
-    return true;
-}
-
 ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes, ph_flags flags) {
-    struct stage* const stage = &agent->stage;
-    ph_error error = await_room(agent, &to);
-    if (error != PH_OK) {
-        return error;
-    }
-    pthread_mutex_lock(&agent->staging);
-    const bool open = is_open(agent);
-    if (!open || (stage->used != 0 && put_on_stage(stage, &to, data, bytes, flags))) {
-        pthread_mutex_unlock(&agent->staging);
-        return open ? PH_OK : PH_CLOSED;
-    }
-    const bool streams = stage->used > STAGE_BYTES / 2;
-    error = unstage(agent);
-    const uint64_t now = now_us();
-    stage->to = to;
-    stage->flags = flags;
-    /* A single message does not wait. */
-    if (error == PH_OK && (streams || now - stage->sent_at < STAGE_US) &&
-        put_on_stage(stage, &to, data, bytes, flags)) {
-        wake_soon(agent, now);
-    } else if (error == PH_OK) {
-        pthread_mutex_lock(&agent->lock);
-        error = ph_core_send(agent->core, &to, data, bytes, flags, now);
-        settle(agent, now);
-        pthread_mutex_unlock(&agent->lock);
-    }
-    stage->sent_at = now;
-    pthread_mutex_unlock(&agent->staging);
-    return error;
+    const ph_error error = await_room(agent, &to);
+    return error != PH_OK ? error : queue_send(agent, &to, data, bytes, flags);
 }
 
 ph_error ph_send_traced(ph_agent* agent,
@@ -191,33 +132,18 @@ ph_error ph_send_in(ph_agent* agent,
     if (error != PH_OK) {
         return error;
     }
-    unstage_all(agent);
+    queue_flush(agent);
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
     error = is_open(agent) ? ph_core_send_in(agent->core, &to, data, bytes, context, flags, now)
                            : PH_CLOSED;
-    settle(agent, now);
+    agent_work(agent, now);
     pthread_mutex_unlock(&agent->lock);
     return error;
 }
 
-/* The program is about to wait, so no further message will join those that wait for one. */
-static void send_held_back(ph_agent* agent) {
-    pthread_mutex_lock(&agent->staging);
-    agent->stage.sent_at = 0;
-    if (atomic_load_explicit(&agent->holds_back, memory_order_relaxed)) {
-        unstage(agent);
-        pthread_mutex_lock(&agent->lock);
-        const uint64_t now = now_us();
-        packs_due(agent->core, NEVER, now);
-        settle(agent, now);
-        pthread_mutex_unlock(&agent->lock);
-    }
-    pthread_mutex_unlock(&agent->staging);
-}
-
 ph_error ph_flush(ph_agent* agent, int timeout_ms) {
-    if (agent->forked) {
+    if (agent->sockets.forked) {
         return PH_FORKED;
     }
     const uint64_t deadline = deadline_in(timeout_ms);
@@ -225,7 +151,7 @@ ph_error ph_flush(ph_agent* agent, int timeout_ms) {
     pthread_mutex_lock(&agent->lock);
     if (agent->core->feeds.queued != 0 || agent->core->feeds.unsettled != 0) {
         feeds_hurry(agent->core, now_us());
-        settle(agent, now_us());
+        agent_work(agent, now_us());
     }
     ph_error waited = PH_OK;
     while (waited == PH_OK && !all_sent(agent)) {
@@ -255,7 +181,7 @@ static ph_message* take_any(ph_agent* agent) {
         agent->core->inbox_bytes -= agent->taken_bytes;
         agent->taken_bytes = 0;
         if (agent->taken.first == NULL && agent->inbox.first == NULL) {
-            clear_fd(agent->ready);
+            wakeup_clear(&agent->ready);
         }
         pthread_mutex_unlock(&agent->lock);
     }
@@ -285,19 +211,19 @@ int ph_remaining_ms(const ph_message* request) {
     return deadline > now ? (int)earlier((deadline - now + MS - 1) / MS, INT_MAX) : 0;
 }
 
-/* While the socket is lent, only a caller finds what has come. */
+/* In the grace period after a call, only a caller finds what has come. */
 static ph_message* take_without_waiting(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);
-    const bool lent = agent->polling.lent;
-    if (lent) {
-        settle(agent, read_in_passing(agent));
+    const bool callers_read = agent->polling.callers_read;
+    if (callers_read) {
+        agent_work(agent, agent_read(agent));
     }
     pthread_mutex_unlock(&agent->lock);
-    return lent ? take(agent, 0) : NULL;
+    return callers_read ? take(agent, 0) : NULL;
 }
 
 ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
-    if (agent->forked) {
+    if (agent->sockets.forked) {
         errno = ESHUTDOWN;
         return NULL;
     }
@@ -329,14 +255,14 @@ ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
 }
 
 /* Answers that follow each other closely leave together, while more messages wait. */
-static void settle_answer(ph_agent* agent, uint64_t now) {
-    const bool follows = now - agent->answered_at < STAGE_US / 2;
+static void send_or_linger(ph_agent* agent, uint64_t now) {
+    const bool follows = now - agent->answered_at < LINGER_US / 2;
     agent->answered_at = now;
-    if (follows && atomic_load(&agent->has_taken) && now + STAGE_US / 2 < agent->polling.due_at) {
+    if (follows && atomic_load(&agent->has_taken) && now + LINGER_US / 2 < agent->polling.due_at) {
         atomic_store_explicit(&agent->holds_back, true, memory_order_relaxed);
-        wake_at(agent, now + STAGE_US);
+        wake_at(agent, now + LINGER_US);
     } else {
-        settle(agent, now);
+        agent_work(agent, now);
     }
 }
 
@@ -346,16 +272,16 @@ static ph_error answer(ph_agent* agent,
                        size_t bytes,
                        const ph_header* headers,
                        bool failed) {
-    if (agent->forked) {
+    if (agent->sockets.forked) {
         return PH_FORKED;
     }
-    unstage_all(agent);
+    queue_flush(agent);
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
     const ph_error error =
         failed ? ph_core_reply(agent->core, request, data, bytes, true, now)
                : ph_core_reply_with(agent->core, request, data, bytes, headers, now);
-    settle_answer(agent, now);
+    send_or_linger(agent, now);
     pthread_mutex_unlock(&agent->lock);
     return error;
 }
@@ -401,9 +327,9 @@ void refuse_requests(ph_agent* agent) {
     refuse_requests_in(agent->core, &agent->inbox, now);
     atomic_store(&agent->has_taken, agent->taken.first != NULL);
     if (agent->taken.first == NULL && agent->inbox.first == NULL) {
-        clear_fd(agent->ready);
+        wakeup_clear(&agent->ready);
     }
-    settle(agent, now);
+    agent_work(agent, now);
     pthread_mutex_unlock(&agent->lock);
     pthread_mutex_unlock(&agent->taking);
 }

@@ -12,7 +12,7 @@ static ph_error change(ph_agent* agent,
                        change_function* function,
                        const char* capability,
                        uint64_t deadline) {
-    if (agent->forked) {
+    if (agent->sockets.forked) {
         return PH_FORKED;
     }
     pthread_mutex_lock(&agent->lock);
@@ -21,7 +21,7 @@ static ph_error change(ph_agent* agent,
     if (error == PH_OK) {
         struct waiter waiter = {.topic = FOR_ROUTER, .deadline = deadline, .error = PH_NO_ANSWER};
         waiter_add(agent, &waiter);
-        settle(agent, now);
+        agent_work(agent, now);
         if (!waiter_sleep(&waiter) && waiter.listed) {
             errno = EINTR;
             waiter.error = PH_INTERRUPTED;
@@ -51,7 +51,7 @@ ph_error ph_drain(ph_agent* agent, int timeout_ms) {
     if (error != PH_OK) {
         return error;
     }
-    unstage_all(agent);
+    queue_flush(agent);
     pthread_mutex_lock(&agent->lock);
     while (error == PH_OK && !all_sent(agent)) {
         error = await(agent, FOR_CHANGE, deadline);
@@ -61,12 +61,12 @@ ph_error ph_drain(ph_agent* agent, int timeout_ms) {
 }
 
 ph_error ph_set_load(ph_agent* agent, unsigned per_mille, uint32_t queued) {
-    if (agent->forked) {
+    if (agent->sockets.forked) {
         return PH_FORKED;
     }
     pthread_mutex_lock(&agent->lock);
     const ph_error error = ph_core_set_load(agent->core, per_mille, queued);
-    settle(agent, now_us()); /* an idle agent reports it at once */
+    agent_work(agent, now_us()); /* an idle agent reports it at once */
     pthread_mutex_unlock(&agent->lock);
     return error;
 }
@@ -78,7 +78,7 @@ ph_error ph_providers(ph_agent* agent,
                       size_t* count) {
     *providers = NULL;
     *count = 0;
-    if (agent->forked) {
+    if (agent->sockets.forked) {
         return PH_FORKED;
     }
     if (ph_to_all(capability).addressing != TO_ALL) {
@@ -105,7 +105,7 @@ ph_error ph_providers(ph_agent* agent,
 
 ph_error ph_tenant_of(ph_agent* agent, ph_id of, int timeout_ms, char name[PH_TENANT_BYTES]) {
     name[0] = '\0';
-    if (agent->forked) {
+    if (agent->sockets.forked) {
         return PH_FORKED;
     }
     ph_message* answer = NULL;

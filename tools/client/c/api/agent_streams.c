@@ -30,7 +30,7 @@ ph_error ph_request_stream(ph_agent* agent,
         agent,
         ph_core_stream(agent->core, &to, data, bytes, context, timeout_of(timeout_ms), now),
         PH_OK};
-    settle(agent, now);
+    agent_work(agent, now);
     pthread_mutex_unlock(&agent->lock);
     if (made->ticket == 0) {
         free(made);
@@ -43,8 +43,8 @@ ph_error ph_request_stream(ph_agent* agent,
 ph_error ph_next_part(ph_stream* stream, ph_message** part) {
     ph_agent* const agent = stream->agent;
     *part = NULL;
-    if (agent->forked || stream->error != PH_OK) {
-        return agent->forked ? PH_FORKED : stream->error;
+    if (agent->sockets.forked || stream->error != PH_OK) {
+        return agent->sockets.forked ? PH_FORKED : stream->error;
     }
     pthread_mutex_lock(&agent->lock);
     ph_error error;
@@ -57,18 +57,18 @@ ph_error ph_next_part(ph_stream* stream, ph_message** part) {
             return PH_INTERRUPTED;
         }
     }
-    settle(agent, now_us());
+    agent_work(agent, now_us());
     pthread_mutex_unlock(&agent->lock);
     return stream->error = error;
 }
 
 void ph_close_stream(ph_stream* stream) {
-    if (stream != NULL && !stream->agent->forked) {
+    if (stream != NULL && !stream->agent->sockets.forked) {
         ph_agent* const agent = stream->agent;
         pthread_mutex_lock(&agent->lock);
         const uint64_t now = now_us();
         ph_core_forget(agent->core, stream->ticket, now);
-        settle(agent, now);
+        agent_work(agent, now);
         pthread_mutex_unlock(&agent->lock);
     }
     free(stream);
@@ -79,7 +79,7 @@ ph_error ph_reply_part(ph_agent* agent,
                        const void* data,
                        size_t bytes,
                        const ph_header* headers) {
-    if (agent->forked) {
+    if (agent->sockets.forked) {
         return PH_FORKED;
     }
     pthread_mutex_lock(&agent->lock);
@@ -92,7 +92,7 @@ ph_error ph_reply_part(ph_agent* agent,
     if (error == PH_OK) {
         const uint64_t now = now_us();
         error = ph_core_reply_part(agent->core, request, data, bytes, headers, now);
-        settle(agent, now);
+        agent_work(agent, now);
     }
     pthread_mutex_unlock(&agent->lock);
     return error;

@@ -1,38 +1,49 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* An agent with a socket whose program does the work of the thread. */
-#include "api/agent.h"
+/* A core with sockets, for a program that has an event loop of its own. The program waits for one
+ * descriptor. Where a poller has none, that is the only socket. */
+#include <errno.h>
+#include <stdlib.h>
 
-/* It only hides the functions that need the thread. */
-static ph_agent* agent_of(const ph_sockets* sockets) {
-    return (ph_agent*)sockets;
-}
+#include "host/sockets.h"
 
 ph_sockets* ph_sockets_open(const char* routers,
                             const ph_options* options,
                             const ph_identity* identity,
                             const ph_key* key) {
-    return (ph_sockets*)agent_new(routers, options, identity, key);
+    ph_sockets* const sockets = calloc(1, sizeof *sockets);
+    if (sockets == NULL) {
+        return NULL;
+    }
+    const int error = sockets_open(sockets, routers, options, identity, key, SYSTEM_HAS_POLLER_FD);
+    if (error != 0) {
+        free(sockets);
+        errno = error;
+        return NULL;
+    }
+    return sockets;
 }
 
 void ph_sockets_close(ph_sockets* sockets) {
-    agent_delete(agent_of(sockets));
+    sockets_close(sockets);
+    free(sockets);
 }
 
 ph_core* ph_sockets_core(ph_sockets* sockets) {
-    return agent_of(sockets)->core;
+    return sockets->core;
 }
 
 int ph_sockets_fd(const ph_sockets* sockets) {
-    return agent_of(sockets)->polling.set;
+    return sockets->has_poller ? poller_fd(&sockets->poller) : transport_fd(&sockets->transport);
 }
 
 void ph_sockets_read(ph_sockets* sockets) {
-    polling_read(agent_of(sockets));
+    sockets_read(sockets, sockets->has_poller ? poller_wait(&sockets->poller, NULL) : 1);
 }
 
 uint64_t ph_sockets_work(ph_sockets* sockets) {
-    ph_agent* const agent = agent_of(sockets);
-    const uint64_t due = transport_work(&agent->transport, now_us());
-    polling_sockets(agent);
+    const uint64_t due = transport_work(&sockets->transport, now_us());
+    if (sockets->has_poller) {
+        sockets_watch(sockets, true);
+    }
     return due;
 }

@@ -1,6 +1,5 @@
 # What programs and bindings call.
 client_sources += files(
-  'agent.c',
   'agent_end.c',
   'agent_gather.c',
   'agent_life.c',
@@ -9,7 +8,5 @@ client_sources += files(
   'agent_state.c',
   'agent_streams.c',
   'loop.c',
-  'polling.c',
   'version.c',
-  'waiting.c',
 )

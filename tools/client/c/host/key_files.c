@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Reads key files and secret files, and creates key files. */
+#ifndef _GNU_SOURCE
+#define _GNU_SOURCE /* mkostemp() is POSIX only since 2024; macOS has it */
+#endif
 #include "host/key_files.h"
 
 #include <errno.h>

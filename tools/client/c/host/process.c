@@ -4,6 +4,8 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "host/system.h"
+
 int start_thread(pthread_t* thread, void* (*function)(void*), void* argument) {
     sigset_t all, before;
     sigfillset(&all);
@@ -14,7 +16,7 @@ int start_thread(pthread_t* thread, void* (*function)(void*), void* argument) {
 }
 
 unsigned setting(const char* name, unsigned least, unsigned most) {
-    const char* const text = secure_getenv(name);
+    const char* const text = system_getenv(name);
     char* end = NULL;
     const long long value = text != NULL ? strtoll(text, &end, 10) : -1;
     return value >= least && value <= most && end != text && *end == 0 ? (unsigned)value : most;

@@ -1,11 +1,32 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What differs between operating systems. */
+/* What differs between operating systems. system_linux.c has the fast way. system_posix.c has the
+ * way for all other systems, and for Linux with -DPH_POSIX. The other file compiles to nothing. */
 #pragma once
 
+#include <assert.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>
+
+#if defined(__linux__) && !defined(PH_POSIX)
+#include <semaphore.h>
+#define SYSTEM_LINUX 1
+#else
+#include <sys/select.h>
+#define SYSTEM_LINUX 0
+#endif
+
+enum {
+    SYSTEM_HAS_TRAINS = SYSTEM_LINUX,
+    SYSTEM_HAS_POLLER_FD = SYSTEM_LINUX, /* a program can wait for a poller like for a socket */
+};
+
+/* NULL if the process has more rights than its user. */
+const char* system_getenv(const char* name);
 
 /* --- UDP sockets --- */
 
@@ -17,7 +38,7 @@ struct system_message {
 
 /* Control data with the length of a train's datagrams. */
 struct train_control {
-    _Alignas(struct cmsghdr) uint8_t room[CMSG_SPACE(sizeof(int))];
+    _Alignas(struct cmsghdr) uint8_t room[32];
 };
 
 /* It does not block, is closed by exec(), and takes trains if it can. -1: see errno. */
@@ -27,7 +48,99 @@ bool system_replace_socket(int fd, int other);
 /* Both return how many messages they have passed, at least 1. Else -1: see errno. */
 int system_receive(int fd, struct system_message* messages, unsigned count);
 int system_send(int fd, struct system_message* messages, unsigned count);
+#if SYSTEM_LINUX
 /* Makes a message a train of datagrams of this length. */
 void system_mark_train(struct msghdr* header, struct train_control* control, size_t each);
 /* The length of the datagrams of a received train. 0: the control data are about something else. */
 size_t system_train_length(const struct cmsghdr* control);
+#else
+#define system_mark_train(header, control, each) ((void)(control), assert(!"a train"))
+#define system_train_length(control) 0U
+#endif
+
+/* --- waiting --- */
+
+/* A descriptor that is readable from wakeup_set() to wakeup_clear(). Neither blocks or is a
+ * cancellation point. Both do nothing while it is closed. */
+struct wakeup {
+    int fd, write_fd; /* -1: closed */
+};
+
+static const struct wakeup kClosedWakeup = {-1, -1};
+
+/* False: see errno. */
+bool wakeup_open(struct wakeup* wakeup);
+void wakeup_close(struct wakeup* wakeup);
+void wakeup_set(const struct wakeup* wakeup);
+void wakeup_clear(const struct wakeup* wakeup);
+
+/* Two sockets and an alarm, for which one thread waits while other threads change them. All have
+ * the lock that poller_wait() gives up. On Linux a change does not wake the thread. */
+struct poller {
+    struct pollfd socket[2];
+    uint64_t alarm_at;    /* by now_us(); UINT64_MAX: none */
+    struct wakeup reader; /* for a thread that waits in system_wait() instead */
+#if SYSTEM_LINUX
+    int set, timer;
+#else
+    struct wakeup changed;
+    bool waits;
+    short waits_for[2];
+    uint64_t waits_until;
+#endif
+};
+
+/* False: see errno. poller_close() must follow in any case. */
+bool poller_open(struct poller* poller);
+void poller_close(struct poller* poller);
+/* Watches the socket for POLLIN. False: see errno. */
+bool poller_add(struct poller* poller, unsigned index, int fd);
+void poller_remove(struct poller* poller, unsigned index);
+void poller_change(struct poller* poller, unsigned index, short events);
+void poller_set_alarm(struct poller* poller, uint64_t at);
+/* Ends poller_wait(). It needs no lock. */
+void poller_wake(const struct poller* poller);
+/* Gives up the lock until something has happened; it may return early. Without a lock, which needs
+ * SYSTEM_HAS_POLLER_FD, it does not wait. Returns a bit for each socket that is worth a read. */
+unsigned poller_wait(struct poller* poller, pthread_mutex_t* lock);
+
+/* Readable when poller_wait() has something to tell. -1 without SYSTEM_HAS_POLLER_FD. */
+static inline int poller_fd(const struct poller* poller) {
+#if SYSTEM_LINUX
+    return poller->set;
+#else
+    (void)poller;
+    return -1;
+#endif
+}
+
+/* Two descriptors that a thread of the program waits to read. It is the caller's variable, since
+ * AddressSanitizer misjudges a frame with variables that cancellation has skipped. */
+struct system_wait {
+    struct pollfd ready[2];
+    struct timespec time;
+#if !SYSTEM_LINUX
+    fd_set set;
+#endif
+};
+
+/* Whether system_wait() takes a descriptor with this number. */
+bool system_can_wait_for(int fd);
+/* Works like ppoll(), and is a cancellation point. `mask` may be NULL. */
+int system_wait(struct system_wait* wait, const sigset_t* mask);
+
+/* Lets one thread sleep until another one wakes it. A signal ends the sleep unless its handler has
+ * SA_RESTART. Condition variables ignore signals, and timed waits ignore that flag. */
+struct semaphore {
+#if SYSTEM_LINUX
+    sem_t count;
+#else
+    struct wakeup pipe;
+#endif
+};
+
+void semaphore_open(struct semaphore* semaphore);
+void semaphore_close(struct semaphore* semaphore);
+void semaphore_post(struct semaphore* semaphore);
+/* A cancellation point. It may return early. False: a signal came. */
+bool semaphore_wait(struct semaphore* semaphore);

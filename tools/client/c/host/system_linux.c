@@ -5,12 +5,26 @@
 #endif
 #include "host/system.h"
 
+#if SYSTEM_LINUX
+#include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/udp.h>
+#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/timerfd.h>
 
+#include "host/process.h"
+
+const char* system_getenv(const char* name) {
+    return secure_getenv(name);
+}
+
+/* --- UDP sockets --- */
+
+_Static_assert(sizeof(struct train_control) >= CMSG_SPACE(sizeof(uint16_t)), "a length fits");
 _Static_assert(sizeof(struct system_message) == sizeof(struct mmsghdr) &&
                    offsetof(struct system_message, bytes) == offsetof(struct mmsghdr, msg_len),
                "the kernel takes a system_message as an mmsghdr");
@@ -57,3 +71,124 @@ size_t system_train_length(const struct cmsghdr* control) {
     }
     return each > 0 ? (size_t)each : 0;
 }
+
+/* --- waiting --- */
+
+bool wakeup_open(struct wakeup* wakeup) {
+    wakeup->fd = wakeup->write_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    return wakeup->fd >= 0;
+}
+
+void wakeup_close(struct wakeup* wakeup) {
+    close_fd(&wakeup->fd);
+    wakeup->write_fd = -1;
+}
+
+void wakeup_set(const struct wakeup* wakeup) {
+    if (wakeup->fd >= 0) {
+        const int before = hold_cancel();
+        eventfd_write(wakeup->fd, 1);
+        allow_cancel(before);
+    }
+}
+
+void wakeup_clear(const struct wakeup* wakeup) {
+    if (wakeup->fd >= 0) {
+        const int before = hold_cancel();
+        eventfd_read(wakeup->fd, &(eventfd_t){0});
+        allow_cancel(before);
+    }
+}
+
+/* `bit` is the one that poller_wait() returns. */
+static bool control(
+    const struct poller* poller, int change, int fd, uint32_t events, unsigned bit) {
+    return epoll_ctl(poller->set, change, fd, &(struct epoll_event){events, {.u32 = bit}}) == 0;
+}
+
+/* The reader's descriptor serves poller_wake() too: the set reports each write to it once. */
+bool poller_open(struct poller* poller) {
+    *poller = (struct poller){.alarm_at = UINT64_MAX,
+                              .set = epoll_create1(EPOLL_CLOEXEC),
+                              .timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC)};
+    return wakeup_open(&poller->reader) && poller->set >= 0 && poller->timer >= 0 &&
+           control(poller, EPOLL_CTL_ADD, poller->timer, EPOLLIN | EPOLLET, 0) &&
+           control(poller, EPOLL_CTL_ADD, poller->reader.fd, EPOLLIN | EPOLLET, 0);
+}
+
+void poller_close(struct poller* poller) {
+    close_fd(&poller->set);
+    close_fd(&poller->timer);
+    wakeup_close(&poller->reader);
+}
+
+bool poller_add(struct poller* poller, unsigned index, int fd) {
+    poller->socket[index] = (struct pollfd){.fd = fd, .events = POLLIN};
+    return control(poller, EPOLL_CTL_ADD, fd, EPOLLIN, 1U << index);
+}
+
+void poller_remove(struct poller* poller, unsigned index) {
+    control(poller, EPOLL_CTL_DEL, poller->socket[index].fd, 0, 0);
+}
+
+void poller_change(struct poller* poller, unsigned index, short events) {
+    const uint32_t wanted = ((events & POLLIN) != 0 ? (uint32_t)EPOLLIN : 0) |
+                            ((events & POLLOUT) != 0 ? (uint32_t)EPOLLOUT : 0);
+    poller->socket[index].events = events;
+    control(poller, EPOLL_CTL_MOD, poller->socket[index].fd, wanted, 1U << index);
+}
+
+/* The time 0 stops a timer. */
+void poller_set_alarm(struct poller* poller, uint64_t at) {
+    const struct itimerspec when = {.it_value = time_of(at == UINT64_MAX ? 0 : at != 0 ? at : 1)};
+    poller->alarm_at = at;
+    timerfd_settime(poller->timer, TFD_TIMER_ABSTIME, &when, NULL);
+}
+
+void poller_wake(const struct poller* poller) {
+    wakeup_set(&poller->reader);
+}
+
+unsigned poller_wait(struct poller* poller, pthread_mutex_t* lock) {
+    struct epoll_event event[4];
+    int count;
+    if (lock != NULL) {
+        pthread_mutex_unlock(lock);
+    }
+    do { /* after SIGSTOP, what has come is read before a timer takes it for lost */
+        count = epoll_wait(poller->set, event, sizeof event / sizeof *event, lock != NULL ? -1 : 0);
+    } while (count < 0 && errno == EINTR);
+    if (lock != NULL) {
+        pthread_mutex_lock(lock);
+    }
+    unsigned readable = 0;
+    for (int i = 0; i < count; ++i) {
+        readable |= (event[i].events & ~(uint32_t)EPOLLOUT) != 0 ? event[i].data.u32 : 0;
+    }
+    return readable;
+}
+
+bool system_can_wait_for(int fd) {
+    return fd >= 0;
+}
+
+int system_wait(struct system_wait* wait, const sigset_t* mask) {
+    return ppoll(wait->ready, 2, &wait->time, mask);
+}
+
+void semaphore_open(struct semaphore* semaphore) {
+    sem_init(&semaphore->count, 0, 0);
+}
+
+void semaphore_close(struct semaphore* semaphore) {
+    sem_destroy(&semaphore->count);
+}
+
+void semaphore_post(struct semaphore* semaphore) {
+    sem_post(&semaphore->count);
+}
+
+bool semaphore_wait(struct semaphore* semaphore) {
+    return sem_wait(&semaphore->count) == 0;
+}
+#endif

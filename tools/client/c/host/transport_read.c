@@ -17,8 +17,7 @@ enum {
 struct slot {
     struct iovec part;
     struct socket_address source;
-    _Alignas(struct cmsghdr)
-        uint8_t control[CMSG_SPACE(sizeof(struct timeval)) + CMSG_SPACE(sizeof(int))];
+    _Alignas(struct cmsghdr) uint8_t control[64]; /* a time, and the length in a train */
 };
 
 /* Only the pages that datagrams have touched take memory. */

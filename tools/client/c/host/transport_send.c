@@ -222,7 +222,7 @@ void transport_send(struct transport* transport, uint64_t now) {
     const int before = hold_cancel();
     follow_registration(transport);
     trains_follow(&transport->trains, transport->core, now);
-    if (trains_want_probe(&transport->trains, transport->core, now)) {
+    if (SYSTEM_HAS_TRAINS && trains_want_probe(&transport->trains, transport->core, now)) {
         probe_for_trains(transport, now);
     }
     if (transport->core->out.blocked) {

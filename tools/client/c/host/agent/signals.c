@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What kinds of signal handlers the program has. ppoll() ends at each signal that is handled, also
- * with SA_RESTART, and does not tell which one it was. So a thread that waits there has to conclude
- * it from the handlers. */
+/* What kinds of signal handlers the program has. A wait for descriptors ends at each signal that is
+ * handled, also with SA_RESTART, and does not tell which one it was. So a thread that waits there
+ * has to conclude it from the handlers. */
 #include <signal.h>
 
-#include "api/agent.h"
+#include "host/agent/agent.h"
 
 enum { KIND_BITS = 2 };
 

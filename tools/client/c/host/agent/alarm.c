@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Which thread watches the socket and the time: the agent's thread, or a thread of the program.
+ *
+ * A caller that waits reads the socket itself, so its datagram wakes no other thread. When the call
+ * returns, the agent's thread leaves the socket alone for a grace period, because most programs
+ * soon wait again. If they do not, the alarm ends that period. */
+#include "host/agent/agent.h"
+
+void alarm_set(ph_agent* agent, uint64_t horizon) {
+    const struct polling* const polling = &agent->polling;
+    struct poller* const poller = &agent->sockets.poller;
+    uint64_t at = polling->flush_at;
+    if (polling->reader == NULL) {
+        at = earlier(
+            at, earlier(polling->due_at, polling->callers_read ? polling->grace_until : NEVER));
+    } else if (polling->due_at < polling->reader_until) {
+        at = earlier(at, polling->due_at);
+    } else {
+        at = earlier(at, later(polling->reader_until, READER_LATE_US));
+    }
+    if (at < poller->alarm_at || (at > poller->alarm_at && poller->alarm_at < horizon)) {
+        poller_set_alarm(poller, at);
+    }
+    sockets_watch(&agent->sockets, !polling->callers_read);
+}
+
+void wake_at(ph_agent* agent, uint64_t at) {
+    agent->polling.due_at = earlier(agent->polling.due_at, at);
+    alarm_set(agent, 0);
+}
+
+void end_grace(ph_agent* agent) {
+    agent->polling.callers_read &= agent->polling.reader != NULL;
+    alarm_set(agent, 0);
+}

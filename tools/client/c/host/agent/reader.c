@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A thread of the program that waits in a call reads the socket meanwhile: see alarm.c. */
+#include <errno.h>
+#include <sched.h>
+
+#include "host/agent/agent.h"
+
+enum { SPIN_PAUSE = 16 }; /* times what a spin has wasted, until the next one */
+
+static const uint64_t kSpinPauseMax = 1000 * MS;
+/* For an agent that expects only answers. An alarm behind the kernel's next tick is cheap. */
+static const uint64_t kLongGrace = 5 * MS;
+static const uint64_t kQuiet = 100 * MS; /* without a datagram; then a caller stops reading */
+static const uint64_t kSlice = 20 * MS; /* then it looks whether the signal handlers have changed */
+
+/* One wait of a caller that reads. */
+struct reader {
+    ph_agent* agent;
+    unsigned handlers;
+    /* While the thread is awake, it blocks signals. Else one could pass without ending the call. */
+    bool masked;
+    sigset_t mask; /* the program's */
+    int cancel_state;
+    struct system_wait wait;
+    uint64_t now, heard_at;
+    uint64_t wasted; /* by the last spin, if nothing came in time */
+};
+
+static void end_reading(struct reader* reader) {
+    struct polling* const polling = &reader->agent->polling;
+    const bool only_asks =
+        polling->reader->topic == FOR_ANSWER && reader->agent->core->offers.wanted.count == 0;
+    polling->reader = NULL;
+    polling->callers_read = allows_grace(reader->agent);
+    polling->grace_until = reader->now + (only_asks ? kLongGrace : GRACE_US);
+    alarm_update(reader->agent, reader->now);
+}
+
+/* False: the handlers are of both kinds, so only the semaphore can tell what a signal means. */
+static bool prepare_signals(struct reader* reader) {
+    reader->handlers = signal_handlers(reader->now);
+    if (reader->handlers == INTERRUPTING && !reader->masked) {
+        sigset_t all;
+        sigfillset(&all);
+        reader->masked = pthread_sigmask(SIG_BLOCK, &all, &reader->mask) == 0;
+    }
+    return reader->handlers != (INTERRUPTING | RESTARTING);
+}
+
+static void cancelled(void* argument) {
+    struct reader* const reader = argument;
+    pthread_mutex_lock(&reader->agent->lock);
+    end_reading(reader);
+    pthread_mutex_unlock(&reader->agent->lock);
+}
+
+/* Returns like ppoll(). */
+static int poll_for(struct reader* reader, uint64_t time) {
+    reader->wait.time = time_of(time);
+    return system_wait(&reader->wait, reader->masked ? &reader->mask : NULL);
+}
+
+/* Waking a processor that sleeps takes longer than a round trip on one machine. So the caller stays
+ * awake for a moment, but lets all other threads go first. */
+static int spin(struct reader* reader, uint64_t time) {
+    int count = 0;
+    uint64_t spent = 0;
+    while (spent < time && (count = poll_for(reader, 0)) == 0) {
+        sched_yield();
+        spent = now_us() - reader->now;
+    }
+    reader->wasted = spent >= time ? spent : 0;
+    return count;
+}
+
+/* The only place where the thread can be cancelled, since it has no lock there. False: a signal. */
+static bool poll_unlocked(struct reader* reader, uint64_t time, uint64_t awake) {
+    volatile bool signalled = false;
+    pthread_mutex_unlock(&reader->agent->lock);
+    pthread_cleanup_push(cancelled, reader);
+    allow_cancel(reader->cancel_state);
+    int count = spin(reader, awake);
+    count = count != 0 ? count : poll_for(reader, time - earlier(time, reader->wasted));
+    signalled = count < 0 && errno == EINTR;
+    hold_cancel();
+    pthread_cleanup_pop(0);
+    pthread_mutex_lock(&reader->agent->lock);
+    return !signalled;
+}
+
+/* Sleeps until a datagram comes or something is due, and does the work. False: a signal came. */
+static bool sleep_and_work(struct reader* reader, uint64_t longest) {
+    ph_agent* const agent = reader->agent;
+    struct polling* const polling = &agent->polling;
+    const unsigned index = agent->sockets.transport.joined;
+    struct pollfd* const ready = reader->wait.ready;
+    ready[0] = (struct pollfd){.fd = transport_fd(&agent->sockets.transport), .events = POLLIN};
+    ready[1] = (struct pollfd){.fd = agent->sockets.poller.reader.fd, .events = POLLIN};
+    polling->callers_read = true;
+    polling->reader_until = latest(reader->now, earlier(polling->due_at, reader->now + longest));
+    alarm_set(agent, reader->now + ALARM_NEAR_US + 2 * polling->last_wait);
+    polling->reader_sleeps = true;
+    const uint64_t time = polling->reader_until - reader->now;
+    const bool spins = polling->last_wait < polling->spin && reader->now >= polling->spin_at;
+    const bool uninterrupted =
+        poll_unlocked(reader, time, spins ? earlier(polling->spin, time) : 0);
+    if (reader->wasted != 0) {
+        polling->spin_at = reader->now + earlier(SPIN_PAUSE * reader->wasted, kSpinPauseMax);
+    }
+    polling->reader_sleeps = false;
+    if (ready[1].revents != 0) {
+        wakeup_clear(&agent->sockets.poller.reader);
+    }
+    if (ready[0].revents != 0) {
+        reader->now = reader->heard_at = transport_read_channel(&agent->sockets.transport, index);
+    } else {
+        reader->now = now_us();
+    }
+    agent_work_without_alarm(agent, reader->now);
+    return uninterrupted;
+}
+
+bool read_until_woken(struct waiter* waiter) {
+    ph_agent* const agent = waiter->agent;
+    struct polling* const polling = &agent->polling;
+    const bool heeds_signals = agent->interruptible && !waiter->ignores_signals;
+    const uint64_t begun = now_us();
+    struct reader reader;
+    reader.agent = agent;
+    reader.masked = false;
+    reader.now = reader.heard_at = begun;
+    bool uninterrupted = true;
+    reader.cancel_state = hold_cancel();
+    assert(polling->reader == NULL);
+    polling->reader = waiter;
+    if (waiter->has_work) {
+        polling->callers_read = true;
+        polling->reader_until = begun;
+        polling->due_at = NEVER; /* until agent_work_without_alarm() has found it */
+        alarm_set(agent, begun + ALARM_NEAR_US + 2 * polling->last_wait);
+        agent_work_without_alarm(agent, begun);
+        reader.now = now_us();
+    }
+    const uint64_t waits_from = reader.now;
+    while (uninterrupted && waiter->listed && reader.now < reader.heard_at + kQuiet &&
+           (!heeds_signals || prepare_signals(&reader))) {
+        uninterrupted = sleep_and_work(&reader, heeds_signals ? kSlice : kQuiet) ||
+                        !heeds_signals || !signal_interrupts(reader.handlers);
+    }
+    polling->last_wait = reader.now - waits_from;
+    end_reading(&reader);
+    if (reader.masked) { /* without the lock, as a handler may run now */
+        pthread_mutex_unlock(&agent->lock);
+        pthread_sigmask(SIG_SETMASK, &reader.mask, NULL);
+        pthread_mutex_lock(&agent->lock);
+    }
+    allow_cancel(reader.cancel_state);
+    return uninterrupted;
+}

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Collects the messages of ph_send() that closely follow each other. */
+#include <stdlib.h>
+
+#include "host/agent/agent.h"
+
+ph_error queue_flush_locked(ph_agent* agent) {
+    struct send_queue* const queue = &agent->queue;
+    ph_error error = PH_OK;
+    if (queue->used == 0) {
+        return PH_OK;
+    }
+    pthread_mutex_lock(&agent->lock);
+    /* The sender of a stream takes the reports itself. */
+    const bool streams = queue->used > QUEUE_BYTES / 2 && ph_core_unreported(agent->core) != 0;
+    const uint64_t now = streams ? agent_read(agent) : now_us();
+    for (size_t at = 0; at < queue->used;) {
+        uint32_t bytes;
+        memcpy(&bytes, queue->bytes + at, sizeof bytes);
+        at += sizeof bytes;
+        const ph_error refusal =
+            ph_core_send(agent->core, &queue->to, queue->bytes + at, bytes, queue->flags, now);
+        if (refusal != PH_OK && queue->flags == PH_ACKNOWLEDGE) {
+            deliveries_lost(agent->core, 1, refusal);
+        }
+        error = error != PH_OK ? error : refusal;
+        at += bytes;
+        assert(at <= queue->used);
+    }
+    queue->used = 0;
+    agent->polling.flush_at = NEVER;
+    agent_work(agent, now);
+    pthread_mutex_unlock(&agent->lock);
+    return error;
+}
+
+void queue_flush(ph_agent* agent) {
+    pthread_mutex_lock(&agent->queue_lock);
+    queue_flush_locked(agent);
+    pthread_mutex_unlock(&agent->queue_lock);
+}
+
+/* The thread sends what is left in the queue soon. */
+static void wake_soon(ph_agent* agent, uint64_t now) {
+    pthread_mutex_lock(&agent->lock);
+    agent->polling.flush_at = now + LINGER_US;
+    atomic_store_explicit(&agent->holds_back, true, memory_order_relaxed);
+    alarm_update(agent, now);
+    pthread_mutex_unlock(&agent->lock);
+}
+
+/* False: there is no room, or the queue has messages of another kind or destination. */
+static bool enqueue(struct send_queue* queue,
+                    const ph_address* to,
+                    const void* data,
+                    size_t bytes,
+                    ph_flags flags) {
+    const uint32_t length = (uint32_t)bytes;
+    /* What may be refused goes to the core at once. */
+    if ((to->addressing == TO_ALL && flags != PH_ONCE) || message_error(to, bytes) != PH_OK ||
+        to->addressing != queue->to.addressing || is_for_offer(to) || is_for_offer(&queue->to) ||
+        bytes > QUEUE_BYTES / 8 || queue->used + sizeof length + bytes > QUEUE_BYTES ||
+        flags != queue->flags || !same_id(&to->id, &queue->to.id)) {
+        return false;
+    }
+    if (queue->bytes == NULL && (queue->bytes = malloc(QUEUE_BYTES)) == NULL) {
+        return false;
+    }
+    memcpy(queue->bytes + queue->used, &length, sizeof length);
+    if (bytes != 0) {
+        memcpy(queue->bytes + queue->used + sizeof length, data, bytes);
+    }
+    queue->used += sizeof length + bytes;
+    return true;
+}
+
+ph_error queue_send(
+    ph_agent* agent, const ph_address* to, const void* data, size_t bytes, ph_flags flags) {
+    struct send_queue* const queue = &agent->queue;
+    pthread_mutex_lock(&agent->queue_lock);
+    const bool open = is_open(agent);
+    if (!open || (queue->used != 0 && enqueue(queue, to, data, bytes, flags))) {
+        pthread_mutex_unlock(&agent->queue_lock);
+        return open ? PH_OK : PH_CLOSED;
+    }
+    const bool streams = queue->used > QUEUE_BYTES / 2;
+    ph_error error = queue_flush_locked(agent);
+    const uint64_t now = now_us();
+    queue->to = *to;
+    queue->flags = flags;
+    /* A single message does not wait. */
+    if (error == PH_OK && (streams || now - queue->sent_at < LINGER_US) &&
+        enqueue(queue, to, data, bytes, flags)) {
+        wake_soon(agent, now);
+    } else if (error == PH_OK) {
+        pthread_mutex_lock(&agent->lock);
+        error = ph_core_send(agent->core, to, data, bytes, flags, now);
+        agent_work(agent, now);
+        pthread_mutex_unlock(&agent->lock);
+    }
+    queue->sent_at = now;
+    pthread_mutex_unlock(&agent->queue_lock);
+    return error;
+}
+
+void send_held_back(ph_agent* agent) {
+    pthread_mutex_lock(&agent->queue_lock);
+    agent->queue.sent_at = 0;
+    if (atomic_load_explicit(&agent->holds_back, memory_order_relaxed)) {
+        queue_flush_locked(agent);
+        pthread_mutex_lock(&agent->lock);
+        const uint64_t now = now_us();
+        packs_due(agent->core, NEVER, now);
+        agent_work(agent, now);
+        pthread_mutex_unlock(&agent->lock);
+    }
+    pthread_mutex_unlock(&agent->queue_lock);
+}

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Runs the core, and passes its events on to the program's threads. */
+#include "host/agent/agent.h"
+
+void observer_queue_state(ph_agent* agent) {
+    struct observer* const observer = &agent->observer;
+    if (observer->changed != NULL) {
+        observer->taken += observer->added - observer->taken == STATES_MAX;
+        observer->event[observer->added++ % STATES_MAX] =
+            (ph_event){.state = agent->state, .error = agent->cause};
+        waiters_wake(agent, FOR_STATE);
+    }
+}
+
+static void take_events(ph_agent* agent) {
+    struct stored_list* const arrived = &agent->core->messages;
+    if (arrived->first != NULL) {
+        if (agent->inbox.first == NULL) {
+            wakeup_set(&agent->ready);
+            waiters_wake(agent, FOR_MESSAGE);
+        }
+        stored_append(&agent->inbox, arrived);
+    }
+    ph_event event;
+    while (ph_core_event(agent->core, &event)) {
+        if (event.kind == PH_STATE) {
+            agent->state = event.state;
+            agent->cause = event.error;
+            atomic_store(&agent->ended, event.state >= PH_REFUSED);
+            waiters_wake(agent, FOR_MESSAGE);
+            waiters_wake(agent, FOR_ROOM);
+            waiters_wake(agent, FOR_CHANGE);
+            observer_queue_state(agent);
+        } else {
+            waiters_answer(agent, &event);
+        }
+    }
+}
+
+void agent_work_without_alarm(ph_agent* agent, uint64_t now) {
+    const struct output* const out = &agent->core->out;
+    const bool was_blocked = out->blocked;
+    const uint64_t due = transport_work(&agent->sockets.transport, now);
+    take_events(agent);
+    const size_t on_the_way = ph_core_unreported(agent->core);
+    if (all_sent(agent)) {
+        waiters_wake(agent, FOR_CHANGE);
+    }
+    atomic_store_explicit(
+        &agent->full, on_the_way > ON_THE_WAY_MAX || out->blocked, memory_order_relaxed);
+    if (agent->core->deliveries.has_room || (was_blocked && !out->blocked)) {
+        agent->core->deliveries.has_room = false;
+        waiters_wake(agent, FOR_ROOM);
+    }
+    atomic_store_explicit(&agent->holds_back,
+                          agent->polling.flush_at != NEVER ||
+                              !list_is_empty(&agent->core->deliveries.packing) ||
+                              !list_is_empty(&agent->core->deliveries.batches),
+                          memory_order_relaxed);
+    agent->polling.due_at = earlier(due, waiters_due(agent, now));
+}
+
+void agent_work(ph_agent* agent, uint64_t now) {
+    agent_work_without_alarm(agent, now);
+    alarm_update(agent, now);
+}
+
+uint64_t agent_read(ph_agent* agent) {
+    struct polling* const polling = &agent->polling;
+    if (polling->reader != NULL || !allows_grace(agent)) {
+        return now_us();
+    }
+    polling->callers_read = true;
+    const int before = hold_cancel();
+    const uint64_t now = transport_read(&agent->sockets.transport);
+    allow_cancel(before);
+    polling->grace_until = now + GRACE_US;
+    return now;
+}
