@@ -29,7 +29,8 @@ def pytest_addoption(parser):
 
 def pytest_configure(config):
     # Child processes inherit it. Without it, the package would take the newest build folder's.
-    os.environ["POSTHASTE_LIBRARY"] = str(BUILD.resolve() / "tools/client/c/libposthaste.so.1")
+    library = os.environ.get("POSTHASTE_LIBRARY") or BUILD / "tools/client/c/libposthaste.so.1"
+    os.environ["POSTHASTE_LIBRARY"] = os.path.abspath(library)
     for marker in MARKERS:
         config.addinivalue_line("markers", marker)
 

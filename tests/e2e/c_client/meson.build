@@ -1,7 +1,7 @@
 # The Python tests run these. They compile some of them again, with other headers or libraries.
 c_client_programs = []
 foreach name : ['between', 'closing', 'kernel', 'layout', 'names', 'offers', 'own_names', 'peer',
-                'process', 'to_all']
+                'process', 'system', 'to_all']
   c_client_programs += executable(
     'c-client-' + name,
     name + '.c',
@@ -20,3 +20,6 @@ c_client_programs += executable(
   include_directories: [root, client_folder],
   override_options: unoptimized + 'c_std=c11',
 )
+
+# The library as it is on systems other than Linux, for test_c_posix.py.
+subdir('posix')
