@@ -81,12 +81,12 @@ def skip_if_the_machine_has_the_library():
         pytest.skip(f"{NAME} is installed on this machine")
 
 
-def small_library(folder, version=VERSION, function="ph_version"):
+def small_library(folder, version=VERSION, function="ph_version", sanitizer="-fno-sanitize=all"):
     """Has only what the package checks, and the soname of the real one."""
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "small.c").write_text(f'const char* {function}(void) {{ return "{version}"; }}\n')
-    return compile_c(folder / NAME, "-shared", "-fPIC", "-fno-sanitize=all", f"-Wl,-soname,{NAME}",
-                     folder / "small.c")
+    return compile_c(folder / NAME, "-shared", "-fPIC", "-fno-sanitize=all", sanitizer,
+                     f"-Wl,-soname,{NAME}", folder / "small.c")
 
 
 def test_the_wheel_is_built_without_tomllib_and_has_types_and_licence(
@@ -188,6 +188,16 @@ def test_the_first_library_that_fits_is_taken(client, tmp_path):
         assert find().stdout.strip() == (NAME if library == libraries[-1] else str(library))
         library.write_bytes(misfit)
     assert find().stderr.splitlines()[-1].startswith("ImportError: the C library libposthaste")
+
+
+@pytest.mark.parametrize("sanitizer", ["address", "thread"])
+def test_a_build_with_a_sanitizer_is_passed_over(client, sanitizer):
+    plain = small_library(client.parents[1] / "build-release/tools/client/c")
+    os.utime(plain, (0, 0))
+    newer = small_library(client.parents[1] / "build/tools/client/c",
+                          sanitizer=f"-fsanitize={sanitizer}")
+    shown = run(sys.executable, "-c", SHOW_PATH, PYTHONPATH=client, POSTHASTE_LIBRARY=newer)
+    assert shown.stdout.strip() == str(plain)
 
 
 @pytest.mark.usefixtures("not_installed")

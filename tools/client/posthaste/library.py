@@ -13,6 +13,7 @@ NAME = "libposthaste.1.dylib" if sys.platform == "darwin" else "libposthaste.so.
 PACKAGE = os.path.dirname(os.path.realpath(__file__))
 CHECKOUT = PACKAGE.removesuffix("/tools/client/posthaste")  # equals PACKAGE outside a checkout
 BUILD_FOLDERS = ("build-release", "build", "build-test")
+SANITIZERS = ("__asan_init", "__tsan_init")  # a library with one needs its runtime in the process
 EDITABLE_FOLDER = "posthaste.libs"  # on Python's path; `pip install -e` puts the library there
 
 
@@ -21,12 +22,15 @@ def fault_of(name: str) -> str | None:
     other_version = f"{name} is of another version"
     try:
         if name != NAME:
-            # A loaded library stays, and the loader would return it for NAME too. So a file is
-            # searched for the two texts first.
+            # A loaded library stays, and the loader would return it for NAME too. One with a
+            # sanitizer may end the process. So the file is searched first.
             with open(name, "rb") as file:
                 content = file.read()
             if not all(f"{text}\0".encode() in content for text in (VERSION, "ph_version")):
                 return other_version
+            if any(f"{function}\0".encode() in content and not hasattr(ctypes.CDLL(None), function)
+                   for function in SANITIZERS):
+                return f"{name} is built with a sanitizer"
         library = ctypes.CDLL(name)
     except OSError as error:
         return " ".join(str(error).split())
