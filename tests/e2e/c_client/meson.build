@@ -1,7 +1,7 @@
 # The Python tests run these. They compile some of them again, with other headers or libraries.
 c_client_programs = []
-foreach name : ['between', 'closing', 'kernel', 'layout', 'names', 'offers', 'own_names', 'peer',
-                'process', 'system', 'to_all']
+foreach name : ['between', 'closing', 'kernel', 'layout', 'leaving', 'names', 'offers',
+                'own_names', 'peer', 'process', 'system', 'to_all']
   c_client_programs += executable(
     'c-client-' + name,
     name + '.c',

@@ -241,6 +241,13 @@ void ph_end(ph_agent* agent);
 /* Does the same and deletes the agent. No other thread may use it any more; if some do, call
  * ph_end() and wait for them first. */
 void ph_close(ph_agent* agent);
+/* Handles one message, which the library frees afterwards. */
+typedef void ph_serve(void* context, ph_agent* agent, const ph_message* message);
+/* Leaves without failing requests: drains, refuses further messages, calls `serve` for each one
+ * that has come, waits until the answers have arrived, and deletes the agent like ph_close().
+ * PH_NO_ANSWER: the timeout has passed; requests that were left get an error. Other errors are
+ * those of ph_finish(). The agent is deleted in any case. */
+ph_error ph_leave(ph_agent* agent, int timeout_ms, ph_serve* serve, void* context);
 ph_id ph_agent_id(const ph_agent* agent);
 
 /* Asks and waits for the answer, which is the caller's to free. */
@@ -296,6 +303,8 @@ ph_error ph_request_stream(ph_agent* agent,
 /* Waits for the next part, which is the caller's to free. PH_OK and NULL: the answer is complete.
  * After PH_FAILED the part has the text. After PH_INTERRUPTED it may be called again. */
 ph_error ph_next_part(ph_stream* stream, ph_message** part);
+/* The same with a time limit for this part. PH_PENDING: it has not come; the stream stays open. */
+ph_error ph_next_part_within(ph_stream* stream, int timeout_ms, ph_message** part);
 /* Deletes the stream, and cancels its request if that is still open. Call it before ph_close(). */
 void ph_close_stream(ph_stream* stream);
 

@@ -41,15 +41,22 @@ ph_error ph_request_stream(ph_agent* agent,
 }
 
 ph_error ph_next_part(ph_stream* stream, ph_message** part) {
+    return ph_next_part_within(stream, -1, part);
+}
+
+ph_error ph_next_part_within(ph_stream* stream, int timeout_ms, ph_message** part) {
     ph_agent* const agent = stream->agent;
     *part = NULL;
     if (agent->sockets.forked || stream->error != PH_OK) {
         return agent->sockets.forked ? PH_FORKED : stream->error;
     }
+    const uint64_t deadline = deadline_in(timeout_ms);
     pthread_mutex_lock(&agent->lock);
     ph_error error;
-    while ((error = ph_core_next_part(agent->core, stream->ticket, part, now_us())) == PH_PENDING) {
-        struct waiter waiter = {.topic = FOR_ANSWER, .ticket = stream->ticket, .deadline = NEVER};
+    while ((error = ph_core_next_part(agent->core, stream->ticket, part, now_us())) == PH_PENDING &&
+           (deadline == NEVER || now_us() < deadline)) {
+        struct waiter waiter = {
+            .topic = FOR_ANSWER, .ticket = stream->ticket, .deadline = deadline};
         waiter_add(agent, &waiter);
         if (!waiter_sleep(&waiter)) {
             pthread_mutex_unlock(&agent->lock);
@@ -59,7 +66,8 @@ ph_error ph_next_part(ph_stream* stream, ph_message** part) {
     }
     agent_work(agent, now_us());
     pthread_mutex_unlock(&agent->lock);
-    return stream->error = error;
+    stream->error = error != PH_PENDING ? error : PH_OK;
+    return error;
 }
 
 void ph_close_stream(ph_stream* stream) {

@@ -2,6 +2,7 @@
 client_sources += files(
   'agent_end.c',
   'agent_gather.c',
+  'agent_leave.c',
   'agent_life.c',
   'agent_messages.c',
   'agent_offers.c',

@@ -63,11 +63,11 @@ bool credentials_open(const ph_identity* identity, ph_id* id, ph_key* key, bool*
     }
     /* A program may keep its id for a later run, when a key in memory is gone. */
     const bool wants_random_id = is_nil_id(id) && identity->key_file == NULL;
-    const struct identity settling = {.host = {.crypto = *libcrypto_table(),
+    const struct identity with_key = {.host = {.crypto = *libcrypto_table(),
                                                .key = *has_key && !wants_random_id ? key : NULL,
                                                .notify = identity->notify,
                                                .context = identity->context}};
-    return identity_settle_id(&settling, id);
+    return identity_resolve_id(&with_key, id);
 }
 
 /* --- the host of a core --- */
@@ -132,12 +132,12 @@ ph_core* core_open(const ph_options* options,
                    const ph_key* key,
                    unsigned routers,
                    uint64_t now) {
-    ph_options settled = options != NULL ? *options : (ph_options){0};
+    ph_options resolved = options != NULL ? *options : (ph_options){0};
     identity = identity != NULL ? identity : &kNoFiles;
     ph_key opened;
     bool has_key = true;
     const bool usable = key != NULL ? require_libcrypto(identity)
-                                    : credentials_open(identity, &settled.id, &opened, &has_key);
+                                    : credentials_open(identity, &resolved.id, &opened, &has_key);
     ph_host host = {.crypto = *libcrypto_table(),
                     .key = key == NULL && has_key ? &opened : key,
                     .secret = identity->secret_file != NULL ? read_secret : NULL,
@@ -148,7 +148,7 @@ ph_core* core_open(const ph_options* options,
     if (credentials != NULL) {
         host.context = credentials;
         host.crypto.context = credentials->crypto;
-        core = ph_core_new_with(&settled, &host, routers, now);
+        core = ph_core_new_with(&resolved, &host, routers, now);
     }
     wipe(&opened, sizeof opened);
     return core;

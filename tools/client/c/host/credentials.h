@@ -4,7 +4,7 @@
 
 #include "frames/frame.h"
 
-/* Reads and checks the files, makes a key if there is no file, and settles the id (nil in: the key
+/* Reads and checks the files, makes a key if there is no file, and resolves the id (nil in: the key
  * file's id, or a random one). False: notify has got the cause. *has_key false: there is no
  * libcrypto, and no file was named. */
 bool credentials_open(const ph_identity* identity, ph_id* id, ph_key* key, bool* has_key);

@@ -87,7 +87,7 @@ void core_ended(ph_core* core) {
     deliveries_end(core);
     feeds_end(core, core->now);
     queries_due(core, NEVER);
-    offers_settled(core, PH_CLOSED);
+    offers_answered(core, PH_CLOSED);
 }
 
 void ph_core_end(ph_core* core, uint64_t now) {

@@ -62,7 +62,8 @@ ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
         const struct delivery* const request = stream_for(core, arrival);
         return request != NULL ? stream_refusal(request->stream, frame) : SUPERSEDED;
     }
-    if (core->closing || (arrival->message == NULL && is_for_withdrawn_offer(core, frame))) {
+    if (core->closing || core->leaving ||
+        (arrival->message == NULL && is_for_withdrawn_offer(core, frame))) {
         return DRAINING;
     }
     if (frame->addressing == TO_PROVIDER && arrival->order == NULL && core->offers.draining) {

@@ -29,7 +29,7 @@ static void probe(ph_core* core, struct arrival* arrival, uint64_t now) {
     const struct frame* const frame = &arrival->frame;
     if (frame->bytes < PROBE_BYTES) {
         /* The sender looks for a provider, or wants to know whether this agent lives. */
-        if ((core->closing && !same_id(&frame->to, &core->id)) ||
+        if (((core->closing || core->leaving) && !same_id(&frame->to, &core->id)) ||
             is_for_withdrawn_offer(core, frame)) {
             arrival_refuse(core, frame, DRAINING, now);
             return;

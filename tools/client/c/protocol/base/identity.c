@@ -67,7 +67,7 @@ static bool make_random_id(const struct identity* identity, ph_id* id) {
     return true;
 }
 
-bool identity_settle_id(const struct identity* identity, ph_id* id) {
+bool identity_resolve_id(const struct identity* identity, ph_id* id) {
     if (!has_key(identity)) {
         return !is_nil_id(id) || make_random_id(identity, id);
     }
@@ -118,7 +118,7 @@ bool identity_open(struct identity* identity, const ph_host* host, ph_id* id) {
     } else if (host->secret != NULL) {
         return fail(identity, "an agent with a secret needs a key");
     }
-    return (host->secret == NULL || renew_secret(identity)) && identity_settle_id(identity, id);
+    return (host->secret == NULL || renew_secret(identity)) && identity_resolve_id(identity, id);
 }
 
 void identity_close(struct identity* identity) {

@@ -53,7 +53,7 @@ static inline size_t tag_room(const struct identity* identity, uint8_t type) {
 ph_id identity_key_id(const ph_crypto* crypto, const uint8_t* public_key);
 /* Replaces a nil id by that of the key, or else by a random one. False: the id cannot be used, and
  * the program is told. */
-bool identity_settle_id(const struct identity* identity, ph_id* id);
+bool identity_resolve_id(const struct identity* identity, ph_id* id);
 /* Settles the id too. False: failed, and the program is told. identity_close() must follow. */
 bool identity_open(struct identity* identity, const ph_host* host, ph_id* id);
 void identity_close(struct identity* identity);

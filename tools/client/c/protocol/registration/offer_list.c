@@ -101,7 +101,7 @@ void offers_close(struct offers* offers) {
     request_count_release(offers->requests);
 }
 
-void offers_settled(ph_core* core, ph_error error) {
+void offers_answered(ph_core* core, ph_error error) {
     struct offers* const offers = &core->offers;
     if (!offers->changing) {
         return;

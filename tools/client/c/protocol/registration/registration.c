@@ -412,7 +412,7 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
         registration_start(core, now);
     } else if (core->offers.changing) { /* the previous offers may still be welcome */
         tell_reason(core, error, frame);
-        offers_settled(core, error);
+        offers_answered(core, error);
         registration_start(core, now);
     } else if (taken && (r->state == PH_NEW || !is_holder_down(frame))) {
         tell_reason(core, error, frame);
@@ -463,7 +463,7 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         r->refusals = 0;
         r->refusal = PH_OK;
         r->retry_after = (struct retry_after){0};
-        offers_settled(core, PH_OK);
+        offers_answered(core, PH_OK);
     } else {
         pace_take_interval(&r->pace, frame);
     }

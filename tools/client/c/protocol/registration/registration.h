@@ -35,7 +35,7 @@ uint8_t* write_load(const struct offers* offers, uint8_t* at);
 /* For how long the router has had the agent's offers without a change. */
 uint64_t offered_time(const ph_core* core, uint64_t now);
 /* Tells the program how its changes went. After an error they are undone. */
-void offers_settled(ph_core* core, ph_error error);
+void offers_answered(ph_core* core, ph_error error);
 /* The name of the capability that a frame is for; empty if there is none. NULL: only a pattern can
  * cover it, and the sender must say the name; or it names one that the agent does not offer. */
 const char* offers_name_of(ph_core* core, const struct frame* frame);

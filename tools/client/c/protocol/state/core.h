@@ -52,6 +52,7 @@ struct ph_core {
     unsigned random_left;
     ph_error failure;
     bool closing; /* takes no messages but answers */
+    bool leaving; /* the same, while the program still sends */
     bool ended;   /* sends no messages */
 };
 
