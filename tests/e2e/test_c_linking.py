@@ -118,7 +118,8 @@ def test_a_project_links_the_static_subproject_without_other_packages(tmp_path):
 
 
 def test_the_shared_library_needs_only_the_c_library(library):
-    needed = re.findall(r"NEEDED.*\[lib(\w+)", output_of("readelf", "-d", library / "libposthaste.so"))
+    section = output_of("readelf", "-d", library / "libposthaste.so")
+    needed = re.findall(r"NEEDED.*\[lib(\w+)", section)
     assert "c" in needed and set(needed) <= {"c", "dl", "pthread"}
 
 
