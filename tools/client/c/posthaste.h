@@ -101,11 +101,18 @@ typedef enum ph_strategy {
 ph_address ph_to_any(const char* capability, ph_strategy strategy);
 ph_address ph_to_provider(ph_id provider, const char* capability);
 
+/* The same destination, for requests and acknowledged messages that wait until it has started.
+ * They fail for lack of it only at their timeout, which is 30 s for a message. */
+ph_address ph_wait_for(ph_address to);
+
 /* A list of headers ends with one whose name is NULL. Names and values have 16 KiB together. */
 typedef struct ph_header {
     const char* name;
     const char* value;
 } ph_header;
+
+/* The header of a failure that has its code, such as "closed". See ph_fail_with(). */
+#define PH_CODE_HEADER "code"
 
 /* When a request that a provider may have begun goes to another one. */
 typedef enum ph_repeat {
@@ -117,10 +124,11 @@ typedef enum ph_repeat {
 /* Options of one request or message. */
 typedef struct ph_context {
     /* A conversation keeps its provider and its order. 0: a message to a capability, and each
-     * request, is a conversation of its own. Choose a number that others cannot guess. */
+     * request, is a conversation of its own. Choose a number that others cannot guess, or take
+     * one from ph_conversation(). */
     uint64_t conversation;
     const char* traceparent;  /* see ph_request_traced() */
-    const ph_header* headers; /* of a request; may be NULL */
+    const ph_header* headers; /* may be NULL; a message to all has none */
     ph_repeat repeat;         /* of a request */
 } ph_context;
 
@@ -249,6 +257,8 @@ typedef void ph_serve(void* context, ph_agent* agent, const ph_message* message)
  * those of ph_finish(). The agent is deleted in any case. */
 ph_error ph_leave(ph_agent* agent, int timeout_ms, ph_serve* serve, void* context);
 ph_id ph_agent_id(const ph_agent* agent);
+/* The conversation that a name stands for within this agent. No peer can guess it. */
+uint64_t ph_conversation(const ph_agent* agent, const char* name);
 
 /* Asks and waits for the answer, which is the caller's to free. */
 ph_error ph_request(ph_agent* agent,
@@ -351,8 +361,13 @@ ph_error ph_reply_part(ph_agent* agent,
 /* For how long the caller of a request from ph_receive() will still wait. 0: it has given up, and
  * an answer is dropped. -1: that is not known. */
 int ph_remaining_ms(const ph_message* request);
-/* Answers a request with an error text. */
+/* Answers a request with an error text; the second one also with a code for the caller's program,
+ * which finds it in the header PH_CODE_HEADER. */
 ph_error ph_fail(ph_agent* agent, const ph_message* request, const char* reason);
+ph_error ph_fail_with(ph_agent* agent,
+                      const ph_message* request,
+                      const char* reason,
+                      const char* code);
 /* A descriptor that is readable while messages wait. -1 in a child of fork(), or see errno. */
 int ph_fd(const ph_agent* agent);
 
@@ -415,6 +430,8 @@ ph_core* ph_core_new_as(const ph_options* options,
                         uint64_t now);
 void ph_core_delete(ph_core* core);
 ph_id ph_core_id(const ph_core* core);
+/* See ph_conversation(). */
+uint64_t ph_core_conversation(const ph_core* core, const char* name);
 /* Takes a datagram that came. False: it is no frame for an agent. */
 bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t now);
 /* The same for one that has waited in the socket, so that a request's deadline is right. */
@@ -440,7 +457,7 @@ uint64_t ph_core_request(ph_core* core,
                          size_t bytes,
                          uint64_t timeout,
                          uint64_t now);
-/* Waits no longer for a request or a stream, and tells its provider so. */
+/* Waits no longer for a request, a stream or a gathering, and tells its providers so. */
 void ph_core_forget(ph_core* core, uint64_t ticket, uint64_t now);
 ph_error ph_core_reply(ph_core* core,
                        const ph_message* request,
@@ -493,6 +510,19 @@ uint64_t ph_core_stream(ph_core* core,
                         uint64_t timeout,
                         uint64_t now);
 ph_error ph_core_next_part(ph_core* core, uint64_t ticket, ph_message** part, uint64_t now);
+/* See ph_gather(). Returns a ticket. After its event PH_ANSWER with PH_OK, call
+ * ph_core_next_gathered() until it returns false. */
+uint64_t ph_core_gather(ph_core* core,
+                        const char* capability,
+                        const void* data,
+                        size_t bytes,
+                        const ph_context* context,
+                        uint64_t timeout,
+                        uint64_t now);
+bool ph_core_next_gathered(ph_core* core, uint64_t ticket, ph_gathered* result);
+/* See ph_fail_with(). */
+ph_error ph_core_fail(
+    ph_core* core, const ph_message* request, const char* reason, const char* code, uint64_t now);
 /* See ph_reply_with() and ph_reply_part(). Send the next part when ph_core_has_room(). */
 ph_error ph_core_reply_with(ph_core* core,
                             const ph_message* request,
@@ -527,6 +557,9 @@ size_t ph_core_unreported(const ph_core* core);
 ph_error ph_core_failure(ph_core* core);
 /* Deregisters. The event PH_ENDED follows. */
 void ph_core_end(ph_core* core, uint64_t now);
+/* Takes no more messages, and does the same when those on their way have arrived, or after the
+ * timeout. If that takes over 1 s, the agent's own requests end, and it drains. */
+void ph_core_finish(ph_core* core, uint64_t timeout, uint64_t now);
 
 /* --- keys, with which a program proves its id to other agents --- */
 enum { PH_KEY_BYTES = 32 };

@@ -7,8 +7,6 @@
 enum {
     OPEN_MS = 10000,
     ADDRESS_MS = 1250, /* a silent router is left after 1 s */
-    SILENCE_MS =
-        3000, /* without progress; then ph_end() gives up. A change of routers is shorter */
     DEREGISTER_MS = 2000,
 };
 

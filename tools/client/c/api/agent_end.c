@@ -17,7 +17,7 @@ static void begin_to_end(ph_agent* agent) {
     pthread_mutex_lock(&agent->queue_lock);
     pthread_mutex_lock(&agent->lock);
     atomic_store(&agent->ending, true);
-    agent->core->closing = agent->core->deliveries.keeps_failed = true;
+    closing_begin(agent->core);
     waiters_wake(agent, FOR_ROOM);
     pthread_mutex_unlock(&agent->lock);
     queue_flush_locked(agent);
@@ -25,12 +25,21 @@ static void begin_to_end(ph_agent* agent) {
     refuse_requests(agent);
 }
 
-/* Gives up what is still on its way, and begins to deregister. With the lock. */
-static void give_up(ph_agent* agent, struct losses* losses) {
+/* Waits until the core has given up what is still on its way, and has begun to deregister. With the
+ * lock. Returns PH_INTERRUPTED if a signal has cut that short. */
+static ph_error deliver(ph_agent* agent,
+                        uint64_t timeout,
+                        enum closing_wait wait,
+                        struct losses* losses) {
     struct deliveries* const all = &agent->core->deliveries;
-    const uint64_t now = now_us();
-    requests_cancel(agent->core, now);
-    core_ended(agent->core);
+    ph_error waited = PH_OK;
+    closing_deliver(agent->core, timeout, wait, now_us());
+    agent_work(agent, now_us());
+    while (waited == PH_OK && agent->core->end.step != GIVEN_UP) {
+        waited = wait == UNTIL_DEADLINE ? await(agent, FOR_CHANGE, NEVER)
+                                        : await_despite_signals(agent, FOR_CHANGE, NEVER);
+    }
+    closing_give_up(agent->core, now_us());
     *losses = (struct losses){.count = all->lost, .error = all->lost_error};
     list_clear(&losses->kept);
     for (struct link* at; (at = list_take(&all->failed)) != NULL;) {
@@ -38,8 +47,8 @@ static void give_up(ph_agent* agent, struct losses* losses) {
     }
     all->lost = 0;
     all->lost_error = PH_OK;
-    ph_core_end(agent->core, now);
-    agent_work(agent, now);
+    agent_work(agent, now_us());
+    return waited;
 }
 
 static void await_deregistration(ph_agent* agent, uint64_t deadline) {
@@ -49,25 +58,12 @@ static void await_deregistration(ph_agent* agent, uint64_t deadline) {
     }
 }
 
-static void tell_each(const struct delivery* delivery, ph_undelivered* undelivered, void* context) {
-    if ((delivery->flags & PACKED) == 0) {
-        undelivered(context, &delivery->to, delivery->data, delivery->bytes, delivery->error);
-        return;
-    }
-    for (size_t at = 0, told = 0; at < delivery->bytes && told < delivery->records;
-         ++told) { /* a filler may follow */
-        const size_t bytes = read16(delivery->data + at) & 0x7fff;
-        at += is_batch(delivery) ? RECORD_HEAD : 2;
-        undelivered(context, &delivery->to, delivery->data + at, bytes, delivery->error);
-        at += bytes;
-    }
-}
-
 static void tell_and_free(struct link* kept, ph_undelivered* undelivered, void* context) {
     for (struct link* at; (at = list_take(kept)) != NULL;) {
         struct delivery* const delivery = OWNER(at, struct delivery, in_core);
-        if (undelivered != NULL) {
-            tell_each(delivery, undelivered, context);
+        struct records records = records_of(delivery);
+        for (struct record record; undelivered != NULL && next_record(&records, &record);) {
+            undelivered(context, &delivery->to, record.data, record.bytes, delivery->error);
         }
         delivery_delete(delivery);
     }
@@ -80,12 +76,8 @@ ph_error ph_finish(ph_agent* agent, int timeout_ms, ph_undelivered* undelivered,
     const uint64_t deadline = deadline_in(timeout_ms);
     begin_to_end(agent);
     pthread_mutex_lock(&agent->lock);
-    ph_error waited = PH_OK;
-    while (waited == PH_OK && !all_sent(agent)) {
-        waited = await(agent, FOR_CHANGE, deadline);
-    }
     struct losses losses;
-    give_up(agent, &losses);
+    const ph_error waited = deliver(agent, timeout_of(timeout_ms), UNTIL_DEADLINE, &losses);
     await_deregistration(agent, waited == PH_OK ? deadline : 0);
     pthread_mutex_unlock(&agent->lock);
     tell_and_free(&losses.kept, undelivered, context);
@@ -115,19 +107,10 @@ void ph_end(ph_agent* agent) {
     if (agent->sockets.forked) {
         return;
     }
-    const struct deliveries* const all = &agent->core->deliveries;
     begin_to_end(agent);
     pthread_mutex_lock(&agent->lock);
-    uint64_t progress = all->progress, deadline = deadline_in(SILENCE_MS);
-    while (!all_sent(agent) && now_us() < deadline) {
-        await_despite_signals(agent, FOR_CHANGE, earlier(deadline, deadline_in(SILENCE_MS / 10)));
-        if (all->progress != progress) {
-            progress = all->progress;
-            deadline = deadline_in(SILENCE_MS);
-        }
-    }
     struct losses losses;
-    give_up(agent, &losses);
+    deliver(agent, NEVER, WHILE_PROGRESS, &losses);
     await_deregistration(agent, NEVER);
     if (losses.count != 0) {
         say_losses(&agent->core->identity, &losses);

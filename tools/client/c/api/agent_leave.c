@@ -23,7 +23,7 @@ static ph_error serve_all(ph_agent* agent, uint64_t deadline, ph_serve* serve, v
     for (ph_message* message; (message = ph_receive(agent, 0)) != NULL; ph_free(message)) {
         if (now_us() >= deadline) {
             if (ph_wants_reply(message)) {
-                ph_fail(agent, message, "the agent was closed");
+                ph_fail_with(agent, message, "the agent was closed", "closed");
             }
             ph_free(message);
             return PH_NO_ANSWER;

@@ -81,6 +81,10 @@ ph_id ph_agent_id(const ph_agent* agent) {
     return ph_core_id(agent->core);
 }
 
+uint64_t ph_conversation(const ph_agent* agent, const char* name) {
+    return ph_core_conversation(agent->core, name);
+}
+
 /* Without it, an agent saves a descriptor, and two system calls for each message. */
 static void open_ready(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);

@@ -5,14 +5,7 @@
 
 #include "api/agent.h"
 
-enum { TAKEN_BYTES_MAX = 256 << 10 }; /* then the core learns of the room */
-
-static bool has_room(ph_core* core, const ph_address* to) {
-    const struct path* const path = path_find(core, &to->id);
-    return !core->out.blocked && feeds_have_room(core, to) &&
-           core->deliveries.bytes <= ALL_ON_THE_WAY_MAX &&
-           (path == NULL || path->bytes <= ON_THE_WAY_MAX);
-}
+enum { TAKEN_MAX = 2048, TAKEN_BYTES_MAX = 256 << 10 }; /* then the core learns of the room */
 
 /* Waits while very much is on its way. Without any lock, so that all else goes on. Returns why no
  * message can be sent. */
@@ -23,7 +16,7 @@ static ph_error await_room(ph_agent* agent, const ph_address* to) {
     ph_error error = PH_OK;
     if (atomic_load_explicit(&agent->full, memory_order_relaxed)) {
         pthread_mutex_lock(&agent->lock);
-        while (error == PH_OK && !has_room(agent->core, to) && is_open(agent)) {
+        while (error == PH_OK && !has_room_for(agent->core, to) && is_open(agent)) {
             error = await(agent, FOR_ROOM, NEVER);
         }
         pthread_mutex_unlock(&agent->lock);
@@ -154,7 +147,7 @@ ph_error ph_flush(ph_agent* agent, int timeout_ms) {
         agent_work(agent, now_us());
     }
     ph_error waited = PH_OK;
-    while (waited == PH_OK && !all_sent(agent)) {
+    while (waited == PH_OK && !all_sent(agent->core)) {
         waited = await(agent, FOR_CHANGE, deadline);
     }
     if (waited == PH_NO_ANSWER && throttle_is_recent(agent->core, now_us())) {
@@ -174,12 +167,15 @@ static ph_message* take_any(ph_agent* agent) {
         pthread_mutex_unlock(&agent->lock);
     }
     ph_message* const message = stored_take(&agent->taken);
-    agent->taken_bytes += message != NULL ? inbox_room(message) : 0;
-    if (message != NULL && (agent->taken.first == NULL || agent->taken_bytes >= TAKEN_BYTES_MAX)) {
+    struct account* const taken_out = &agent->taken_out;
+    taken_out->messages += message != NULL ? 1 : 0;
+    taken_out->bytes += message != NULL ? message->bytes : 0;
+    if (message != NULL && (agent->taken.first == NULL || taken_out->bytes >= TAKEN_BYTES_MAX ||
+                            taken_out->messages >= TAKEN_MAX)) {
         atomic_store(&agent->has_taken, agent->taken.first != NULL);
         pthread_mutex_lock(&agent->lock);
-        agent->core->inbox_bytes -= agent->taken_bytes;
-        agent->taken_bytes = 0;
+        inbox_release(&agent->core->inbox, FOR_HANDLERS, *taken_out);
+        *taken_out = (struct account){0};
         if (agent->taken.first == NULL && agent->inbox.first == NULL) {
             wakeup_clear(&agent->ready);
         }
@@ -271,7 +267,7 @@ static ph_error answer(ph_agent* agent,
                        const void* data,
                        size_t bytes,
                        const ph_header* headers,
-                       bool failed) {
+                       uint8_t performative) {
     if (agent->sockets.forked) {
         return PH_FORKED;
     }
@@ -279,15 +275,14 @@ static ph_error answer(ph_agent* agent,
     pthread_mutex_lock(&agent->lock);
     const uint64_t now = now_us();
     const ph_error error =
-        failed ? ph_core_reply(agent->core, request, data, bytes, true, now)
-               : ph_core_reply_with(agent->core, request, data, bytes, headers, now);
+        reply_start(agent->core, request, data, bytes, headers, performative, now);
     send_or_linger(agent, now);
     pthread_mutex_unlock(&agent->lock);
     return error;
 }
 
 ph_error ph_reply(ph_agent* agent, const ph_message* request, const void* data, size_t bytes) {
-    return answer(agent, request, data, bytes, NULL, false);
+    return answer(agent, request, data, bytes, NULL, INFORM);
 }
 
 ph_error ph_reply_with(ph_agent* agent,
@@ -295,22 +290,29 @@ ph_error ph_reply_with(ph_agent* agent,
                        const void* data,
                        size_t bytes,
                        const ph_header* headers) {
-    return answer(agent, request, data, bytes, headers, false);
+    return answer(agent, request, data, bytes, headers, INFORM);
 }
 
 ph_error ph_fail(ph_agent* agent, const ph_message* request, const char* reason) {
-    return answer(agent, request, reason, strlen(reason), NULL, true);
+    return ph_fail_with(agent, request, reason, NULL);
+}
+
+ph_error ph_fail_with(ph_agent* agent,
+                      const ph_message* request,
+                      const char* reason,
+                      const char* code) {
+    const ph_header headers[] = {{code != NULL && code[0] != 0 ? PH_CODE_HEADER : NULL, code}, {0}};
+    return answer(agent, request, reason, strlen(reason), headers, FAILURE);
 }
 
 static void refuse_requests_in(ph_core* core, struct stored_list* list, uint64_t now) {
-    static const char kReason[] = "the agent was closed";
     struct stored_list kept = {NULL, NULL};
     while (list->first != NULL) {
         struct stored* const stored = list->first;
         list->first = stored->next;
         stored->next = NULL;
         if (ph_wants_reply(&stored->message)) {
-            ph_core_reply(core, &stored->message, kReason, sizeof kReason - 1, true, now);
+            ph_core_fail(core, &stored->message, "the agent was closed", "closed", now);
             ph_free(&stored->message);
         } else {
             stored_append(&kept, &(struct stored_list){stored, stored});

@@ -53,7 +53,7 @@ ph_error ph_drain(ph_agent* agent, int timeout_ms) {
     }
     queue_flush(agent);
     pthread_mutex_lock(&agent->lock);
-    while (error == PH_OK && !all_sent(agent)) {
+    while (error == PH_OK && !all_sent(agent->core)) {
         error = await(agent, FOR_CHANGE, deadline);
     }
     pthread_mutex_unlock(&agent->lock);

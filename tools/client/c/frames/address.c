@@ -66,6 +66,11 @@ ph_address ph_to_all(const char* capability) {
     return to_capability(capability, TO_ALL);
 }
 
+ph_address ph_wait_for(ph_address to) {
+    to.addressing |= WAITS;
+    return to;
+}
+
 /* Reads a number that follows `mark`, if the text goes on with it. */
 static bool read_number(const char** text, char mark, uint16_t* value) {
     if (**text != mark) {

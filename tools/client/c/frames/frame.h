@@ -26,6 +26,8 @@ enum { TYPE_QUERY_REPLY = 20, TYPE_ACK, TYPE_ERROR, TYPE_HELLO, TYPE_COOKIE };
 
 enum { TO_AGENT, TO_ANY, TO_ALL, TO_NOWHERE };
 
+enum { WAITS = 0x40 }; /* in an address of ph_wait_for(), and never in a frame */
+
 enum { TO_PROVIDER = 0x80, TLV_LEAD = 60 }; /* of a pack for a capability, and of its lead */
 
 enum { WANT_ERROR = 1, TRACE = 2, FRAGMENT = 16, PACKED = 32, ACKNOWLEDGE = 64, REPORT = 128 };
@@ -100,6 +102,11 @@ static inline uint64_t latest(uint64_t a, uint64_t b) {
 /* Whether a turn of a run comes before another one (RFC 1982). */
 static inline bool precedes(uint32_t first, uint32_t second) {
     return (uint32_t)(second - first - 1) < UINT32_MAX / 2;
+}
+
+static inline ph_address without_waiting(ph_address to) {
+    to.addressing &= (uint8_t)~WAITS;
+    return to;
 }
 
 /* Whether it is for a capability of one agent. */

@@ -92,6 +92,11 @@ static int digit_value(char digit) {
     return letter >= 'a' && letter <= 'f' ? letter - 'a' + 10 : -1;
 }
 
+uint64_t conversation_of(const ph_id* secret, const char* name, size_t bytes) {
+    const ph_id id = id_of_name(secret, name, bytes);
+    return latest(1, read64(id.bytes) ^ read64(id.bytes + 8));
+}
+
 bool id_from_text(ph_id* id, const char* text) {
     for (size_t i = 0; i < sizeof id->bytes; ++i, text += 2) {
         if (follows_hyphen(i) && *text++ != '-') {

@@ -15,6 +15,8 @@ ph_id id_of_version(unsigned version, const uint8_t* bytes);
 /* The UUID of version 5 of a name in a namespace. */
 ph_id id_of_name(const ph_id* space, const void* name, size_t bytes);
 ph_id capability_id(const char* name, size_t length);
+/* The conversation that a name stands for. Only who has the secret can tell it. */
+uint64_t conversation_of(const ph_id* secret, const char* name, size_t bytes);
 /* False: the text is no UUID. Letters may be of either case. */
 bool id_from_text(ph_id* id, const char* text);
 void id_to_text(const ph_id* id, char text[ID_TEXT_BYTES]);

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "frames/ids.h"
 #include "protocol/feedback/feedback.h"
 #include "protocol/registration/pace.h"
 
@@ -50,12 +51,17 @@ ph_core* ph_core_new_with(const ph_options* options,
     pace_open(&core->registration.pace);
     list_clear(&core->searches);
     list_clear(&core->stream_list);
+    list_clear(&core->gatherings.list);
+    core->inbox =
+        (struct inbox){.limit = {SIZE_MAX, PH_INBOX_MAX}, .overhead = sizeof(struct stored)};
+    core->room = (struct room){.destination_bytes = ON_THE_WAY_MAX, .receipts = SIZE_MAX};
     paths_open(&core->deliveries);
     arrivals_open(&core->arrivals);
     feeds_open(core);
     core->deliveries.datagram_bytes = mtu - IP_UDP;
     core->registration.routers = routers != 0 ? routers : 1;
     core->registration.conversation = random_id(core);
+    write64(write64(core->conversation_secret.bytes, random_id(core)), random_id(core));
     if (mtu < MTU_MIN || mtu > MTU_MAX || !set_options(core, options)) {
         ph_core_delete(core);
         return NULL;
@@ -66,7 +72,10 @@ ph_core* ph_core_new_with(const ph_options* options,
 
 void ph_core_delete(ph_core* core) {
     core_ended(core);
+    gatherings_close(core);
     deliveries_close(core);
+    assert(core->receipts.table.count == 0);
+    free(core->receipts.table.buckets);
     arrivals_close(core);
     streams_close(core);
     ph_event event;
@@ -80,25 +89,6 @@ void ph_core_delete(ph_core* core) {
     free(core);
 }
 
-void core_ended(ph_core* core) {
-    core->ended = true;
-    packs_due(core, NEVER, core->now); /* so that packed messages fail like the others */
-    reports_flush(core, core->now);
-    deliveries_end(core);
-    feeds_end(core, core->now);
-    queries_due(core, NEVER);
-    offers_answered(core, PH_CLOSED);
-}
-
-void ph_core_end(ph_core* core, uint64_t now) {
-    if (core->registration.state < PH_REFUSED && core->registration.asked != TYPE_DEREGISTER) {
-        packs_due(core, NEVER, now);
-        feeds_end(core, now);
-        reports_flush(core, now);
-    }
-    registration_end(core, now);
-}
-
 /* Ends all calls if the registration has just ended. */
 static void follow_registration(ph_core* core, ph_state before) {
     const struct registration* const r = &core->registration;
@@ -106,6 +96,13 @@ static void follow_registration(ph_core* core, ph_state before) {
         core_ended(core);
         core_event(core, &(ph_event){.kind = PH_STATE, .state = r->state, .error = r->end_error});
     }
+}
+
+void core_abort(ph_core* core, uint64_t now) {
+    closing_give_up(core, now);
+    const ph_state before = core->registration.state;
+    registration_abort(core);
+    follow_registration(core, before);
 }
 
 ph_id ph_core_id(const ph_core* core) {
@@ -116,9 +113,8 @@ unsigned ph_core_router(const ph_core* core) {
     return core->registration.router;
 }
 
-size_t ph_core_unreported(const ph_core* core) {
-    return core->deliveries.bytes + core->deliveries.packed_bytes + core->feeds.queued +
-           core->feeds.unsettled;
+uint64_t ph_core_conversation(const ph_core* core, const char* name) {
+    return conversation_of(&core->conversation_secret, name, strlen(name));
 }
 
 ph_error ph_core_failure(ph_core* core) {
@@ -131,22 +127,20 @@ ph_error ph_core_failure(ph_core* core) {
 /* --- events --- */
 
 bool ph_core_event(ph_core* core, ph_event* event) {
-    struct queued* const queued = core->first_event;
-    if (queued == NULL) {
-        *event = (ph_event){.kind = PH_MESSAGE};
-        while ((event->message = stored_take(&core->messages)) != NULL) {
-            core->inbox_bytes -= inbox_room(event->message);
-            if (ph_core_deadline(event->message) > core->now) {
-                return true;
-            }
-            ph_free(event->message);
-        }
-        return false;
+    struct queued queued;
+    if (core->events.first != NULL && core_take_event(core, &queued)) {
+        *event = queued.event;
+        return true;
     }
-    core->first_event = queued->next;
-    *event = queued->event;
-    free(queued);
-    return true;
+    *event = (ph_event){.kind = PH_MESSAGE};
+    while ((event->message = stored_take(&core->messages)) != NULL) {
+        inbox_release(&core->inbox, FOR_HANDLERS, (struct account){1, event->message->bytes});
+        if (ph_core_deadline(event->message) > core->now) {
+            return true;
+        }
+        ph_free(event->message);
+    }
+    return false;
 }
 
 /* --- datagrams and time --- */
@@ -184,6 +178,35 @@ static void take_message(ph_core* core, const struct frame* frame, uint64_t came
     }
 }
 
+/* False: the frame is not for an agent. */
+static bool take_from_router(ph_core* core, const struct frame* frame, uint64_t now) {
+    if ((frame->type == TYPE_QUERY_REPLY || frame->type == TYPE_ERROR) &&
+        query_answer(core, frame, now)) {
+        return true;
+    }
+    if (frame->type != TYPE_ACK && frame->type != TYPE_ERROR && frame->type != TYPE_COOKIE) {
+        return frame->type == TYPE_QUERY_REPLY; /* its query has ended */
+    }
+    if (frame->type == TYPE_ERROR && frame->performative == PH_CONFLICT &&
+        same_id(&frame->to, &core->id)) {
+        registration_conflict(core, frame, now);
+    } else if (frame->conversation == core->registration.conversation) {
+        const ph_state before = core->registration.state;
+        registration_answer(core, frame, now);
+        follow_registration(core, before);
+    } else if (frame->type == TYPE_ERROR) {
+        repairs_error(core, frame, now);
+        errors_frame(core, frame, now);
+        datagrams_error(core, frame, now);
+        if (frame->performative == PH_UNAUTHORISED && (frame->flags & FINAL) == 0) {
+            registration_check(core, now); /* perhaps the router has started anew */
+        } else if ((frame->flags & UNSETTLED) != 0) {
+            registration_check_routes(core, now);
+        }
+    }
+    return true;
+}
+
 bool ph_core_input_late(
     ph_core* core, const void* datagram, size_t bytes, uint64_t came_at, uint64_t now) {
     struct frame frame;
@@ -191,40 +214,19 @@ bool ph_core_input_late(
     if (!frame_read(&frame, datagram, bytes)) {
         return false;
     }
-    if (frame.type != TYPE_MESSAGE) {
-        /* A program that plays the router itself may turn a request into its answer. */
-        const ph_id router = router_id();
-        if (!same_id(&frame.from, &router) && !same_id(&frame.from, &core->id)) {
-            return false;
-        }
-        if ((frame.type == TYPE_QUERY_REPLY || frame.type == TYPE_ERROR) &&
-            query_answer(core, &frame, now)) {
-            return true;
-        }
-        if (frame.type != TYPE_ACK && frame.type != TYPE_ERROR && frame.type != TYPE_COOKIE) {
-            return frame.type == TYPE_QUERY_REPLY; /* its query has ended */
-        }
-        if (frame.type == TYPE_ERROR && frame.performative == PH_CONFLICT &&
-            same_id(&frame.to, &core->id)) {
-            registration_conflict(core, &frame, now);
-        } else if (frame.conversation == core->registration.conversation) {
-            const ph_state before = core->registration.state;
-            registration_answer(core, &frame, now);
-            follow_registration(core, before);
-        } else if (frame.type == TYPE_ERROR) {
-            repairs_error(core, &frame, now);
-            errors_frame(core, &frame, now);
-            datagrams_error(core, &frame, now);
-            if (frame.performative == PH_UNAUTHORISED && (frame.flags & FINAL) == 0) {
-                registration_check(core, now); /* perhaps the router has started anew */
-            } else if ((frame.flags & UNSETTLED) != 0) {
-                registration_check_routes(core, now);
-            }
-        }
+    if (frame.type == TYPE_MESSAGE) {
+        take_message(core, &frame, came_at, now);
         return true;
     }
-    take_message(core, &frame, came_at, now);
-    return true;
+    /* A program that plays the router itself may turn a request into its answer. */
+    const ph_id router = router_id();
+    if (!same_id(&frame.from, &router) && !same_id(&frame.from, &core->id)) {
+        return false;
+    }
+    core->router_error = frame.type == TYPE_ERROR ? &frame : NULL;
+    const bool is_for_agent = take_from_router(core, &frame, now);
+    core->router_error = NULL;
+    return is_for_agent;
 }
 
 uint64_t ph_core_due(ph_core* core, uint64_t now) {
@@ -236,9 +238,21 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     next = earlier(next, registration_due(core, now));
     follow_registration(core, before);
     next = earlier(next, arrivals_due(core, now));
-    queries_due(core, now); /* those that end may start probes, and deliveries may start queries */
+    if (core->queries != NULL) { /* those that end may start probes and requests */
+        queries_due(core, now);
+    }
     next = earlier(next, deliveries_due(core, now));
     searches_due(core, now);
     next = earlier(next, earlier(feeds_due(core, now), subscriptions_due(core, now)));
-    return earlier(next, queries_due(core, now));
+    if (core->queries != NULL) { /* deliveries may have started some */
+        next = earlier(next, queries_due(core, now));
+    }
+    if (core->gatherings.answers.first != NULL) {
+        gatherings_due(core, now);
+        next = earlier(next, deliveries_due(core, now));
+    }
+    if (core->gatherings.answers.first != NULL) {
+        return now;
+    }
+    return core->closing ? earlier(next, closing_due(core, now)) : next;
 }

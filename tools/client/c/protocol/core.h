@@ -11,5 +11,5 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-/* Nothing can be sent or answered any more. */
-void core_ended(ph_core* core);
+/* Ends at once. It sends one deregister, and awaits no answer. */
+void core_abort(ph_core* core, uint64_t now);

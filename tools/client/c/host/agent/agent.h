@@ -95,7 +95,7 @@ struct ph_agent {
     struct stored_list inbox; /* messages for the program */
     pthread_mutex_t taking;   /* of `taken`, so that receiving threads seldom take the other lock */
     struct stored_list taken; /* from the inbox, all at once */
-    size_t taken_bytes;       /* of messages from there, that the core still counts */
+    struct account taken_out; /* messages from there that the core still counts */
     struct waiter* waiters;
     struct observer observer;
     uint64_t alarm_at; /* no waiter has an earlier deadline */
@@ -108,11 +108,6 @@ struct ph_agent {
 
 static inline bool is_open(ph_agent* agent) {
     return !atomic_load(&agent->ended) && !atomic_load(&agent->ending);
-}
-
-/* With the lock. */
-static inline bool all_sent(const ph_agent* agent) {
-    return ph_core_unreported(agent->core) == 0 && !agent->core->out.blocked;
 }
 
 /* --- signals.c --- */

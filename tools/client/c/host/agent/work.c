@@ -43,7 +43,7 @@ void agent_work_without_alarm(ph_agent* agent, uint64_t now) {
     const uint64_t due = transport_work(&agent->sockets.transport, now);
     take_events(agent);
     const size_t on_the_way = ph_core_unreported(agent->core);
-    if (all_sent(agent)) {
+    if (all_sent(agent->core) || agent->core->end.step == GIVEN_UP) {
         waiters_wake(agent, FOR_CHANGE);
     }
     atomic_store_explicit(
@@ -53,9 +53,7 @@ void agent_work_without_alarm(ph_agent* agent, uint64_t now) {
         waiters_wake(agent, FOR_ROOM);
     }
     atomic_store_explicit(&agent->holds_back,
-                          agent->polling.flush_at != NEVER ||
-                              !list_is_empty(&agent->core->deliveries.packing) ||
-                              !list_is_empty(&agent->core->deliveries.batches),
+                          agent->polling.flush_at != NEVER || packs_are_waiting(agent->core),
                           memory_order_relaxed);
     agent->polling.due_at = earlier(due, waiters_due(agent, now));
 }

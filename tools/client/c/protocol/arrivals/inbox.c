@@ -73,9 +73,12 @@ ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
         arrival->name = "";
         return PH_UNKNOWN_CAPABILITY;
     }
+    if (core->for_binding && arrival->name[0] == 0 && !same_id(&frame->to, &core->id)) {
+        return PH_UNKNOWN_CAPABILITY; /* it has no handler for that */
+    }
     const bool owes_much =
         frame->performative == REQUEST && core->deliveries.answer_bytes >= ANSWER_BYTES_MAX;
-    return core->inbox_bytes >= PH_INBOX_MAX || owes_much ? OVERLOADED : PH_OK;
+    return inbox_is_full(&core->inbox, arrival->name) || owes_much ? OVERLOADED : PH_OK;
 }
 
 bool arrival_keep(struct arrival* arrival) {
@@ -116,7 +119,7 @@ static void accept_message(ph_core* core, ph_message* message, uint64_t now) {
         stored->block->requests = core->offers.requests;
         atomic_fetch_add_explicit(&core->offers.requests->holders, 1, memory_order_relaxed);
     }
-    core->inbox_bytes += inbox_room(message);
+    inbox_count(&core->inbox, message);
     stored_append(&core->messages, &(struct stored_list){stored, stored});
 }
 

@@ -2,6 +2,7 @@
 /* The program answers a request, at once or in parts. */
 #include <stdlib.h>
 
+#include "protocol/calls/calls.h"
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
@@ -37,13 +38,13 @@ static ph_error answer_error(const ph_core* core, size_t bytes, const ph_header*
 }
 
 /* The program may have kept only a copy of the request, so the job is found by its ids. */
-static ph_error reply(ph_core* core,
-                      const ph_message* request,
-                      const void* data,
-                      size_t bytes,
-                      const ph_header* headers,
-                      uint8_t performative,
-                      uint64_t now) {
+ph_error reply_start(ph_core* core,
+                     const ph_message* request,
+                     const void* data,
+                     size_t bytes,
+                     const ph_header* headers,
+                     uint8_t performative,
+                     uint64_t now) {
     ph_error error = answer_error(core, bytes, headers);
     if (error != PH_OK) {
         return error;
@@ -75,7 +76,7 @@ ph_error ph_core_reply(ph_core* core,
                        size_t bytes,
                        bool failed,
                        uint64_t now) {
-    return reply(core, request, data, bytes, NULL, failed ? FAILURE : INFORM, now);
+    return reply_start(core, request, data, bytes, NULL, failed ? FAILURE : INFORM, now);
 }
 
 ph_error ph_core_reply_with(ph_core* core,
@@ -84,7 +85,39 @@ ph_error ph_core_reply_with(ph_core* core,
                             size_t bytes,
                             const ph_header* headers,
                             uint64_t now) {
-    return reply(core, request, data, bytes, headers, INFORM, now);
+    return reply_start(core, request, data, bytes, headers, INFORM, now);
+}
+
+ph_error ph_core_fail(
+    ph_core* core, const ph_message* request, const char* reason, const char* code, uint64_t now) {
+    const ph_header headers[] = {{code != NULL && code[0] != 0 ? PH_CODE_HEADER : NULL, code}, {0}};
+    return reply_start(core, request, reason, strlen(reason), headers, FAILURE, now);
+}
+
+ph_error part_start(ph_core* core,
+                    struct job* job,
+                    const void* data,
+                    size_t bytes,
+                    const ph_header* headers,
+                    uint64_t now) {
+    const ph_error error = answer_error(core, bytes, headers);
+    if (error != PH_OK || !job->takes_parts) {
+        return error != PH_OK ? error : collect(job, data, bytes);
+    }
+    const ph_address to = ph_to_agent(job->from);
+    if (job->sequence == NULL) {
+        if ((job->sequence = malloc(sizeof *job->sequence)) == NULL) {
+            return PH_NO_MEMORY;
+        }
+        sequence_open(core, job->sequence, &to);
+    }
+    struct delivery* const part = delivery_new(A_PART, &to, data, bytes, headers);
+    if (part != NULL) {
+        part->performative = INFORM;
+    }
+    const ph_message request = {
+        .from = job->from, .conversation = job->conversation, .number = job->number};
+    return answer_start(core, &request, job, part, now);
 }
 
 ph_error ph_core_reply_part(ph_core* core,
@@ -102,21 +135,7 @@ ph_error ph_core_reply_part(ph_core* core,
     if (job == NULL && (job = job_add(core, request, NEVER, now)) == NULL) {
         return PH_NO_MEMORY;
     }
-    if (!job->takes_parts) {
-        return collect(job, data, bytes);
-    }
-    const ph_address to = ph_to_agent(request->from);
-    if (job->sequence == NULL) {
-        if ((job->sequence = malloc(sizeof *job->sequence)) == NULL) {
-            return PH_NO_MEMORY;
-        }
-        sequence_open(core, job->sequence, &to);
-    }
-    struct delivery* const part = delivery_new(A_PART, &to, data, bytes, headers);
-    if (part != NULL) {
-        part->performative = INFORM;
-    }
-    return answer_start(core, request, job, part, now);
+    return part_start(core, job, data, bytes, headers, now);
 }
 
 bool ph_core_has_room(const ph_core* core, const ph_message* request) {

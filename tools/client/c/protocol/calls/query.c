@@ -27,11 +27,18 @@ static uint64_t begin_query(ph_core* core, struct query* query, uint64_t now) {
     return ticket;
 }
 
+uint64_t providers_start(
+    ph_core* core, const ph_address* to, uint8_t flags, uint64_t timeout, uint64_t now) {
+    struct query* const query = query_new(core, to, later(now, timeout));
+    if (query != NULL) {
+        query->flags = flags;
+    }
+    return begin_query(core, query, now);
+}
+
 uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now) {
     const ph_address to = ph_to_all(capability);
-    return to.addressing == TO_ALL
-               ? begin_query(core, query_new(core, &to, later(now, timeout)), now)
-               : 0;
+    return to.addressing == TO_ALL ? providers_start(core, &to, 0, timeout, now) : 0;
 }
 
 uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t now) {
@@ -62,9 +69,11 @@ static void end_with(
         event.message = message_in(block, 0, &frame, block_data(block), bytes);
     } else if (error == PH_OK) {
         event.error = PH_NO_MEMORY;
+    } else {
+        event.message = reason_for(core, error);
     }
     delete_query(at);
-    core_event(core, &event);
+    core_event_with(core, &event, &(struct event_detail){.cause = ROUTER_SILENT});
 }
 
 static void end(ph_core* core, struct query** at, ph_error error) {
@@ -105,7 +114,7 @@ static bool is_repeated(const struct query* query, size_t before_page, const uin
 }
 
 /* Adds the providers of a reply. */
-static ph_error take_page(struct query* query, const struct frame* frame) {
+static ph_error take_page(const ph_core* core, struct query* query, const struct frame* frame) {
     const size_t before = query->count, most = before + frame->bytes / PROVIDER_BYTES + 1;
     if (query->count >= PROVIDERS_MAX) {
         return PH_TOO_LARGE;
@@ -126,6 +135,9 @@ static ph_error take_page(struct query* query, const struct frame* frame) {
                 .priority = read16(at + 16), .weight = read16(at + 18), .load = read16(at + 20)};
             memcpy(&provider->id, at, sizeof provider->id);
             memcpy(provider->router, at + PROVIDER_BYTES, bytes - PROVIDER_BYTES);
+            if (core->for_binding) { /* its state, behind the longest name */
+                provider->router[sizeof provider->router - 1] = (char)at[22];
+            }
         }
     }
     return PH_OK;
@@ -159,7 +171,7 @@ bool query_answer(ph_core* core, const struct frame* frame, uint64_t now) {
         const uint8_t* const name = tlv_find(frame->data, frame->bytes, TLV_TENANT, &bytes);
         end_with(core, at, PH_OK, name, name != NULL ? bytes : 0);
     } else if (frame->type == TYPE_QUERY_REPLY) {
-        const ph_error error = take_page(query, frame);
+        const ph_error error = take_page(core, query, frame);
         size_t bytes = 0;
         const uint8_t* const cursor = tlv_find(frame->data, frame->bytes, TLV_CURSOR, &bytes);
         const uint32_t next = bytes == 4 ? read32(cursor) : 0;

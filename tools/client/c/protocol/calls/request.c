@@ -7,89 +7,109 @@
 
 static const uint64_t kCancel = 5000 * MS; /* for how long a cancellation is repeated */
 
-ph_error ph_core_next_part(ph_core* core, uint64_t ticket, ph_message** part, uint64_t now) {
+bool stream_take(ph_core* core, uint64_t ticket, struct queued* taken, uint64_t now) {
     struct stream* const stream = stream_find(core, ticket);
-    *part = stream != NULL ? stored_take(&stream->parts) : NULL;
-    if (*part != NULL) {
+    ph_message* const part = stream != NULL ? stored_take(&stream->parts) : NULL;
+    *taken = (struct queued){.event = {.kind = PH_ANSWER, .ticket = ticket, .message = part}};
+    if (part != NULL) {
         --stream->count;
-        stream->bytes -= (*part)->bytes;
+        stream->bytes -= part->bytes;
         if (stream->refused.flags != 0 && stream->count <= PARTS_MAX / 2 &&
             stream->bytes <= PART_BYTES_MAX / 2) {
             report(core, &stream->refused, READY, NULL, 0, 0, now);
             stream->refused.flags = 0;
         }
-        return PH_OK;
+        return true;
     }
     if (stream == NULL || !stream->ended) {
-        return stream == NULL ? PH_OK : PH_PENDING;
+        return stream == NULL;
     }
-    const ph_error error = stream->error;
-    const ph_message* const answer = stream->answer;
-    if (answer != NULL && (error != PH_OK || answer->bytes + block_of(answer)->header_bytes != 0)) {
-        *part = stream->answer;
-        stream->answer = NULL;
+    const ph_message* const answer = stream->end.event.message;
+    if (stream->end.event.error != PH_OK ||
+        (answer != NULL && answer->bytes + block_of(answer)->header_bytes != 0)) {
+        *taken = stream->end;
+        stream->end.event.message = NULL;
     }
     stream_delete(core, stream);
-    return error;
+    return true;
+}
+
+ph_error ph_core_next_part(ph_core* core, uint64_t ticket, ph_message** part, uint64_t now) {
+    struct queued taken;
+    const bool has_come = stream_take(core, ticket, &taken, now);
+    *part = taken.event.message;
+    return has_come ? taken.event.error : PH_PENDING;
 }
 
 ph_error request_error(const ph_address* to, size_t bytes, const ph_context* context) {
+    const ph_address plain = without_waiting(*to);
     struct trace trace;
-    if (to->addressing == TO_ALL ||
+    if (plain.addressing == TO_ALL ||
         (context != NULL &&
          (!trace_from_text(&trace, context->traceparent) || !headers_are_valid(context->headers) ||
           (unsigned)context->repeat > PH_IF_SILENT))) {
         return PH_INVALID;
     }
-    return message_error(to, bytes);
+    return message_error(&plain, bytes);
 }
 
-enum kind { PLAIN, TRACED, IN_PARTS };
+/* NULL: no memory. */
+static struct delivery* request_new(ph_core* core,
+                                    const ph_address* given,
+                                    const void* data,
+                                    size_t bytes,
+                                    const struct call* call) {
+    const ph_context* const context = &call->context;
+    const ph_address to = without_waiting(*given);
+    struct sequence* const sequence =
+        call->has_conversation ? sequence_get(core, &to, context->conversation) : NULL;
+    struct delivery* const request =
+        sequence != NULL || !call->has_conversation
+            ? delivery_new(A_REQUEST, &to, data, bytes, context->headers)
+            : NULL;
+    if (request != NULL) {
+        request->conversation = call->has_conversation ? context->conversation : random_id(core);
+        request->performative = REQUEST;
+        request->sequence = sequence;
+        request->repeat = context->repeat;
+        request->timeout_error = call->tells_undelivered ? PH_NOT_DELIVERED : PH_NO_ANSWER;
+        if (request->header_bytes != 0 || context->repeat == PH_NEVER || is_for_offer(&to)) {
+            request->route.start = WHEN_RECEIVER_IS_KNOWN;
+        }
+        request->route.absence = (given->addressing & WAITS) != 0 ? WAIT_IF_ABSENT : FAIL_IF_ABSENT;
+        trace_from_text(&request->trace, context->traceparent);
+    }
+    return request;
+}
 
-static uint64_t start_request(ph_core* core,
-                              const ph_address* to,
-                              const void* data,
-                              size_t bytes,
-                              const ph_context* context,
-                              uint64_t timeout,
-                              enum kind kind,
-                              uint64_t now) {
-    const ph_context given = context != NULL ? *context : (ph_context){0};
-    const bool in_parts = kind == IN_PARTS;
-    if (request_error(to, bytes, context) != PH_OK) {
+uint64_t request_start(ph_core* core,
+                       const ph_address* to,
+                       const void* data,
+                       size_t bytes,
+                       const struct call* call,
+                       uint64_t now) {
+    if (request_error(to, bytes, &call->context) != PH_OK) {
         return 0;
     }
     packs_send_to(core, &to->id, now);
     const uint64_t ticket = next_ticket(core);
-    struct stream* const stream = in_parts ? stream_new(core, ticket) : NULL;
-    if (in_parts && stream == NULL) {
+    struct stream* const stream = call->in_parts ? stream_new(core, ticket) : NULL;
+    if (call->in_parts && stream == NULL) {
         return 0;
     }
     if (core->ended) {
-        request_tell_end(core, ticket, stream, PH_CLOSED, NULL);
+        const struct queued end = {
+            .event = {.kind = PH_ANSWER, .ticket = ticket, .error = PH_CLOSED},
+            .detail.undelivered = true};
+        request_tell_end(core, stream, &end);
         return ticket;
     }
-    struct sequence* const sequence =
-        given.conversation != 0 ? sequence_get(core, to, given.conversation) : NULL;
-    struct delivery* const request = sequence != NULL || given.conversation == 0
-                                         ? delivery_new(A_REQUEST, to, data, bytes, given.headers)
-                                         : NULL;
+    struct delivery* const request = request_new(core, to, data, bytes, call);
     if (request != NULL) {
-        request->conversation = given.conversation != 0 ? given.conversation : random_id(core);
         request->number = ticket;
-        request->performative = REQUEST;
-        request->flags |= in_parts ? PART : 0;
-        request->deadline = later(now, timeout);
-        request->sequence = sequence;
+        request->flags |= call->in_parts ? PART : 0;
+        request->deadline = later(now, call->timeout);
         request->stream = stream;
-        request->repeat = given.repeat;
-        if (kind != TRACED && (context != NULL || in_parts)) {
-            request->timeout_error = PH_NOT_DELIVERED;
-        }
-        if (request->header_bytes != 0 || given.repeat == PH_NEVER || is_for_offer(to)) {
-            request->route.start = WHEN_RECEIVER_IS_KNOWN;
-        }
-        trace_from_text(&request->trace, given.traceparent);
     }
     if (request != NULL && delivery_start(core, request, now)) {
         return ticket;
@@ -106,7 +126,7 @@ uint64_t ph_core_request(ph_core* core,
                          size_t bytes,
                          uint64_t timeout,
                          uint64_t now) {
-    return start_request(core, to, data, bytes, NULL, timeout, PLAIN, now);
+    return ph_core_request_in(core, to, data, bytes, NULL, timeout, now);
 }
 
 uint64_t ph_core_request_traced(ph_core* core,
@@ -116,8 +136,8 @@ uint64_t ph_core_request_traced(ph_core* core,
                                 const char* traceparent,
                                 uint64_t timeout,
                                 uint64_t now) {
-    return start_request(
-        core, to, data, bytes, &(ph_context){.traceparent = traceparent}, timeout, TRACED, now);
+    const struct call call = {.context.traceparent = traceparent, .timeout = timeout};
+    return request_start(core, to, data, bytes, &call, now);
 }
 
 uint64_t ph_core_request_in(ph_core* core,
@@ -127,7 +147,8 @@ uint64_t ph_core_request_in(ph_core* core,
                             const ph_context* context,
                             uint64_t timeout,
                             uint64_t now) {
-    return start_request(core, to, data, bytes, context, timeout, PLAIN, now);
+    const struct call call = call_of(context, timeout);
+    return request_start(core, to, data, bytes, &call, now);
 }
 
 uint64_t ph_core_stream(ph_core* core,
@@ -137,7 +158,9 @@ uint64_t ph_core_stream(ph_core* core,
                         const ph_context* context,
                         uint64_t timeout,
                         uint64_t now) {
-    return start_request(core, to, data, bytes, context, timeout, IN_PARTS, now);
+    struct call call = call_of(context, timeout);
+    call.in_parts = call.tells_undelivered = true;
+    return request_start(core, to, data, bytes, &call, now);
 }
 
 /* Tells the provider that nobody waits for the answer. */
@@ -152,7 +175,7 @@ static void cancel(ph_core* core, const struct delivery* request, uint64_t now) 
     }
 }
 
-void ph_core_forget(ph_core* core, uint64_t ticket, uint64_t now) {
+void request_forget(ph_core* core, uint64_t ticket, uint64_t now) {
     struct entry* const found = table_find(&core->deliveries.by_ticket, hash_add(0, ticket), NULL);
     struct stream* const stream = stream_find(core, ticket);
     if (found != NULL) {
@@ -167,13 +190,20 @@ void ph_core_forget(ph_core* core, uint64_t ticket, uint64_t now) {
     }
 }
 
-void requests_cancel(ph_core* core, uint64_t now) {
+void requests_end(ph_core* core, uint64_t now) {
     const struct link* const open = &core->deliveries.open;
-    for (const struct link* at = open->previous; at != open; at = at->previous) {
-        const struct delivery* const delivery = OWNER(at, struct delivery, in_core);
+    struct link requests;
+    list_clear(&requests);
+    for (struct link* at = open->next; at != open; at = at->next) {
+        struct delivery* const delivery = OWNER(at, struct delivery, in_core);
         if (delivery->role == A_REQUEST) {
-            cancel(core, delivery, now);
+            list_prepend(&requests, &delivery->picked); /* the latest first, so that none is sent */
         }
+    }
+    for (struct link* at; (at = list_take(&requests)) != NULL;) {
+        struct delivery* const request = OWNER(at, struct delivery, picked);
+        cancel(core, request, now);
+        delivery_finish(core, request, PH_CLOSED, NULL, now);
     }
     deliveries_due(core, now); /* on a long path the probes are only queued so far */
 }

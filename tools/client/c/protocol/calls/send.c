@@ -21,8 +21,6 @@ static size_t pack_room(const ph_core* core, const struct path* peer, bool ackno
 
 /* Takes over an acknowledged message. */
 static bool start_message(ph_core* core, struct delivery* message, bool ordered, uint64_t now) {
-    message->patience = PATIENCE_MS * MS;
-    message->deadline = now + message->patience;
     if (ordered &&
         (message->sequence = sequence_get(core, &message->to, message->conversation)) == NULL) {
         delivery_delete(message);
@@ -39,22 +37,26 @@ static void send_pack(ph_core* core, struct path* peer, bool acknowledge, uint64
         struct delivery* const delivery =
             delivery_new(A_MESSAGE, &to, pack->bytes, pack->used, NULL);
         if (delivery != NULL) {
-            delivery->conversation = core->own;
+            set_timeout(delivery, pack->timeout, now);
+            delivery->conversation = pack->conversation;
             delivery->number = pack->number;
             delivery->flags |= PACKED;
             delivery->records = pack->records;
         }
         if (delivery == NULL || !start_message(core, delivery, true, now)) {
-            deliveries_lost(core, pack->records, PH_NO_MEMORY);
+            records_lost(core,
+                         (struct records){
+                             {.number = pack->number, .data = pack->bytes}, pack->records, true});
         }
         core->deliveries.packed_bytes -= pack->used;
     } else {
-        const uint16_t flags = HEADER + TAG_ROOM + pack->used > DATAGRAM_MIN
-                                   ? size_sent_once(core, peer, core->own, pack->number, now)
-                                   : 0;
+        const uint16_t flags =
+            HEADER + TAG_ROOM + pack->used > DATAGRAM_MIN
+                ? size_sent_once(core, peer, pack->conversation, pack->number, now)
+                : 0;
         const struct frame frame = {.to = peer->id,
                                     .from = core->id,
-                                    .conversation = core->own,
+                                    .conversation = pack->conversation,
                                     .number = pack->number,
                                     .flags = PACKED | EXTENDED | flags,
                                     .type = TYPE_MESSAGE,
@@ -82,20 +84,23 @@ static void fill_pack(ph_core* core, struct pack* pack, size_t room, bool acknow
 
 static ph_error pack_message(ph_core* core,
                              struct path* peer,
-                             const void* data,
-                             size_t bytes,
-                             bool acknowledge,
+                             struct outgoing* message,
                              uint64_t now) {
+    const size_t bytes = message->bytes;
+    const bool acknowledge = message->acknowledge;
     struct pack* const pack = &peer->pack[acknowledge];
     const size_t room = pack_room(core, peer, acknowledge);
     if (pack->bytes == NULL && (pack->bytes = malloc(core->deliveries.datagram_bytes)) == NULL) {
         return PH_NO_MEMORY;
     }
-    const uint64_t number = next_ticket(core);
+    const uint64_t number =
+        acknowledge && message->receipt != NULL ? number_for(core, message) : next_ticket(core);
     const bool differs = bytes != pack->last_bytes;
     const size_t kept = core->out.in_trains && (pack->uneven || differs) ? RECORD_HEAD : 0;
     if (pack->records != 0 &&
-        (pack->used + bytes + 2 + kept > room || pack->number + pack->records != number)) {
+        (pack->used + bytes + 2 + kept > room || pack->number + pack->records != number ||
+         pack->conversation != message->conversation ||
+         (acknowledge && !is_same_timeout(pack->timeout, message->timeout)))) {
         fill_pack(core, pack, room, acknowledge);
         send_pack(core, peer, acknowledge, now);
     }
@@ -103,11 +108,13 @@ static ph_error pack_message(ph_core* core,
     pack->last_bytes = bytes;
     if (pack->records == 0) {
         pack->number = number;
+        pack->conversation = message->conversation;
+        pack->timeout = message->timeout;
         pack->due_at = now - peer->packed_at < kPackWait ? now + kPackWait : now;
     }
     write16(pack->bytes + pack->used, (uint16_t)bytes);
     if (bytes != 0) {
-        memcpy(pack->bytes + pack->used + 2, data, bytes);
+        memcpy(pack->bytes + pack->used + 2, message->data, bytes);
     }
     pack->used += bytes + 2;
     ++pack->records;
@@ -165,23 +172,35 @@ static uint16_t question_flag(struct path* peer, uint64_t now) {
     return ACKNOWLEDGE;
 }
 
-/* `frame` has its ids and its length. */
+/* What only a message in a frame of its own can have. */
+struct extras {
+    struct trace trace;
+    const ph_header* headers; /* NULL: none */
+    bool waits;               /* for its destination */
+};
+
 static ph_error send_reliably(ph_core* core,
-                              const ph_address* to,
-                              const struct frame* frame,
-                              const void* data,
-                              const struct trace* trace,
-                              bool ordered,
+                              const struct outgoing* message,
+                              const struct extras* extras,
+                              uint64_t number,
                               uint64_t now) {
-    struct delivery* const delivery = delivery_new(A_MESSAGE, to, data, frame->bytes, NULL);
+    const ph_address* const to = message->to;
+    struct delivery* const delivery =
+        delivery_new(A_MESSAGE, to, message->data, message->bytes, extras->headers);
     if (delivery == NULL) {
         return PH_NO_MEMORY;
     }
-    delivery->conversation = frame->conversation;
-    delivery->number = frame->number;
-    delivery->trace = *trace;
-    delivery->route.start = is_for_offer(to) ? WHEN_RECEIVER_IS_KNOWN : AT_ONCE;
-    return start_message(core, delivery, ordered, now) ? PH_OK : PH_NO_MEMORY;
+    delivery->conversation = message->conversation;
+    delivery->number = number;
+    delivery->trace = extras->trace;
+    delivery->route.start =
+        is_for_offer(to) || extras->headers != NULL ? WHEN_RECEIVER_IS_KNOWN : AT_ONCE;
+    delivery->route.absence = extras->waits ? WAIT_IF_ABSENT : FAIL_IF_ABSENT;
+    set_timeout(delivery, message->timeout, now);
+    if (!message->acknowledge && message->timeout != 0 && message->timeout != NEVER) {
+        delivery->patience = message->timeout; /* nobody waits for it, so it may take its time */
+    }
+    return start_message(core, delivery, message->has_conversation, now) ? PH_OK : PH_NO_MEMORY;
 }
 
 /* With a `provider`, the frame goes to its id. */
@@ -205,73 +224,118 @@ static ph_error send_once(ph_core* core,
     return PH_OK;
 }
 
-static ph_error send_message(ph_core* core,
-                             const ph_address* to,
-                             const void* data,
-                             size_t bytes,
-                             const struct trace* trace,
-                             uint64_t conversation,
-                             ph_flags flags,
-                             uint64_t now) {
-    const bool acknowledge = (flags & PH_ACKNOWLEDGE) != 0;
-    if (core->ended) {
-        return PH_CLOSED;
-    }
-    if (message_error(to, bytes) != PH_OK) {
-        return message_error(to, bytes);
-    }
-    if (to->addressing == TO_ALL) {
-        return acknowledge ? PH_INVALID
-                           : feeds_send(core, to, data, bytes, trace, conversation, now);
-    }
-    if ((to->addressing & 15) == TO_ANY) {
-        if (trace_tlv_bytes(trace) == 0 &&
-            batch_add(core, to, data, bytes, conversation, acknowledge, now)) {
-            return PH_OK;
-        }
-        batches_send_to(core, &to->id, now);
-    }
+/* `peer` is the path of an agent; NULL for a capability. */
+static ph_error send_alone(ph_core* core,
+                           struct outgoing* message,
+                           const struct extras* extras,
+                           struct path* peer,
+                           uint64_t now) {
+    const ph_address* const to = message->to;
     /* It is sent once, so it says the name at once, for routers and agents that need it. */
     uint8_t tlvs[TLVS_MAX];
     size_t tlv_bytes = write_name(to, tlvs);
-    tlv_bytes += write_trace(trace, tlvs + tlv_bytes);
+    tlv_bytes += write_trace(&extras->trace, tlvs + tlv_bytes);
     const size_t size =
-        HEADER + padded(tlv_bytes) + tag_room(&core->identity, TYPE_MESSAGE) + bytes;
-    struct path* const peer = to->addressing == TO_AGENT ? path_get(core, &to->id) : NULL;
-    if (peer != NULL && peer->unpacks && tlv_bytes == 0 && conversation == 0 &&
-        bytes + RECORD_ROOM <= pack_room(core, peer, acknowledge)) {
-        return pack_message(core, peer, data, bytes, acknowledge, now);
-    }
-    if (peer != NULL) {
-        send_packs(core, peer, now);
-    }
-    const bool ordered = conversation != 0 || to->addressing == TO_AGENT;
-    if (conversation == 0) {
-        conversation = to->addressing == TO_AGENT ? core->own : random_id(core);
-    }
-    const bool is_long = !acknowledge && size > DATAGRAM_MIN;
+        HEADER + padded(tlv_bytes) + tag_room(&core->identity, TYPE_MESSAGE) + message->bytes;
+    const bool is_long = !message->acknowledge && size > DATAGRAM_MIN;
     struct path* const path = is_long ? path_get(core, &to->id) : NULL;
     if (is_long && path == NULL) {
         return PH_NO_MEMORY;
     }
-    struct frame frame = {.to = to->id,
-                          .conversation = conversation,
-                          .number = next_ticket(core),
-                          .addressing = to->addressing,
-                          .tlvs = tlvs,
-                          .tlv_bytes = tlv_bytes,
-                          .bytes = bytes};
-    if (acknowledge || is_for_offer(to) || (is_long && size > size_safe(core, path))) {
-        const ph_error error = send_reliably(core, to, &frame, data, trace, ordered, now);
+    const uint64_t conversation = message->conversation =
+        message->has_conversation ? message->conversation : random_id(core);
+    const bool is_reliable = message->acknowledge || is_for_offer(to) || extras->headers != NULL;
+    /* The program expects no word of a message that would fit one frame on a path of full size. */
+    const uint64_t number = is_reliable || size > core->deliveries.datagram_bytes
+                                ? number_for(core, message)
+                                : next_ticket(core);
+    if (is_reliable || (is_long && size > size_safe(core, path))) {
+        const ph_error error = send_reliably(core, message, extras, number, now);
         if (is_long && size_safe(core, path) < size_of(core, path)) {
-            size_sent_once(core, path, conversation, frame.number, now);
+            size_sent_once(core, path, conversation, number, now);
         }
         return error;
     }
-    frame.flags = (uint16_t)(EXTENDED | question_flag(peer, now) | trace_flag(trace));
-    frame.flags |= is_long ? size_sent_once(core, path, conversation, frame.number, now) : 0;
-    const bool follows = ordered && (to->addressing & 15) == TO_ANY;
-    return send_once(core, frame, data, follows ? provider_of(core, to, conversation, now) : NULL);
+    struct frame frame = {.to = to->id,
+                          .conversation = conversation,
+                          .number = number,
+                          .addressing = to->addressing,
+                          .tlvs = tlvs,
+                          .tlv_bytes = tlv_bytes,
+                          .bytes = message->bytes};
+    frame.flags = (uint16_t)(EXTENDED | question_flag(peer, now) | trace_flag(&extras->trace));
+    frame.flags |= is_long ? size_sent_once(core, path, conversation, number, now) : 0;
+    const bool follows = message->has_conversation && (to->addressing & 15) == TO_ANY;
+    return send_once(
+        core, frame, message->data, follows ? provider_of(core, to, conversation, now) : NULL);
+}
+
+static ph_error send_message(ph_core* core,
+                             struct outgoing* message,
+                             const struct extras* extras,
+                             uint64_t now) {
+    const ph_address* const to = message->to;
+    const ph_error error = core->ended ? PH_CLOSED : message_error(to, message->bytes);
+    if (error != PH_OK || (extras->waits && !message->acknowledge)) {
+        return error != PH_OK ? error : PH_INVALID;
+    }
+    if (to->addressing == TO_ALL) {
+        return message->acknowledge || extras->headers != NULL
+                   ? PH_INVALID
+                   : feeds_send(core, message, &extras->trace, now);
+    }
+    const bool is_plain = !extras->trace.present && extras->headers == NULL && !extras->waits;
+    if (to->addressing != TO_AGENT) {
+        if (is_plain && batch_add(core, message, now)) {
+            return PH_OK;
+        }
+        batches_send_to(core, &to->id, now);
+        return send_alone(core, message, extras, NULL, now);
+    }
+    message->conversation = message->has_conversation ? message->conversation : core->own;
+    message->has_conversation = true;
+    struct path* const peer = path_get(core, &to->id);
+    if (peer != NULL && peer->unpacks && is_plain && !is_for_offer(to) &&
+        message->bytes + RECORD_ROOM <= pack_room(core, peer, message->acknowledge)) {
+        return pack_message(core, peer, message, now);
+    }
+    if (peer != NULL) {
+        send_packs(core, peer, now);
+    }
+    return send_alone(core, message, extras, peer, now);
+}
+
+ph_error send_start(ph_core* core,
+                    struct outgoing* message,
+                    const struct call* call,
+                    uint64_t now) {
+    const ph_header* const headers = call->context.headers;
+    struct extras extras = {.headers = headers != NULL && headers->name != NULL ? headers : NULL,
+                            .waits = (message->to->addressing & WAITS) != 0};
+    if (!trace_from_text(&extras.trace, call->context.traceparent) || !headers_are_valid(headers)) {
+        return PH_INVALID;
+    }
+    const ph_address* const given = message->to;
+    const ph_address to = without_waiting(*given);
+    message->to = &to;
+    message->conversation = call->context.conversation;
+    message->has_conversation = call->has_conversation;
+    message->timeout = call->receipt != NO_RECEIPT ? latest(call->timeout, 1) : 0;
+    const bool may_fail =
+        message->acknowledge || extras.headers != NULL || may_exceed_mtu(core, message->bytes);
+    if (call->receipt != NO_RECEIPT && may_fail) {
+        if ((message->receipt = malloc(sizeof *message->receipt)) == NULL) {
+            return PH_NO_MEMORY;
+        }
+        message->receipt->kind = call->receipt;
+    }
+    const ph_error error = send_message(core, message, &extras, now);
+    message->to = given;
+    free(message->receipt);
+    if (error != PH_OK && message->ticket != 0) {
+        receipt_remove(core, message->ticket);
+    }
+    return error;
 }
 
 ph_error ph_core_send(ph_core* core,
@@ -280,8 +344,11 @@ ph_error ph_core_send(ph_core* core,
                       size_t bytes,
                       ph_flags flags,
                       uint64_t now) {
-    static const struct trace none;
-    return send_message(core, to, data, bytes, &none, 0, flags, now);
+    static const struct extras kNone;
+    struct outgoing message = {
+        .to = to, .data = data, .bytes = bytes, .acknowledge = (flags & PH_ACKNOWLEDGE) != 0};
+    return (to->addressing & WAITS) == 0 ? send_message(core, &message, &kNone, now)
+                                         : ph_core_send_in(core, to, data, bytes, NULL, flags, now);
 }
 
 ph_error ph_core_send_traced(ph_core* core,
@@ -302,13 +369,18 @@ ph_error ph_core_send_in(ph_core* core,
                          const ph_context* context,
                          ph_flags flags,
                          uint64_t now) {
-    const ph_context given = context != NULL ? *context : (ph_context){0};
-    struct trace trace;
-    if (!trace_from_text(&trace, given.traceparent) ||
-        (given.headers != NULL && given.headers->name != NULL)) {
-        return PH_INVALID;
-    }
-    return send_message(core, to, data, bytes, &trace, given.conversation, flags, now);
+    const struct call call = call_of(context, 0);
+    struct outgoing message = {
+        .to = to, .data = data, .bytes = bytes, .acknowledge = (flags & PH_ACKNOWLEDGE) != 0};
+    return send_start(core, &message, &call, now);
+}
+
+bool has_room_for(ph_core* core, const ph_address* to) {
+    const struct path* const path = path_find(core, &to->id);
+    return !core->out.blocked && feeds_have_room(core, to) &&
+           core->deliveries.bytes <= ALL_ON_THE_WAY_MAX &&
+           core->receipts.unawaited < core->room.receipts &&
+           (path == NULL || path->bytes <= core->room.destination_bytes);
 }
 
 uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now) {

@@ -25,14 +25,11 @@ bool output_is_for_old_router(const ph_core* core, const uint8_t* datagram);
 struct job* job_add(ph_core* core, const ph_message* request, uint64_t deadline, uint64_t now);
 struct job* job_find(ph_core* core, const ph_id* from, uint64_t conversation, uint64_t number);
 void job_cancel(ph_core* core, struct job* job);
+/* Gives the program EVENT_JOB, if it watches the job. */
+void job_tell(ph_core* core, struct job* job);
 void job_forget(ph_core* core, struct job* job);
-struct job* job_hold(struct job* job);
-/* Any thread. */
-void job_release(struct job* job);
 
 /* --- messages.c --- */
-/* Queues it for the program. False: no memory, and its message is freed. */
-bool core_event(ph_core* core, const ph_event* event);
 /* So many messages, and room for their data. */
 struct block* block_new(unsigned messages, size_t bytes);
 uint8_t* block_data(struct block* block);
@@ -43,9 +40,42 @@ ph_message* message_in(struct block* block,
                        const struct frame* frame,
                        const uint8_t* data,
                        size_t bytes);
+/* A message from nobody, for an event. NULL: no memory. */
+ph_message* message_of_text(const char* capability, const void* data, size_t bytes);
+struct job* job_hold(struct job* job);
+/* Any thread. */
+void job_release(struct job* job);
 void request_count_release(struct request_count* requests);
 /* What is wrong with a message before it is sent. */
 ph_error message_error(const ph_address* to, size_t bytes);
+
+/* --- events.c --- */
+void events_append(struct event_list* list, struct queued* queued);
+/* NULL: the list is empty. */
+struct queued* events_take(struct event_list* list);
+/* Both queue it for the program. False: no memory, and its message is freed. */
+bool core_event(ph_core* core, const ph_event* event);
+bool core_event_with(ph_core* core, const ph_event* event, const struct event_detail* detail);
+/* False: there is none. */
+bool core_take_event(ph_core* core, struct queued* taken);
+/* For a binding: the text with which a router has just given this error. Else NULL. */
+ph_message* reason_for(const ph_core* core, ph_error error);
+
+/* --- records.c --- */
+/* False: there are no more. */
+bool next_record(struct records* records, struct record* record);
+
+/* --- receipts.c --- */
+/* Takes the next message id for it, and so enters its receipt. */
+uint64_t number_for(ph_core* core, struct outgoing* message);
+/* The message has a new id. */
+void receipt_move(ph_core* core, uint64_t from, uint64_t to);
+/* Returns its ticket. 0: the message has no receipt. */
+uint64_t receipt_remove(ph_core* core, uint64_t number);
+void receipts_tell(ph_core* core,
+                   struct records records,
+                   ph_error error,
+                   const struct event_detail* detail);
 
 /* --- streams.c --- */
 /* NULL: no memory. */
@@ -57,10 +87,17 @@ ph_error stream_refusal(struct stream* stream, const struct frame* part);
 void stream_add(ph_core* core, struct stream* stream, ph_message* part);
 void streams_close(ph_core* core);
 /* Gives the program the outcome of a request. `stream` may be NULL. Takes over the answer. */
-void request_tell_end(
-    ph_core* core, uint64_t ticket, struct stream* stream, ph_error error, ph_message* answer);
+void request_tell_end(ph_core* core, struct stream* stream, const struct queued* end);
 /* The same for a delivery that has ended, unless the program has cancelled it. */
 void request_ended(ph_core* core,
                    const struct delivery* request,
                    ph_error error,
                    ph_message* answer);
+
+/* Of a delivery that has ended. */
+static inline struct event_detail detail_of(const struct delivery* delivery) {
+    return (struct event_detail){
+        .code = delivery->cause == WAS_REFUSED ? delivery->retry.refusal : delivery->code,
+        .cause = delivery->cause,
+        .undelivered = is_undelivered(delivery)};
+}

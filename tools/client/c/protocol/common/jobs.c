@@ -9,21 +9,6 @@ enum {
     JOBS_MAX = 800000, /* then the oldest are forgotten: the program does not answer them */
 };
 
-struct job* job_hold(struct job* job) {
-    if (job != NULL) {
-        atomic_fetch_add_explicit(&job->holders, 1, memory_order_relaxed);
-    }
-    return job;
-}
-
-void job_release(struct job* job) {
-    if (job != NULL && atomic_fetch_sub_explicit(&job->holders, 1, memory_order_acq_rel) == 1) {
-        free(job->sequence);
-        free(job->collected);
-        free(job);
-    }
-}
-
 void job_forget(ph_core* core, struct job* job) {
     if (is_listed(&job->by_age)) {
         list_remove(&job->by_age);
@@ -32,10 +17,18 @@ void job_forget(ph_core* core, struct job* job) {
     }
 }
 
+void job_tell(ph_core* core, struct job* job) {
+    if (job->watched) {
+        const struct event_detail detail = {.key = {job->from, job->conversation, job->number}};
+        job->watched = !core_event_with(core, &(ph_event){.kind = EVENT_JOB}, &detail);
+    }
+}
+
 void job_cancel(ph_core* core, struct job* job) {
     if (job != NULL) {
         atomic_store(&job->cancelled, true);
         core->deliveries.has_room = true; /* ph_reply_part() waits no longer */
+        job_tell(core, job);
     }
 }
 
@@ -64,7 +57,8 @@ struct job* job_add(ph_core* core, const ph_message* request, uint64_t deadline,
                             .from = request->from,
                             .conversation = request->conversation,
                             .number = request->number,
-                            .deadline = deadline};
+                            .deadline = deadline,
+                            .trace = block_of(request)->trace};
         table_add(
             &all->jobs, &job->entry, hash_key(core, &job->from, job->conversation, job->number));
         list_append(&all->jobs_by_age, &job->by_age);

@@ -1,25 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The messages and events that the program gets. */
+/* The messages that the program gets. */
 #include <stdlib.h>
 
 #include "protocol/base/memory.h"
 #include "protocol/common/common.h"
-
-bool core_event(ph_core* core, const ph_event* event) {
-    struct queued* const queued = malloc(sizeof *queued);
-    if (queued == NULL) {
-        ph_free(event->message);
-        return false;
-    }
-    *queued = (struct queued){.event = *event};
-    if (core->first_event == NULL) {
-        core->first_event = queued;
-    } else {
-        core->last_event->next = queued;
-    }
-    core->last_event = queued;
-    return true;
-}
 
 struct block* block_new(unsigned messages, size_t bytes) {
     struct block* const block =
@@ -62,6 +46,33 @@ ph_message* message_in(struct block* block,
                                    .bytes = bytes,
                                    .data = data};
     return &stored->message;
+}
+
+ph_message* message_of_text(const char* capability, const void* data, size_t bytes) {
+    struct block* const block = block_new(1, bytes);
+    if (block == NULL) {
+        return NULL;
+    }
+    if (bytes != 0) {
+        memcpy(block_data(block), data, bytes);
+    }
+    block_name(block, capability);
+    return message_in(block, 0, &(struct frame){0}, block_data(block), bytes);
+}
+
+struct job* job_hold(struct job* job) {
+    if (job != NULL) {
+        atomic_fetch_add_explicit(&job->holders, 1, memory_order_relaxed);
+    }
+    return job;
+}
+
+void job_release(struct job* job) {
+    if (job != NULL && atomic_fetch_sub_explicit(&job->holders, 1, memory_order_acq_rel) == 1) {
+        free(job->sequence);
+        free(job->collected);
+        free(job);
+    }
 }
 
 void request_count_release(struct request_count* requests) {

@@ -25,7 +25,7 @@ void stream_delete(ph_core* core, struct stream* stream) {
     for (ph_message* part; (part = stored_take(&stream->parts)) != NULL;) {
         ph_free(part);
     }
-    ph_free(stream->answer);
+    ph_free(stream->end.event.message);
     free(stream);
 }
 
@@ -62,17 +62,13 @@ void stream_add(ph_core* core, struct stream* stream, ph_message* part) {
     stream->begun = true;
 }
 
-void request_tell_end(
-    ph_core* core, uint64_t ticket, struct stream* stream, ph_error error, ph_message* answer) {
+void request_tell_end(ph_core* core, struct stream* stream, const struct queued* end) {
     if (stream == NULL) {
-        core_event(
-            core,
-            &(ph_event){.kind = PH_ANSWER, .ticket = ticket, .error = error, .message = answer});
+        core_event_with(core, &end->event, &end->detail);
         return;
     }
     stream->ended = true;
-    stream->error = error;
-    stream->answer = answer;
+    stream->end = *end;
     tell_news(core, stream);
 }
 
@@ -80,8 +76,14 @@ void request_ended(ph_core* core,
                    const struct delivery* request,
                    ph_error error,
                    ph_message* answer) {
-    if (error != PH_CANCELLED) {
-        error = answer != NULL && answer->performative == FAILURE ? PH_FAILED : error;
-        request_tell_end(core, request->number, request->stream, error, answer);
+    if (error == PH_CANCELLED) {
+        return;
     }
+    const struct queued end = {
+        .event = {.kind = PH_ANSWER,
+                  .ticket = request->number,
+                  .error = answer != NULL && answer->performative == FAILURE ? PH_FAILED : error,
+                  .message = answer != NULL ? answer : reason_for(core, error)},
+        .detail = detail_of(request)};
+    request_tell_end(core, request->stream, &end);
 }

@@ -74,7 +74,7 @@ static void cut_up(
         if (piece != NULL) {
             list_append(pieces, &piece->picked);
         } else if (!is_best_effort(batch)) {
-            deliveries_lost(core, records, PH_NO_MEMORY);
+            records_lost(core, (struct records){{.data = batch->data + first}, records, true});
         }
     }
     if (batch->sequence != NULL) {

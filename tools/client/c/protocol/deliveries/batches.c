@@ -31,6 +31,7 @@ struct batch {
     uint64_t conversation; /* 0: each message has its own */
     uint64_t salt;         /* of those */
     bool acknowledge;
+    uint64_t timeout;
     uint64_t due_at;
     size_t records, records_max, used, room;
     uint8_t bytes[];
@@ -58,11 +59,11 @@ static void start_batch(ph_core* core, struct batch* batch, uint64_t now) {
         delivery->records = (unsigned)batch->records;
         delivery->batching.state = BATCHED;
         delivery->repeat = batch->acknowledge ? PH_IF_GONE : PH_NEVER;
-        delivery->patience = batch->acknowledge ? PATIENCE_MS * MS : 0;
-        delivery->deadline = now + (batch->acknowledge ? PATIENCE_MS : ONCE_MS) * MS;
+        set_timeout(delivery, batch->acknowledge ? batch->timeout : ONCE_MS * MS, now);
     }
     if ((delivery == NULL || !delivery_start(core, delivery, now)) && batch->acknowledge) {
-        deliveries_lost(core, batch->records, PH_NO_MEMORY);
+        records_lost(core,
+                     (struct records){{.data = batch->bytes}, (unsigned)batch->records, true});
     }
     free(batch);
 }
@@ -133,15 +134,13 @@ static bool count_in_stream(struct path* origin, uint64_t now) {
     return gap < kBatchWait;
 }
 
-bool batch_add(ph_core* core,
-               const ph_address* to,
-               const void* data,
-               size_t bytes,
-               uint64_t conversation,
-               bool acknowledge,
-               uint64_t now) {
+bool batch_add(ph_core* core, struct outgoing* message, uint64_t now) {
+    const ph_address* const to = message->to;
+    const uint64_t conversation = message->conversation;
+    const size_t bytes = message->bytes;
     struct path* const origin = path_get(core, &to->id);
-    if (origin == NULL || to->capability[0] == 0) {
+    if (origin == NULL || to->capability[0] == 0 ||
+        (message->has_conversation && conversation == 0)) {
         return false;
     }
     const bool soon = count_in_stream(origin, now);
@@ -149,14 +148,16 @@ bool batch_add(ph_core* core,
     const struct batch like = {.origin = origin,
                                .to = *to,
                                .conversation = conversation,
-                               .acknowledge = acknowledge,
+                               .acknowledge = message->acknowledge,
+                               .timeout = message->acknowledge ? message->timeout : 0,
                                .room = batch_room(core, origin, to)};
     if (2 * size > like.room) {
         return false;
     }
     size_t others = 0;
     struct batch* batch = find_batch(core, &like, &others);
-    if (batch != NULL && batch->used + size > batch->room) {
+    if (batch != NULL &&
+        (batch->used + size > batch->room || !is_same_timeout(batch->timeout, like.timeout))) {
         start_batch(core, batch, now);
         batch = NULL;
     }
@@ -164,13 +165,15 @@ bool batch_add(ph_core* core,
         (!soon || others >= OPEN_BATCHES_MAX || (batch = begin_batch(core, &like, now)) == NULL)) {
         return false;
     }
-    const uint64_t number = next_ticket(core);
+    const uint64_t number = message->acknowledge && message->receipt != NULL
+                                ? number_for(core, message)
+                                : next_ticket(core);
     uint8_t* at = write16(batch->bytes + batch->used, (uint16_t)(0x8000 | bytes));
     *at++ = 0; /* the performative */
     at = write64(at, conversation != 0 ? conversation : hash_add(batch->salt, number));
     at = write64(at, number);
     if (bytes != 0) {
-        memcpy(at, data, bytes);
+        memcpy(at, message->data, bytes);
     }
     batch->used += size;
     core->deliveries.packed_bytes += size;

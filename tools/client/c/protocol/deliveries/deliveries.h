@@ -74,14 +74,8 @@ void sequence_detach(ph_core* core, struct delivery* delivery, uint64_t now);
 void take_in_hand(ph_core* core, struct delivery* request, uint64_t now);
 
 /* --- batches.c --- */
-/* False: the message goes alone. `conversation` 0: it is one of its own. */
-bool batch_add(ph_core* core,
-               const ph_address* to,
-               const void* data,
-               size_t bytes,
-               uint64_t conversation,
-               bool acknowledge,
-               uint64_t now);
+/* False: the message goes alone. */
+bool batch_add(ph_core* core, struct outgoing* message, uint64_t now);
 void batches_send_to(ph_core* core, const ph_id* capability, uint64_t now);
 /* Starts the batches that are due by `until`. Returns when to call it next. */
 uint64_t batches_due(ph_core* core, uint64_t until, uint64_t now);

@@ -74,7 +74,9 @@ static void tell_blocked(ph_core* core, const struct delivery* answer, uint64_t 
     char text[64];
     snprintf(text, sizeof text, "the answer was not delivered: %s", ph_error_text(answer->code));
     job_abandon(core, job, now);
-    struct delivery* const failure = delivery_new(AN_ANSWER, &to, text, strlen(text), NULL);
+    const ph_header code[] = {{PH_CODE_HEADER, "undelivered"}, {0}};
+    struct delivery* const failure =
+        delivery_new(AN_ANSWER, &to, text, strlen(text), job->extended ? code : NULL);
     if (failure != NULL) {
         failure->performative = FAILURE;
         failure->deadline = job->deadline;
@@ -82,6 +84,10 @@ static void tell_blocked(ph_core* core, const struct delivery* answer, uint64_t 
         failure->copies.attempt = answer->role == AN_ANSWER ? answer->copies.attempt : 0;
     }
     answer_start(core, &request, NULL, failure, now);
+}
+
+static bool is_half_full(const struct job* job) {
+    return job->parts > PARTS_MAX / 2 || job->part_bytes > PART_BYTES_MAX / 2;
 }
 
 static void answer_ended(ph_core* core,
@@ -100,8 +106,12 @@ static void answer_ended(ph_core* core,
     } else if (job != NULL) {
         core->deliveries.has_room |= has_many_parts(job);
         assert(job->parts != 0 && job->part_bytes >= answer->bytes);
+        const bool was_half_full = is_half_full(job);
         --job->parts;
         job->part_bytes -= answer->bytes;
+        if (was_half_full && !is_half_full(job)) {
+            job_tell(core, job);
+        }
         if (error != PH_OK && !core->ended) { /* the rest must not arrive without it */
             job_abandon(core, job, now);
         }
@@ -176,6 +186,10 @@ void delivery_finish(
         const bool answers = delivery->role == AN_ANSWER || delivery->role == A_PART;
         if (error != PH_OK && (answers ? !has_left(delivery, error) : !is_best_effort(delivery))) {
             failed(core, delivery, error);
+        }
+        if (delivery->role == A_MESSAGE && core->receipts.table.count != 0) {
+            const struct event_detail detail = detail_of(delivery);
+            receipts_tell(core, records_of(delivery), error, &detail);
         }
         if (delivery->batching.state != UNBATCHED) {
             batch_ended(core, delivery, path, error, now);

@@ -9,6 +9,18 @@
 static const uint64_t kStall = 500 * MS; /* by which a timer is late if the process stood still */
 static const uint64_t kAfterStall = 1000 * MS; /* until silent agents have had their timeouts */
 
+/* Notes how far it has come by its deadline. */
+static void note_cause(struct delivery* delivery, const struct path* path) {
+    delivery->retry.refusal = path->code != PH_OK ? (uint8_t)path->code : delivery->retry.refusal;
+    if (delivery->state == IN_HAND) {
+        delivery->cause = PROVIDER_HAS_IT;
+    } else if (path->code != PH_OK && path->unreachable) {
+        delivery->cause = ROUTER_UNREACHABLE;
+    } else {
+        delivery->cause = delivery->retry.refusal != 0 ? WAS_REFUSED : NOT_REPORTED;
+    }
+}
+
 static void expire(ph_core* core, struct delivery* delivery, uint64_t now) {
     const struct sequence* const sequence = delivery->sequence;
     const struct delivery* const first = sequence != NULL ? first_open(sequence) : NULL;
@@ -24,6 +36,7 @@ static void expire(ph_core* core, struct delivery* delivery, uint64_t now) {
             return;
         }
     }
+    note_cause(delivery, path);
     ph_error error = PH_NO_ANSWER;
     if (is_undelivered(delivery) && path->code != PH_OK) {
         error = path->unreachable ? PH_NOT_DELIVERED : path->code;

@@ -1,37 +1,27 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Takes an acknowledged pack apart when a router refuses it, or some of its records. */
+#include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/feedback/feedback.h"
 #include "protocol/transport/transport.h"
 
 static const uint64_t kAloneAtOldRouter = 60000 * MS;
 
-enum { OWN_IDS = 0x8000 }; /* in the length of a record */
-
 enum { ALONE = 0x8000 }; /* in the place of a struck record: it is not dropped, but redirected */
 
 enum fate { KEPT, DROPPED, REDIRECTED };
-
-static size_t head_bytes(const uint8_t* record) {
-    return (read16(record) & OWN_IDS) != 0 ? RECORD_HEAD : 2;
-}
-
-static size_t record_bytes(const uint8_t* record) {
-    return head_bytes(record) + (read16(record) & (OWN_IDS - 1));
-}
 
 /* Lists the record's message by its link `picked`. It has a new message id, so that no late error
  * for the pack is taken for its own. */
 static void add_single(ph_core* core,
                        const struct delivery* pack,
-                       const uint8_t* record,
+                       const struct record* record,
                        struct sequence* sequence,
                        struct link* list) {
-    const size_t head = head_bytes(record);
     struct delivery* const single =
-        delivery_new(pack->role, &pack->to, record + head, record_bytes(record) - head, NULL);
+        delivery_new(pack->role, &pack->to, record->data, record->bytes, NULL);
     if (single != NULL) {
-        single->conversation = head == RECORD_HEAD ? read64(record + 3) : pack->conversation;
+        single->conversation = record->conversation;
         single->number = next_ticket(core);
         single->repeat = pack->repeat;
         single->patience = pack->patience;
@@ -41,8 +31,9 @@ static void add_single(ph_core* core,
     }
     if (single != NULL && delivery_enter(core, single, core->now)) {
         list_append(list, &single->picked);
+        receipt_move(core, record->number, single->number);
     } else if (!is_best_effort(pack)) {
-        deliveries_lost(core, 1, PH_NO_MEMORY);
+        records_lost(core, (struct records){*record, 1, false});
     }
 }
 
@@ -64,19 +55,24 @@ void pack_remove_struck(
     list_clear(&redirected);
     const ph_id receiver = pack->path->id;
     const bool direct = is_direct(pack);
-    size_t at = 0, end = 0;
+    const uint64_t first = pack->number;
+    const unsigned count = pack->records;
+    size_t end = 0;
     unsigned kept = 0;
-    for (unsigned place = 0; place < pack->records; ++place) {
-        const size_t size = record_bytes(pack->data + at);
+    struct records records = records_of(pack);
+    for (unsigned place = 0; place < count; ++place) {
+        const uint8_t* const head = records.next.data;
         const enum fate fate = fate_of(place, struck, bytes);
+        struct record record;
+        next_record(&records, &record);
         if (fate == KEPT) {
-            memmove(pack->data + end, pack->data + at, size);
+            const size_t size = (size_t)(records.next.data - head);
+            memmove(pack->data + end, head, size);
             end += size;
             ++kept;
         } else {
-            add_single(core, pack, pack->data + at, NULL, fate == DROPPED ? &dropped : &redirected);
+            add_single(core, pack, &record, NULL, fate == DROPPED ? &dropped : &redirected);
         }
-        at += size;
     }
     if (kept == 0) {
         pack->role = A_BEST_EFFORT_MESSAGE; /* so that its end counts as no loss */
@@ -84,6 +80,11 @@ void pack_remove_struck(
     } else if (end != pack->bytes) {
         delivery_resend(core, pack, true);
         delivery_rewrite(core, pack, end, kept);
+        for (unsigned place = 0, index = 0; place < count && !is_batch(pack); ++place) {
+            if (fate_of(place, struck, bytes) == KEPT) { /* its id follows from its place */
+                receipt_move(core, first + place, pack->number + index++);
+            }
+        }
     }
     for (struct link* link; (link = list_take(&dropped)) != NULL;) {
         delivery_fail(core, OWNER(link, struct delivery, picked), PH_UNAUTHORISED, now);
@@ -163,9 +164,9 @@ void pack_send_singly(ph_core* core,
     }
     struct link picked;
     list_clear(&picked);
-    const uint8_t* record = pack->data;
-    for (unsigned place = 0; place < pack->records; ++place, record += record_bytes(record)) {
-        add_single(core, pack, record, sequence, &picked);
+    struct records records = records_of(pack);
+    for (struct record record; next_record(&records, &record);) {
+        add_single(core, pack, &record, sequence, &picked);
     }
     for (struct link* at = behind; at != end; at = at->next) {
         list_append(&picked, &OWNER(at, struct delivery, place.link)->picked);

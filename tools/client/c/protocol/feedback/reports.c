@@ -73,6 +73,7 @@ static void heard(ph_core* core, struct delivery* delivery, bool progress, uint6
     struct delivery* const retried = path->retried;
     path->heard_at = now;
     path->code = PH_OK;
+    delivery->retry.refusal = 0;
     if (retried != NULL) {
         path->retried = NULL;
         path_schedule(core, path);
@@ -263,6 +264,7 @@ static void refused(ph_core* core, struct delivery* delivery, ph_error code, uin
     const bool chosen =
         is_for_any(delivery) && !is_redirected(delivery); /* another one may take it */
     const bool is_next = !is_numbered(delivery) || first_open(delivery->sequence) == delivery;
+    delivery->retry.refusal = (uint8_t)code;
     if (code == PH_UNKNOWN_CAPABILITY && !is_direct(delivery) && !delivery->copies.named) {
         delivery->path->named = true;
         delivery_resend(core, delivery, true);

@@ -22,9 +22,19 @@ static bool has_uncertain(const struct sequence* sequence) {
 }
 
 static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code, uint64_t now) {
-    while (!list_is_empty(&sequence->waiting)) {
-        delivery_fail(
-            core, OWNER(sequence->waiting.previous, struct delivery, place.link), code, now);
+    struct link failed;
+    list_clear(&failed);
+    for (struct link* at = sequence->waiting.next; at != &sequence->waiting; at = at->next) {
+        struct delivery* const delivery = OWNER(at, struct delivery, place.link);
+        if (delivery->route.absence == FAIL_IF_ABSENT) {
+            list_prepend(&failed, &delivery->picked); /* the latest first, so that none is sent */
+        }
+    }
+    for (struct link* at; (at = list_take(&failed)) != NULL;) {
+        struct delivery* const delivery = OWNER(at, struct delivery, picked);
+        if (delivery->state == WAITING && !is_numbered(delivery)) {
+            delivery_fail(core, delivery, code, now);
+        }
     }
 }
 
@@ -46,6 +56,9 @@ static void destination_missing(
         const bool chosen = is_direct(delivery) && is_for_any(delivery);
         const bool answers =
             delivery->role >= AN_ANSWER && (path->lapsed || delivery->role != QUESTION);
+        if (!chosen && !uncertain && delivery->route.absence == WAIT_IF_ABSENT) {
+            continue;
+        }
         if (!chosen && delivery->state == SENDING && delivery->copies.open != 0 &&
             now < delivery->copies.first_at + path_timeout(core, path)) {
             continue; /* its own error will tell that it was not delivered */
@@ -191,6 +204,7 @@ void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
     } else if (!is_transient(code)) {
         delivery_fail(core, delivery, code < PH_NO_ANSWER ? code : MALFORMED, now);
     } else if (delivery->state == SENDING) {
+        delivery->retry.refusal = (uint8_t)code;
         if (code == OVERLOADED || code == RATE_LIMITED) {
             count_loss(delivery);
         }

@@ -81,12 +81,10 @@ static struct feed* new_feed(ph_core* core, const ph_address* to, uint64_t now) 
 }
 
 ph_error feeds_send(ph_core* core,
-                    const ph_address* to,
-                    const void* data,
-                    size_t bytes,
+                    const struct outgoing* message,
                     const struct trace* trace,
-                    uint64_t conversation,
                     uint64_t now) {
+    const ph_address* const to = message->to;
     struct feeds* const all = &core->feeds;
     struct feed* feed = all->last;
     if (feed == NULL || !same_id(&feed->to.id, &to->id)) {
@@ -103,12 +101,9 @@ ph_error feeds_send(ph_core* core,
         all->last = feed;
         list_append(&all->by_age, &feed->by_age);
     }
-    if (!history_add(core,
-                     feed,
-                     data,
-                     bytes,
-                     trace,
-                     conversation != 0 ? conversation : feed->conversation)) {
+    const uint64_t conversation =
+        message->has_conversation ? message->conversation : feed->conversation;
+    if (!history_add(core, feed, message->data, message->bytes, trace, conversation)) {
         return PH_NO_MEMORY;
     }
     timer_set(&all->timers, &feed->timer, now);

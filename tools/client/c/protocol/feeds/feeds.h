@@ -112,11 +112,8 @@ void subscriptions_end(ph_core* core, uint64_t now);
 /* --- feeds.c --- */
 void feeds_open(ph_core* core);
 ph_error feeds_send(ph_core* core,
-                    const ph_address* to,
-                    const void* data,
-                    size_t bytes,
+                    const struct outgoing* message,
                     const struct trace* trace,
-                    uint64_t conversation,
                     uint64_t now);
 /* Whether the program may add a message without waiting. */
 bool feeds_have_room(const ph_core* core, const ph_address* to);

@@ -91,7 +91,7 @@ static void hand_over(ph_core* core, struct subscription* subscription, struct b
     subscription->missed = 0;
     for (unsigned i = 0; i < count; ++i) {
         block->stored[i].next = i + 1 < count ? &block->stored[i + 1] : NULL;
-        core->inbox_bytes += inbox_room(&block->stored[i].message);
+        inbox_count(&core->inbox, &block->stored[i].message);
     }
     stored_append(&core->messages, &(struct stored_list){block->stored, block->stored + count - 1});
 }
@@ -110,6 +110,12 @@ static void miss_until(ph_core* core, struct subscription* subscription, uint64_
     subscription_drop_partial(core, subscription);
     subscription->missed += count;
     core->subscriptions.missed += count;
+    if (core->for_binding && count != 0) {
+        const ph_event event = {.kind = EVENT_MISSED,
+                                .ticket = count,
+                                .message = message_of_text(subscription->to.capability, NULL, 0)};
+        core_event_with(core, &event, &(struct event_detail){.key.from = subscription->from});
+    }
     subscription->next = next;
 }
 
@@ -179,7 +185,7 @@ static bool take_piece(ph_core* core,
         subscription->next = next_message_at(piece->end);
         return true;
     }
-    if (subscription->partial == NULL && core->inbox_bytes >= PH_INBOX_MAX) {
+    if (subscription->partial == NULL && inbox_is_full(&core->inbox, subscription->to.capability)) {
         return false;
     }
     return (piece->total != 0 ? take_fragment : take_messages)(core, subscription, piece);

@@ -112,7 +112,7 @@ void offers_answered(ph_core* core, ph_error error) {
         offers->wanted = offers->accepted;
         offers->accepted = refused;
     }
-    core_event(core, &(ph_event){.kind = PH_CHANGED, .error = error});
+    offers->answers += core_event(core, &(ph_event){.kind = PH_CHANGED, .error = error}) ? 1 : 0;
 }
 
 uint64_t offered_time(const ph_core* core, uint64_t now) {
@@ -166,11 +166,12 @@ uint8_t* write_settings(const ph_core* core, uint8_t* at) {
     return at;
 }
 
-uint8_t* write_load(const struct offers* offers, uint8_t* at) {
+uint8_t* write_load(const ph_core* core, uint8_t* at) {
+    const struct offers* const offers = &core->offers;
     if (offers->wanted.count == 0) {
         return at;
     }
-    const unsigned requests = atomic_load(&offers->requests->holders) - 1;
+    const unsigned requests = (unsigned)unfinished_work(core);
     *at++ = TLV_LOAD;
     *at++ = 6;
     if (offers->load_set) {

@@ -24,7 +24,7 @@ void pace_open(struct pace* pace) {
 /* Whether messages are coming in, or are being handled. */
 static bool has_work(const ph_core* core) {
     return core->arrivals.transfers.count != 0 || !list_is_empty(&core->arrivals.holding) ||
-           atomic_load(&core->offers.requests->holders) > 1;
+           unfinished_work(core) != 0;
 }
 
 uint64_t pace_note_work(struct pace* pace, uint64_t now) {

@@ -33,7 +33,10 @@ void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now)
         *at++ = 4;
         at = write32(at, query->cursor);
         if (query->flags != 0) {
-            at = write_bytes(at, (uint8_t[]){TLV_FLAGS, 1, query->flags, TLV_SINCE, 4}, 5);
+            at = write_bytes(at, (uint8_t[]){TLV_FLAGS, 1, query->flags}, 3);
+        }
+        if (query->flags != 0 && query->ticket == 0) {
+            at = write_bytes(at, (uint8_t[]){TLV_SINCE, 4}, 2);
             write32(at, (uint32_t)earlier((now - query->since) / MS, UINT32_MAX));
         }
     }

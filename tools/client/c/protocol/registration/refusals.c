@@ -6,7 +6,8 @@ static bool begins(const uint8_t* text, size_t bytes, const char* with) {
     return text != NULL && bytes > strlen(with) && memcmp(text + 1, with, strlen(with)) == 0;
 }
 
-void tell_reason(const ph_core* core, ph_error what, const struct frame* frame) {
+void tell_reason(ph_core* core, ph_error what, const struct frame* frame) {
+    core->registration.last_code = frame->performative;
     size_t bytes = 0;
     const uint8_t* const text = tlv_find(frame->data, frame->bytes, TLV_ERROR, &bytes);
     if (bytes > 1) {

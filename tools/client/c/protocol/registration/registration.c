@@ -101,7 +101,7 @@ static void encode_request(ph_core* core, uint64_t now) {
                                 .bytes = r->tlv_bytes};
     size_t bytes = 0;
     if (r->asked == TYPE_HEARTBEAT) {
-        bytes = (size_t)(write_load(&core->offers, r->request) - r->request);
+        bytes = (size_t)(write_load(core, r->request) - r->request);
     } else if (r->asked != TYPE_HELLO) {
         bytes = identity_prove(&core->identity, &frame, r->request);
     }
@@ -190,6 +190,10 @@ void registration_end(ph_core* core, uint64_t now) {
     }
     r->tlv_bytes = r->delays = 0;
     ask(core, TYPE_DEREGISTER, now);
+}
+
+void registration_abort(ph_core* core) {
+    changed(core, PH_ENDED, PH_OK);
 }
 
 static void ask_next(ph_core* core, uint64_t pause, uint64_t now) {

@@ -6,7 +6,7 @@
 
 /* --- refusals.c --- */
 /* Gives the text of a router's error to the program. */
-void tell_reason(const ph_core* core, ph_error what, const struct frame* frame);
+void tell_reason(ph_core* core, ph_error what, const struct frame* frame);
 bool is_taken(const struct frame* frame);       /* another process holds the id */
 bool is_holder_down(const struct frame* frame); /* at a router that is down, so it may be dead */
 bool is_for_a_while(ph_error refusal);          /* it ends by itself */
@@ -31,7 +31,7 @@ uint8_t* write_offer(const struct offer* offer, uint8_t* at);
 /* The TLVs of a register before its offers: name, lease, state and session. */
 uint8_t* write_settings(const ph_core* core, uint8_t* at);
 /* Writes the load as a TLV, if the agent has offers. */
-uint8_t* write_load(const struct offers* offers, uint8_t* at);
+uint8_t* write_load(const ph_core* core, uint8_t* at);
 /* For how long the router has had the agent's offers without a change. */
 uint64_t offered_time(const ph_core* core, uint64_t now);
 /* Tells the program how its changes went. After an error they are undone. */
@@ -55,5 +55,7 @@ void registration_check(ph_core* core, uint64_t now);
 void registration_check_routes(ph_core* core, uint64_t now);
 /* Deregisters. */
 void registration_end(ph_core* core, uint64_t now);
+/* Waits no longer for the router's answer to that. The caller tells the program. */
+void registration_abort(ph_core* core);
 /* Whether the router may just have started. Newer routers say so themselves. */
 bool is_unsettled(const ph_core* core, uint64_t now);

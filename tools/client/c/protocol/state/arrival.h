@@ -2,13 +2,7 @@
 /* Messages from other agents, until the program has them. */
 #pragma once
 
-#include "protocol/base/containers.h"
-
-/* What identifies a message. */
-struct key {
-    ph_id from;
-    uint64_t conversation, number;
-};
+#include "protocol/state/events.h"
 
 /* A frame that is being handled, or a whole message. */
 struct arrival {

@@ -22,6 +22,23 @@ struct output {
     void* context;
 };
 
+enum closing_wait { UNTIL_DEADLINE, WHILE_PROGRESS };
+
+/* See calls/closing.c. */
+struct ending {
+    enum { NOT_BEGUN, DELIVERING, DELIVERING_SLOWLY, GIVEN_UP } step;
+
+    enum closing_wait wait;
+    uint64_t begun_at, deadline;
+    uint64_t progress, progress_at; /* as last seen in the deliveries */
+};
+
+/* Beyond these limits, and ALL_ON_THE_WAY_MAX, the program waits before it sends. */
+struct room {
+    size_t destination_bytes;
+    size_t receipts;
+};
+
 enum { RANDOM_IDS = 32 };
 
 struct ph_core {
@@ -39,9 +56,15 @@ struct ph_core {
     bool searches_changed;
     struct table streams;
     struct link stream_list;
-    struct queued *first_event, *last_event; /* answers and states */
+    struct event_list events; /* answers and states */
     struct stored_list messages;
-    size_t inbox_bytes; /* of `messages`, and of those that ph_agent has taken from there */
+    struct inbox inbox;
+    struct receipts receipts;
+    struct gatherings gatherings;
+    struct room room;
+    struct ending end;
+    const struct frame* router_error; /* while it is handled */
+    ph_id conversation_secret;
     ph_datagram_receiver receiver;
     uint64_t now;  /* of the last datagram or ph_core_due() */
     uint64_t seed; /* of hashes */
@@ -51,14 +74,30 @@ struct ph_core {
     uint64_t random[RANDOM_IDS];
     unsigned random_left;
     ph_error failure;
+    /* It has more events, with details, and its inbox counts the load. */
+    bool for_binding;
     bool closing; /* takes no messages but answers */
     bool leaving; /* the same, while the program still sends */
     bool ended;   /* sends no messages */
 };
 
 /* The next message id; never 0, so it can be a ticket. */
+static inline uint64_t coming_ticket(const ph_core* core) {
+    return core->number + (core->number == UINT64_MAX ? 2 : 1);
+}
+
 static inline uint64_t next_ticket(ph_core* core) {
-    return core->number += core->number == UINT64_MAX ? 2 : 1;
+    return core->number = coming_ticket(core);
+}
+
+/* Requests that the program has not freed; or messages that the handlers of a binding have. */
+static inline size_t unfinished_work(const ph_core* core) {
+    return core->for_binding ? core->inbox.held[FOR_HANDLERS].messages
+                             : atomic_load(&core->offers.requests->holders) - 1;
+}
+
+static inline bool packs_are_waiting(const ph_core* core) {
+    return !list_is_empty(&core->deliveries.packing) || !list_is_empty(&core->deliveries.batches);
 }
 
 static inline uint64_t hash_key(const ph_core* core,

@@ -3,6 +3,7 @@
  * of ph_core_due(), so they stay valid while others end. */
 #pragma once
 
+#include "protocol/state/events.h"
 #include "protocol/state/path.h"
 
 /* A delivery is made for each message, so its states take one byte each. */
@@ -36,6 +37,8 @@ struct route {
     enum ONE_BYTE { VIA_CAPABILITY, DIRECT /* to an agent's id */ } kind;
 
     enum ONE_BYTE { AT_ONCE, WHEN_RECEIVER_IS_KNOWN } start;
+
+    enum ONE_BYTE { FAIL_IF_ABSENT, WAIT_IF_ABSENT /* its destination */ } absence;
 
     struct link in_path, ready;
     struct delivery* probe; /* the FINDER that it waits for; of a FINDER: the one that waits */
@@ -129,6 +132,7 @@ struct copies {
 /* While a delivery backs off or is repeated. */
 struct retry {
     uint64_t wait, at;
+    uint8_t refusal; /* the last ph_error since a report of progress */
 };
 
 struct delivery {
@@ -168,6 +172,7 @@ struct delivery {
     struct fragments fragments;
     struct copies copies;
     struct retry retry;
+    enum timeout_cause cause;
     ph_error code;  /* of the router, with which it has failed */
     ph_error error; /* in the list of failed ones */
 
@@ -252,6 +257,27 @@ static inline unsigned fragments_ahead(const struct delivery* delivery) {
 
 enum { RECORD_HEAD = 19 }; /* each record of a batch has its length and its own ids */
 
+/* One of the messages of a pack or of a delivery. */
+struct record {
+    uint64_t conversation, number;
+    const uint8_t* data;
+    size_t bytes;
+};
+
+/* Those that next_record() has not returned yet. */
+struct records {
+    struct record next; /* of a pack, its data are the head of the record */
+    unsigned count;
+    bool packed;
+};
+
+static inline struct records records_of(const struct delivery* delivery) {
+    return (struct records){
+        {delivery->conversation, delivery->number, delivery->data, delivery->bytes},
+        delivery->records,
+        (delivery->flags & PACKED) != 0};
+}
+
 /* Whether it has several messages to a capability. */
 static inline bool is_batch(const struct delivery* delivery) {
     return (delivery->flags & PACKED) != 0 && (delivery->to.addressing & 15) == TO_ANY;
@@ -335,3 +361,9 @@ enum {
     IF_SILENT_MS = 2000,           /* then a request with PH_IF_SILENT goes to another provider */
     ONCE_MS = 3000,                /* for a batch of messages without acknowledgement */
 };
+
+/* `timeout` as in struct outgoing. */
+static inline void set_timeout(struct delivery* message, uint64_t timeout, uint64_t now) {
+    message->patience = timeout == 0 ? PATIENCE_MS * MS : 0;
+    message->deadline = later(now, timeout == 0 ? message->patience : timeout);
+}

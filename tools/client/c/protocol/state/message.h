@@ -4,7 +4,7 @@
 
 #include <stdatomic.h>
 
-#include "protocol/base/containers.h"
+#include "protocol/state/events.h"
 
 /* Counts the core and the requests that the program has not freed. The last of them frees it. */
 struct request_count {
@@ -22,6 +22,8 @@ struct job {
     bool extended, takes_parts; /* its caller */
     struct sequence* sequence;  /* of its parts */
     size_t parts, part_bytes;   /* on their way */
+    struct trace trace;         /* that its answer carries on */
+    bool watched;               /* EVENT_JOB follows */
     bool abandoned;             /* nothing more is sent for it */
     uint8_t* collected;         /* the parts for a caller that takes one answer */
     size_t collected_bytes, collected_size;
@@ -52,6 +54,7 @@ struct block {
     size_t header_bytes;            /* behind the data of its only message */
     uint64_t missed;                /* before its first message */
     struct trace trace;
+    uint8_t account; /* of the inbox */
     char capability[NAME_MAX_BYTES + 1];
     struct stored stored[];
 };
@@ -85,11 +88,6 @@ static inline ph_message* stored_take(struct stored_list* list) {
     return &stored->message;
 }
 
-struct queued {
-    struct queued* next;
-    ph_event event;
-};
-
 /* The parts of an answer that wait for the program. */
 struct stream {
     struct entry entry;
@@ -100,8 +98,7 @@ struct stream {
     bool begun;           /* the request cannot be repeated any more */
     struct frame refused; /* for lack of room; without flags: none was */
     bool ended;
-    ph_error error;
-    ph_message* answer;
+    struct queued end;
 };
 
 /* Bytes of messages that the program has not taken. The simulation is built with less. */
@@ -109,7 +106,42 @@ struct stream {
 #define PH_INBOX_MAX (64 << 20)
 #endif
 
-/* What a message counts in the inbox. */
-static inline size_t inbox_room(const ph_message* message) {
-    return sizeof(struct stored) + message->bytes;
+enum { FOR_HANDLERS, FOR_RECEIVE, ACCOUNTS };
+
+struct account {
+    size_t messages, bytes;
+};
+
+/* Counts the messages that the program has not done with. */
+struct inbox {
+    /* With ID_APART, unread messages to the agent's id do not stop those for its handlers. */
+    enum { ONE_ACCOUNT, ID_APART } sorting;
+
+    struct account limit; /* of each account */
+    size_t overhead;      /* bytes that each message counts beyond its data */
+    struct account held[ACCOUNTS];
+};
+
+/* `capability` is empty for a message to the agent's id. */
+static inline uint8_t account_of(const struct inbox* inbox, const char* capability) {
+    return inbox->sorting == ID_APART && capability[0] == 0 ? FOR_RECEIVE : FOR_HANDLERS;
+}
+
+static inline bool inbox_is_full(const struct inbox* inbox, const char* capability) {
+    const struct account* const held = &inbox->held[account_of(inbox, capability)];
+    return held->messages >= inbox->limit.messages ||
+           held->bytes + held->messages * inbox->overhead >= inbox->limit.bytes;
+}
+
+static inline void inbox_count(struct inbox* inbox, const ph_message* message) {
+    struct block* const block = block_of(message);
+    block->account = account_of(inbox, block->capability);
+    ++inbox->held[block->account].messages;
+    inbox->held[block->account].bytes += message->bytes;
+}
+
+static inline void inbox_release(struct inbox* inbox, unsigned account, struct account done) {
+    struct account* const held = &inbox->held[account];
+    held->messages -= earlier(held->messages, done.messages);
+    held->bytes -= earlier(held->bytes, done.bytes);
 }

@@ -10,6 +10,7 @@ struct pack {
     uint8_t* bytes;
     size_t used;
     unsigned records;
+    uint64_t conversation, timeout;
     uint64_t number;   /* of the first message */
     size_t last_bytes; /* of the last message, also of an earlier pack */
     bool uneven;       /* its messages differ in length, from each other or from that one */

@@ -69,6 +69,7 @@ struct registration {
     unsigned delays;    /* refusals for a while, in a row */
     unsigned refusals;  /* routers that have turned the agent away, in a row */
     ph_error refusal;   /* the last one since the agent was registered */
+    ph_error last_code; /* of the last error whose reason the program has got */
     ph_error end_error; /* why it has ended */
     bool narrow;        /* a long register has not arrived, so all are short now */
     struct trials trials;
@@ -97,6 +98,7 @@ struct offers {
     struct offer_list accepted;  /* before the changes, while `changing` */
     struct offer_list withdrawn; /* the last ones; messages for them may still come */
     bool changing;               /* the router has not answered a change yet */
+    uint64_t answers;            /* events PH_CHANGED so far */
     bool draining;
     struct asked_name* asked; /* names that came with messages; NULL until there is a pattern */
     char said[NAME_MAX_BYTES + 1]; /* by the last frame to the agent's id */

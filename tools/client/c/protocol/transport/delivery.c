@@ -62,6 +62,7 @@ struct delivery* probe_new(ph_core* core,
         probe->number = next_ticket(core);
         probe->performative = INFORM;
         probe->flags |= PROBE;
+        probe->route.absence = role == FINDER ? about->route.absence : FAIL_IF_ABSENT;
         probe->deadline = later(about->deadline, 1000 * MS);
     }
     return probe;
@@ -166,6 +167,11 @@ void deliveries_lost(ph_core* core, size_t messages, ph_error error) {
     all->lost += messages;
     all->lost_error = all->lost_error != PH_OK ? all->lost_error : error;
     core->failure = core->failure != PH_OK ? core->failure : error;
+}
+
+void records_lost(ph_core* core, struct records records) {
+    deliveries_lost(core, records.count, PH_NO_MEMORY);
+    receipts_tell(core, records, PH_NO_MEMORY, &(struct event_detail){.undelivered = true});
 }
 
 bool close_attempt(struct delivery* delivery, unsigned attempt) {

@@ -75,6 +75,8 @@ void delivery_undivide(struct delivery* delivery);
 void count_unreported(ph_core* core, const struct delivery* delivery, bool unreported);
 /* Counts messages that were accepted and will not arrive. */
 void deliveries_lost(ph_core* core, size_t messages, ph_error error);
+/* The same for acknowledged messages for whose delivery there was no memory. */
+void records_lost(ph_core* core, struct records records);
 /* A copy was refused; 0: the oldest. False: that was known. */
 bool close_attempt(struct delivery* delivery, unsigned attempt);
 /* Its first copy was lost, so the window of its path shrinks. */

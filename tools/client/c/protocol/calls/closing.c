@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How an agent ends: it takes no more messages, delivers those on their way, and deregisters. */
+#include <assert.h>
+
+#include "protocol/calls/calls.h"
+#include "protocol/common/common.h"
+#include "protocol/deliveries/deliveries.h"
+#include "protocol/feeds/feeds.h"
+#include "protocol/registration/registration.h"
+#include "protocol/transport/transport.h"
+
+/* Then the agent's own requests end, and routers are told to choose other providers. */
+static const uint64_t kSlow = 1000 * MS;
+static const uint64_t kNoProgress = 3000 * MS; /* a change of routers is shorter */
+
+size_t ph_core_unreported(const ph_core* core) {
+    return core->deliveries.bytes + core->deliveries.packed_bytes + core->feeds.queued +
+           core->feeds.unsettled;
+}
+
+bool all_sent(const ph_core* core) {
+    return ph_core_unreported(core) == 0 && !core->out.blocked;
+}
+
+void core_ended(ph_core* core) {
+    core->ended = true;
+    packs_due(core, NEVER, core->now); /* so that packed messages fail like the others */
+    reports_flush(core, core->now);
+    deliveries_end(core);
+    feeds_end(core, core->now);
+    queries_due(core, NEVER);
+    offers_answered(core, PH_CLOSED);
+    while (gatherings_due(core, core->now)) {
+    }
+}
+
+void ph_core_end(ph_core* core, uint64_t now) {
+    if (core->registration.state < PH_REFUSED && core->registration.asked != TYPE_DEREGISTER) {
+        packs_due(core, NEVER, now);
+        feeds_end(core, now);
+        reports_flush(core, now);
+    }
+    registration_end(core, now);
+}
+
+void closing_begin(ph_core* core) {
+    core->closing = core->deliveries.keeps_failed = true;
+}
+
+void closing_deliver(ph_core* core, uint64_t timeout, enum closing_wait wait, uint64_t now) {
+    closing_begin(core);
+    if (core->end.step != GIVEN_UP) {
+        core->end = (struct ending){.step = DELIVERING,
+                                    .wait = wait,
+                                    .begun_at = now,
+                                    .deadline = later(now, timeout),
+                                    .progress = core->deliveries.progress,
+                                    .progress_at = now};
+    }
+}
+
+void ph_core_finish(ph_core* core, uint64_t timeout, uint64_t now) {
+    closing_deliver(core, timeout, UNTIL_DEADLINE, now);
+}
+
+/* Messages with receipts have been told of, and other short ones are expected to get lost. */
+static void tell_unsent(ph_core* core) {
+    struct link* const failed = &core->deliveries.failed;
+    while (!list_is_empty(failed)) { /* they have ended from the last to the first */
+        struct delivery* const unsent = OWNER(failed->previous, struct delivery, in_core);
+        const bool to_all = unsent->to.addressing == TO_ALL;
+        if (to_all || unsent->role >= AN_ANSWER) {
+            ph_message* const message =
+                message_of_text(unsent->to.capability, unsent->data, to_all ? unsent->bytes : 0);
+            core_event(core, &(ph_event){.kind = EVENT_UNSENT, .message = message});
+        }
+        list_remove(&unsent->in_core);
+        delivery_delete(unsent);
+    }
+}
+
+void closing_give_up(ph_core* core, uint64_t now) {
+    if (core->end.step == GIVEN_UP) {
+        return;
+    }
+    closing_begin(core);
+    core->end.step = GIVEN_UP;
+    core->now = now;
+    requests_end(core, now);
+    core_ended(core);
+    if (core->for_binding) {
+        tell_unsent(core);
+    }
+    ph_core_end(core, now);
+}
+
+/* When the agent gives up for lack of progress. */
+static uint64_t patience_ends_at(const ph_core* core) {
+    const bool is_owed = core->end.deadline != NEVER && core->feeds.queued + core->feeds.unsettled;
+    return core->end.wait == UNTIL_DEADLINE || core->receipts.unawaited != 0 || is_owed
+               ? NEVER
+               : core->end.progress_at + kNoProgress;
+}
+
+uint64_t closing_due(ph_core* core, uint64_t now) {
+    struct ending* const end = &core->end;
+    if (end->step != DELIVERING && end->step != DELIVERING_SLOWLY) {
+        return NEVER;
+    }
+    assert(core->closing);
+    if (end->progress != core->deliveries.progress) {
+        end->progress = core->deliveries.progress;
+        end->progress_at = now;
+    }
+    const uint64_t give_up_at = earlier(end->deadline, patience_ends_at(core));
+    if (now >= give_up_at || all_sent(core)) {
+        closing_give_up(core, now);
+        return now;
+    }
+    if (ph_core_unreported(core) == 0) { /* the socket is full */
+        return earlier(give_up_at, now + MS);
+    }
+    if (end->step == DELIVERING && now >= end->begun_at + kSlow) {
+        end->step = DELIVERING_SLOWLY;
+        requests_end(core, now);
+        if (core->offers.wanted.count != 0) {
+            ph_core_drain(core, now);
+        }
+        return now;
+    }
+    return earlier(give_up_at, end->step == DELIVERING ? end->begun_at + kSlow : NEVER);
+}

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Tells the program of the end of each message for which it has asked that. */
+#include <assert.h>
+#include <stdlib.h>
+
+#include "protocol/common/common.h"
+
+static struct receipt* take(ph_core* core, uint64_t number) {
+    struct entry* const found = table_find(&core->receipts.table, hash_add(0, number), NULL);
+    if (found == NULL) {
+        return NULL;
+    }
+    table_remove(&core->receipts.table, found); /* the hash is one to one */
+    return OWNER(found, struct receipt, entry);
+}
+
+uint64_t number_for(ph_core* core, struct outgoing* message) {
+    const uint64_t number = next_ticket(core);
+    struct receipt* const receipt = message->receipt;
+    if (receipt != NULL) {
+        assert(receipt->kind != NO_RECEIPT);
+        message->ticket = receipt->ticket = number;
+        message->receipt = NULL;
+        table_add(&core->receipts.table, &receipt->entry, hash_add(0, number));
+        core->receipts.unawaited += receipt->kind == RECEIPT ? 1 : 0;
+    }
+    return number;
+}
+
+void receipt_move(ph_core* core, uint64_t from, uint64_t to) {
+    struct receipt* const receipt = take(core, from);
+    if (receipt != NULL) {
+        table_add(&core->receipts.table, &receipt->entry, hash_add(0, to));
+    }
+}
+
+uint64_t receipt_remove(ph_core* core, uint64_t number) {
+    struct receipt* const receipt = take(core, number);
+    if (receipt == NULL) {
+        return 0;
+    }
+    const uint64_t ticket = receipt->ticket;
+    core->receipts.unawaited -= receipt->kind == RECEIPT ? 1 : 0;
+    free(receipt);
+    return ticket;
+}
+
+void receipts_tell(ph_core* core,
+                   struct records records,
+                   ph_error error,
+                   const struct event_detail* detail) {
+    for (struct record record; core->receipts.table.count != 0 && next_record(&records, &record);) {
+        const uint64_t ticket = receipt_remove(core, record.number);
+        if (ticket != 0) {
+            core_event_with(core,
+                            &(ph_event){.kind = PH_ANSWER,
+                                        .ticket = ticket,
+                                        .error = error,
+                                        .message = reason_for(core, error)},
+                            detail);
+        }
+    }
+}
