@@ -8,11 +8,14 @@ import sys
 import textwrap
 from typing import Any
 
+import pytest
+
 from lab.hosts import CLIENT, TwoHosts
 from lab.timing import HANG_SECONDS
 
 sys.path.insert(0, str(CLIENT))
 
+BOTH_AGENTS = pytest.mark.parametrize("blocking", [False, True], ids=["asyncio", "blocking"])
 PATIENCE = HANG_SECONDS  # seconds for what must happen
 HEAD = f"""
 import asyncio, os, signal, sys, threading, time, posthaste
@@ -24,6 +27,12 @@ def outcome(call, *arguments, **options):
         return call(*arguments, **options)
     except posthaste.PosthasteError as error:
         return type(error).__name__
+def socket_of(agent):
+    import socket
+    return socket.socket(fileno=os.dup(agent._connection.descriptor))
+def frame(to, source, data, message=0):
+    import posthaste_client
+    return posthaste_client.Message(to, source, data, message=message).encode()
 """
 PROVIDER = """
 def registered(*_):
@@ -77,3 +86,13 @@ class Provider(Program):
             "agent.run()" if blocking else "asyncio.run(agent.run())")), **more)
         self.id = self.line()
         hosts.await_capability("job")
+
+
+def with_agent(hosts: TwoHosts, blocking: bool, source: str, *words: object) -> list[str]:
+    """What a program says that has an open `agent` of either kind. It is written for asyncio."""
+    if blocking:
+        source = "with posthaste.blocking.Agent(ROUTER) as agent:" + source.replace("await ", "")
+    else:
+        source = f"async def main():\n  async with posthaste.Agent(ROUTER) as agent:{source}\n" \
+            "asyncio.run(main())"
+    return Program(hosts, "a", source, *words).lines()

@@ -129,14 +129,14 @@ def test_a_refused_capability_does_not_end_its_agent(echoes):
     assert agent.state == "registered"
 
 
-def survivor(first, second, registered_at):
-    """Of two agents with one key. `registered_at` is that of the first before the second opened.
+def survivor(first, second, registers):
+    """Of two agents with one key. `registers` is that of the first before the second opened.
     The second may end only if the first has registered again, as it does when a router stalls."""
     wait_until(lambda: "taken" in (first.state, second.state), PATIENCE,
                lambda: f"the end of one of {first.states} and {second.states}")
     if first.state == "taken":
         return second
-    wait_until(lambda: first.registered_at() > registered_at, PATIENCE,
+    wait_until(lambda: first.registers() > registers, PATIENCE,
                lambda: f"a cause for the successor's end: {first.states}, {second.states}")
     return first
 
@@ -148,8 +148,8 @@ def test_an_agent_with_a_key_may_move_any_number_of_times(echoes):
     for router in (R2, R1) * 7:
         before = holder
         for _ in range(5):
-            registered_at = before.registered_at()
-            holder = survivor(before, site.agent(router, **options).echo(), registered_at)
+            registers = before.registers()
+            holder = survivor(before, site.agent(router, **options).echo(), registers)
             if holder is not before:
                 break
         assert before.state == "taken", f"it registers again and again: {before.states}"
@@ -161,10 +161,10 @@ def test_one_of_two_processes_with_a_key_outlives_a_pause_of_the_first_ones_rout
     site = echoes.site
     options = {"id": new_id(), "key_file": site.lab.folder / "key.pem"}
     first = site.agent(R1, **options).echo()
-    registered_at = first.registered_at()
+    registers = first.registers()
     with site.faults.pause(1):
         wait_until(lambda: first.state == "lost", PATIENCE)
         second = site.agent(R2, **options).echo()
-    holder = survivor(first, second, registered_at)
+    holder = survivor(first, second, registers)
     echoes.asker.reaches(holder.id)
     assert holder.received

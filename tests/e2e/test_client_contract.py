@@ -218,7 +218,7 @@ def test_a_wrong_argument_leaves_nothing_behind(peers):
         with posthaste.blocking.Agent(ROUTER) as agent:
             for call in (agent.request, agent.post):
                 for options in ({"conversation": -1}, {"conversation": 2**64},
-                                {"conversation": "text"}, {"timeout": None}):
+                                {"conversation": 1.5}, {"timeout": "soon"}):
                     try:
                         call(sys.argv[2], b"", **options)
                     except (TypeError, ValueError) as error:

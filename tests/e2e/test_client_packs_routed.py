@@ -86,9 +86,12 @@ async def until(condition):
     return result
 async def provider(offer, load=0):
     agent = posthaste.Agent(ROUTER)
-    agent._load = lambda: (load, load)
     agent.serve(offer, lambda message: got[agent].append(int(message.data)) or news.set())
     await agent.open()
+    if load:  # each handler that runs counts
+        agent.serve(agent.id, lambda _: asyncio.Event().wait())
+        async with posthaste.Agent(ROUTER) as other:
+            await asyncio.gather(*[await other.post(agent.id, b"") for _ in range(load)])
     return agent
 async def listed(caller, name, count):
     while len(await caller.providers(name)) != count:

@@ -9,9 +9,7 @@ import pytest
 from lab.hosts import TwoHosts
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
-from python_programs import PATIENCE, Program, Provider
-
-BOTH_AGENTS = pytest.mark.parametrize("blocking", [False, True], ids=["asyncio", "blocking"])
+from python_programs import BOTH_AGENTS, PATIENCE, Program, Provider
 
 
 @pytest.fixture(name="hosts")
@@ -202,11 +200,10 @@ def test_an_asyncio_agent_says_what_did_not_arrive_but_hides_no_exception(hosts:
         import uuid
         async def main(error):
             async with posthaste.Agent(ROUTER) as agent:
-                with agent.line:  # the router's refusal is read only in close()
-                    await agent.send(uuid.uuid4(), bytes(5000))
-                    if error:
-                        raise error
-                    await agent.close()
+                await agent.send(uuid.uuid4(), bytes(5000))  # the loop has no turn before close()
+                if error:
+                    raise error
+                await agent.close()
         say(outcome(asyncio.run, main(None)), outcome(asyncio.run, main(posthaste.Failed())))
         """, stderr=subprocess.DEVNULL).lines() == ["Undelivered Failed"]
 
@@ -215,7 +212,6 @@ def test_an_asyncio_agent_says_what_did_not_arrive_but_hides_no_exception(hosts:
 def test_a_caller_that_closes_at_once_reports_its_last_answer(hosts: TwoHosts) -> None:
     assert Program(hosts, "a", """
         import logging
-        posthaste.receiving.REPORT_WAIT = 60  # so that only close() can send the report in time
         logging.getLogger("posthaste").addHandler(logging.StreamHandler(sys.stdout))
         async def main():
             async with posthaste.Agent(ROUTER) as provider:

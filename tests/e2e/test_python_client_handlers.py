@@ -6,24 +6,12 @@ import pytest
 
 from lab.hosts import TwoHosts
 from lab.laboratory import Laboratory
-from python_programs import Program, Provider
-
-BOTH_AGENTS = pytest.mark.parametrize("blocking", [False, True], ids=["asyncio", "blocking"])
+from python_programs import BOTH_AGENTS, Program, Provider, with_agent
 
 
 @pytest.fixture(name="hosts")
 def hosts_of_a_router(lab: Laboratory, build: pathlib.Path) -> TwoHosts:
     return TwoHosts(lab, build)
-
-
-def with_agent(hosts: TwoHosts, blocking: bool, source: str, *words: object) -> list[str]:
-    """What a program says that has an open `agent` of either kind. It is written for asyncio."""
-    if blocking:
-        source = "with posthaste.blocking.Agent(ROUTER) as agent:" + source.replace("await ", "")
-    else:
-        source = f"async def main():\n  async with posthaste.Agent(ROUTER) as agent:{source}\n" \
-            "asyncio.run(main())"
-    return Program(hosts, "a", source, *words).lines()
 
 
 HELD_BACK = """
@@ -204,29 +192,30 @@ def test_questions_to_a_silent_router_end_by_their_timeout(hosts: TwoHosts, bloc
 
 
 @pytest.mark.timed
-def test_a_handler_that_holds_the_interpreter_beyond_its_lease_keeps_its_request(
-        hosts: TwoHosts) -> None:
-    """The simulation has the case in which the handler begins before the report has left."""
+@BOTH_AGENTS
+def test_an_agent_stays_registered_while_a_handler_holds_the_interpreter(
+        hosts: TwoHosts, blocking: bool) -> None:
     first = Provider(hosts, """
         import ctypes
         def handle(message):
             say("begun")
-            input()
             ctypes.PyDLL(None).read(0, ctypes.create_string_buffer(1), 1)
-        """, options="lease=4")
+            return b"first"
+        """, blocking, options="lease=1")
     caller = Program(hosts, "a", """
         with posthaste.blocking.Agent(ROUTER) as agent:
-            asking = threading.Thread(target=lambda: say(outcome(agent.request, "job", timeout=9)))
+            asking = threading.Thread(target=lambda: say(agent.request("job").data))
             asking.start()
             input()
-            agent.send(sys.argv[2], b"", acknowledge=True)  # all reports leave together
+            asking.join(2.5)  # two leases and a half
+            agent.send(sys.argv[2], b"", acknowledge=True, timeout=1)
             say("reported")
             asking.join()
         """, first.id)
     assert first.line() == "begun"
+    Provider(hosts, "def handle(message): return b'second'")
     caller.go_on()
     assert caller.line() == "reported"
+    assert first.id in map(str, hosts.router.agents())
     first.go_on()
-    second = Provider(hosts, "def handle(message): return b'second'")
-    assert caller.lines() == ["NoAnswer"]
-    assert [*map(str, hosts.router.agents())] == [second.id]
+    assert caller.lines() == ["b'first'"]

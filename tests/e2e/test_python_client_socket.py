@@ -48,7 +48,7 @@ def test_a_child_that_closes_an_asyncio_agent_does_not_harm_the_parent(hosts: Tw
                 process.start()
                 process.join()
                 with open(f"/proc/self/fdinfo/{selector.fileno()}") as polled:
-                    say(f" {agent.line.socket.fileno()} events" in polled.read())
+                    say(f" {agent._connection.descriptor} events" in polled.read())
                 say(process.exitcode, (await agent.request("job")).data)
         selector = selectors.EpollSelector()
         asyncio.SelectorEventLoop(selector).run_until_complete(main())
@@ -56,20 +56,27 @@ def test_a_child_that_closes_an_asyncio_agent_does_not_harm_the_parent(hosts: Tw
 
 
 NAME_SERVER = """
-import socket
-addresses, asked, answering, system = [], threading.Event(), threading.Event(), socket.getaddrinfo
+import ctypes
+addresses, asked, answering = [], threading.Event(), threading.Event()
 answering.set()
-def getaddrinfo(name, port, family=0, kind=0, protocol=0, flags=0):
-    if name != "box.test" or flags & socket.AI_NUMERICHOST:
-        return system(name, port, family, kind, protocol, flags | socket.AI_NUMERICHOST)
+@ctypes.CFUNCTYPE(None, ctypes.c_void_p)
+def name_server(line):
     asked.set()
     answering.wait(20)
-    return [each for address in addresses for each in system(address, port, 0, kind)]
-socket.getaddrinfo = getaddrinfo
+    text = " ".join(addresses).encode()
+    ctypes.memmove(line, text, len(text))
+ctypes.c_void_p.in_dll(ctypes.CDLL(None), "name_server").value = ctypes.cast(
+    name_server, ctypes.c_void_p).value
 """
 
 
+@pytest.fixture(name="names")
+def name_server_in_the_program(hosts, build, monkeypatch):
+    monkeypatch.setenv("LD_PRELOAD", str(build.resolve() / "tests/e2e/c_client/libname-server.so"))
+
+
 @pytest.mark.slow
+@pytest.mark.usefixtures("names")
 def test_all_addresses_of_a_name_are_tried(hosts: TwoHosts) -> None:
     Provider(hosts, "def handle(message): return message.data")
     assert Program(hosts, "a", NAME_SERVER + """
@@ -80,6 +87,7 @@ with posthaste.blocking.Agent("box.test") as agent:
 
 
 @pytest.mark.timed
+@pytest.mark.usefixtures("names")
 def test_a_name_is_looked_up_again_while_heartbeats_go_on(hosts: TwoHosts) -> None:
     program = Program(hosts, "a", NAME_SERVER + """
 addresses.append(ROUTER)
@@ -110,6 +118,7 @@ with posthaste.blocking.Agent("box.test", on_state=lambda state, _: say(state)) 
 
 
 @pytest.mark.timed
+@pytest.mark.usefixtures("names")
 def test_open_ends_by_its_timeout_if_the_name_server_is_silent(hosts: TwoHosts) -> None:
     assert Program(hosts, "a", NAME_SERVER + """
 answering.clear()
@@ -119,14 +128,26 @@ say(outcome(posthaste.blocking.Agent("box.test").open, 0.1),
 """).lines() == ["NoAnswer NoAnswer True"]
 
 
+@pytest.mark.usefixtures("names")
+def test_open_raises_the_error_of_the_name_server(hosts: TwoHosts) -> None:
+    assert Program(hosts, "a", NAME_SERVER + """
+import socket
+for opening in (posthaste.blocking.Agent("box.test").open,
+                lambda: asyncio.run(posthaste.Agent("box.test").open())):
+    try:
+        opening()
+    except socket.gaierror as error:
+        say(error.errno == socket.EAI_NONAME)
+""").lines() == ["True", "True"]
+
+
 def test_datagrams_are_taken_from_routers_only(hosts: TwoHosts) -> None:
     assert Program(hosts, "a", """
         import socket
-        from posthaste.frame import Frame
         with posthaste.blocking.Agent(ROUTER) as agent, posthaste.blocking.Agent(ROUTER) as other:
             with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as stray:
-                stray.sendto(Frame(agent.id.bytes, other.id.bytes, b"direct").encode(),
-                             ("127.0.0.1", agent.line.socket.getsockname()[1]))
+                stray.sendto(frame(agent.id, other.id, b"direct"),
+                             ("127.0.0.1", socket_of(agent).getsockname()[1]))
             other.send(agent.id, b"routed", acknowledge=True)
             say(agent.receive(PATIENCE).data, agent.receive(0))
         """).lines() == ["b'routed' None"]
@@ -137,7 +158,7 @@ import resource, socket
 resource.setrlimit(resource.RLIMIT_NOFILE, (2048, 2048))
 files = [open(os.devnull) for _ in range(1100)]
 with posthaste.blocking.Agent(ROUTER) as agent, posthaste.blocking.Agent(ROUTER) as other:
-    agent.line.socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 16_384)
+    socket_of(agent).setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 16_384)
 """
 
 
@@ -174,7 +195,7 @@ def test_many_agents_share_threads_and_all_are_served(hosts: TwoHosts) -> None:
         agents = [posthaste.blocking.Agent(ROUTER) for _ in range(20)]
         for agent in agents:
             agent.open()
-        say(threading.active_count() < 10)
+        say(len(os.listdir("/proc/self/task")) == 3 and len(os.listdir("/proc/self/fd")) < 30)
         for sent in [agents[0].post(agent.id, b"x") for agent in agents[1:]]:
             sent.result()
         for agent in agents:

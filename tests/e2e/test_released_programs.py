@@ -40,6 +40,8 @@ NOT_BY_THE_API = {
     "test_a_full_socket_loses_nothing_in_a_program_with_many_files",
     "test_calls_end_by_their_timeouts_while_the_socket_is_full",
     "test_the_dissector_shows_proofs_and_reasons"}
+# These expect an error for what is allowed now: `timeout=None`, and a name as conversation.
+EXPECT_LESS = {"test_a_wrong_argument_leaves_nothing_behind"}
 
 
 @pytest.fixture(name="released", scope="module")
@@ -80,7 +82,7 @@ def names_to_run(released, topic):
     present = {} if is_whole else words_of_tests(HERE / file)
     return [f"{file}::{name}"
             for name, words in words_of_tests(released / "tests/e2e" / file).items()
-            if name not in NOT_BY_THE_API and words != present.get(name)]
+            if name not in NOT_BY_THE_API | EXPECT_LESS and words != present.get(name)]
 
 
 @pytest.mark.root

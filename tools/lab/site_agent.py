@@ -25,10 +25,9 @@ class SiteAgent(posthaste.blocking.Agent):
     def _note_state(self, state: str, error: posthaste.PosthasteError | None) -> None:
         self.states.append((state, str(error or "")))
 
-    def registered_at(self) -> float:
-        """When a router last acknowledged a register. `states` does not show each of these."""
-        with self.line as (core, _):
-            return core.registration.registered_at
+    def registers(self) -> int:
+        """How many registers routers have acknowledged. `states` does not show each of these."""
+        return self._open_connection().call(posthaste.native.REGISTERS)
 
     def echo(self) -> SiteAgent:
         """Starts a thread that adds the data of each message to `received`, and returns it to the

@@ -20,6 +20,12 @@ c_client_programs += executable(
   include_directories: [root, client_folder],
   override_options: unoptimized + 'c_std=c11',
 )
+c_client_programs += shared_module(
+  'name-server',
+  'name_server.c',
+  c_args: ['-D_GNU_SOURCE'],
+  override_options: unoptimized + 'c_std=c11',
+)
 
 # The library as it is on systems other than Linux, for test_c_posix.py.
 subdir('posix')

@@ -3,30 +3,66 @@
 from __future__ import annotations
 
 import asyncio
+import collections
 import contextlib
 import functools
+import math
 import threading
 import time
 import uuid
-from collections.abc import AsyncGenerator, AsyncIterator, Callable
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Generator
 from typing import Any
 
-from .base import NO_HANDLER, Base, destination
-from .closing import CLOSE_SECONDS, DELIVER_SECONDS, interrupts
-from .delivery import Done
+from . import native
+from .base import OPEN_SECONDS, Base, Conversation, answer_of, deadline, gathered, no_part, no_room
+from .capability import STICKY, capability as capability_address, destination
+from .closing import CLOSE_SECONDS, DELIVER_SECONDS, Posting, interrupts
+from .connection import Done, Result, as_bytes
 from .errors import Closed, NoAnswer, PosthasteError
 from .handlers import Handlers, next_turn
 from .headers import Headers
-from .message import Message
-from .queries import Provider, Query
-from .receiving import Arrival
-from .registration import ENDED
+from .inbox import Inbox
+from .message import WAS_CLOSED, Message
+from .native import ENDED
+from .queries import Provider, providers_in
 from .signals import SIGNALS
-from .streams import Parts
 
-OPEN_SECONDS = 10.0
-TIMER_SECONDS_MAX = 0.2
-RECEIVE_SECONDS = 1.0  # for the first receive() beside run(); then requests need a handler
+
+class Posted(Posting):
+    """The outcome of post(). Awaiting it waits until the message has arrived, and raises its
+    error. `done` and `error` tell how far it is."""
+
+    _ended: asyncio.Event | None = None
+
+    def settle(self, error: PosthasteError | None) -> None:
+        super().settle(error)
+        if self._ended is not None:
+            self._ended.set()
+
+    async def result(self, timeout: float | None = None) -> None:
+        """The same with a timeout, after which it raises NoAnswer. The message goes on."""
+        if not self.done:
+            self._ended = self._ended or asyncio.Event()
+            try:
+                await asyncio.wait_for(self._ended.wait(), timeout)
+            except asyncio.TimeoutError:
+                raise NoAnswer(f"not within {timeout} s") from None
+        self.told = True
+        if self.error is not None:
+            raise self.error
+
+    def __await__(self) -> Generator[Any, None, None]:
+        return self.result().__await__()
+
+
+def resolve(future: asyncio.Future[Result], result: Result) -> None:
+    if not future.done():
+        future.set_result(result)
+
+
+def left(until: float) -> float | None:
+    """As a timeout for asyncio."""
+    return None if until == math.inf else max(0.0, until - time.monotonic())
 
 
 class Agent(Base):
@@ -51,9 +87,13 @@ class Agent(Base):
     id without the key; by default a warning is logged. The agent stays registered.
     on_missed: called with a Missed when messages to all providers will not reach this agent, also
     if no message follows them. It must return soon. `missed` counts all of them.
-    handlers_max: async handlers that run at a time; further messages wait."""
+    handlers_max: async handlers that run at a time; further messages wait.
+    threads: handlers that are plain generators run in up to so many threads, and not in the loop.
+
+    A timeout of None is no limit."""
 
     _loop: asyncio.AbstractEventLoop
+    _wakes_for_messages = True
 
     async def __aenter__(self) -> Agent:
         await self.open()
@@ -62,97 +102,69 @@ class Agent(Base):
     async def __aexit__(self, _: object = None, error: object = None, *__: object) -> None:
         await self._close(CLOSE_SECONDS if interrupts(error) else DELIVER_SECONDS, error is None)
 
-    async def open(self, timeout: float = OPEN_SECONDS) -> None:
+    async def open(self, timeout: float | None = OPEN_SECONDS) -> None:
         """Registers. Raises IdInUse or another Refused, NoAnswer if no router answers, or OSError
         if none has an address."""
-        until = time.monotonic() + timeout
-        routers = self._find_routers()
-        if routers.named:
-            await asyncio.to_thread(routers.wait, timeout)
-        line = self._open(routers)
+        self._check_unopened()
         self._loop = asyncio.get_running_loop()
         self._thread = threading.get_ident()
-        self._timer: asyncio.TimerHandle | None = None
-        self._planning = False  # the guard has asked the loop to set its timer
-        self._messages: asyncio.Queue[Message | None] = asyncio.Queue()  # None: no more will come
-        self._handlers = Handlers(self._loop, self._handlers_max, self._owed, self._work,
-                                  self._keep, self._failed, self.reply_part)
-        self._receives = False  # the program has called receive()
-        self._handlers_only = False  # and is not expected to
-        line.plan = self._plan
-        self._loop.add_reader(line.socket, self._serve)
+        self._planned = False  # the loop will call _serve()
+        news: collections.deque[Message] = collections.deque()
+        connection = self._open(news.append)
+        self._inbox = inbox = Inbox(self._loop)
+        self._handlers = Handlers(self._loop, news, self._handlers_max, self._threads, self._losses,
+                                  inbox.add, self._failed, self.reply_part)
         try:
-            self._when(ENDED, lambda error: self._call(self._messages.put_nowait, None))
-            await self._wait(self._begin, until - time.monotonic())
+            self._loop.add_reader(connection.descriptor, self._serve)
+            self._when(ENDED, lambda _: call_soon(self._loop, inbox.end))
+            await self._wait(self._when_registered, timeout)
         except asyncio.TimeoutError:
             raise self._give_up_opening() from None
         except BaseException:
-            self._hang_up()
+            self._hang_up(native.ABANDON)
             raise
 
-    async def _wait(self, start: Callable[[Done], None], timeout: float | None = None) -> None:
+    def _future(self) -> tuple[asyncio.Future[Result], Done]:
+        """A future of the running loop, and the function that resolves it."""
+        loop = asyncio.get_running_loop()
+        future = loop.create_future()
+        if self._connection is None or loop is self._loop:
+            return future, functools.partial(resolve, future)
+        return future, functools.partial(call_soon, loop, resolve, future)
+
+    async def _wait(self, start: Callable[[Done], object], timeout: float | None = None) -> Result:
         """Starts something and waits until it is done. Raises its error."""
-        future = asyncio.get_running_loop().create_future()
+        future, done = self._future()
+        start(done)
+        result = future.result() if future.done() else \
+            await asyncio.wait_for(future, None if timeout == math.inf else timeout)
+        if isinstance(result, Exception):
+            raise result
+        return result
 
-        def done(error: PosthasteError | None) -> None:
-            if not future.done():
-                future.set_result(None) if error is None else future.set_exception(error)
-
-        start(lambda error: self._call(done, error))
-        await asyncio.wait_for(future, timeout)
-
-    async def _try(self, start: Callable[[Done], None], timeout: float) -> None:
+    async def _try(self, start: Callable[[Done], None], timeout: float | None) -> None:
         with contextlib.suppress(asyncio.TimeoutError, PosthasteError):
             await self._wait(start, timeout)
 
-    def _plan(self, due: float | None) -> None:
-        """Has the loop serve the line at this time, or before. An idle agent leaves distant times,
-        such as those of heartbeats, to the line's guard, which takes them in batches."""
-        if due is None or self._line is None or \
-                self._timer is not None and self._timer.when() <= due:
-            return
-        busy = self._line.is_busy()
-        if threading.get_ident() != self._thread:
-            if busy and not self._planning:
-                self._planning = True
-                self._call_soon(self._plan_again)
-            return
-        if not busy and due > time.monotonic() + TIMER_SECONDS_MAX:
-            return
-        if self._timer is not None:
-            self._timer.cancel()
-        self._timer = self._loop.call_at(due, self._on_time)
-
-    def _on_time(self) -> None:
-        self._timer = None
-        self._serve()
-        self._plan_again()
-
-    def _plan_again(self) -> None:
-        self._planning = False
-        if self._line is not None:
-            self._plan(self._line.due)
-
-    def _serve(self) -> None:
-        if self._line is not None:
-            self._line.serve(polled=True)
-            self._handlers.take_news()
+    async def _ask(self, start: Callable[[Done], None]) -> bytes:
+        """Asks the router."""
+        answer = await self._wait(start)
+        assert isinstance(answer, Message)
+        return answer.data
 
     def _disown(self) -> None:
         """The loop is left alone: parent and child share its list of sockets in the kernel."""
         super()._disown()
-        self._messages = asyncio.Queue()
+        self._inbox = Inbox(self._loop)
         self._handlers.take_unbegun()
 
-    def _hang_up(self) -> None:
-        if self._line is not None:
-            self._loop.remove_reader(self._line.socket)
-        super()._hang_up()
-        if self._timer is not None:
-            self._timer.cancel()
-            self._timer = None
+    def _hang_up(self, verb: int) -> None:
+        if self._connection is not None:
+            self._loop.remove_reader(self._connection.descriptor)
+            self._handlers.close()
+        super()._hang_up(verb)
 
-    async def close(self, timeout: float = DELIVER_SECONDS) -> None:
+    async def close(self, timeout: float | None = DELIVER_SECONDS) -> None:
         """Ends the handlers, deregisters after messages on their way have arrived, and closes the
         socket. Requests that have no answer fail at the other side.
 
@@ -160,57 +172,53 @@ class Agent(Base):
         Raises Undelivered, after it has closed, for messages that no other call waits for."""
         await self._close(timeout, True)
 
-    async def _close(self, timeout: float, raising: bool) -> None:
-        if self._line is None:
+    async def _close(self, timeout: float | None, raising: bool) -> None:
+        if self._connection is None:
             return
-        if not self._begin_closing():
-            await self._try(self._when_ended, timeout + 2 * CLOSE_SECONDS)
+        seconds = math.inf if timeout is None else timeout
+        if self._losses.closing:
+            await self._try(self._when_ended, seconds + 2 * CLOSE_SECONDS)
             return
-        owed, finished = self._owed, False
+        losses, finished = self._losses, False
         try:
-            self._turn_away(self._unbegun())
+            losses.closing = True
+            self._stop_taking()
+            self._turn_away([*self._inbox.take_all(), *self._handlers.take_unbegun()])
             unfinished = [*self._handlers.tasks.values()]
             if running := self._handlers.others():
                 for task in running:
                     task.cancel()
                 await asyncio.wait(running, timeout=CLOSE_SECONDS)
             for message in unfinished:
-                message.give_up("the agent was closed")
-            for start, seconds in self._closing_steps(timeout):
-                await self._try(start, seconds)
+                message.give_up(*WAS_CLOSED)
+            await self._try(functools.partial(self._finish, timeout), seconds + CLOSE_SECONDS)
             finished = True
         finally:
-            self._end_closing()
-            owed.tell(raising and finished)
+            self._hang_up(native.CLOSE)
+            losses.tell(raising and finished)
 
-    def _unbegun(self) -> list[Message]:
-        """Takes the messages that wait for the program."""
-        unread = [self._messages.get_nowait() for _ in range(self._messages.qsize())]
-        if None in unread:
-            self._messages.put_nowait(None)
-        return [*filter(None, unread), *self._handlers.take_unbegun()]
-
-    async def drain(self, timeout: float = 30.0) -> None:
+    async def drain(self, timeout: float | None = 30.0) -> None:
         """Takes no new conversations, and waits until the handlers and their answers are done."""
-        until = self._loop.time() + timeout
+        until = deadline(timeout)
         with contextlib.suppress(asyncio.TimeoutError):
-            await self._wait(lambda done: self._register(done, draining=True), timeout)
-            while (left := until - self._loop.time()) > 0 and not self._owed.closing:
-                self._handlers.take_news()
+            await self._wait(self._drain, timeout)
+            while time.monotonic() < until and not self._losses.closing:
+                self._serve()
                 if running := self._handlers.others():
-                    await asyncio.wait(running, timeout=left)
+                    await asyncio.wait(running, timeout=left(until))
                 elif self._handlers.news or self._handlers.yielded:
                     await next_turn()
                 else:
                     break
-            await self._wait(self._when_sent, max(0.0, until - self._loop.time()))
+            while not self._all_sent((room := self._future())[1]):
+                await asyncio.wait_for(room[0], left(until))
 
-    async def run(self, drain_timeout: float = 30.0) -> None:
+    async def run(self, drain_timeout: float | None = 30.0) -> None:
         """Serves until the program is told to end, by SIGINT or SIGTERM; then drains and closes.
         Another SIGINT interrupts this. Raises Closed if another host has registered the id."""
         async with self:
             await self.told_to_end()
-            if self.state not in ENDED and not self._owed.closing:
+            if self.state not in ENDED and not self._losses.closing:
                 await self.drain(drain_timeout)
 
     async def told_to_end(self) -> None:
@@ -220,121 +228,114 @@ class Agent(Base):
         def start(done: Done) -> None:
             self._when(ENDED, lambda error: done(
                 None if self.state == "closed" else self._ended()))
-            stack.enter_context(SIGNALS.calling(lambda: self._call_soon(done, None)))
-            stack.callback(self._loop.call_later(RECEIVE_SECONDS, self._expect_no_receive).cancel)
-
+            stack.enter_context(SIGNALS.calling(lambda: call_soon(self._loop, done, None)))
+            stack.enter_context(self._inbox.failing_unread_requests())
         with contextlib.ExitStack() as stack:
             await self._wait(start)
-        self._handlers_only = False
 
-    def _expect_no_receive(self) -> None:
-        if not self._receives and self.state not in ENDED:
-            self._handlers_only = True
-            for message in [self._messages.get_nowait() for _ in range(self._messages.qsize())]:
-                if message is not None:
-                    self._keep(message)
-
-    async def withdraw(self, capability: str | uuid.UUID, timeout: float = OPEN_SECONDS) -> None:
+    async def withdraw(self, capability: str | uuid.UUID,
+                       timeout: float | None = OPEN_SECONDS) -> None:
         """Ends one serve(), and returns when the router knows. Messages that have arrived are still
         handled. Raises ValueError if it is not offered. After NoAnswer it is withdrawn all the
         same, as soon as a router answers."""
-        if self._withdraw(capability):
-            try:
-                await self._wait(self._register_again, timeout)
-            except asyncio.TimeoutError:
-                raise NoAnswer(f"no answer from the router in {timeout} s") from None
+        try:
+            await self._wait(functools.partial(self._withdraw, capability), timeout)
+        except asyncio.TimeoutError:
+            raise NoAnswer(f"no answer from the router in {timeout} s") from None
 
     async def providers(self, capability: str, *, unavailable: bool = False,
-                        timeout: float = OPEN_SECONDS) -> list[Provider]:
+                        timeout: float | None = OPEN_SECONDS) -> list[Provider]:
         """The agents that have a capability and may get messages now. unavailable: also those that
         are draining, stopped or at a dead router. Raises NoAnswer, Refused, Closed."""
-        query = Query(capability, unavailable)
-        await self._wait(functools.partial(self._query, query, timeout))
-        return [*query.found.values()]
+        return providers_in(await self._ask(functools.partial(self._ask_providers, capability,
+                                                              unavailable, timeout)))
 
-    async def tenant_of(self, agent: uuid.UUID, *, timeout: float = OPEN_SECONDS) -> str | None:
+    async def tenant_of(self, agent: uuid.UUID, *,
+                        timeout: float | None = OPEN_SECONDS) -> str | None:
         """The tenant of an agent, such as a message's `source`, as the router knows it now. None:
         it has none. No sender can influence this. Raises UnknownAgent, NoAnswer, Closed; Refused
         if the router is too old."""
-        query = Query("", about=agent.bytes)
-        await self._wait(functools.partial(self._query, query, timeout))
-        return query.tenant or None
+        name = await self._ask(functools.partial(self._ask_tenant, agent, timeout))
+        return name.decode(errors="replace") or None
 
-    async def request(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float = 30.0,
-                      conversation: int | None = None, strategy: str = "sticky",
-                      traceparent: str | None = None, headers: Headers | None = None,
-                      repeat: str = "if-gone") -> Message:
+    async def request(self, to: uuid.UUID | str, data: bytes = b"", *,
+                      timeout: float | None = 30.0, conversation: Conversation = None,
+                      strategy: str = "sticky", traceparent: str | None = None,
+                      headers: Headers | None = None, repeat: str = "if-gone",
+                      wait_for_provider: bool = False) -> Message:
         """Asks an agent, or one that has a capability, and returns the answer.
 
         Each request is a conversation of its own, unless `conversation` is given: those of one
-        conversation go to the same provider, in order. strategy: "sticky", "priority", "weighted"
-        or "least-loaded"; how routers choose the provider. Raises NoProvider, UnknownAgent,
-        Refused; Failed if the other side's handler failed; NoAnswer after `timeout` seconds; Gone;
-        Closed. The provider learns of the timeout, and of a cancellation of this call.
-
+        conversation go to the same provider, in order. It is a name, or a number that others cannot
+        guess. A name stands for such a number, which is the same only within this Agent.
+        strategy: "sticky", "priority", "weighted" or "least-loaded"; how routers choose the
+        provider. Raises NoProvider, UnknownAgent, Refused; Failed if the other side's handler
+        failed; NoAnswer after `timeout` seconds; Gone; Closed. The provider learns of the timeout,
+        and of a cancellation of this call.
         repeat: when a request that a provider may have begun goes to another one: "never",
         "if-gone", or "if-silent" for 2 s.
+        wait_for_provider: NoProvider and UnknownAgent are raised only at the timeout, so the other
+        agent may start later.
         headers: text for the provider's `message.headers`.
         traceparent: a W3C trace context for the receiver. If it is sampled, `posthastectl trace`
         follows the message over all routers."""
-        future = asyncio.get_running_loop().create_future()
-
-        def answered(answer: Arrival | PosthasteError) -> None:
-            if not future.done():
-                future.set_result(answer)
-
-        request = self._request(destination(to, strategy, False), data, timeout, conversation,
-                                lambda answer: self._call(answered, answer), traceparent, headers,
-                                repeat)
+        future, done = self._future()
+        connection, ticket = self._request(
+            native.REQUEST, destination(to, strategy), data, timeout, done, conversation, repeat,
+            wait_for_provider, traceparent, headers)
         try:
-            answer = await future
+            result = await future
         except BaseException:
-            self._forget(request)
+            connection.forget(ticket)
             raise
-        return self._result(answer, to, timeout)
+        return answer_of(result, to, timeout)
 
-    async def stream(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float = 30.0,
-                     conversation: int | None = None, strategy: str = "sticky",
+    async def stream(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float | None = 30.0,
+                     conversation: Conversation = None, strategy: str = "sticky",
                      traceparent: str | None = None, headers: Headers | None = None,
-                     repeat: str = "if-gone") -> AsyncGenerator[Message, None]:
+                     repeat: str = "if-gone", wait_for_provider: bool = False,
+                     part_timeout: float | None = None) -> AsyncGenerator[Message, None]:
         """As request(), but yields the parts of the answer as they come. The provider waits while
-        they are not taken. `timeout` is for all of them. Closing the generator cancels the request.
-        After its first part a request is not repeated."""
-        news = asyncio.Event()
-        end: list[Arrival | PosthasteError] = []
-
-        def answered(answer: Arrival | PosthasteError) -> None:
-            end.append(answer)
-            self._call(news.set)
-
-        parts = Parts(lambda: self._call(news.set))
-        request = self._request(destination(to, strategy, False), data, timeout, conversation,
-                                answered, traceparent, headers, repeat, parts)
+        they are not taken. `timeout` is for all of them, and `part_timeout` for the wait for each,
+        also the first. Closing the generator cancels the request. After its first part a request
+        is not repeated."""
+        news = self._future()
+        until, begun = deadline(part_timeout), False
+        connection, ticket = self._request(
+            native.STREAM, destination(to, strategy), data, timeout, lambda _: news[1](None),
+            conversation, repeat, wait_for_provider, traceparent, headers)
         try:
-            while not end or parts.waiting:
-                if parts.waiting:
-                    yield self._next_part(parts)
+            while True:
+                news = self._future() if news[0].done() else news
+                kind, _, result = connection.next_result(ticket)
+                if kind == native.DONE and result is None:
+                    return
+                if kind != native.PARTS:
+                    yield answer_of(result, to, timeout)
+                    until, begun = deadline(part_timeout), True
+                elif time.monotonic() >= until:
+                    raise no_part(to, part_timeout, begun)
+                elif part_timeout is None:
+                    await news[0]
                 else:
-                    await news.wait()
-                    news.clear()
+                    await asyncio.wait([news[0]], timeout=left(until))
         finally:
-            self._forget(request)
-        if (last := self._result(end[0], to, timeout)).data or last.headers:
-            yield last
+            connection.forget(ticket)
 
-    async def gather(self, capability: str, data: bytes = b"", *, timeout: float = 30.0,
-                     traceparent: str | None = None, headers: Headers | None = None
-                     ) -> dict[uuid.UUID, Message | PosthasteError]:
+    async def gather(self, capability: str, data: bytes = b"", *, timeout: float | None = 30.0,
+                     traceparent: str | None = None, headers: Headers | None = None,
+                     repeat: str = "if-gone") -> dict[uuid.UUID, Message | PosthasteError]:
         """Asks each of providers(), and returns its answer or its error by the timeout."""
-        until = time.monotonic() + timeout
-        providers = await self.providers(capability, timeout=timeout)
-        answers: asyncio.Queue[tuple[uuid.UUID, Arrival | PosthasteError]] = asyncio.Queue()
-        with contextlib.ExitStack() as stack:
-            requests = [stack.callback(self._forget, request) for request in self._ask_each(
-                providers, capability, data, until, traceparent, headers,
-                lambda *answer: self._call(answers.put_nowait, answer))]
-            ended = [await answers.get() for _ in requests]
-        return {agent: self._outcome(answer, agent, timeout) for agent, answer in ended}
+        future, done = self._future()
+        connection, ticket = self._request(
+            native.GATHER, capability_address(capability, STICKY), data, timeout, done, None,
+            repeat, False, traceparent, headers)
+        try:
+            if isinstance(error := await future, PosthasteError):
+                raise error
+            return gathered(connection, ticket, timeout)
+        finally:
+            connection.forget(ticket)
 
     async def reply_part(self, request: Message, data: bytes) -> bool:
         """Sends a part of the answer; `request.reply()` ends it. Waits while the caller is behind.
@@ -344,55 +345,65 @@ class Agent(Base):
         return not request.cancelled
 
     async def send(self, to: uuid.UUID | str, data: bytes, *, acknowledge: bool = False,
-                   timeout: float = 30.0, conversation: int | None = None,
-                   strategy: str = "sticky", to_all: bool = False,
-                   traceparent: str | None = None) -> None:
+                   timeout: float | None = 30.0, conversation: Conversation = None,
+                   strategy: str = "sticky", to_all: bool = False, traceparent: str | None = None,
+                   headers: Headers | None = None, wait_for_provider: bool = False) -> None:
         """Sends a message without an answer.
 
         acknowledge: returns when the receiver has it, and sends it again until then; raises
         NoAnswer after `timeout` seconds. Otherwise a message that fits one datagram is sent once.
-        to_all: to all that have the capability, without `acknowledge`. Those that keep up get the
-        messages once and in order; the call waits while 4 MiB wait for them.
-        The others as for request()."""
-        def start(done: Done | None) -> None:
-            self._send(to, data, done=done, timeout=timeout, conversation=conversation,
-                       strategy=strategy, to_all=to_all, traceparent=traceparent)
-
-        if acknowledge:
-            await self._wait(start)
+        to_all: to all that have the capability, without `acknowledge` and `headers`. Those that
+        keep up get the messages once and in order; the call waits while 4 MiB wait for them.
+        The others as for request(); `wait_for_provider` needs `acknowledge`."""
+        if not (acknowledge or traceparent or headers or wait_for_provider) and \
+                conversation is None and self._connection is not None and \
+                self._connection.send_short(destination(to, strategy, to_all), data):
             return
-        if self.line.is_neglected():
-            self.line.serve()
-            self._loop.call_soon(self._handlers.take_news)
-        until = time.monotonic() + timeout
-        while (full := to_all and self._feed_is_full(to)) or self._must_wait_for_room():
-            try:
-                await self._wait(
-                    lambda done: self._when_feed_room(to, done) if full else self._when_room(done),
-                    until - time.monotonic())
-            except asyncio.TimeoutError:
-                raise self._no_room(timeout) from None
-        start(None)
+        if acknowledge:
+            await self._wait(lambda done: self._send(
+                native.SEND_AWAITED, to, data, timeout, done, conversation, strategy, to_all,
+                wait_for_provider, traceparent, headers))
+            return
+        message = (native.SEND, to, data, timeout, None, conversation, strategy, to_all,
+                   wait_for_provider, traceparent, headers)
+        if self._send(*message) < 0:
+            await self._send_when_room(message, timeout)
+
+    async def post(self, to: uuid.UUID | str, data: bytes, *, timeout: float | None = 30.0,
+                   conversation: Conversation = None, strategy: str = "sticky",
+                   traceparent: str | None = None, headers: Headers | None = None,
+                   wait_for_provider: bool = False) -> Posted:
+        """Begins an acknowledged message. Await the result to wait until it has arrived. The call
+        itself waits only while 64 MiB or 100 000 such messages are on their way."""
+        posted = Posted(self._losses, to, data := as_bytes(data))
+        message = (native.POST, to, data, timeout, posted.settle, conversation, strategy, False,
+                   wait_for_provider, traceparent, headers)
+        if self._send(*message) < 0:
+            await self._send_when_room(message, timeout)
+        return posted
+
+    async def _send_when_room(self, message: tuple[Any, ...], timeout: float | None) -> None:
+        until = deadline(timeout)
+        while (result := self._send(*(*message, (room := self._future())[1]))) < 0:
+            if time.monotonic() >= until:
+                raise no_room(result, timeout)
+            await asyncio.wait([room[0]], timeout=left(until))
 
     async def receive(self, timeout: float | None = None) -> Message | None:
         """The next message that no handler takes; None if none came in time. Raises Closed."""
-        self._receives, self._handlers_only = True, False
-        if self._messages.empty():
-            self.line.serve()
-            self._handlers.take_news()
-        until = None if timeout is None else time.monotonic() + timeout
-        while True:
-            try:
-                message = self._messages.get_nowait() if not self._messages.empty() else \
-                    await asyncio.wait_for(self._messages.get(), until and until - time.monotonic())
-            except asyncio.TimeoutError:
-                return None
-            if message is None:
-                self._messages.put_nowait(None)  # for other tasks that wait
+        until = deadline(timeout)
+        if not hasattr(self, "_inbox"):
+            self._open_connection()
+        if (message := self._inbox.take()) is not None:
+            return message
+        self._open_connection()
+        self._serve()
+        while (message := self._inbox.take()) is None:
+            if self._inbox.ended:
                 raise Closed(f"the agent is {self.state}")
-            self._release(message)
-            if not message.cancelled:
-                return message
+            if not await self._inbox.wait(left(until)):
+                return None
+        return message
 
     async def __aiter__(self) -> AsyncIterator[Message]:
         """All messages until the program closes the agent."""
@@ -403,27 +414,32 @@ class Agent(Base):
             if self.state != "closed":
                 raise
 
-    # What the line calls, in the loop's thread or in its guard.
+    # The loop's thread takes all events.
 
-    def _call(self, function: Callable[..., None], *arguments: Any) -> None:
-        if threading.get_ident() == self._thread:
-            function(*arguments)
-        else:
-            self._call_soon(function, *arguments)
+    def _serve(self) -> None:
+        self._planned = False
+        if self._connection is not None:
+            handlers = self._handlers
+            had_none = not handlers.news
+            self._connection.take_events()
+            handlers.take_news(had_none)
 
-    def _call_soon(self, function: Callable[..., object], *arguments: Any) -> None:
-        with contextlib.suppress(RuntimeError):  # the loop is closed
-            self._loop.call_soon_threadsafe(function, *arguments)
+    def _attend(self) -> None:
+        if not self._planned:
+            self._planned = True
+            call_soon(self._loop, self._serve)
 
-    def _arrived(self, message: Message) -> None:
-        self._handlers.news.append(message)
+    def _output_held(self) -> None:
         if threading.get_ident() != self._thread:
-            self._call_soon(self._handlers.take_news)
+            self._flush()
+        elif not self._planned:
+            self._planned = True
+            with contextlib.suppress(RuntimeError):  # the loop is closed
+                self._loop.call_soon(self._serve)
 
-    def _keep(self, message: Message) -> None:
-        """For receive()."""
-        if self._handlers_only and message.wants_reply:
-            self._release(message)
-            message.give_up(NO_HANDLER)
-        else:
-            self._messages.put_nowait(message)
+
+def call_soon(loop: asyncio.AbstractEventLoop, function: Callable[..., object],
+              *arguments: Any) -> None:
+    """For any thread, and for signal handlers."""
+    with contextlib.suppress(RuntimeError):  # the loop is closed
+        loop.call_soon_threadsafe(function, *arguments)

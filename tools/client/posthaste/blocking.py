@@ -5,66 +5,55 @@ from __future__ import annotations
 import collections
 import contextlib
 import functools
-import logging
-import select
 import threading
 import time
 import uuid
 from collections.abc import Callable, Generator, Iterator
 from typing import Any
 
-from .agent import OPEN_SECONDS
-from .base import NO_HANDLER, Base, destination
-from .closing import CLOSE_SECONDS, DELIVER_SECONDS, interrupts
-from .delivery import Done
+from . import native
+from .base import OPEN_SECONDS, Base, Conversation, answer_of, deadline, gathered, no_part, no_room
+from .capability import STICKY, capability as capability_address, destination
+from .closing import CLOSE_SECONDS, DELIVER_SECONDS, Posting, interrupts
+from .connection import Done, Result, as_bytes
 from .errors import Closed, NoAnswer, PosthasteError
 from .headers import Headers
-from .message import Message
-from .queries import Provider, Query
-from .receiving import Arrival
-from .registration import ENDED
+from .message import NO_HANDLER, WAS_CLOSED, Message
+from .native import ENDED
+from .queries import Provider, providers_in
 from .signals import SIGNALS
-from .streams import Parts
+from .workers import Workers
 
-LEAD_SECONDS = 0.05  # the longest wait for a datagram: signals and other threads change things too
+LEAD_SECONDS = 0.05  # the longest wait for an event: signals and other threads change things too
 FOLLOW_SECONDS = 1.0
-FOREVER = 1e9
-log = logging.getLogger("posthaste")
 
 
 class Outcome:
     """What a thread waits for."""
 
-    __slots__ = ("agent", "done", "error")
+    done = False
+    error: PosthasteError | None = None
 
     def __init__(self, agent: Agent) -> None:
         self.agent = agent
-        self.done = False
-        self.error: PosthasteError | None = None
 
     def settle(self, error: PosthasteError | None) -> None:
         self.error, self.done = error, True
 
     def result(self, timeout: float | None = None) -> None:
         """Waits until it is done, and raises its error. Raises NoAnswer after the timeout."""
-        if not self.agent.wait(lambda: self.done, timeout):
+        if not self.done and not self.agent.wait(lambda: self.done, timeout):
             raise NoAnswer(f"not within {timeout} s")
         if self.error is not None:
             raise self.error
 
 
-class Posted(Outcome):
-    """The outcome of post(). A failure that the program never hears of is logged."""
+class Posted(Posting, Outcome):
+    """The outcome of post()."""
 
-    __slots__ = ("told",)
-
-    def __init__(self, agent: Agent) -> None:
-        super().__init__(agent)
-        self.told = False
-
-    def settle(self, error: PosthasteError | None) -> None:
-        self.told = self.agent._owed.closing  # close() tells
-        super().settle(error)
+    def __init__(self, agent: Agent, to: uuid.UUID | str, data: bytes) -> None:
+        Posting.__init__(self, agent._losses, to, data)
+        self.agent = agent
 
     def result(self, timeout: float | None = None) -> None:
         try:
@@ -72,18 +61,17 @@ class Posted(Outcome):
         finally:
             self.told = self.done
 
-    def __del__(self) -> None:
-        if self.error is not None and not self.told:
-            log.warning("a posted message was not delivered: %s", self.error)
-
 
 class Agent(Base):
     """As posthaste.Agent, with methods that return when they are done.
 
         with posthaste.blocking.Agent("192.0.2.1") as agent:
-            answer = agent.request("vision/ocr", image, timeout=2)"""
+            answer = agent.request("vision/ocr", image, timeout=2)
 
-    _calling = 0  # callbacks that run; the core is in the middle of a step then
+    threads: run() has up to so many threads for the handlers, instead of its own. The messages of
+    one conversation are still handled one after the other."""
+
+    _inbox: collections.deque[Message]
 
     def __enter__(self) -> Agent:
         self.open()
@@ -92,36 +80,33 @@ class Agent(Base):
     def __exit__(self, _: object = None, error: object = None, *__: object) -> None:
         self._close(CLOSE_SECONDS if interrupts(error) else DELIVER_SECONDS, error is None)
 
-    def open(self, timeout: float = OPEN_SECONDS) -> None:
+    def open(self, timeout: float | None = OPEN_SECONDS) -> None:
         """Registers. Raises IdInUse or another Refused, NoAnswer if no router answers, or OSError
         if none has an address."""
-        until = time.monotonic() + timeout
-        routers = self._find_routers()
-        routers.wait(timeout)
-        line = self._open(routers)
-        self._inbox: collections.deque[Message] = collections.deque()
-        self._current: Message | None = None  # whose handler runs
-        self._leader = threading.Lock()  # of the thread that serves the line for all
+        self._check_unopened()
+        self._inbox = collections.deque()
+        self._begun: set[Message] = set()  # whose handlers run
+        self._workers: Workers | None = None
+        self._leader = threading.RLock()  # of the thread that takes the events for all
         self._followers: dict[threading.Event, Callable[[], object]] = {}  # the others that wait
         self._told_to_end = False
-        self._closer: int | None = None  # the thread that is in close()
-        self._poll = select.poll()
-        self._poll.register(line.socket, select.POLLIN)
+        self._closers: dict[str, list[int]] = {}  # the thread that was the first in close()
         try:
-            self._await(self._begin, until - time.monotonic())
+            self._open(self._inbox.append)
+            self._await(self._when_registered, timeout)
         except NoAnswer:
             raise self._give_up_opening() from None
         except BaseException:
-            self._hang_up()
+            self._hang_up(native.ABANDON)
             raise
 
     def _disown(self) -> None:
         super()._disown()
         self._inbox.clear()
-        self._leader = threading.Lock()
+        self._leader = threading.RLock()
         self._followers = {}
 
-    def close(self, timeout: float = DELIVER_SECONDS) -> None:
+    def close(self, timeout: float | None = DELIVER_SECONDS) -> None:
         """Deregisters, after messages on their way have arrived. Requests that nobody has taken
         fail at the other side.
 
@@ -129,25 +114,28 @@ class Agent(Base):
         Undelivered, after it has closed, for messages that no other call waits for."""
         self._close(timeout, True)
 
-    def _close(self, timeout: float, raising: bool) -> None:
-        if self._line is None:
+    def _close(self, timeout: float | None, raising: bool) -> None:
+        if self._connection is None:
             return
-        if not self._begin_closing():
-            if self._closer != threading.get_ident():  # else from a signal handler or a callback
-                self._try(self._when_ended, timeout + CLOSE_SECONDS)
+        longest = None if timeout is None else timeout + CLOSE_SECONDS
+        losses, finished = self._losses, False
+        if self._closers.setdefault("first", mark := [threading.get_ident()]) is not mark:
+            if self._closers["first"] != mark:  # else from a signal handler or a callback
+                self._try(self._when_ended, longest)
             return
-        self._closer = threading.get_ident()
-        owed, finished = self._owed, False
         try:
-            self._turn_away([*iter(self._next_message, None)])
-            if (current := self._current) is not None:
-                current.give_up("the agent was closed")
-            for start, seconds in self._closing_steps(timeout):
-                self._try(start, seconds)
+            losses.closing = True
+            self._stop_taking()
+            queued = [] if self._workers is None else self._workers.take_unbegun()
+            self._turn_away([*queued, *iter(self._next_message, None)])
+            for message in [*self._begun]:
+                message.give_up(*WAS_CLOSED)
+            self._try(functools.partial(self._finish, timeout), longest)
             finished = True
         finally:
-            self._end_closing()
-            owed.tell(raising and finished)
+            self._hang_up(native.CLOSE)
+            self._wake_followers()
+            losses.tell(raising and finished)
 
     def _next_message(self) -> Message | None:
         try:
@@ -155,48 +143,46 @@ class Agent(Base):
         except IndexError:  # also if another thread was faster
             return None
 
-    def withdraw(self, capability: str | uuid.UUID, timeout: float = OPEN_SECONDS) -> None:
+    def withdraw(self, capability: str | uuid.UUID, timeout: float | None = OPEN_SECONDS) -> None:
         """As Agent.withdraw() for asyncio."""
-        if self._withdraw(capability):
-            self._await(self._register_again, timeout)
+        self._await(functools.partial(self._withdraw, capability), timeout)
 
     def providers(self, capability: str, *, unavailable: bool = False,
-                  timeout: float = OPEN_SECONDS) -> list[Provider]:
+                  timeout: float | None = OPEN_SECONDS) -> list[Provider]:
         """As Agent.providers() for asyncio."""
-        query = Query(capability, unavailable)
-        self._await(functools.partial(self._query, query, timeout))
-        return [*query.found.values()]
+        return providers_in(self._ask(functools.partial(self._ask_providers, capability,
+                                                        unavailable, timeout), timeout))
 
-    def tenant_of(self, agent: uuid.UUID, *, timeout: float = OPEN_SECONDS) -> str | None:
+    def tenant_of(self, agent: uuid.UUID, *, timeout: float | None = OPEN_SECONDS) -> str | None:
         """As Agent.tenant_of() for asyncio."""
-        query = Query("", about=agent.bytes)
-        self._await(functools.partial(self._query, query, timeout))
-        return query.tenant or None
+        name = self._ask(functools.partial(self._ask_tenant, agent, timeout), timeout)
+        return name.decode(errors="replace") or None
 
-    def drain(self, timeout: float = 30.0) -> None:
+    def drain(self, timeout: float | None = 30.0) -> None:
         """Takes no new conversations, and waits until messages on their way have arrived. What has
         come before is still there for receive()."""
-        until = time.monotonic() + timeout
+        until = deadline(timeout)
         with contextlib.suppress(NoAnswer):
-            self._await(lambda done: self._register(done, draining=True), timeout)
-            self._await(self._when_sent, max(0.0, until - time.monotonic()))
+            self._await(self._drain, timeout)
+            while not self._all_sent((room := Outcome(self)).settle):
+                room.result(until - time.monotonic())
+
+    # Waiting.
 
     def wait(self, done: Callable[[], object], timeout: float | None = None) -> bool:
         """Waits until done() is true. False: not within the timeout. One of the threads that wait
-        serves the line for all."""
-        until = time.monotonic() + (FOREVER if timeout is None else timeout)
+        takes the events for all."""
+        until = deadline(timeout)
         turn: threading.Event | None = None
         try:
             while not done():
-                if (leader := self._leader).acquire(blocking=False):
-                    try:
-                        if not self._lead(done, until):
-                            return False
-                    finally:
-                        leader.release()
+                if (led := self._try_leading(done, until)) is not None:
+                    if not led:
+                        return False
                 elif turn is None:
                     turn = threading.Event()
                     self._followers[turn] = done  # and once more: the leader may just have gone
+                    self._flush()
                 elif (left := until - time.monotonic()) <= 0:
                     return False
                 else:
@@ -206,70 +192,121 @@ class Agent(Base):
         finally:
             if turn is not None:
                 self._followers.pop(turn, None)
-            if self._followers and not self._leader.locked():
-                for other in [*self._followers][:1]:
-                    other.set()  # it leads now
+            if self._followers:
+                self._pass_lead()
+
+    def _try_leading(self, done: Callable[[], object], until: float) -> bool | None:
+        """As _lead(). None: another thread leads."""
+        leader = self._leader
+        leads: list[bool] = []
+        try:
+            leads.extend(map(leader.acquire, (False,)))  # no KeyboardInterrupt parts the two
+            return self._lead(done, until) if leads[0] else None
+        finally:
+            if leads and leads[0]:
+                leader.release()
 
     def _lead(self, done: Callable[[], object], until: float) -> bool:
-        """Serves the line until done() is true. False: not within the time."""
-        while True:
-            line = self.line  # another thread may close it
-            now = time.monotonic()
-            wait = min(LEAD_SECONDS, until - now, LEAD_SECONDS if line.due is None else
-                       line.due - now)
-            line.awaited_until = now + 2 * LEAD_SECONDS  # a signal handler may take longer
-            try:
-                if not done():  # the guard may have been faster
-                    self._poll.poll(max(0.0, wait) * 1000)
-                line.serve()
-            finally:
-                line.awaited_until = 0.0
-            for turn, is_done in [*self._followers.items()]:
-                if is_done():
-                    turn.set()
-            if done():
-                return True
+        """Takes events until done() is true. False: not within the time."""
+        while not done():  # the previous leader may have taken its event
+            connection = self._open_connection()  # another thread may close it
+            connection.wait(min(LEAD_SECONDS, until - time.monotonic()))
+            connection.take_events(False)
+            if self._followers:
+                self._wake_followers()
             if time.monotonic() >= until:
-                return False
+                return bool(done())
+        return True
+
+    def _wake_followers(self) -> None:
+        for turn, is_done in [*self._followers.items()]:
+            if is_done() or self._connection is None:
+                turn.set()
+
+    def _pass_lead(self) -> None:
+        if self._try_leading(lambda: True, 0):
+            for turn in [*self._followers][:1]:
+                turn.set()
 
     def _await(self, start: Callable[[Done], None], timeout: float | None = None) -> None:
         outcome = Outcome(self)
         start(outcome.settle)
         outcome.result(timeout)
 
-    def _try(self, start: Callable[[Done], None], timeout: float) -> None:
+    def _try(self, start: Callable[[Done], None], timeout: float | None) -> None:
         with contextlib.suppress(PosthasteError):
             self._await(start, timeout)
 
+    def _await_end(self, end: list[Result], timeout: float | None) -> Result:
+        """Waits for a call that the core ends in time. But an exception from a signal handler may
+        lose its result while another thread takes the events."""
+        if self.wait(end.__len__, None if timeout is None else max(timeout, 0) + CLOSE_SECONDS):
+            return end[0]
+        return NoAnswer("the thread that took its result was interrupted")
+
+    def _ask(self, start: Callable[[Done], None], timeout: float | None) -> bytes:
+        """Asks the router."""
+        end: list[Result] = []
+        start(end.append)
+        if not isinstance(result := self._await_end(end, timeout), Message):
+            raise result or Closed()
+        return result.data
+
+    # Handlers.
+
     def run(self, drain_timeout: float | None = None) -> None:
         """Serves until the program is told to end, by SIGINT or SIGTERM; then drains and closes.
-        Another SIGINT raises KeyboardInterrupt. The handlers run one after the other, in this
-        thread; none is begun later than `drain_timeout` seconds after draining has begun. Raises
-        Closed if another host has registered the id."""
+        Another SIGINT raises KeyboardInterrupt. The handlers run one after the other in this
+        thread, unless the agent has `threads`. None is begun later than `drain_timeout` seconds
+        after draining has begun. Raises Closed if another host has registered the id."""
         def end() -> None:
             self._told_to_end = True
-
-        with contextlib.ExitStack() as signals, self:  # they are handled during close(), too
-            signals.enter_context(SIGNALS.calling(end))
+        with contextlib.ExitStack() as stack, self:  # signals are handled during close(), too
+            stack.enter_context(SIGNALS.calling(end))
+            workers = Workers(self._threads, self._handle)
+            stack.callback(workers.stop)
+            self._workers = workers
+            begin = workers.add if self._threads else self._handle
             while not self._told_to_end:
-                self.wait(lambda: self._inbox or self._told_to_end or self.state in ENDED)
+                if not self._inbox:
+                    self._await_work(workers, lambda: self._told_to_end, None)
                 if (message := self._next_message()) is not None:
-                    self._handle(message)
+                    begin(message)
                 elif self.state == "closed":
                     return  # by a handler or another thread
                 elif self.state in ENDED:
                     raise self._ended()
-            until = time.monotonic() + (FOREVER if drain_timeout is None else drain_timeout)
-            with contextlib.suppress(NoAnswer):
-                self._await(lambda done: self._register(done, draining=True), CLOSE_SECONDS)
-            while time.monotonic() < until and (message := self._next_message()) is not None:
-                self._handle(message)
+            self._serve_rest(workers, begin, deadline(drain_timeout))
+
+    def _await_work(self, workers: Workers, done: Callable[[], object],
+                    timeout: float | None) -> None:
+        """Raises the exception with which a handler in another thread has ended the program."""
+        with contextlib.suppress(Closed):
+            self.wait(lambda: self._inbox or self.state in ENDED or workers.error or done(),
+                      timeout)
+        if workers.error is not None:
+            raise workers.error
+
+    def _serve_rest(self, workers: Workers, begin: Callable[[Message], None], until: float) -> None:
+        with contextlib.suppress(NoAnswer):
+            self._await(self._drain, CLOSE_SECONDS)
+        while time.monotonic() < until:
+            if not self._inbox:
+                self._await_work(workers, lambda: not workers.running, until - time.monotonic())
+                self._attend()  # for the messages that have come during the last handler
+            if (message := self._next_message()) is not None:
+                begin(message)
+            elif not workers.running or self.state in ENDED:
+                break
+        self._turn_away(workers.take_unbegun())
+        with contextlib.suppress(Closed):
+            self.wait(lambda: not workers.running)
 
     def _handle(self, message: Message) -> None:
-        self._current = message
+        self._begun.add(message)
         try:
             if message.handler is None:
-                message.give_up(NO_HANDLER)
+                message.give_up(*NO_HANDLER)
             elif not message.cancelled:
                 answer = message.handler(message)
                 if not isinstance(answer, bytes) and isinstance(answer, Generator):
@@ -282,53 +319,8 @@ class Agent(Base):
             if isinstance(error, (KeyboardInterrupt, SystemExit)):
                 raise
         finally:
-            self._current = None
-            self._release(message)
-
-    def request(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float = 30.0,
-                conversation: int | None = None, strategy: str = "sticky",
-                traceparent: str | None = None, headers: Headers | None = None,
-                repeat: str = "if-gone") -> Message:
-        """As Agent.request() for asyncio."""
-        end: list[Arrival | PosthasteError] = []
-        request = self._request(destination(to, strategy, False), data, timeout, conversation,
-                                end.append, traceparent, headers, repeat)
-        try:
-            self.wait(end.__len__)
-        finally:
-            if not end:
-                self._forget(request)
-        return self._result(end[0], to, timeout)
-
-    def stream(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float = 30.0,
-               conversation: int | None = None, strategy: str = "sticky",
-               traceparent: str | None = None, headers: Headers | None = None,
-               repeat: str = "if-gone") -> Generator[Message, None, None]:
-        """As Agent.stream() for asyncio."""
-        end: list[Arrival | PosthasteError] = []
-        parts = Parts(lambda: None)
-        request = self._request(destination(to, strategy, False), data, timeout, conversation,
-                                end.append, traceparent, headers, repeat, parts)
-        try:
-            while self.wait(lambda: end or parts.waiting) and parts.waiting:
-                yield self._next_part(parts)
-        finally:
-            self._forget(request)
-        if (last := self._result(end[0], to, timeout)).data or last.headers:
-            yield last
-
-    def gather(self, capability: str, data: bytes = b"", *, timeout: float = 30.0,
-               traceparent: str | None = None, headers: Headers | None = None
-               ) -> dict[uuid.UUID, Message | PosthasteError]:
-        """As Agent.gather() for asyncio."""
-        until = time.monotonic() + timeout
-        answers: dict[uuid.UUID, Arrival | PosthasteError] = {}
-        with contextlib.ExitStack() as stack:
-            requests = [stack.callback(self._forget, request) for request in self._ask_each(
-                self.providers(capability, timeout=timeout), capability, data, until, traceparent,
-                headers, answers.__setitem__)]
-            self.wait(lambda: len(answers) == len(requests))
-        return {agent: self._outcome(answer, agent, timeout) for agent, answer in answers.items()}
+            self._begun.discard(message)
+            message._release()
 
     def reply_part(self, request: Message, data: bytes) -> bool:
         """As Agent.reply_part() for asyncio."""
@@ -336,51 +328,118 @@ class Agent(Base):
         self._await(functools.partial(self._when_parts_room, request))
         return not request.cancelled
 
-    def _await_room(self, timeout: float, all_of: uuid.UUID | str = "") -> None:
-        def must_wait() -> bool:
-            return self._must_wait_for_room() or bool(all_of) and self._feed_is_full(all_of)
+    # Calls.
 
-        if self.line.is_neglected() and not self._calling:
-            self.wait(lambda: False, 0)
-        if must_wait() and not self.wait(lambda: self._line is None or not must_wait(), timeout):
-            raise self._no_room(timeout)
+    def request(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float | None = 30.0,
+                conversation: Conversation = None, strategy: str = "sticky",
+                traceparent: str | None = None, headers: Headers | None = None,
+                repeat: str = "if-gone", wait_for_provider: bool = False) -> Message:
+        """As Agent.request() for asyncio."""
+        end: list[Result] = []
+        connection, ticket = self._request(
+            native.REQUEST, destination(to, strategy), data, timeout, end.append, conversation,
+            repeat, wait_for_provider, traceparent, headers)
+        try:
+            result = self._await_end(end, timeout)
+        except BaseException:
+            connection.forget(ticket)
+            raise
+        return answer_of(result, to, timeout)
+
+    def stream(self, to: uuid.UUID | str, data: bytes = b"", *, timeout: float | None = 30.0,
+               conversation: Conversation = None, strategy: str = "sticky",
+               traceparent: str | None = None, headers: Headers | None = None,
+               repeat: str = "if-gone", wait_for_provider: bool = False,
+               part_timeout: float | None = None) -> Generator[Message, None, None]:
+        """As Agent.stream() for asyncio."""
+        news: list[Result] = []
+        until, begun = deadline(part_timeout), False
+        connection, ticket = self._request(
+            native.STREAM, destination(to, strategy), data, timeout, news.append, conversation,
+            repeat, wait_for_provider, traceparent, headers)
+        try:
+            while True:
+                news.clear()
+                kind, _, result = connection.next_result(ticket)
+                if kind == native.DONE and result is None:
+                    return
+                if kind != native.PARTS:
+                    yield answer_of(result, to, timeout)
+                    until, begun = deadline(part_timeout), True
+                elif not self.wait(lambda: news or self._connection is not connection,
+                                   until - time.monotonic()):
+                    raise no_part(to, part_timeout, begun)
+        finally:
+            connection.forget(ticket)
+
+    def gather(self, capability: str, data: bytes = b"", *, timeout: float | None = 30.0,
+               traceparent: str | None = None, headers: Headers | None = None,
+               repeat: str = "if-gone") -> dict[uuid.UUID, Message | PosthasteError]:
+        """As Agent.gather() for asyncio."""
+        end: list[Result] = []
+        connection, ticket = self._request(
+            native.GATHER, capability_address(capability, STICKY), data, timeout, end.append, None,
+            repeat, False, traceparent, headers)
+        try:
+            if isinstance(error := self._await_end(end, timeout), PosthasteError):
+                raise error
+            return gathered(connection, ticket, timeout)
+        finally:
+            connection.forget(ticket)
 
     def send(self, to: uuid.UUID | str, data: bytes, *, acknowledge: bool = False,
-             timeout: float = 30.0, conversation: int | None = None, strategy: str = "sticky",
-             to_all: bool = False, traceparent: str | None = None) -> None:
+             timeout: float | None = 30.0, conversation: Conversation = None,
+             strategy: str = "sticky", to_all: bool = False, traceparent: str | None = None,
+             headers: Headers | None = None, wait_for_provider: bool = False) -> None:
         """As Agent.send() for asyncio."""
-        outcome = Outcome(self) if acknowledge else None
-        if not acknowledge:
-            self._await_room(timeout, to if to_all else "")
-        self._send(to, data, done=None if outcome is None else outcome.settle, timeout=timeout,
-                   conversation=conversation, strategy=strategy, to_all=to_all,
-                   traceparent=traceparent)
-        if outcome is not None:
+        if not (acknowledge or traceparent or headers or wait_for_provider) and \
+                conversation is None and self._connection is not None and \
+                self._connection.send_short(destination(to, strategy, to_all), data):
+            return
+        if acknowledge:
+            outcome = Outcome(self)
+            self._send(native.SEND_AWAITED, to, data, timeout, outcome.settle, conversation,
+                       strategy, to_all, wait_for_provider, traceparent, headers)
             outcome.result()
+            return
+        message = (native.SEND, to, data, timeout, None, conversation, strategy, to_all,
+                   wait_for_provider, traceparent, headers)
+        if self._send(*message) < 0:
+            self._send_when_room(message, timeout)
 
-    def post(self, to: uuid.UUID | str, data: bytes, *, timeout: float = 30.0,
-             conversation: int | None = None) -> Outcome:
-        """Sends an acknowledged message: its result() waits until it arrived. The call itself
+    def post(self, to: uuid.UUID | str, data: bytes, *, timeout: float | None = 30.0,
+             conversation: Conversation = None, strategy: str = "sticky",
+             traceparent: str | None = None, headers: Headers | None = None,
+             wait_for_provider: bool = False) -> Outcome:
+        """Sends an acknowledged message: its result() waits until it has arrived. The call itself
         waits only while 64 MiB or 100 000 such messages are on their way."""
-        self._await_room(timeout)
-        outcome = Posted(self)
-        self._send(to, data, done=outcome.settle, timeout=timeout, conversation=conversation,
-                   posted=True)
-        return outcome
+        posted = Posted(self, to, data := as_bytes(data))
+        message = (native.POST, to, data, timeout, posted.settle, conversation, strategy, False,
+                   wait_for_provider, traceparent, headers)
+        if self._send(*message) < 0:
+            self._send_when_room(message, timeout)
+        return posted
+
+    def _send_when_room(self, message: tuple[Any, ...], timeout: float | None) -> None:
+        until = deadline(timeout)
+        while (result := self._send(*(*message, (room := Outcome(self)).settle))) < 0:
+            if time.monotonic() >= until:
+                raise no_room(result, timeout)
+            self.wait(lambda: room.done, until - time.monotonic())
 
     def receive(self, timeout: float | None = None) -> Message | None:
         """The next message; None if none came in time. For programs that do not call run(). Raises
         Closed."""
-        until = None if timeout is None else time.monotonic() + timeout
+        until = deadline(timeout)
         while True:
-            if self.wait(lambda: self._inbox or self.state in ENDED, timeout):
+            if self._inbox or self.wait(lambda: self._inbox or self.state in ENDED, timeout):
                 if (message := self._next_message()) is not None:
-                    self._release(message)
+                    message._release()
                     if not message.cancelled:
                         return message
                 elif self.state in ENDED:
                     raise self._ended()
-            if until is not None and (timeout := until - time.monotonic()) <= 0:
+            if timeout is not None and (timeout := until - time.monotonic()) <= 0:
                 return None
 
     def __iter__(self) -> Iterator[Message]:
@@ -392,12 +451,11 @@ class Agent(Base):
             if self.state != "closed":
                 raise
 
-    def _arrived(self, message: Message) -> None:
-        self._inbox.append(message)
+    # What the connection and the thread of the open agents call.
 
-    def _call(self, function: Callable[..., None], *arguments: Any) -> None:
-        self._calling += 1
-        try:
-            function(*arguments)
-        finally:
-            self._calling -= 1
+    def _attend(self) -> None:
+        with contextlib.suppress(Closed):
+            self.wait(lambda: False, 0)
+
+    def _output_held(self) -> None:
+        """The next wait sends it, or else the core's thread within a millisecond."""

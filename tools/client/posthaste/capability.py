@@ -1,52 +1,72 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Capabilities as agents offer them: names, and patterns of names."""
+"""Addresses and offers. The core judges them, and these functions say what is wrong."""
 from __future__ import annotations
 
+import ctypes
+import functools
 import re
-from typing import NamedTuple
+import uuid
 
-from posthaste_client import PRIORITY, WEIGHT
+from posthaste_client import STRATEGIES
 
-NAME = re.compile(r"[a-z0-9]+(?:[-_./][a-z0-9]+)*(?::[a-z0-9]+(?:[-_.][a-z0-9]+)*)?")
-OFFER = re.compile(r"(?P<name>[^@*]*)(?:@(?P<priority>\d{1,5}))?(?:\*(?P<weight>\d{1,5}))?")
-GLOB_STEP = re.compile(r"\*\*|[*?]|\[[^]/]+\]|[a-z0-9_.:/-]")
-WILDCARDS = {"**": ".*", "*": "[^/]*", "?": "[^/]"}
-NAME_MAX, PATTERN_MAX, NUMBER_MAX = 100, 200, 65_535
+from . import native
 
-
-def check_name(name: str) -> str:
-    """Returns the name. Raises ValueError if no capability can have it."""
-    if len(name) > NAME_MAX or not NAME.fullmatch(name):
-        raise ValueError(f"{name!r} is no name of a capability: words of a-z and 0-9, joined by "
-                         "single - _ . or /, then perhaps : and a version; at most "
-                         f"{NAME_MAX} characters")
-    return name
+STICKY = STRATEGIES["sticky"]
+TO_ALL, TO_AGENT = -1, -2  # in place of a strategy
 
 
-class Offer(NamedTuple):
-    """What an agent registers."""
-    text: str
-    name: str                      # or the pattern
-    pattern: re.Pattern[str] | None
+def as_text(name: str) -> bytes:
+    """For the core, which would read only up to a NUL."""
+    if not isinstance(name, str):
+        raise TypeError(f"a capability is a str, not {type(name).__name__}")
+    return name.encode(errors="replace").replace(b"\0", b" ")
 
-    @classmethod
-    def read(cls, text: str) -> Offer:
-        """Reads NAME, NAME@PRIORITY, NAME*WEIGHT, NAME@PRIORITY*WEIGHT or a pattern. Raises
-        ValueError."""
-        found = OFFER.fullmatch(text)
-        if found is not None and NAME.fullmatch(found["name"]):
-            if max(int(found["priority"] or PRIORITY), int(found["weight"] or WEIGHT)) > NUMBER_MAX:
-                raise ValueError(f"{text!r}: priority and weight are at most {NUMBER_MAX}")
-            return cls(text, check_name(found["name"]), None)
-        if not set(text) & set("*?["):
-            check_name(text)
-        steps = GLOB_STEP.findall(text)
-        if "".join(steps) != text or len(text) > PATTERN_MAX:
-            raise ValueError(f"{text!r} is no pattern: 1 to {PATTERN_MAX} characters of names, "
-                             "with * ** ? and [ ]")
-        return cls(text, text, re.compile("".join(
-            WILDCARDS.get(step) or (step if step[0] == "[" else re.escape(step))
-            for step in steps)))
 
-    def matches(self, name: str) -> bool:
-        return self.pattern.fullmatch(name) is not None if self.pattern else self.name == name
+def no_name(name: str) -> ValueError:
+    return ValueError(f"{name!r} is no name of a capability: words of a-z and 0-9, joined by "
+                      "single - _ . or /, then perhaps : and a version; at most 100 characters")
+
+
+def address(text: bytes, strategy: int) -> bytes | None:
+    made = ctypes.create_string_buffer(native.ADDRESS_BYTES)
+    return made.raw if native.functions().address(text, strategy, made) else None
+
+
+def capability(name: str, strategy: int = TO_ALL) -> bytes:
+    """A ph_address. Raises ValueError."""
+    if (found := address(as_text(name), strategy)) is None:
+        raise no_name(name)
+    return found
+
+
+@functools.lru_cache(maxsize=1_000)
+def destination(to: uuid.UUID | str, strategy: str = "sticky", to_all: bool = False) -> bytes:
+    """The ph_address of an agent or a capability. Raises ValueError."""
+    if strategy not in STRATEGIES:
+        raise ValueError(f"a strategy is one of {', '.join(STRATEGIES)}")
+    if isinstance(to, str):
+        try:
+            to = uuid.UUID(to)
+        except ValueError:
+            return capability(str(to), TO_ALL if to_all else STRATEGIES[strategy])
+    return address(to.bytes, TO_AGENT) or b""
+
+
+def offer_name(text: str) -> str:
+    """The name in NAME@PRIORITY*WEIGHT, or the whole of a pattern. Raises ValueError."""
+    if length := native.functions().offer_name(as_text(text)):
+        return text[:length]
+    numbered = re.fullmatch(r"([^@*]*)(@\d{1,5})?(\*\d{1,5})?", text)
+    if numbered is not None and address(as_text(numbered[1]), TO_ALL):
+        raise ValueError(f"{text!r}: priority and weight are at most 65535")
+    if not is_pattern(text):
+        raise no_name(text)
+    raise ValueError(f"{text!r} is no pattern: 1 to 200 characters of names, with * ** ? and [ ]")
+
+
+def is_pattern(name: str) -> bool:
+    return not set(name).isdisjoint("*?[")
+
+
+def matches(pattern: str, name: str) -> bool:
+    return bool(native.functions().matches(pattern.encode(), name.encode()))

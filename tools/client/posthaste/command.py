@@ -16,10 +16,9 @@ from typing import Any
 
 from .agent import Agent
 from .errors import NoAnswer, PosthasteError
-from .frame import MESSAGE_BYTES_MAX
 from .identity import key_id
-from .message import Message
-from .to_all import Missed
+from .message import NO_HANDLER, Message, Missed
+from .native import MESSAGE_BYTES_MAX
 from .tracing import new_traceparent
 
 MISSED_SECONDS = 0.1  # for the messages before a gap to be printed
@@ -126,6 +125,7 @@ def offer_command(agent: Agent, options: argparse.Namespace) -> None:
             return output
 
     agent.serve(options.capability, run)
+    agent.serve(agent.id, lambda message: message.give_up(*NO_HANDLER))
 
 
 async def serve(agent: Agent, options: argparse.Namespace) -> None:
@@ -252,7 +252,7 @@ def main(arguments: list[str] | None = None) -> int:
     except ValueError as error:
         print(f"posthaste-agent: {error}", file=sys.stderr)
         return 2
-    except (PosthasteError, OSError) as error:
+    except (PosthasteError, OSError, ImportError) as error:
         print(f"posthaste-agent: {error}", file=sys.stderr)
         return 3 if isinstance(error, NoAnswer) else 1
     return 0

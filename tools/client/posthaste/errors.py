@@ -8,6 +8,8 @@ from typing import Any, NamedTuple, TypeVar
 
 from posthaste_client import ERROR_NAMES, error_name
 
+from . import native
+
 
 class PosthasteError(Exception):
     """Something about a message or a registration failed.
@@ -47,9 +49,18 @@ class RateLimited(NoAnswer):
 
 
 class Failed(PosthasteError):
-    """The other agent received the request, and its handler failed. The text is its reason."""
+    """The other agent received the request, and its handler failed. The text is its reason.
+
+    `code` is for programs. A handler chooses it by raising Failed, or by `message.fail()`. Else it
+    is "exception", "no-handler", "closed", "cancelled" or "undelivered"; or "no-answer" or the name
+    of a refusal if the handler's own call has failed. It is empty if the other side gives none."""
 
     delivered = True
+    code = ""
+
+    def __init__(self, *args: object, code: str = "") -> None:
+        super().__init__(*args)
+        self.code = code
 
 
 class Unsupported(PosthasteError):
@@ -128,3 +139,46 @@ def refusal(code: int, detail: str = "") -> Refused:
     """The exception for an error code of the wire format."""
     name = ERROR_NAMES[code] if code < len(ERROR_NAMES) else ""
     return CLASSES.get(name, Refused)(code, detail)
+
+
+def failure_code(error: BaseException) -> str:
+    """The `code` that the caller gets for an exception of a handler."""
+    if isinstance(error, Failed):
+        return str(error.code)
+    if isinstance(error, (Refused, RateLimited)):
+        return error.name
+    return "no-answer" if isinstance(error, NoAnswer) else "exception"
+
+
+ROUTER_IS_SILENT = 4
+
+
+def timeout_reason(cause: int, code: int) -> str:
+    """`cause` is an enum timeout_cause of the core, and `code` the last error of a router."""
+    return ("nobody has reported the message", "the provider has the request",
+            "its router cannot be reached", f"the last error was {error_name(code)}",
+            "the router does not answer")[cause]
+
+
+def exception_of(error: int, text: str, code: int, cause: int,
+                 undelivered: bool) -> PosthasteError:
+    """The exception for a ph_error. `text` is the router's reason, or why the agent has ended."""
+    made: PosthasteError
+    if error in (native.RATE_LIMITED, native.LIMITED_NO_ANSWER):
+        made = RateLimited(RateLimited.REASON)
+    elif error < native.NO_ANSWER:
+        return refusal(error, text)
+    elif error == native.ID_IN_USE:
+        return IdInUse(code, text)
+    elif error == native.UNSUPPORTED:
+        return Unsupported("the provider's client is too old for this")
+    elif error == native.GONE:
+        made = Gone(f"{error_name(code)}, after the message may have arrived")
+        made.code = code
+    elif error in (native.NO_ANSWER, native.NOT_DELIVERED):
+        made = NoAnswer(timeout_reason(cause, code))
+    elif error == native.NO_MEMORY:
+        made = PosthasteError("no memory")
+    else:
+        made = Closed(text)
+    return with_delivery(made, False if undelivered else None)

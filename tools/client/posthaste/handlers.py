@@ -4,18 +4,23 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import concurrent.futures
 import contextlib
+import contextvars
 import functools
 import inspect
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
 from typing import Any
 
-from .closing import CLOSE_SECONDS, Owed
-from .message import Message
-from .offers import Account, Cancellable
+from . import native
+from .closing import CLOSE_SECONDS, Losses
+from .message import WAS_CANCELLED, WAS_CLOSED, Message
+from .native import HANDLED
+from .offers import Cancellable
 
 TURN_SECONDS = 0.01  # for plain handlers in a row; then the loop has its turn
+FRESH_SECONDS = 0.001  # the core learns of a cancellation no sooner while handlers run
 
 Yielded = Generator[bytes, None, None] | AsyncGenerator[bytes, None]
 
@@ -23,14 +28,17 @@ Yielded = Generator[bytes, None, None] | AsyncGenerator[bytes, None]
 class Handlers:
     """`keep` takes the messages that have no handler. `failed` is told of a handler's exception."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, most: int, owed: Owed, work: Account,
-                 keep: Callable[[Message], None], failed: Callable[[Message, BaseException], None],
+    def __init__(self, loop: asyncio.AbstractEventLoop, news: collections.deque[Message], most: int,
+                 threads: int, losses: Losses, keep: Callable[[Message], None],
+                 failed: Callable[[Message, BaseException], None],
                  reply_part: Callable[[Message, bytes], Awaitable[bool]]) -> None:
-        self.news: collections.deque[Message] = collections.deque()  # any thread adds to it
+        self.news = news  # the messages that have arrived
         self.tasks: dict[asyncio.Task[None], Message] = {}
         self.yielded = False  # take_news() goes on after the loop's turn
         self._queued: collections.deque[Message] = collections.deque()  # until a handler ends
-        self._loop, self._most, self._owed, self._work = loop, most, owed, work
+        self._loop, self._most, self._losses = loop, most, losses
+        self._pool = concurrent.futures.ThreadPoolExecutor(threads, "posthaste generator") \
+            if threads else None
         self._keep, self._failed, self._reply_part = keep, failed, reply_part
 
     def others(self) -> list[asyncio.Task[None]]:
@@ -41,26 +49,36 @@ class Handlers:
         return [waiting.popleft() for waiting in (self._queued, self.news)
                 for _ in range(len(waiting))]
 
-    def take_news(self) -> None:
-        """Handlers run while the line is free, so that its guard can serve it if they take long."""
-        if self._owed.closing or not (self.news or self._queued) or self.yielded:
+    def take_news(self, just_taken: bool = False) -> None:
+        """Begins the handlers of the messages that have arrived. just_taken: the core has just
+        found that the callers of the news still wait."""
+        news, queued, tasks, most = self.news, self._queued, self.tasks, self._most
+        if not (news or queued) or self._losses.closing or self.yielded:
             return
-        until = time.monotonic() + TURN_SECONDS
-        while True:
-            if self._queued and len(self.tasks) < self._most:
-                self._handle(self._queued.popleft())
-            elif not self.news:
-                return
-            elif (message := self.news.popleft()).handler is None:
-                self._keep(message)
-            elif len(self.tasks) < self._most:
-                self._handle(message)
-            else:
-                self._queued.append(message)
-            if (self.news or self._queued) and time.monotonic() > until:
-                self.yielded = True
-                self._loop.call_soon(self._take_more_news)
-                return
+        now = start = time.monotonic()
+        fresh_until = start + FRESH_SECONDS if just_taken else 0.0
+        count = size = 0  # of the messages that are done with
+        try:
+            while now - start <= TURN_SECONDS:
+                if queued and len(tasks) < most:
+                    message, fresh_until = queued.popleft(), 0.0
+                elif not news:
+                    return
+                elif (message := news.popleft()).handler is None or len(tasks) >= most:
+                    (self._keep if message.handler is None else queued.append)(message)
+                    continue
+                is_done = self._handle(message, now < fresh_until)
+                if is_done and message._account == HANDLED:
+                    count += 1
+                    size += len(message._counted)
+                elif is_done:
+                    message._release()
+                now = time.monotonic()
+        finally:
+            if count:
+                message._connection.release(HANDLED, count, size)
+        self.yielded = True
+        self._loop.call_soon(self._take_more_news)
 
     def _pause(self) -> None:
         """The program is ending. Its loop runs again to close the agent, not to begin new work."""
@@ -71,49 +89,58 @@ class Handlers:
         self.yielded = False
         self.take_news()
 
-    def _release(self, message: Message) -> None:
-        self._work.change(-1, -len(message.data))
+    def close(self) -> None:
+        if self._pool is not None:
+            self._pool.shutdown(wait=False)
 
-    def _handle(self, message: Message) -> None:
-        assert message.handler is not None
+    def _handle(self, message: Message, is_fresh: bool) -> bool:
+        """False: a task goes on with it, and releases it."""
+        handler: Any = message.handler
         try:
-            answer: Any = None if message.cancelled else message.handler(message)
-            if not isinstance(answer, bytes):
+            answer = handler(message) if is_fresh or not message.cancelled else None
+            if answer is not None and type(answer) is not bytes:
                 if inspect.isgenerator(answer) or inspect.isasyncgen(answer):
                     answer = self._send_parts(message, answer)
                 if inspect.isawaitable(answer):
                     self._begin_task(message, answer)
-                    return
-            message.settle(answer)
+                    return False
+            if message.wants_reply and not message.answered:
+                message.reply(b"" if answer is None else answer)
         except BaseException as error:
             self._failed(message, error)
             if isinstance(error, (KeyboardInterrupt, SystemExit)):
-                self._release(message)
+                message._release()
                 self._pause()
                 raise
-        self._release(message)
+        return True
 
     def _begin_task(self, message: Message, answer: Awaitable[Any]) -> None:
         task = self._loop.create_task(self._finish(message, answer))
         self.tasks[task] = message
         task.add_done_callback(functools.partial(self._ended, answer))
-        if isinstance(message.handler, Cancellable) and (job := message.arrival.job) is not None:
-            job.on_cancel = functools.partial(self._cancel, task)
+        if isinstance(message.handler, Cancellable) and message.wants_reply:
+            self._watch(message, task)
             if (remaining := message.remaining) is not None:
                 timer = self._loop.call_later(remaining, task.cancel)
                 task.add_done_callback(lambda _: timer.cancel())
 
-    def _cancel(self, task: asyncio.Task[None]) -> None:
-        """Any thread."""
-        with contextlib.suppress(RuntimeError):  # the loop is closed
-            self._loop.call_soon_threadsafe(task.cancel)
+    def _watch(self, message: Message, task: asyncio.Task[None]) -> None:
+        """Cancels the task when the caller gives up."""
+        if not task.done() and not message.answered and not message._connection.when_job_changes(
+                native.WATCH, message, lambda: self._watch(message, task)):
+            self._loop.call_soon(task.cancel)
 
     async def _send_parts(self, message: Message, parts: Yielded) -> None:
-        async with contextlib.aclosing(as_async(parts)) as each:
+        async with contextlib.aclosing(self._as_async(parts)) as each:
             async for part in each:
                 if not await self._reply_part(message, part):
                     return
                 await next_turn()  # a generator that never waits must not stop the loop
+
+    def _as_async(self, parts: Yielded) -> AsyncGenerator[bytes, None]:
+        if not isinstance(parts, Generator):
+            return parts
+        return in_loop(parts) if self._pool is None else in_threads(parts, self._pool)
 
     async def _finish(self, message: Message, answer: Awaitable[Any]) -> None:
         try:
@@ -129,12 +156,12 @@ class Handlers:
     def _ended(self, answer: Awaitable[Any], task: asyncio.Task[None]) -> None:
         """Also called for a task that was cancelled before it began."""
         message = self.tasks.pop(task)
+        message._connection.forget_job(message)
         if task.cancelled():
             if inspect.iscoroutine(answer):
                 answer.close()
-            message.give_up("the agent was closed" if self._owed.closing else
-                            "CancelledError: the handler was cancelled")
-        self._release(message)
+            message.give_up(*(WAS_CLOSED if self._losses.closing else WAS_CANCELLED))
+        message._release()
         self.take_news()
 
 
@@ -146,10 +173,29 @@ async def next_turn() -> None:
     await turn
 
 
-def as_async(parts: Yielded) -> AsyncGenerator[bytes, None]:
-    async def each(plain: Generator[bytes, None, None]) -> AsyncGenerator[bytes, None]:
-        with contextlib.closing(plain):
-            for part in plain:
-                yield part
+async def in_loop(parts: Generator[bytes, None, None]) -> AsyncGenerator[bytes, None]:
+    with contextlib.closing(parts):
+        for part in parts:
+            yield part
 
-    return each(parts) if isinstance(parts, Generator) else parts
+
+async def in_threads(parts: Generator[bytes, None, None],
+                     pool: concurrent.futures.Executor) -> AsyncGenerator[bytes, None]:
+    """Each step of the generator runs in a thread. It is closed after the step that runs."""
+    context, end = contextvars.copy_context(), object()
+
+    def next_step() -> concurrent.futures.Future[Any]:
+        return pool.submit(lambda: context.run(lambda: next(parts, end)))
+
+    def close(_: object) -> None:
+        try:
+            pool.submit(lambda: context.run(parts.close))
+        except RuntimeError:  # the agent is closed
+            context.run(parts.close)
+    step = next_step()
+    try:
+        while (part := await asyncio.wrap_future(step)) is not end:
+            yield part
+            step = next_step()
+    finally:
+        step.add_done_callback(close)

@@ -1,96 +1,119 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Sorts what arrives: answers and their parts go to their requests, the rest to the program."""
+"""The messages of an asyncio agent that no handler takes, until receive() does."""
 from __future__ import annotations
 
-from collections.abc import Callable
+import asyncio
+import collections
+import contextlib
+from collections.abc import Iterator
 
-from posthaste_client import AGENT
+from .message import NO_HANDLER, Message
 
-from .answering import Answers
-from .delivery import ENDED, WAITING, Delivery
-from .frame import (
-    ANSWERS, DRAINING, OVERLOADED, PART, PART_VALUE, PROBE, REQUEST, SUPERSEDED, TLV_ORDER,
-    TLV_PART, TO_PROVIDER, Frame, read_tlvs)
-from .jobs import Job
-from .receiving import Arrival
-from .reports import Reports
-from .streams import Parts
-
-ANSWERS_BYTES_MAX = 256 * 2**20  # on their way; then no requests are taken
+RECEIVE_SECONDS = 1.0  # for the first receive() beside run(), or for the start of its task
+KEEP_SECONDS = 30.0  # at most, for a later one
+KEEP_SHARE = 0.8  # of the caller's time. The failure must still reach it
 
 
 class Inbox:
-    """`accept` takes messages, unless `refusal` has a code for their destination and name."""
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self.ended = False  # no more messages will come
+        self._loop = loop
+        self._messages: collections.OrderedDict[Message, asyncio.TimerHandle | None] = \
+            collections.OrderedDict()  # with the timer that fails a request
+        self._waiting: collections.deque[asyncio.Future[None]] = collections.deque()
+        self._is_read = False  # the program has called receive()
+        self._fails = False  # requests that nobody reads
 
-    def __init__(self, reports: Reports, answers: Answers, accept: Callable[[Arrival], None],
-                 refusal: Callable[[bytes, str], int]) -> None:
-        self.reports = reports
-        self.answers = answers
-        self.deliveries = reports.deliveries
-        self._accept, self._refusal = accept, refusal
+    def add(self, message: Message) -> None:
+        self._messages[message] = None
+        if self._fails:
+            self._plan_failure(message)
+        while self._waiting:
+            if not (future := self._waiting.popleft()).done():
+                future.set_result(None)
+                break
 
-    def offered_seconds(self, now: float) -> float:
-        return self.deliveries.registration.offered_seconds(now)
+    def take(self) -> Message | None:
+        """The next message whose sender has not given up."""
+        self._is_read, self._fails = True, False
+        while self._messages:
+            message, timer = self._messages.popitem(last=False)
+            message._release()
+            if timer is not None:
+                timer.cancel()
+            if not message.cancelled:
+                return message
+        return None
 
-    def cancel(self, job: Job, now: float) -> None:
-        self.answers.abandon(job, now)
+    def take_all(self) -> list[Message]:
+        messages, self._messages = self._messages, collections.OrderedDict()
+        for timer in filter(None, messages.values()):
+            timer.cancel()
+        return [*messages]
 
-    def _request(self, frame: Frame, message: int) -> Delivery | None:
-        """The request that a frame may answer."""
-        request = self.deliveries.open.get((frame.conversation, message))
-        while request is not None and request.performative != REQUEST:
-            request = request.same
-        if request is None or request.addressing == AGENT and \
-                request.destination != frame.source and not request.follows:
-            return None
-        if request.parts is not None and request.parts.begun and request.holder != frame.source:
-            return None
-        return request
+    async def wait(self, timeout: float | None) -> bool:
+        """Waits until a message may be there. False: the time has passed."""
+        if timeout == 0:
+            return False
+        self._waiting.append(future := self._loop.create_future())
+        timer = None if timeout is None else self._loop.call_later(timeout, wake, future)
+        try:
+            await future
+        except BaseException:
+            if self._messages:  # the message that has woken this task needs another one
+                self._wake_all()
+            raise
+        finally:
+            if timer is not None:
+                timer.cancel()
+            if future in self._waiting:
+                self._waiting.remove(future)
+        return True
 
-    def _stream(self, frame: Frame) -> tuple[Delivery, Parts, int] | None:
-        """The request that a part belongs to, and the incarnation of its sender."""
-        if len(value := read_tlvs(frame.tlvs).get(TLV_PART, b"")) != PART_VALUE.size:
-            return None
-        message, incarnation = PART_VALUE.unpack(value)
-        request = self._request(frame, message)
-        if request is None or request.parts is None or request.state == WAITING or \
-                request.holder not in (b"", frame.source) and not request.follows or \
-                incarnation == self.deliveries.paths[frame.source].previous_incarnation:
-            return None
-        return request, request.parts, incarnation
+    def _wake_all(self) -> None:
+        while self._waiting:
+            wake(self._waiting.popleft())
 
-    def refusal(self, frame: Frame, name: str) -> int:
-        if frame.performative not in ANSWERS or frame.flags & PROBE:
-            if frame.performative == REQUEST and self.answers.bytes >= ANSWERS_BYTES_MAX:
-                return OVERLOADED
-            if frame.addressing == TO_PROVIDER and self.deliveries.registration.settings.draining \
-                    and TLV_ORDER not in read_tlvs(frame.tlvs):
-                return DRAINING  # its messages are new conversations
-            return self._refusal(frame.destination, name)
-        if not frame.flags & PART:
-            return 0  # a request waits for it
-        if (stream := self._stream(frame)) is None:
-            return SUPERSEDED
-        if stream[1].is_full():
-            stream[1].refused = frame
-            return OVERLOADED
-        return 0
+    def end(self) -> None:
+        self.ended = True
+        self._wake_all()
 
-    def accept(self, arrival: Arrival, now: float) -> None:
-        frame = arrival.frame
-        if frame.flags & PART and frame.performative in ANSWERS:
-            self._accept_part(arrival, now)
-        elif (request := self._request(frame, frame.message)) is not None:
-            self.reports.answered(request, self.deliveries.paths[frame.source], arrival, now)
-        elif frame.performative not in ANSWERS:
-            self._accept(arrival)  # an answer that nobody waits for is left out
+    @contextlib.contextmanager
+    def failing_unread_requests(self) -> Iterator[None]:
+        """Within this, a request fails unless the program calls receive() in time."""
+        timer = self._loop.call_later(RECEIVE_SECONDS, self._begin_failing)
+        try:
+            yield
+        finally:
+            timer.cancel()
+            self._fails = False
 
-    def _accept_part(self, part: Arrival, now: float) -> None:
-        if (stream := self._stream(part.frame)) is None:
+    def _begin_failing(self) -> None:
+        self._fails = not self._is_read
+        for message in [*self._messages] if self._fails else ():
+            self._plan_failure(message)
+
+    def _plan_failure(self, message: Message) -> None:
+        """If run() is the only task, none will call receive(). Else the request is kept for as long
+        as its caller allows."""
+        if not message.wants_reply or self._messages[message] is not None:
             return
-        request, parts, incarnation = stream
-        peer = self.deliveries.paths[part.frame.source]
-        if self.reports.is_current(peer, incarnation, now) and \
-                request.state not in (WAITING, ENDED):
-            self.reports.began(request, peer, now)
-            parts.add(part)
+        if len(asyncio.all_tasks(self._loop)) == 1:
+            self._fail(message)
+        else:
+            remaining = message.remaining
+            self._messages[message] = self._loop.call_later(
+                KEEP_SECONDS if remaining is None else min(KEEP_SECONDS, KEEP_SHARE * remaining),
+                self._fail, message)
+
+    def _fail(self, message: Message) -> None:
+        if self._is_read:
+            return
+        del self._messages[message]
+        message._release()
+        message.give_up(*NO_HANDLER)
+
+
+def wake(future: asyncio.Future[None]) -> None:
+    if not future.done():
+        future.set_result(None)

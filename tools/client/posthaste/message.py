@@ -2,135 +2,131 @@
 """A message as the program sees it, and how it is answered."""
 from __future__ import annotations
 
+import math
 import time
 import uuid
-from typing import TYPE_CHECKING
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from .delivery import Done
-from .errors import Closed, TooLarge
-from .frame import FAILURE, INFORM, MESSAGE_BYTES_MAX, REQUEST, TOO_LARGE
-from .headers import Headers, encode_headers
-from .offers import Handler
-from .receiving import Arrival
-from .timers import NEVER
+from . import native
+from .errors import Closed
+from .headers import Headers
 
 if TYPE_CHECKING:
-    from .base import Base
+    from .connection import Connection
 
 REASON_MAX = 65_536  # characters of an exception's text that the other side gets
+CODE_MAX = 100
+CODE_HEADER = "code"  # of a failure
+
+# Reasons and codes of the failures that the package sends by itself.
+NO_HANDLER = "the agent has no handler for this request", "no-handler"
+WAS_CLOSED = "the agent was closed", "closed"
+WAS_CANCELLED = "CancelledError: the handler was cancelled", "cancelled"
+
+Handler = Callable[["Message"], Any]
 
 
 class Message:
     """A message from another agent, an answer, or a part of an answer."""
 
+    capability = ""  # to which it was addressed; empty: to this agent
+    handler: Handler | None = None  # that it is for
+    wants_reply = False
+    traceparent: str | None = None  # its W3C trace context. The answer gets the same
+    # How many messages of the same sender to all providers of this capability were missed right
+    # before this one.
+    missed = 0
     answered = False
     reply_headers: Headers | None = None  # set by a handler; they go with the next part or answer
-    _collected: bytearray | None = None  # the parts for a caller that takes one answer
-    waiting_for_room: list[Done]  # the calls of reply_part(), while the job has an on_room
+    _headers: Headers | None = None
+    _deadline = math.inf
+    _account = native.HANDLED
 
-    def __init__(self, agent: Base, arrival: Arrival, capability: str = "",
-                 handler: Handler | None = None) -> None:
-        self._agent = agent
-        self.arrival = arrival
-        self.capability = capability  # to which it was addressed; empty: to this agent
-        self.handler = handler  # that it is for
-
-    @property
-    def data(self) -> bytes:
-        return self.arrival.data
+    def __init__(self, connection: Connection, key: bytes, data: bytes) -> None:
+        self._connection = connection
+        self._key = key  # the sender, the conversation and the message id
+        self.data = self._counted = data
 
     @property
     def headers(self) -> Headers:
-        return self.arrival.headers or {}
+        return self._headers or {}
 
     @property
     def source(self) -> uuid.UUID:
         """The agent that sent it."""
-        return uuid.UUID(bytes=self.arrival.frame.source)
+        return uuid.UUID(bytes=self._key[:16])
 
     @property
     def conversation(self) -> int:
-        return self.arrival.frame.conversation
-
-    @property
-    def traceparent(self) -> str | None:
-        """Its W3C trace context, if it has one. The answer gets the same."""
-        return self.arrival.traceparent
-
-    @property
-    def missed(self) -> int:
-        """How many messages of the same sender to all providers of this capability were missed
-        right before this one."""
-        return self.arrival.missed
-
-    @property
-    def wants_reply(self) -> bool:
-        return self.arrival.frame.performative == REQUEST
+        return int.from_bytes(self._key[16:24], "big")
 
     @property
     def remaining(self) -> float | None:
         """Seconds for which the caller will still wait. None: that is not known."""
-        job = self.arrival.job
-        if job is None or job.deadline == NEVER and not job.cancelled:
-            return None
-        return 0.0 if job.cancelled else max(0.0, job.deadline - time.monotonic())
+        if self.cancelled:
+            return 0.0
+        return None if self._deadline == math.inf else max(0.0, self._deadline - time.monotonic())
 
     @property
     def cancelled(self) -> bool:
         """Whether the caller has given up, or its timeout has passed. An answer is then dropped."""
-        job = self.arrival.job
-        return job is not None and (job.cancelled or time.monotonic() >= job.deadline)
+        if self.answered or not self.wants_reply:
+            return time.monotonic() >= self._deadline
+        return self._connection.is_cancelled(self._key)
 
     def reply(self, data: bytes, headers: Headers | None = None) -> None:
         """Answers a request, once. The answer is sent again until it arrives."""
-        data = as_bytes(data)
-        self._answer(data if self._collected is None else bytes(self._collected + data), INFORM,
-                     headers)
+        self._answer(native.REPLY, data, headers)
+        self.answered = True
 
-    def fail(self, reason: str) -> None:
-        """Answers a request with an error: the other side raises Failed."""
+    def fail(self, reason: str, code: str = "") -> None:
+        """Answers a request with an error: the other side raises Failed, which has this `code`."""
+        if len(code) > CODE_MAX:
+            raise ValueError(f"a code has at most {CODE_MAX} characters")
         self.reply_headers = None
-        self._answer(reason.encode(errors="replace"), FAILURE, None)
+        self._answer(native.FAIL, reason.encode(errors="replace"),
+                     {CODE_HEADER: code} if code else None)
+        self.answered = True
 
     def add_part(self, data: bytes) -> None:
         """The agents' reply_part(), without the wait for room."""
-        data, job = as_bytes(data), self.arrival.job
-        if job is not None and job.takes_parts:
-            self._answer(data, INFORM, None, last=False)
-        elif self.wants_reply:
-            self._collected = self._collected or bytearray()
-            self._collected += data
-            if len(self._collected) > MESSAGE_BYTES_MAX:
-                raise TooLarge(TOO_LARGE, "the parts are too long for one answer; use stream()")
+        if self.wants_reply:
+            self._answer(native.REPLY_PART, data, None)
 
-    def _answer(self, data: bytes, performative: int, headers: Headers | None,
-                last: bool = True) -> None:
+    def _answer(self, verb: int, data: bytes, headers: Headers | None) -> None:
         if self.answered:
             raise ValueError("the request has its answer already")
-        headers = headers or self.reply_headers
-        self._agent.answer(self.arrival, data, performative,
-                           encode_headers(headers) if headers else b"", last)
-        self.answered, self.reply_headers = last, None
+        if headers or self.reply_headers:
+            self._connection.call(verb, self._key, data, headers=headers or self.reply_headers)
+            self.reply_headers = None
+        else:
+            self._connection.call(verb, self._key, data)
 
     def settle(self, answer: bytes | None) -> None:
         """Answers with what a handler has returned, unless it has answered itself."""
         if self.wants_reply and not self.answered:
             self.reply(b"" if answer is None else answer)
 
-    def give_up(self, reason: str) -> None:
+    def give_up(self, reason: str, code: str = "") -> None:
         """Answers with an error if the request is still open."""
         if self.wants_reply and not self.answered:
             try:
-                self.fail(reason[:REASON_MAX])
+                self.fail(reason[:REASON_MAX],
+                          code[:CODE_MAX].encode(errors="replace").decode().replace("\0", "?"))
             except Closed:
                 pass  # nobody can answer any more
+
+    def _release(self) -> None:
+        """Its handler has ended, or receive() has returned it. So it counts against no limit."""
+        self._connection.release(self._account, 1, len(self._counted))
 
     def __repr__(self) -> str:
         return f"<Message of {len(self.data)} bytes from {self.source}>"
 
 
-def as_bytes(data: bytes) -> bytes:
-    """What was given as a message; it is kept until it has arrived."""
-    if not isinstance(data, (bytes, bytearray, memoryview)):
-        raise TypeError(f"a message is bytes, not {type(data).__name__}")
-    return bytes(data)
+class Missed(NamedTuple):
+    """Consecutive messages of one sender to all providers that the agent will not get."""
+    source: uuid.UUID
+    capability: str
+    messages: int

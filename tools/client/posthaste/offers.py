@@ -1,24 +1,16 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What an agent serves, and how much work it holds."""
+"""What an agent serves, and how many messages it holds."""
 from __future__ import annotations
 
-import threading
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any, NamedTuple
 
-from posthaste_client import capability_id
+from .capability import is_pattern, matches
+from .message import Handler, Message
 
-from .capability import Offer
-
-if TYPE_CHECKING:
-    from .message import Message  # noqa: F401  (Handler names it)
-
-HELD_MAX = 100_000  # messages in one Account
+# The core holds this many messages for handlers, and as many for receive(). Then senders wait.
+HELD_MAX = 100_000
 HELD_BYTES_MAX = 256 * 2**20
-NAMES_MAX = 10_000  # capabilities that match a pattern, and were asked for
 WITHDRAWN_MAX = 256
-
-Handler = Callable[["Message"], Any]
 
 
 class Cancellable:
@@ -31,38 +23,22 @@ class Cancellable:
         return self.handler(message)
 
 
-class Account:
-    """Counts messages that the agent holds. While it is full, senders must wait."""
-
-    __slots__ = ("count", "bytes", "full", "_lock")
-
-    def __init__(self) -> None:
-        self.count = self.bytes = 0
-        self.full = False
-        self._lock = threading.RLock()
-
-    def change(self, count: int, size: int) -> None:
-        with self._lock:
-            self.count += count
-            self.bytes += size
-            self.full = self.count >= HELD_MAX or self.bytes >= HELD_BYTES_MAX
+class Offer(NamedTuple):
+    text: str  # as the program has written it
+    handler: Handler
 
 
 class Offers:
-    """The handlers of an agent, by what messages are addressed to."""
+    """The handlers of an agent, by the name or pattern that they serve."""
 
-    def __init__(self, agent: bytes) -> None:
-        self.agent = agent
+    def __init__(self) -> None:
         self.of_id: Handler | None = None
-        self.offered: dict[str, tuple[Offer, Handler]] = {}  # by name, or pattern
-        self.withdrawn: dict[str, tuple[Offer, Handler]] = {}  # for messages still on their way
-        self.names: dict[bytes, str] = {}  # of the capabilities that messages came to, by id
+        self.offered: dict[str, Offer] = {}
+        self.withdrawn: dict[str, Offer] = {}  # for messages that are still on their way
 
-    def add(self, offer: Offer, handler: Handler) -> None:
-        self.offered[offer.name] = offer, handler
-        self.withdrawn.pop(offer.name, None)
-        if offer.pattern is None:
-            self.names[capability_id(offer.name).bytes] = offer.name
+    def add(self, name: str, offer: Offer) -> None:
+        self.offered[name] = offer
+        self.withdrawn.pop(name, None)
 
     def withdraw(self, name: str) -> None:
         """Raises ValueError."""
@@ -73,29 +49,15 @@ class Offers:
         if len(self.withdrawn) > WITHDRAWN_MAX:
             del self.withdrawn[next(iter(self.withdrawn))]
 
-    def name_of(self, destination: bytes, name: str) -> str | None:
-        """The capability with this id, given the name in the frame, if any. Empty: the agent
-        itself. None: only the sender knows which name it means, since a pattern covers it."""
-        if destination == self.agent:
-            return name
-        # Routers apply the policies of the id, so a name counts only if it belongs to that.
-        if name and destination not in self.names and capability_id(name).bytes == destination:
-            if len(self.names) >= NAMES_MAX + len(self.offered):
-                self.names = {capability_id(each).bytes: each for each in [*self.offered]}
-            self.names[destination] = name
-        return self.names.get(destination)
-
-    def handler(self, name: str | None) -> Handler | None:
-        """Of a result of name_of()."""
+    def handler(self, name: str) -> Handler | None:
+        """Of a capability. Empty: of the agent's id."""
         if not name:
-            return None if name is None else self.of_id
-        return find(self.offered, name)
-
-    def withdrawn_handler(self, name: str | None) -> Handler | None:
-        return find(self.withdrawn, name) if name else None
+            return self.of_id
+        offer = find(self.offered, name) or find(self.withdrawn, name)
+        return None if offer is None else offer.handler
 
 
-def find(offers: dict[str, tuple[Offer, Handler]], name: str) -> Handler | None:
-    if (exact := offers.get(name)) is not None:
-        return exact[1]
-    return next((handler for offer, handler in [*offers.values()] if offer.matches(name)), None)
+def find(offers: dict[str, Offer], name: str) -> Offer | None:
+    return offers.get(name) or next(
+        (offer for pattern, offer in [*offers.items()]
+         if is_pattern(pattern) and matches(pattern, name)), None)

@@ -8,6 +8,9 @@ client_sources += files(
   'agent_offers.c',
   'agent_state.c',
   'agent_streams.c',
+  'binding_calls.c',
+  'binding_events.c',
+  'binding_life.c',
   'loop.c',
   'version.c',
 )

@@ -8,6 +8,7 @@ client_sources += files(
   'agent/waiters.c',
   'agent/waiting.c',
   'agent/work.c',
+  'background.c',
   'credentials.c',
   'key_files.c',
   'libcrypto.c',

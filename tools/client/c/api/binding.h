@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What the Python package calls by ctypes; posthaste/native.py repeats these layouts. They are no
+ * part of the ABI, so the package takes only a library of its own version. A call crosses into the
+ * library once, and so does a batch of events. */
+#pragma once
+
+#include "host/background.h"
+
+/* Makes an object of the binding's language that has a copy of the bytes. */
+typedef void* binding_make_bytes(const void* data, ptrdiff_t bytes);
+
+struct binding_settings {
+    const char* routers;
+    const char* name;
+    const char* secret_file; /* may be NULL */
+    const ph_id* id;
+    const ph_key* key;         /* may be NULL */
+    const char* const* offers; /* ends with NULL */
+    binding_make_bytes* make_bytes;
+    uint64_t token;                   /* for ph_binding_next_unattended() */
+    uint64_t messages_max, bytes_max; /* of each account of the inbox */
+    uint32_t lease_ms;
+    uint16_t port, mtu;
+    bool wakes_for_messages;
+};
+
+enum { BINDING_TEXT_BYTES = 1024 };
+
+struct binding {
+    struct connection connection; /* first, so that the binding finds its counters */
+    binding_make_bytes* make_bytes;
+    char* failure;                /* while it opens: gets the cause of PH_IDENTITY */
+    struct stored_list long_data; /* until ph_binding_long_data() takes them */
+    uint32_t long_count;
+    uint64_t changes; /* events PH_CHANGED that were passed on */
+};
+
+enum binding_verb {
+    /* To a ph_address. The result is the ticket. */
+    VERB_REQUEST,
+    VERB_STREAM,
+    VERB_GATHER,
+    VERB_SEND, /* it has a ticket only if it is long */
+    VERB_POST,
+    VERB_SEND_AWAITED, /* acknowledged; it needs no room, since its caller waits */
+    /* For the key of a request. */
+    VERB_REPLY,
+    VERB_FAIL,
+    VERB_REPLY_PART,
+    VERB_PARTS_ROOM, /* PH_PENDING: there is none; RECORD_JOB follows */
+    VERB_WATCH,      /* PH_PENDING: it is not cancelled; RECORD_JOB follows if it is */
+    /* Queries, to a ph_address or for a ph_id. */
+    VERB_PROVIDERS,
+    VERB_ALL_PROVIDERS,
+    VERB_TENANT,
+    /* For the text of an offer. The result is the ticket of the RECORD_CHANGED, or 0. */
+    VERB_OFFER,
+    VERB_WITHDRAW,
+    VERB_DRAIN,
+    VERB_ALL_SENT, /* PH_PENDING: not yet; RECORD_ROOM follows */
+    VERB_SERVE_ID, /* messages to the id have a handler */
+    VERB_LEAVE_ID,
+    VERB_BEGIN_CLOSING,
+    VERB_FINISH,
+    VERB_FORGET,          /* `number` is the ticket */
+    VERB_OPENING_REFUSAL, /* the result is the last ph_error of a router, or 0 */
+    VERB_REGISTERS,       /* the result counts those that routers have acknowledged */
+    VERB_FLUSH,
+    VERB_CLOSE,   /* ends the core, and closes the socket */
+    VERB_ABANDON, /* the same without a deregister and without a new state */
+};
+
+enum { CALL_HAS_CONVERSATION = 1, CALL_WAITS_FOR_PROVIDER = 2 };
+
+struct binding_call {
+    double timeout;  /* seconds */
+    uint64_t number; /* the conversation */
+    uint64_t bytes;  /* of the data */
+    uint8_t verb, flags, repeat, unused[5];
+    /* The traceparent, then the names and values of the headers, then an empty name. Each ends with
+     * a NUL. */
+    char texts[];
+};
+
+enum binding_kind {
+    RECORD_MESSAGE,
+    RECORD_ANSWER, /* to the call with the ticket: a message, or an error */
+    RECORD_DONE,   /* that call has ended without a message */
+    RECORD_PARTS,  /* ph_binding_next_result() has news for the ticket */
+    RECORD_STATE, /* `flags` is the ph_state; after PH_INVALID the ticket is getaddrinfo()'s code */
+    RECORD_CHANGED, /* the router has answered changes of the offers */
+    RECORD_NOTICE,  /* as for ph_identity.notify */
+    RECORD_MISSED,  /* the ticket is the count */
+    RECORD_JOB,
+    RECORD_ROOM,
+    RECORD_UNSENT, /* at the end: a message to all that has not left; without a name: an answer */
+};
+
+enum {
+    RECORD_WANTS_REPLY = 1,
+    RECORD_FOR_ID = 2, /* it counts in the second account */
+    RECORD_LONG = 4,   /* `start` is the number for ph_binding_long_data() */
+    RECORD_UNDELIVERED = 8,
+};
+
+/* A batch has this head, then the bytes that its records point to, then the records. */
+struct binding_batch {
+    uint32_t records_at;
+    uint32_t has_more;
+};
+
+struct binding_record {
+    uint64_t ticket;
+    double remaining; /* seconds for which the caller of a request waits */
+    /* Places in the batch; 0: there is none. */
+    uint32_t name;       /* of the capability, with a NUL */
+    uint32_t start, end; /* of the data, or of the text of an error */
+    uint32_t extra;
+    uint16_t error;
+    uint8_t kind, flags, unused[4];
+    uint8_t key[32]; /* the sender, and in network order the conversation and the message id */
+};
+
+/* What few records have. The headers follow it. */
+struct binding_extra {
+    uint64_t missed;
+    uint32_t header_bytes;
+    uint8_t code, cause; /* as in struct event_detail */
+    char traceparent[PH_TRACEPARENT_BYTES];
+    uint8_t unused[2];
+};
+
+static inline void write_key(const struct key* key, uint8_t* to) {
+    memcpy(to, &key->from, sizeof key->from);
+    write64(write64(to + sizeof key->from, key->conversation), key->number);
+}
+
+static inline struct key read_key(const uint8_t* at) {
+    struct key key = {.conversation = read64(at + 16), .number = read64(at + 24)};
+    memcpy(&key.from, at, sizeof key.from);
+    return key;
+}
+
+#pragma GCC visibility push(default)
+
+/* --- binding_life.c --- */
+
+/* Checks the files, makes the key, and replaces a nil id. `libraries`: see libcrypto_choose().
+ * Returns the number of keys, 1 or 0; or -1, and `text` has the cause. */
+int ph_binding_identify(const char* libraries,
+                        const char* key_file,
+                        const char* secret_file,
+                        ph_id* id,
+                        ph_key* key,
+                        char text[BINDING_TEXT_BYTES]);
+/* Begins to register. It sets `made`, so that no exception in the caller can lose the binding. If
+ * that stays NULL, `text` has the cause, or else errno. */
+void ph_binding_open(const struct binding_settings* settings,
+                     struct binding** made,
+                     char text[BINDING_TEXT_BYTES]);
+/* Returns a binding that refuses all calls, for the finalizers that run after this one. */
+struct binding* ph_binding_delete(struct binding* binding);
+int ph_binding_descriptor(struct binding* binding);
+void ph_binding_wait(struct binding* binding, double seconds);
+uint64_t ph_binding_next_unattended(void);
+
+/* `strategy` -1: to all; -2: `text` is a ph_id. Returns whether the text is a name. */
+int ph_binding_address(const char* text, int strategy, ph_address* address);
+/* The length of the name or pattern with which the text begins. 0: it is no offer. */
+int ph_binding_offer_name(const char* text);
+int ph_binding_matches(const char* pattern, const char* name);
+uint64_t ph_binding_conversation(const ph_id* secret, const char* name, size_t bytes);
+
+/* --- binding_calls.c --- */
+
+/* Returns the verb's result, or minus a ph_error. PH_PENDING and PH_RATE_LIMITED: there is no room
+ * for the message, and RECORD_ROOM follows. */
+int64_t ph_binding_call(struct binding* binding,
+                        const struct binding_call* call,
+                        const void* target,
+                        const void* data);
+/* VERB_SEND without options, for the messages that need no ticket. Returns 1 if it has taken the
+ * message, and 2 if `held` has become 1, too. 0: the caller must use ph_binding_call(). */
+int ph_binding_send(struct binding* binding, const ph_address* to, const void* data, int bytes);
+int ph_binding_is_cancelled(struct binding* binding, const uint8_t* key);
+
+/* --- binding_events.c: these return objects of `make_bytes` --- */
+
+/* The next batch; without bytes if there is no event. */
+void* ph_binding_events(struct binding* binding, int reads);
+/* A batch of one record, for a stream or a gathering: RECORD_ANSWER; RECORD_PARTS if nothing has
+ * come; RECORD_DONE at the end. */
+void* ph_binding_next_result(struct binding* binding, uint64_t ticket);
+void* ph_binding_long_data(struct binding* binding, uint64_t number);
+
+#pragma GCC visibility pop
+
+static inline uint64_t microseconds(double seconds) {
+    return seconds >= 1e12 ? NEVER : seconds > 0 ? (uint64_t)(seconds * 1e6) : 0;
+}

@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The calls of a binding, as calls of the core. */
+#include <stdlib.h>
+
+#include "api/binding.h"
+
+/* A call whose texts have been read. */
+struct arguments {
+    enum binding_verb verb;
+    const void* target;
+    const void* data;
+    size_t bytes;
+    struct call call;
+    uint64_t now;
+};
+
+static int64_t result_of(ph_error error) {
+    return -(int64_t)error;
+}
+
+static ph_address address_of(const struct arguments* given, bool waits) {
+    const ph_address* const to = given->target;
+    return waits ? ph_wait_for(*to) : *to;
+}
+
+static int64_t ask(ph_core* core, const ph_address* to, const struct arguments* given) {
+    const ph_error error =
+        core->ended ? PH_CLOSED : request_error(to, given->bytes, &given->call.context);
+    if (error != PH_OK) {
+        return result_of(error);
+    }
+    const uint64_t ticket =
+        given->verb == VERB_GATHER
+            ? gather_start(core, to, given->data, given->bytes, &given->call, given->now)
+            : request_start(core, to, given->data, given->bytes, &given->call, given->now);
+    return ticket != 0 ? (int64_t)ticket : result_of(PH_NO_MEMORY);
+}
+
+static int64_t not_now(struct connection* connection, uint64_t now) {
+    connection->wants_room = true;
+    return result_of(throttle_is_recent(connection->core, now) ? PH_RATE_LIMITED : PH_PENDING);
+}
+
+static int64_t send_message(struct connection* connection,
+                            const ph_address* to,
+                            struct arguments* given) {
+    ph_core* const core = connection->core;
+    if (given->verb != VERB_SEND_AWAITED && !core->ended && !has_room_for(core, to)) {
+        connection_flush(connection, given->now);
+        if (!has_room_for(core, to)) {
+            return not_now(connection, given->now);
+        }
+    }
+    struct outgoing message = {.to = to,
+                               .data = given->data,
+                               .bytes = given->bytes,
+                               .acknowledge = given->verb != VERB_SEND};
+    given->call.receipt = given->verb == VERB_SEND_AWAITED ? AWAITED_RECEIPT : RECEIPT;
+    const ph_error error = send_start(core, &message, &given->call, given->now);
+    return error != PH_OK ? result_of(error) : (int64_t)message.ticket;
+}
+
+/* Each request of a binding has a job, until it is answered or nobody waits for it. */
+static struct job* wanted_job(ph_core* core, const uint8_t* key_bytes, uint64_t now) {
+    const struct key key = read_key(key_bytes);
+    struct job* const job = job_find(core, &key.from, key.conversation, key.number);
+    return job != NULL && is_wanted(job, now) && !core->ended ? job : NULL;
+}
+
+static ph_error answer(ph_core* core, const struct arguments* given) {
+    const struct key key = read_key(given->target);
+    const ph_message request = {
+        .from = key.from, .conversation = key.conversation, .number = key.number};
+    const ph_header* const headers = given->call.context.headers;
+    if (given->verb != VERB_REPLY_PART) {
+        const uint8_t performative = given->verb == VERB_FAIL ? FAILURE : INFORM;
+        return reply_start(
+            core, &request, given->data, given->bytes, headers, performative, given->now);
+    }
+    struct job* const job = wanted_job(core, given->target, given->now);
+    if (job == NULL) {
+        return core->ended ? PH_CLOSED : PH_OK;
+    }
+    return part_start(core, job, given->data, given->bytes, headers, given->now);
+}
+
+static ph_error watch_job(ph_core* core, const struct arguments* given) {
+    struct job* const job = wanted_job(core, given->target, given->now);
+    if (job == NULL || (given->verb == VERB_PARTS_ROOM && !has_many_parts(job))) {
+        return PH_OK;
+    }
+    job->watched = true;
+    return PH_PENDING;
+}
+
+static int64_t query(ph_core* core, const struct arguments* given) {
+    if (core->ended) {
+        return result_of(PH_CLOSED);
+    }
+    const uint64_t timeout = given->call.timeout;
+    const uint8_t flags = given->verb == VERB_ALL_PROVIDERS ? ALL_STATES : 0;
+    const uint64_t ticket =
+        given->verb == VERB_TENANT
+            ? ph_core_tenant_of(core, *(const ph_id*)given->target, timeout, given->now)
+            : providers_start(core, given->target, flags, timeout, given->now);
+    return ticket != 0 ? (int64_t)ticket : result_of(PH_NO_MEMORY);
+}
+
+static int64_t change(ph_core* core, const struct arguments* given) {
+    const uint64_t number = core->offers.answers + 1;
+    const ph_error error =
+        given->verb == VERB_OFFER      ? ph_core_offer(core, given->target, given->now)
+        : given->verb == VERB_WITHDRAW ? core_withdraw_for_good(core, given->target, given->now)
+                                       : ph_core_drain(core, given->now);
+    if (error == PH_UNKNOWN_CAPABILITY) {
+        return 0; /* a router has refused the offer */
+    }
+    return error != PH_OK ? result_of(error) : (int64_t)number;
+}
+
+/* The calls after which nothing is held back. */
+static int64_t control(struct connection* connection, const struct arguments* given) {
+    ph_core* const core = connection->core;
+    if (given->verb == VERB_ALL_SENT) {
+        feeds_hurry(core, given->now);
+    } else if (given->verb == VERB_SERVE_ID || given->verb == VERB_LEAVE_ID) {
+        core->inbox.sorting = given->verb == VERB_SERVE_ID ? ONE_ACCOUNT : ID_APART;
+    } else if (given->verb == VERB_BEGIN_CLOSING) {
+        closing_begin(core);
+    } else if (given->verb == VERB_FINISH && connection->transport.routers.state == ROUTERS_READY) {
+        closing_deliver(core, given->call.timeout, WHILE_PROGRESS, given->now);
+    } else if (given->verb == VERB_FINISH || given->verb == VERB_CLOSE) {
+        core_abort(core, given->now);
+    } else if (given->verb == VERB_ABANDON) {
+        core_ended(core);
+    } else if (given->verb == VERB_REGISTERS) {
+        return core->registration.joins;
+    } else if (given->verb == VERB_OPENING_REFUSAL) {
+        const struct registration* const r = &core->registration;
+        return r->retry_after.refusal != PH_OK ? r->retry_after.refusal : r->refusal;
+    }
+    connection_flush(connection, given->now);
+    if (connection->counters.held == 0 && core->events.first != NULL) {
+        connection->counters.held = 1;
+    }
+    return given->verb == VERB_ALL_SENT && !all_sent(core) ? not_now(connection, given->now) : 0;
+}
+
+static int64_t obey(struct connection* connection, struct arguments* given, bool waits) {
+    ph_core* const core = connection->core;
+    int64_t result = 0;
+    if (given->verb <= VERB_SEND_AWAITED) {
+        const ph_address to = address_of(given, waits);
+        result = given->verb <= VERB_GATHER ? ask(core, &to, given)
+                                            : send_message(connection, &to, given);
+    } else if (given->verb <= VERB_REPLY_PART) {
+        result = result_of(answer(core, given));
+    } else if (given->verb <= VERB_WATCH) {
+        return result_of(watch_job(core, given));
+    } else if (given->verb <= VERB_TENANT) {
+        result = query(core, given);
+    } else if (given->verb <= VERB_DRAIN) {
+        result = change(core, given);
+    } else if (given->verb == VERB_FORGET) {
+        ph_core_forget(core, given->call.context.conversation, given->now);
+    } else {
+        return control(connection, given);
+    }
+    connection_called(connection, given->verb != VERB_SEND, given->now);
+    return result;
+}
+
+/* NULL: no memory. */
+static ph_header* read_headers(const char* texts) {
+    size_t count = 0;
+    for (const char* at = texts; *at != 0; ++count) {
+        at = strchr(strchr(at, 0) + 1, 0) + 1;
+    }
+    ph_header* const headers = calloc(count + 1, sizeof *headers);
+    for (size_t i = 0; headers != NULL && i < count; ++i) {
+        headers[i] = (ph_header){texts, strchr(texts, 0) + 1};
+        texts = strchr(headers[i].value, 0) + 1;
+    }
+    return headers;
+}
+
+int64_t ph_binding_call(struct binding* binding,
+                        const struct binding_call* call,
+                        const void* target,
+                        const void* data) {
+    struct connection* const connection = &binding->connection;
+    if (connection->forked) {
+        return call->verb == VERB_FORGET ? 0 : result_of(PH_FORKED);
+    }
+    const char* const header_texts = strchr(call->texts, 0) + 1;
+    ph_header* const headers = *header_texts != 0 ? read_headers(header_texts) : NULL;
+    if (*header_texts != 0 && headers == NULL) {
+        return result_of(PH_NO_MEMORY);
+    }
+    struct arguments given = {
+        .verb = call->verb,
+        .target = target,
+        .data = data,
+        .bytes = call->bytes,
+        .call = {.context = {call->number, call->texts, headers, (ph_repeat)call->repeat},
+                 .has_conversation = (call->flags & CALL_HAS_CONVERSATION) != 0,
+                 .in_parts = call->verb == VERB_STREAM,
+                 .timeout = microseconds(call->timeout)}};
+    pthread_mutex_lock(&connection->lock);
+    given.now = now_us();
+    const int64_t result = obey(connection, &given, (call->flags & CALL_WAITS_FOR_PROVIDER) != 0);
+    pthread_mutex_unlock(&connection->lock);
+    free(headers);
+    if (call->verb == VERB_CLOSE || call->verb == VERB_ABANDON) {
+        connection_close(connection);
+    }
+    return result;
+}
+
+int ph_binding_send(struct binding* binding, const ph_address* to, const void* data, int bytes) {
+    struct connection* const connection = &binding->connection;
+    if (connection->forked || may_exceed_mtu(connection->core, (size_t)bytes)) {
+        return 0;
+    }
+    pthread_mutex_lock(&connection->lock);
+    const uint64_t now = now_us();
+    const bool is_taken =
+        has_room_for(connection->core, to) &&
+        ph_core_send(connection->core, to, data, (size_t)bytes, PH_ONCE, now) == PH_OK;
+    if (is_taken) {
+        connection_called(connection, false, now);
+    }
+    pthread_mutex_unlock(&connection->lock);
+    return is_taken ? 1 + (connection->counters.held == 1) : 0;
+}
+
+int ph_binding_is_cancelled(struct binding* binding, const uint8_t* key) {
+    struct connection* const connection = &binding->connection;
+    if (connection->forked) {
+        return 0;
+    }
+    pthread_mutex_lock(&connection->lock);
+    const bool cancelled = wanted_job(connection->core, key, now_us()) == NULL;
+    pthread_mutex_unlock(&connection->lock);
+    return cancelled;
+}

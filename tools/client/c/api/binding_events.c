@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The events of the core, as batches of records for a binding. */
+#include <math.h>
+#include <netdb.h>
+#include <stdlib.h>
+
+#include "api/binding.h"
+
+enum {
+    RECORDS_MAX = 128,
+    SHORT_BYTES_MAX = 4096,                           /* longer data are not copied into a batch */
+    BATCH_BYTES = 16 << 10,                           /* then a batch takes no further record */
+    RECORD_BYTES_MAX = SHORT_BYTES_MAX + 65536 + 512, /* with name and headers */
+};
+
+struct batch {
+    struct binding* binding;
+    uint64_t now;
+    uint32_t used, count;
+    uint32_t last_name;
+    struct binding_record record[RECORDS_MAX];
+    uint8_t bytes[BATCH_BYTES + RECORD_BYTES_MAX + RECORDS_MAX * sizeof(struct binding_record)];
+};
+
+static uint32_t append(struct batch* batch, const void* data, size_t bytes) {
+    const uint32_t at = batch->used;
+    if (bytes != 0) {
+        memcpy(batch->bytes + at, data, bytes);
+    }
+    batch->used += (uint32_t)bytes;
+    return at;
+}
+
+static bool has_room(const struct batch* batch) {
+    return batch->count < RECORDS_MAX && batch->used < BATCH_BYTES;
+}
+
+static struct binding_record* add_record(struct batch* batch, enum binding_kind kind) {
+    struct binding_record* const record = &batch->record[batch->count++];
+    *record = (struct binding_record){.kind = (uint8_t)kind};
+    return record;
+}
+
+static void add_name(struct batch* batch, struct binding_record* record, const char* name) {
+    if (name[0] == 0) {
+        return;
+    }
+    if (batch->last_name == 0 || strcmp((char*)batch->bytes + batch->last_name, name) != 0) {
+        batch->last_name = append(batch, name, strlen(name) + 1);
+    }
+    record->name = batch->last_name;
+}
+
+/* Takes over the message. */
+static void add_data(struct batch* batch, struct binding_record* record, ph_message* message) {
+    struct binding* const binding = batch->binding;
+    if (message->bytes <= SHORT_BYTES_MAX) {
+        record->start = append(batch, message->data, message->bytes);
+        record->end = batch->used;
+        ph_free(message);
+        return;
+    }
+    struct stored* const stored = OWNER(message, struct stored, message);
+    stored->next = NULL;
+    stored_append(&binding->long_data, &(struct stored_list){stored, stored});
+    record->flags |= RECORD_LONG;
+    message->number = record->start = ++binding->long_count;
+}
+
+/* Takes over the message. */
+static void add_message(struct batch* batch, struct binding_record* record, ph_message* message) {
+    const struct block* const block = block_of(message);
+    write_key(&(struct key){message->from, message->conversation, message->number}, record->key);
+    if (block->trace.present || block->header_bytes != 0 || block->missed != 0) {
+        struct binding_extra extra = {.missed = ph_missed(message),
+                                      .header_bytes = (uint32_t)block->header_bytes};
+        ph_traceparent(message, extra.traceparent);
+        record->extra = append(batch, &extra, sizeof extra);
+        append(batch, message->data + message->bytes, block->header_bytes);
+    }
+    add_data(batch, record, message);
+}
+
+/* The result of a call. Takes over the event's message. */
+static void add_result(struct batch* batch, const struct queued* result) {
+    const ph_event* const event = &result->event;
+    const bool is_message = event->error == PH_OK || event->error == PH_FAILED;
+    struct binding_record* const record = add_record(
+        batch, event->error == PH_OK && event->message == NULL ? RECORD_DONE : RECORD_ANSWER);
+    record->ticket = event->ticket;
+    record->error = (uint16_t)event->error;
+    if (!is_message) {
+        const struct binding_extra extra = {.code = (uint8_t)result->detail.code,
+                                            .cause = (uint8_t)result->detail.cause};
+        record->extra = append(batch, &extra, sizeof extra);
+        record->flags = result->detail.undelivered ? RECORD_UNDELIVERED : 0;
+    }
+    if (event->message != NULL) {
+        (is_message ? add_message : add_data)(batch, record, event->message);
+    }
+}
+
+static void add_state(struct batch* batch, const struct queued* queued) {
+    const ph_event* const event = &queued->event;
+    const struct transport* const transport = &batch->binding->connection.transport;
+    const struct binding_extra extra = {
+        .code = (uint8_t)batch->binding->connection.core->registration.last_code};
+    struct binding_record* const record =
+        add_record(batch, event->kind == PH_STATE ? RECORD_STATE : RECORD_CHANGED);
+    record->flags = (uint8_t)event->state;
+    record->error = (uint16_t)event->error;
+    record->extra = append(batch, &extra, sizeof extra);
+    if (event->kind == PH_CHANGED) {
+        record->ticket = ++batch->binding->changes;
+    } else if (event->error == PH_INVALID) {
+        const int error = transport->lookup_error != 0 ? transport->lookup_error : EAI_NONAME;
+        record->ticket = (uint32_t)error;
+        record->start = append(batch, gai_strerror(error), strlen(gai_strerror(error)));
+        record->end = batch->used;
+    }
+}
+
+static enum binding_kind kind_of(const ph_event* event) {
+    switch ((int)event->kind) {
+        case EVENT_NOTICE:
+            return RECORD_NOTICE;
+        case EVENT_MISSED:
+            return RECORD_MISSED;
+        case EVENT_JOB:
+            return RECORD_JOB;
+        case EVENT_ROOM:
+            return RECORD_ROOM;
+        case EVENT_UNSENT:
+            return RECORD_UNSENT;
+        default:
+            return RECORD_PARTS;
+    }
+}
+
+/* Takes over the event's message. */
+static void add_event(struct batch* batch, const struct queued* queued) {
+    const ph_event* const event = &queued->event;
+    if (event->kind == PH_ANSWER) {
+        add_result(batch, queued);
+    } else if (event->kind == PH_STATE || event->kind == PH_CHANGED) {
+        add_state(batch, queued);
+    } else {
+        struct binding_record* const record = add_record(batch, kind_of(event));
+        record->ticket = event->ticket;
+        record->error = (uint16_t)event->error;
+        write_key(&queued->detail.key, record->key);
+        if (event->message != NULL) {
+            add_name(batch, record, ph_capability(event->message));
+            add_data(batch, record, event->message);
+        }
+    }
+}
+
+/* Takes over the message, which counts in its account until the program releases it. */
+static void add_arrival(struct batch* batch, ph_message* message) {
+    ph_core* const core = batch->binding->connection.core;
+    const struct block* const block = block_of(message);
+    const struct job* job = block->job;
+    if (ph_wants_reply(message) && job == NULL) { /* of a basic caller */
+        job = job_add(core, message, NEVER, batch->now);
+    }
+    if (ph_wants_reply(message) && (job == NULL || !is_wanted(job, batch->now))) {
+        inbox_release(&core->inbox, block->account, (struct account){1, message->bytes});
+        ph_free(message);
+        return;
+    }
+    struct binding_record* const record = add_record(batch, RECORD_MESSAGE);
+    record->flags = block->account == FOR_RECEIVE ? RECORD_FOR_ID : 0;
+    if (job != NULL) {
+        record->flags |= RECORD_WANTS_REPLY;
+        record->remaining =
+            job->deadline == NEVER ? INFINITY : (double)(job->deadline - batch->now) / 1e6;
+    }
+    add_name(batch, record, block->capability);
+    add_message(batch, record, message);
+}
+
+/* A batch is too large for the stack of a thread. The process keeps one. */
+static struct batch* _Atomic spare;
+
+/* Takes the lock. NULL: no memory, or this is the child of a fork. */
+static struct batch* begin_batch(struct binding* binding) {
+    if (binding->connection.forked) {
+        return NULL;
+    }
+    struct batch* batch = atomic_exchange(&spare, NULL);
+    if (batch == NULL && (batch = malloc(sizeof *batch)) == NULL) {
+        return NULL;
+    }
+    pthread_mutex_lock(&binding->connection.lock);
+    batch->binding = binding;
+    batch->used = sizeof(struct binding_batch);
+    batch->count = batch->last_name = 0;
+    return batch;
+}
+
+static void* end_batch(struct batch* batch, bool has_more) {
+    struct binding* const binding = batch->binding;
+    pthread_mutex_unlock(&binding->connection.lock);
+    const struct binding_batch head = {
+        append(batch, batch->record, batch->count * sizeof *batch->record), has_more};
+    memcpy(batch->bytes, &head, sizeof head);
+    void* const made = binding->make_bytes(batch->bytes, batch->count != 0 ? batch->used : 0);
+    free(atomic_exchange(&spare, batch));
+    return made;
+}
+
+/* The messages that have come before the end of the agent are passed on before it. */
+static bool is_message_next(const ph_core* core) {
+    const struct queued* const first = core->events.first;
+    return core->messages.first != NULL &&
+           (first == NULL || (first->event.kind == PH_STATE && first->event.state >= PH_REFUSED));
+}
+
+void* ph_binding_events(struct binding* binding, int reads) {
+    struct connection* const connection = &binding->connection;
+    struct batch* const batch = begin_batch(binding);
+    if (batch == NULL) {
+        return binding->make_bytes("", 0);
+    }
+    ph_core* const core = connection->core;
+    connection_attend(connection, reads != 0);
+    batch->now = now_us();
+    for (struct queued event; has_room(batch);) {
+        if (is_message_next(core)) {
+            add_arrival(batch, stored_take(&core->messages));
+        } else if (core_take_event(core, &event)) {
+            add_event(batch, &event);
+        } else {
+            break;
+        }
+    }
+    connection_attended(connection);
+    return end_batch(batch, !has_room(batch));
+}
+
+void* ph_binding_next_result(struct binding* binding, uint64_t ticket) {
+    struct connection* const connection = &binding->connection;
+    struct batch* const batch = begin_batch(binding);
+    if (batch == NULL) {
+        return binding->make_bytes("", 0);
+    }
+    ph_core* const core = connection->core;
+    const size_t output = core->out.used;
+    const uint64_t report_at = core->arrivals.report_at, now = now_us();
+    struct queued result;
+    if (gather_take(core, ticket, &result)) {
+        add_result(batch, &result);
+        write_key(&result.detail.key, batch->record[0].key);
+    } else if (stream_take(core, ticket, &result, now)) {
+        add_result(batch, &result);
+    } else {
+        add_record(batch, RECORD_PARTS);
+    }
+    if (core->out.used != output || core->arrivals.report_at != report_at ||
+        !list_is_empty(&core->arrivals.urgent)) {
+        connection_flush(connection, now); /* the provider may go on */
+    }
+    return end_batch(batch, false);
+}
+
+/* Several threads may have records of long data, so the first one need not be taken first. */
+static ph_message* take_long(struct binding* binding, uint64_t number) {
+    struct stored_list* const list = &binding->long_data;
+    struct stored *before = NULL, *at = list->first;
+    while (at != NULL && at->message.number != number) {
+        before = at;
+        at = at->next;
+    }
+    if (at != NULL) {
+        *(before != NULL ? &before->next : &list->first) = at->next;
+        list->last = list->last == at ? before : list->last;
+    }
+    return at != NULL ? &at->message : NULL;
+}
+
+void* ph_binding_long_data(struct binding* binding, uint64_t number) {
+    ph_message* message = NULL;
+    if (!binding->connection.forked) {
+        pthread_mutex_lock(&binding->connection.lock);
+        message = take_long(binding, number);
+        pthread_mutex_unlock(&binding->connection.lock);
+    }
+    void* const made = message != NULL
+                           ? binding->make_bytes(message->data, (ptrdiff_t)message->bytes)
+                           : binding->make_bytes("", 0);
+    ph_free(message);
+    return made;
+}

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Opening and deleting the agent of a binding, and the functions that need no agent. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "api/binding.h"
+#include "frames/ids.h"
+#include "host/credentials.h"
+#include "host/libcrypto.h"
+
+enum { POSTS_MAX = 100000 };
+
+static void keep_text(void* text, ph_error what, const char* cause) {
+    (void)what;
+    snprintf(text, BINDING_TEXT_BYTES, "%s", cause);
+}
+
+int ph_binding_identify(const char* libraries,
+                        const char* key_file,
+                        const char* secret_file,
+                        ph_id* id,
+                        ph_key* key,
+                        char text[BINDING_TEXT_BYTES]) {
+    const ph_identity identity = {key_file, secret_file, keep_text, text};
+    bool has_key = false;
+    if (libraries[0] != 0) {
+        libcrypto_choose(libraries);
+    }
+    return credentials_open(&identity, id, key, &has_key) ? has_key : -1;
+}
+
+/* The core calls it, so the lock is held. */
+static void queue_notice(void* context, ph_error what, const char* text) {
+    struct binding* const binding = context;
+    if (binding->failure != NULL) {
+        if (what == PH_IDENTITY) {
+            keep_text(binding->failure, what, text);
+        }
+        return;
+    }
+    const bool has_reason = what == PH_CONFLICT || strcmp(text, ph_error_text(what)) != 0;
+    core_event(binding->connection.core,
+               &(ph_event){.kind = EVENT_NOTICE,
+                           .error = what,
+                           .message = message_of_text("", text, has_reason ? strlen(text) : 0)});
+}
+
+void ph_binding_open(const struct binding_settings* settings,
+                     struct binding** made,
+                     char text[BINDING_TEXT_BYTES]) {
+    struct binding* const binding = calloc(1, sizeof *binding);
+    if (binding == NULL) {
+        return;
+    }
+    const ph_options options = {.id = *settings->id,
+                                .name = settings->name,
+                                .capabilities = settings->offers,
+                                .lease_ms = settings->lease_ms,
+                                .mtu = settings->mtu};
+    const ph_identity identity = {NULL, settings->secret_file, queue_notice, binding};
+    binding->failure = text;
+    ph_core* const core = core_open(&options, &identity, settings->key, 1, now_us());
+    binding->failure = NULL;
+    if (core == NULL) {
+        free(binding);
+        errno = ENOMEM;
+        return;
+    }
+    core->for_binding = true;
+    core->number >>= 2; /* a ticket is a positive int64_t */
+    core->inbox =
+        (struct inbox){.sorting = ID_APART, .limit = {settings->messages_max, settings->bytes_max}};
+    core->room = (struct room){.destination_bytes = SIZE_MAX, .receipts = POSTS_MAX};
+    binding->make_bytes = settings->make_bytes;
+    binding->connection.token = settings->token;
+    binding->connection.wakes_for_messages = settings->wakes_for_messages;
+    if (!connection_open(&binding->connection, core, settings->routers, settings->port)) {
+        const int error = errno;
+        ph_binding_delete(binding);
+        errno = error;
+        return;
+    }
+    *made = binding;
+}
+
+struct binding* ph_binding_delete(struct binding* binding) {
+    static struct binding deleted = {.connection.forked = true};
+    if (binding->connection.forked) {
+        return binding; /* the memory stays: the parent may have been changing it */
+    }
+    deleted.make_bytes = binding->make_bytes;
+    process_buffers_hold();
+    connection_delete(&binding->connection);
+    for (ph_message* message; (message = stored_take(&binding->long_data)) != NULL;) {
+        ph_free(message);
+    }
+    process_buffers_release();
+    free(binding);
+    return &deleted;
+}
+
+int ph_binding_descriptor(struct binding* binding) {
+    return transport_fd(&binding->connection.transport);
+}
+
+void ph_binding_wait(struct binding* binding, double seconds) {
+    if (!binding->connection.forked) {
+        connection_wait(&binding->connection, microseconds(seconds));
+    }
+}
+
+uint64_t ph_binding_next_unattended(void) {
+    return connection_next_unattended();
+}
+
+int ph_binding_address(const char* text, int strategy, ph_address* address) {
+    if (strategy == -2) {
+        *address = ph_to_agent(*(const ph_id*)text);
+    } else {
+        *address = strategy < 0 ? ph_to_all(text) : ph_to_any(text, (ph_strategy)strategy);
+    }
+    return address->addressing != TO_NOWHERE;
+}
+
+int ph_binding_offer_name(const char* text) {
+    struct offer offer;
+    return offer_from_text(&offer, text) ? (int)strlen(offer.name) : 0;
+}
+
+int ph_binding_matches(const char* pattern, const char* name) {
+    return pattern_matches(pattern, name);
+}
+
+uint64_t ph_binding_conversation(const ph_id* secret, const char* name, size_t bytes) {
+    return conversation_of(secret, name, bytes);
+}

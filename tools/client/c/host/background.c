@@ -1,0 +1,467 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The thread looks at all sockets in rounds, so idle agents cost little. It keeps the times of an
+ * agent at work to the millisecond. It wakes for an agent's datagrams only after it has found some
+ * that the program has not read, so it seldom takes what the program waits for. */
+#include "host/background.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+
+#include "host/process.h"
+#include "host/system.h"
+
+enum { READS_MAX = 8 /* of one visit */, FEW_CALLS = 256 };
+
+static const uint64_t kRound = 50 * MS;
+static const uint64_t kTick = 1 * MS; /* the precision of poll() */
+static const uint64_t kLook = 4 * MS; /* after traffic: whether the program still reads */
+static const uint64_t kTicksFor =
+    5 * MS; /* after output was held back; then calls need not wake the thread */
+static const uint64_t kCallsFollow = 50;  /* a call that follows this soon waits for others */
+static const uint64_t kHeldBackMax = 500; /* while further calls come */
+
+/* A connection's lock is taken after this one. */
+static struct {
+    pthread_mutex_t lock;
+    pthread_cond_t news; /* for connection_next_unattended() */
+    struct link all, unattended;
+    size_t count;
+    bool runs;
+    bool has_lost_one;  /* since the thread fell asleep */
+    struct wakeup wake; /* open while the thread runs */
+    _Atomic uint64_t wake_at;
+} process = {.lock = PTHREAD_MUTEX_INITIALIZER,
+             .news = PTHREAD_COND_INITIALIZER,
+             .all = {&process.all, &process.all},
+             .unattended = {&process.unattended, &process.unattended},
+             .wake = {-1, -1}};
+
+static void wake_thread(void) {
+    atomic_store(&process.wake_at, 0);
+    wakeup_set(&process.wake);
+}
+
+static int poll_ms(uint64_t until, uint64_t now) {
+    return (int)((earlier(until - earlier(until, now), 1000 * MS) + MS - 1) / MS);
+}
+
+/* --- one connection, with its lock --- */
+
+static bool has_events(const struct connection* connection, bool messages_count) {
+    const ph_core* const core = connection->core;
+    return core->events.first != NULL || (messages_count && core->messages.first != NULL);
+}
+
+/* Notes when the thread is to come. */
+static void plan_visit(struct connection* connection, uint64_t now) {
+    const ph_core* const core = connection->core;
+    const bool sleeps = connection->sleepers != 0;
+    const bool is_busy = now < connection->traffic_at + kRound || core->registration.asked != 0 ||
+                         connection->due_at < core->registration.next_at || core->out.blocked;
+    const bool keeps_time = sleeps ? connection->due_at < connection->sleeps_until : is_busy;
+    uint64_t at = keeps_time ? connection->due_at : NEVER;
+    if (now < connection->held_at + kTicksFor || (core->out.blocked && !sleeps)) {
+        at = earlier(at, now + kTick);
+    } else if (now < connection->traffic_at + kLook) {
+        at = earlier(at, now + kLook);
+    }
+    if (!sleeps && has_events(connection, connection->wakes_for_messages)) {
+        at = earlier(at, connection->was_told ? connection->told_at + kRound : now + kTick);
+    }
+    atomic_store_explicit(
+        &connection->watched, is_busy && connection->neglected && !sleeps, memory_order_relaxed);
+    atomic_store_explicit(&connection->round_at, connection->due_at, memory_order_relaxed);
+    atomic_store(&connection->visit_at, at);
+    if (!connection->closed && later(at, kTick) < atomic_load(&process.wake_at)) {
+        wake_thread();
+    }
+}
+
+static void count_released(struct connection* connection) {
+    for (unsigned account = 0; account < ACCOUNTS; ++account) {
+        uint64_t* const counted = connection->counted[account];
+        const uint64_t messages = connection->counters.released[account][0];
+        const uint64_t bytes = connection->counters.released[account][1];
+        inbox_release(&connection->core->inbox,
+                      account,
+                      (struct account){messages - counted[0], bytes - counted[1]});
+        counted[0] = messages;
+        counted[1] = bytes;
+    }
+}
+
+/* Returns whether datagrams have come. */
+static bool read_datagrams(struct connection* connection, uint64_t* now) {
+    struct transport* const transport = &connection->transport;
+    const uint64_t before = transport->datagrams;
+    const bool expects_ack = connection->core->registration.asked != 0;
+    count_released(connection);
+    *now = transport_read(transport);
+    if (transport->datagrams - before > (expects_ack ? 1 : 0)) {
+        connection->traffic_at = *now;
+    }
+    return transport->datagrams != before;
+}
+
+static void work(struct connection* connection, bool has_read, uint64_t now) {
+    ph_core* const core = connection->core;
+    const bool may_free_room = has_read || now >= connection->due_at || core->out.blocked;
+    count_released(connection);
+    connection->due_at = transport_work(&connection->transport, now);
+    connection->worked_at = now;
+    connection->holds_back = packs_are_waiting(core);
+    if (connection->wants_room && may_free_room && !core->out.blocked) {
+        connection->wants_room = !core_event(core, &(ph_event){.kind = EVENT_ROOM});
+    }
+}
+
+void connection_called(struct connection* connection, bool is_awaited, uint64_t now) {
+    connection->calls = now < connection->traffic_at + kTicksFor ? connection->calls + 1 : 0;
+    /* A program may end at once after a few messages that it does not wait for. */
+    const bool follows =
+        now < connection->called_at + kCallsFollow && (is_awaited || connection->calls > FEW_CALLS);
+    connection->called_at = connection->traffic_at = now;
+    if (connection->closed) {
+        return;
+    }
+    if (follows && now < connection->worked_at + kHeldBackMax) {
+        connection->holds_back = true;
+        connection->due_at = earlier(connection->due_at, now + kHeldBackMax);
+    } else {
+        /* A program that only sends takes the reports itself. */
+        const bool reads = follows && connection->sleepers == 0;
+        connection->read_at = reads ? now : connection->read_at;
+        const bool has_read = reads && read_datagrams(connection, &now);
+        work(connection, has_read, now);
+        connection->called_at = now_us();
+    }
+    connection->held_at = connection->holds_back ? now : connection->held_at;
+    if (connection->counters.held == 0 &&
+        (connection->holds_back || has_events(connection, connection->wakes_for_messages))) {
+        connection->counters.held = 1;
+    }
+    if (atomic_load_explicit(&connection->visit_at, memory_order_relaxed) > now + kTick) {
+        plan_visit(connection, now);
+    }
+}
+
+static void send_held_back(struct connection* connection, bool has_read, uint64_t now) {
+    packs_due(connection->core, NEVER, now);
+    work(connection, has_read, now);
+}
+
+void connection_flush(struct connection* connection, uint64_t now) {
+    connection->called_at = 0;
+    if (!connection->closed) {
+        send_held_back(connection, false, now);
+        plan_visit(connection, now);
+    }
+}
+
+void connection_attend(struct connection* connection, bool reads) {
+    uint64_t now = now_us();
+    connection->counters.held = connection->called_at = 0;
+    connection->told_at = now;
+    connection->was_told = false;
+    if (connection->closed || !(reads || connection->holds_back)) {
+        return;
+    }
+    if (connection->holds_back) { /* first, since the answers to them are awaited */
+        send_held_back(connection, false, now);
+    }
+    if (reads) {
+        connection->read_at = now;
+        connection->neglected = false;
+        const bool has_read = read_datagrams(connection, &now);
+        work(connection, has_read, now);
+    }
+}
+
+void connection_attended(struct connection* connection) {
+    plan_visit(connection, connection->told_at);
+}
+
+/* Returns like poll(). */
+static int sleep_on_socket(struct connection* connection, uint64_t until, uint64_t now) {
+    const bool blocked = connection->transport.awaits_room;
+    struct pollfd socket = {.fd = transport_fd(&connection->transport),
+                            .events = blocked ? POLLIN | POLLOUT : POLLIN};
+    connection->sleeps_until = until = earlier(until, connection->due_at);
+    connection->neglected = false;
+    ++connection->sleepers;
+    plan_visit(connection, now);
+    pthread_mutex_unlock(&connection->lock);
+    const int ready = poll(&socket, 1, poll_ms(until, now));
+    pthread_mutex_lock(&connection->lock);
+    --connection->sleepers;
+    return ready;
+}
+
+void connection_wait(struct connection* connection, uint64_t timeout) {
+    pthread_mutex_lock(&connection->lock);
+    uint64_t now = now_us();
+    const uint64_t until = later(now, timeout);
+    connection->called_at = 0;
+    if (connection->holds_back && !connection->closed) {
+        send_held_back(connection, false, now);
+    }
+    for (bool goes_on = true; goes_on && !connection->closed && !has_events(connection, true);) {
+        const int ready = sleep_on_socket(connection, until, now);
+        now = connection->read_at = now_us();
+        if (!connection->closed) {
+            const bool has_read = ready != 0 && read_datagrams(connection, &now);
+            work(connection, has_read, now);
+        }
+        goes_on = ready >= 0 && now < until;
+    }
+    plan_visit(connection, now);
+    pthread_mutex_unlock(&connection->lock);
+}
+
+/* --- the thread, with the lock of the process --- */
+
+static void visit(struct connection* connection) {
+    uint64_t now = now_us();
+    if (pthread_mutex_trylock(&connection->lock) != 0) {
+        atomic_store(&connection->visit_at, now + kTick);
+        atomic_store(&connection->watched, false);
+        return;
+    }
+    const bool sleeps = connection->sleepers != 0;
+    const bool reads = !sleeps && now >= connection->read_at + kTick;
+    bool has_read = false;
+    for (unsigned i = 0; reads && i < READS_MAX && read_datagrams(connection, &now); ++i) {
+        has_read = connection->neglected = true;
+        work(connection, true, now);
+        if (connection->transport.drained) {
+            break;
+        }
+    }
+    if (!has_read && (now >= connection->due_at || connection->core->out.blocked)) {
+        work(connection, false, now);
+    }
+    if (!sleeps && has_events(connection, connection->wakes_for_messages) &&
+        now >= connection->told_at + (connection->was_told ? kRound : kTick)) {
+        connection->told_at = now;
+        connection->was_told = true;
+        list_append(&process.unattended, &connection->unattended);
+        pthread_cond_signal(&process.news);
+    }
+    connection->neglected &= reads;
+    plan_visit(connection, now);
+    pthread_mutex_unlock(&connection->lock);
+}
+
+/* Descriptors for poll(), and their connections. The first is the wakeup. */
+struct watch_list {
+    struct pollfd* each;
+    struct connection** connection;
+    size_t count, size;
+};
+
+/* Without memory, the list is short, and the other agents are read only at their times. */
+static void watch(struct watch_list* list, int fd, struct connection* connection) {
+    if (list->count == list->size) {
+        const size_t size = 2 * list->size + 8;
+        struct pollfd* const each = realloc(list->each, size * sizeof *each);
+        list->each = each != NULL ? each : list->each;
+        struct connection** const owners = realloc(list->connection, size * sizeof(void*));
+        list->connection = owners != NULL ? owners : list->connection;
+        if (each == NULL || owners == NULL) {
+            return;
+        }
+        list->size = size;
+    }
+    list->each[list->count] = (struct pollfd){.fd = fd, .events = POLLIN};
+    list->connection[list->count++] = connection;
+}
+
+static void visit_readable(const struct watch_list* list) {
+    for (size_t i = 0; i < list->count; ++i) {
+        if (list->each[i].revents != 0 && list->connection[i] != NULL) {
+            visit(list->connection[i]);
+        }
+    }
+}
+
+static void make_round(struct watch_list* list, uint64_t now) {
+    list->count = 0;
+    for (struct link* at = process.all.next; at != &process.all; at = at->next) {
+        struct connection* const connection = OWNER(at, struct connection, in_process);
+        if (now >= atomic_load_explicit(&connection->round_at, memory_order_relaxed)) {
+            visit(connection);
+        } else {
+            watch(list, transport_fd(&connection->transport), connection);
+        }
+    }
+    if (poll(list->each, (nfds_t)list->count, 0) > 0) {
+        visit_readable(list);
+    }
+}
+
+/* Visits those whose time has come, and lists those that are watched. Returns the next time. */
+static uint64_t visit_due(struct watch_list* list, uint64_t now) {
+    uint64_t next = NEVER;
+    list->count = 0;
+    watch(list, process.wake.fd, NULL);
+    for (struct link* at = process.all.next; at != &process.all; at = at->next) {
+        struct connection* const connection = OWNER(at, struct connection, in_process);
+        if (now >= atomic_load(&connection->visit_at)) {
+            visit(connection);
+        }
+        next = earlier(next, atomic_load(&connection->visit_at));
+        if (atomic_load_explicit(&connection->watched, memory_order_relaxed)) {
+            watch(list, transport_fd(&connection->transport), connection);
+        }
+    }
+    return next;
+}
+
+/* A time that was planned while the thread looked at the others has not woken it. */
+static uint64_t first_visit(void) {
+    uint64_t first = NEVER;
+    for (struct link* at = process.all.next; at != &process.all; at = at->next) {
+        first = earlier(first, atomic_load(&OWNER(at, struct connection, in_process)->visit_at));
+    }
+    return first;
+}
+
+static void close_wakeup(void) {
+    wakeup_close(&process.wake);
+    atomic_store(&process.wake_at, 0);
+    process.runs = false;
+}
+
+static void* serve_all(void* unused) {
+    struct watch_list list = {0};
+    uint64_t round_at = 0;
+    pthread_mutex_lock(&process.lock);
+    while (process.count != 0) {
+        const uint64_t now = now_us();
+        if (now >= round_at) {
+            make_round(&list, now);
+            round_at = now + kRound;
+        }
+        uint64_t wake_at = earlier(round_at, visit_due(&list, now));
+        atomic_store(&process.wake_at, wake_at);
+        wake_at = earlier(wake_at, first_visit());
+        process.has_lost_one = false;
+        pthread_mutex_unlock(&process.lock);
+        const int ready = poll(list.each, (nfds_t)list.count, poll_ms(wake_at, now_us()));
+        atomic_store(&process.wake_at, 0); /* it is awake */
+        if (ready > 0 && list.each[0].revents != 0) {
+            wakeup_clear(&process.wake);
+        }
+        pthread_mutex_lock(&process.lock);
+        if (ready > 0 && !process.has_lost_one) {
+            visit_readable(&list);
+        }
+    }
+    close_wakeup();
+    pthread_mutex_unlock(&process.lock);
+    free(list.each);
+    free(list.connection);
+    return unused;
+}
+
+/* --- the connections of the process --- */
+
+static void lock_process(void) {
+    pthread_mutex_lock(&process.lock);
+}
+
+static void unlock_process(void) {
+    pthread_mutex_unlock(&process.lock);
+}
+
+/* A child that kept the sockets would hide the parent's death from the router. */
+static void disown_all(void) {
+    for (struct link* at; (at = list_take(&process.all)) != NULL;) {
+        struct connection* const connection = OWNER(at, struct connection, in_process);
+        connection->forked = true;
+        transport_forked(&connection->transport);
+    }
+    list_clear(&process.unattended);
+    process.count = 0;
+    process.news = (pthread_cond_t)PTHREAD_COND_INITIALIZER; /* its waiter is the parent's */
+    close_wakeup();
+    unlock_process();
+}
+
+static void watch_forks(void) {
+    pthread_atfork(lock_process, unlock_process, disown_all);
+}
+
+/* Returns 0 or an errno. */
+static int start_serving(void) {
+    if (!wakeup_open(&process.wake)) {
+        return errno;
+    }
+    pthread_t thread;
+    const int error = start_thread(&thread, serve_all, NULL);
+    if (error != 0) {
+        close_wakeup();
+        return error;
+    }
+    process.runs = true;
+    return pthread_detach(thread);
+}
+
+bool connection_open(struct connection* connection,
+                     ph_core* core,
+                     const char* routers,
+                     uint16_t port) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, watch_forks);
+    pthread_mutex_init(&connection->lock, NULL);
+    connection->closed = true;
+    int error = transport_open(&connection->transport, core, routers, port, NULL) ? 0 : errno;
+    connection->core = core;
+    lock_process();
+    if (error == 0 && (process.runs || (error = start_serving()) == 0)) {
+        connection->closed = false;
+        list_append(&process.all, &connection->in_process);
+        ++process.count;
+        connection_flush(connection, now_us());
+    } else {
+        transport_close(&connection->transport);
+    }
+    unlock_process();
+    errno = error;
+    return error == 0;
+}
+
+void connection_close(struct connection* connection) {
+    lock_process();
+    pthread_mutex_lock(&connection->lock);
+    if (!connection->closed) {
+        connection->closed = process.has_lost_one = true;
+        list_remove(&connection->in_process);
+        list_remove(&connection->unattended);
+        transport_close(&connection->transport);
+        if (--process.count == 0) {
+            wake_thread();
+            pthread_cond_broadcast(&process.news);
+        }
+    }
+    pthread_mutex_unlock(&connection->lock);
+    unlock_process();
+}
+
+void connection_delete(struct connection* connection) {
+    connection_close(connection);
+    ph_core_delete(connection->core);
+    pthread_mutex_destroy(&connection->lock);
+}
+
+uint64_t connection_next_unattended(void) {
+    lock_process();
+    while (process.count != 0 && list_is_empty(&process.unattended)) {
+        pthread_cond_wait(&process.news, &process.lock);
+    }
+    const struct link* const first = list_take(&process.unattended);
+    const uint64_t token = first != NULL ? OWNER(first, struct connection, unattended)->token : 0;
+    unlock_process();
+    return token;
+}

@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Changes of an open agent's offers, until its router has answered them."""
+from __future__ import annotations
+
+import contextlib
+import logging
+from typing import NamedTuple
+
+from . import native
+from .connection import Connection, Done
+from .errors import Closed, PosthasteError
+from .offers import Offers
+
+log = logging.getLogger("posthaste")
+
+
+class Change(NamedTuple):
+    number: int  # of the event that answers it
+    verb: int
+    name: str
+    text: str
+    done: Done | None
+
+
+class Changes:
+    def __init__(self, connection: Connection, offers: Offers) -> None:
+        self._connection, self._offers = connection, offers
+        self._open: list[Change] = []
+
+    def make(self, verb: int, name: str = "", text: str = "", done: Done | None = None) -> None:
+        """Offers, withdraws or drains. Calls done() when the router has answered."""
+        with self._connection.lock:
+            if number := self._connection.call(verb, text.encode()):
+                self._open.append(Change(number, verb, name, text, done))
+            elif done is not None:
+                done(None)
+
+    def answered(self, number: int, error: PosthasteError | None) -> bool:
+        """A refusal takes back the new offers, and the other changes stay. True: it has."""
+        answered = [change for change in self._open if change.number <= number]
+        self._open = self._open[len(answered):]
+        refused = [] if error is None or isinstance(error, Closed) else \
+            [change for change in answered if change.verb == native.OFFER]
+        for change in refused:
+            offer = self._offers.offered.get(change.name)
+            if offer is not None and offer.text == change.text:
+                self._offers.withdraw(change.name)
+                with contextlib.suppress(Closed):  # the core may have it with other numbers
+                    self.make(native.WITHDRAW, change.name, change.name)
+        for change in answered:
+            if change.done is not None:
+                change.done(None if refused else error)
+        if refused:
+            log.error("the router refuses %s: %s",
+                      ", ".join(sorted({change.text for change in refused})), error)
+        return bool(refused)

@@ -1,0 +1,335 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""One opening of an agent: it passes calls to the core, and the core's events to who waits."""
+from __future__ import annotations
+
+import ctypes
+import itertools
+import math
+import os
+import socket
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Any, Protocol
+
+from . import native, tracing
+from .errors import (
+    ROUTER_IS_SILENT, Closed, Failed, IdentityError, PosthasteError, TooLarge, exception_of,
+    refusal, with_delivery)
+from .headers import Headers, decode_headers, encode_headers
+from .message import CODE_HEADER, Handler, Message
+from .native import (
+    ANSWER, BATCH, CALL, DONE, EXTRA, FOR_ID, HELD, LONG, MESSAGE, RECORD, WANTS_REPLY)
+
+Result = Message | PosthasteError | None
+Done = Callable[[Any], None]  # takes a Result
+Record = tuple[Any, ...]  # struct binding_record
+NO_OPTIONS_BYTES = CALL.size - 2
+UNCLAIMED_MAX = 4
+SHORT_BYTES = 10_000  # more than any frame has
+
+
+class Listener(Protocol):
+    """Gets the events that belong to no call. Its methods must return at once."""
+
+    def handler_of(self, capability: str) -> Handler | None: ...
+
+    def message_arrived(self, message: Message, /) -> None: ...
+
+    def state_changed(self, state: str, error: PosthasteError | None) -> None: ...
+
+    def offers_changed(self, change: int, error: PosthasteError | None) -> None: ...
+
+    def notice_arrived(self, what: int, text: str) -> None: ...
+
+    def messages_missed(self, sender: bytes, capability: str, count: int) -> None: ...
+
+    def message_unsent(self, capability: str | None, data: bytes) -> None:
+        """At the end: a message to all providers has not left. None: an answer has not arrived."""
+
+    def output_held(self) -> None:
+        """The core holds datagrams back for further calls, or has events. Call take_events()."""
+
+
+class Connection:
+    """Any thread may use it."""
+
+    def __init__(self, settings: native.Settings, listener: Listener) -> None:
+        """Begins to register. Raises OSError or IdentityError."""
+        self._functions = functions = native.functions()
+        self._call, self._send, self._events = functions.call, functions.send, functions.events
+        self._listener = listener
+        settings.make_bytes = functions.make_bytes
+        text = ctypes.create_string_buffer(native.TEXT_BYTES)
+        self._handle = ctypes.c_void_p()
+        functions.open(settings, self._handle, text)
+        if not self._handle.value:
+            number = ctypes.get_errno()
+            raise IdentityError(os.fsdecode(text.value)) if text.value else \
+                OSError(number, os.strerror(number))
+        shared = (ctypes.c_uint64 * native.COUNTERS).from_address(self._handle.value)
+        self.counters = memoryview(shared).cast("B").cast("Q")
+        self.descriptor: int = functions.descriptor(self._handle)
+        self.lock = threading.RLock()
+        self.why_closed = "the agent was closed"
+        self._waiting: dict[int, Done] = {}  # by ticket
+        # A signal handler may take the result of a call before that has returned its ticket.
+        self._unclaimed: dict[int, Result] = {}
+        self._jobs: dict[bytes, list[Callable[[], None]]] = {}  # by the key of the request
+        self._for_room: list[Done] = []
+        self._reason = 0, ""  # of the router's last refusal
+        self._batch: tuple[bytes, Iterator[Record]] | None = None  # that is being passed on
+
+    def __del__(self) -> None:
+        if handle := getattr(self, "_handle", None):
+            self.counters = memoryview(bytearray(8 * native.COUNTERS)).cast("Q")
+            handle.value = self._functions.delete(handle)
+
+    # Calls.
+
+    def call(self, verb: int, target: bytes | None = None, data: bytes = b"",
+             timeout: float | None = None, done: Done | None = None, number: int | None = None,
+             repeat: int = 0, flags: int = 0, traceparent: str | None = None,
+             headers: Headers | None = None) -> int:
+        """Returns a ticket, whose event goes to `done`; or 0; or minus a ph_error that means "not
+        now". Raises the other errors. `number` is the conversation, or a ticket."""
+        if type(data) is not bytes:
+            data = as_bytes(data)
+        options = CALL.pack(math.inf if timeout is None else timeout, number or 0, len(data), verb,
+                            flags if number is None else flags | native.HAS_CONVERSATION, repeat)
+        if traceparent or headers:
+            options = b"".join((options[:NO_OPTIONS_BYTES], tracing.encode_traceparent(traceparent),
+                                b"\0", encode_headers(headers), b"\0"))
+        with self.lock:  # so that no thread takes the event before `done` is known
+            ticket: int = self._call(self._handle, options, target, data)
+            if ticket > 0 and done is not None:
+                self._waiting[ticket] = done
+                if self._unclaimed and ticket in self._unclaimed:
+                    self._waiting.pop(ticket)(self._unclaimed.pop(ticket))
+        if self.counters[HELD] == 1:
+            self.counters[HELD] = 2
+            self._listener.output_held()
+        if ticket < 0 and -ticket not in (native.PENDING, native.RATE_LIMITED):
+            raise self._call_error(-ticket, verb, len(data))
+        return ticket
+
+    def send_short(self, to: bytes, data: bytes) -> bool:
+        """The fast way for SEND without options. False: use call()."""
+        taken: int = type(data) is bytes and (size := len(data)) < SHORT_BYTES and \
+            self._send(self._handle, to, data, size)
+        if taken == 2:
+            self.counters[HELD] = 2
+            self._listener.output_held()
+        return taken > 0
+
+    def _call_error(self, error: int, verb: int, size: int) -> Exception:
+        if error == native.INVALID:
+            return ValueError(tracing.MALFORMED)  # the callers have checked all else
+        if error == native.NO_MEMORY:
+            return MemoryError()
+        if error != native.TOO_LARGE:
+            return with_delivery(Closed(self.why_closed), False)
+        if size <= native.MESSAGE_BYTES_MAX and verb in (native.REPLY, native.REPLY_PART):
+            return TooLarge(error, "the parts are too long for one answer; use stream()")
+        return TooLarge(error, f"messages have at most {native.MESSAGE_BYTES_MAX} bytes")
+
+    def release(self, account: int, messages: int, size: int) -> None:
+        """The program has done with these messages, so they count against no limit."""
+        self.counters[account] += messages  # no call lies between the read and the write
+        self.counters[account + 1] += size
+
+    def forget(self, ticket: int) -> None:
+        """Waits no longer for a call, and tells its providers so."""
+        with self.lock:
+            self._waiting.pop(ticket, None)
+            self._call(self._handle, CALL.pack(0, ticket, 0, native.FORGET, 0, 0), None, b"")
+
+    def when_room(self, done: Done) -> None:
+        """Calls done() when a call that has said "not now" may succeed. Hold the lock over both."""
+        self._for_room.append(done)
+
+    def when_job_changes(self, verb: int, request: Message, tell: Callable[[], None]) -> bool:
+        """Asks by PARTS_ROOM or WATCH. False: there is nothing to wait for. Else tell() is called
+        once, when the request has room for parts again or is cancelled."""
+        with self.lock:
+            if self.call(verb, request._key) == 0:
+                return False
+            self._jobs.setdefault(request._key, []).append(tell)
+        return True
+
+    def forget_job(self, request: Message) -> None:
+        self._jobs.pop(request._key, None)
+
+    def is_cancelled(self, key: bytes) -> bool:
+        return bool(self._functions.is_cancelled(self._handle, key))
+
+    def next_result(self, ticket: int) -> tuple[int, bytes, Result]:
+        """Of a stream or a gathering: the kind of the record, the provider, and the result. The
+        kind is PARTS if nothing has come yet, and DONE at the end."""
+        blob = self._functions.next_result(self._handle, ticket)
+        if not blob:
+            raise Closed(self.why_closed)
+        record: Record = RECORD.unpack_from(blob, BATCH.unpack_from(blob)[0])
+        return record[7], record[9][:16], self._result(blob, record)
+
+    def opening_refusal(self) -> PosthasteError | None:
+        """The last one that a router has given."""
+        code = self.call(native.OPENING_REFUSAL)
+        return self._refusal(code, 0) if code else None
+
+    def wait(self, timeout: float) -> None:
+        """Sends what is held, and waits for events. A signal ends the wait."""
+        self._functions.wait(self._handle, timeout)
+
+    def close(self, verb: int) -> None:
+        """Closes the socket by CLOSE or ABANDON. The calls that wait get their errors."""
+        self.call(verb)
+        self.take_events(False)
+
+    def disown(self) -> None:
+        """In the child of a fork, where another thread may have held the lock."""
+        self.lock = threading.RLock()
+        self.why_closed = (f"the agent belongs to process {os.getppid()}, which opened it before "
+                           "fork(); create a new Agent in this process")
+
+    # Events.
+
+    def take_events(self, read: bool = True) -> None:
+        """Sends what is held, reads the socket unless wait() has, and passes all events on."""
+        with self.lock:
+            if self._batch is not None:  # an exception or a signal handler has interrupted it
+                self._pass_on(*self._batch)
+            more = True
+            while more and (blob := self._events(self._handle, read)):
+                start, more = BATCH.unpack_from(blob)
+                self._batch = blob, RECORD.iter_unpack(blob[start:])
+                self._pass_on(*self._batch)
+                read = False
+
+    def _pass_on(self, blob: bytes, records: Iterator[Record]) -> None:
+        listener, named_at, capability = self._listener, -1, ""
+        arrived, now, new = listener.message_arrived, time.monotonic(), object.__new__
+        handler: Handler | None = None
+        for record in records:
+            ticket, remaining, name_at, start, end, extra, error, kind, flags, key = record
+            if kind == MESSAGE:
+                if name_at != named_at:  # consecutive messages share their name
+                    named_at, capability = name_at, text_at(blob, name_at)
+                    handler = listener.handler_of(capability)
+                if extra or flags & LONG:
+                    message = self._message(blob, record)
+                else:  # a call of __init__() would cost a tenth of a stream's rate
+                    message = new(Message)
+                    message._connection = self
+                    message._key = key
+                    message.data = message._counted = blob[start:end]
+                message.capability = capability
+                message.handler = handler
+                if flags:
+                    if flags & WANTS_REPLY:
+                        message.wants_reply = True
+                        message._deadline = now + remaining
+                    if flags & FOR_ID:
+                        message._account = native.RECEIVED
+                arrived(message)
+            elif kind == ANSWER or kind == DONE:
+                result = self._result(blob, record) if error or extra or flags & LONG else \
+                    Message(self, key, blob[start:end]) if kind == ANSWER else None
+                if (done := self._waiting.pop(ticket, None)) is not None:
+                    done(result)
+                else:
+                    self._unclaimed = {ticket: result} | dict(
+                        itertools.islice(self._unclaimed.items(), UNCLAIMED_MAX - 1))
+            else:
+                self._pass_on_other(blob, record)
+                named_at = -1  # a callback may have changed the handlers
+        self._batch = None
+
+    def _pass_on_other(self, blob: bytes, record: Record) -> None:
+        ticket, _, name_at, start, end, extra, error, kind, flags, key = record
+        code = EXTRA.unpack_from(blob, extra)[2] if extra else 0
+        if kind == native.PARTS and ticket in self._waiting:
+            self._waiting[ticket](None)
+        elif kind == native.JOB:
+            for tell in self._jobs.pop(key, ()):
+                tell()
+        elif kind == native.ROOM:
+            self._tell_room()
+        elif kind == native.NOTICE:
+            self._take_notice(error, blob[start:end].decode(errors="replace"))
+        elif kind == native.STATE:
+            self._take_state(native.STATES[flags], error, code, ticket, blob[start:end])
+        elif kind == native.CHANGED:
+            self._listener.offers_changed(ticket, self._refusal(error, code) if error else None)
+        elif kind == native.MISSED:
+            self._listener.messages_missed(key[:16], text_at(blob, name_at), ticket)
+        elif kind == native.UNSENT:
+            self._listener.message_unsent(text_at(blob, name_at) or None,
+                                          self._message(blob, record).data)
+
+    def _take_notice(self, what: int, text: str) -> None:
+        if what in (native.CONFLICT, native.IDENTITY, native.INVALID):
+            self._listener.notice_arrived(what, text)
+            return
+        self._reason = what, text
+        if what == native.CLOSED and text:
+            self.why_closed = text
+
+    def _take_state(self, state: str, error: int, code: int, number: int, text: bytes) -> None:
+        cause: Any = None
+        if error == native.INVALID:  # no router has an address
+            cause = socket.gaierror(ctypes.c_int(number).value, text.decode(errors="replace"))
+        elif error:
+            cause = self._refusal(error, code)
+        if state in native.ENDED:
+            self.why_closed = str(cause or self.why_closed)
+            self._tell_room()
+            while self._jobs:
+                for tell in self._jobs.popitem()[1]:
+                    tell()
+        self._listener.state_changed(state, cause)
+
+    def _tell_room(self) -> None:
+        waiting, self._for_room = self._for_room, []
+        for done in waiting:
+            done(None)
+
+    def _refusal(self, error: int, code: int) -> PosthasteError:
+        """Of the registration. The router's reason has come before, as a notice."""
+        text = self._reason[1] if self._reason[0] == error else ""
+        if error < native.NO_ANSWER:
+            return refusal(error, text)
+        return exception_of(error, text or self.why_closed, code, ROUTER_IS_SILENT, False)
+
+    def _message(self, blob: bytes, record: Record) -> Message:
+        _, _, _, start, end, extra, _, _, flags, key = record
+        message = Message(self, key, self._functions.long_data(self._handle, start)
+                          if flags & LONG else blob[start:end])
+        if extra:
+            message.missed, size, _, _, traceparent = EXTRA.unpack_from(blob, extra)
+            message.traceparent = traceparent.rstrip(b"\0").decode() or None
+            message._headers = decode_headers(blob[extra + EXTRA.size:extra + EXTRA.size + size])
+        return message
+
+    def _result(self, blob: bytes, record: Record) -> Result:
+        _, _, _, start, end, extra, error, kind, flags, _ = record
+        if error == native.FAILED:
+            answer = self._message(blob, record)
+            return Failed(answer.data.decode(errors="replace"),
+                          code=answer.headers.get(CODE_HEADER, ""))
+        if not error:
+            return self._message(blob, record) if kind == ANSWER else None
+        code, cause = EXTRA.unpack_from(blob, extra)[2:4] if extra else (0, 0)
+        text = self.why_closed if error in (native.CLOSED, native.FORKED) else \
+            blob[start:end].decode(errors="replace")
+        return exception_of(error, text, code, cause, bool(flags & native.UNDELIVERED))
+
+
+def text_at(blob: bytes, start: int) -> str:
+    return blob[start:blob.index(0, start)].decode() if start else ""
+
+
+def as_bytes(data: bytes) -> bytes:
+    if not isinstance(data, (bytes, bytearray, memoryview)):
+        raise TypeError(f"a message is bytes, not {type(data).__name__}")
+    return bytes(data)

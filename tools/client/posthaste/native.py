@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The functions, constants and records of c/api/binding.h, which describes them."""
+from __future__ import annotations
+
+import ctypes
+import functools
+import struct
+from collections.abc import Callable
+from ctypes import c_char_p, c_double, c_int, c_int64, c_size_t, c_uint64, c_void_p, py_object
+from typing import Any
+
+from . import library
+
+MESSAGE_BYTES_MAX = 10 * 2**20
+HEADERS_BYTES_MAX = 16_384
+ADDRESS_BYTES, KEY_BYTES, TEXT_BYTES = 118, 64, 1_024
+
+# ph_error
+UNKNOWN_AGENT, RATE_LIMITED, TOO_LARGE, CONFLICT = 1, 8, 11, 14
+(NO_ANSWER, FAILED, CLOSED, SYSTEM, NO_MEMORY, INVALID, ID_IN_USE, IDENTITY, INTERRUPTED, FORKED,
+ GONE, NOT_DELIVERED, UNSUPPORTED, CANCELLED, PENDING, LIMITED_NO_ANSWER) = range(100, 116)
+# ph_state and ph_repeat
+STATES = "new", "registered", "lost", "refused", "taken", "closed"
+ENDED = STATES[3:]
+REPEATS = {"if-gone": 0, "never": 1, "if-silent": 2}
+
+# enum binding_verb
+(REQUEST, STREAM, GATHER, SEND, POST, SEND_AWAITED, REPLY, FAIL, REPLY_PART, PARTS_ROOM, WATCH,
+ PROVIDERS, ALL_PROVIDERS, TENANT, OFFER, WITHDRAW, DRAIN, ALL_SENT, SERVE_ID, LEAVE_ID,
+ BEGIN_CLOSING, FINISH, FORGET, OPENING_REFUSAL, REGISTERS, FLUSH, CLOSE, ABANDON) = range(28)
+HAS_CONVERSATION, WAITS_FOR_PROVIDER = 1, 2
+# struct binding_call. An empty traceparent and an empty list of headers follow it.
+CALL = struct.Struct("=dQQBBB5xxx")
+
+# enum binding_kind, and the flags of a record
+MESSAGE, ANSWER, DONE, PARTS, STATE, CHANGED, NOTICE, MISSED, JOB, ROOM, UNSENT = range(11)
+WANTS_REPLY, FOR_ID, LONG, UNDELIVERED = 1, 2, 4, 8
+BATCH = struct.Struct("=II")
+RECORD = struct.Struct("=QdIIIIHBB4x32s")
+EXTRA = struct.Struct("=QIBB56s2x")
+PROVIDER = struct.Struct("=16sHHH233sB")  # ph_provider
+
+# The counters at the start of struct binding. An account has two: messages, then bytes.
+HANDLED, RECEIVED, HELD, COUNTERS = 0, 2, 4, 5
+
+
+class Settings(ctypes.Structure):
+    """struct binding_settings"""
+    _fields_ = [("routers", c_char_p), ("name", c_char_p), ("secret_file", c_char_p),
+                ("id", c_char_p), ("key", c_char_p), ("offers", ctypes.POINTER(c_char_p)),
+                ("make_bytes", c_void_p), ("token", c_uint64), ("messages_max", c_uint64),
+                ("bytes_max", c_uint64), ("lease_ms", ctypes.c_uint32), ("port", ctypes.c_uint16),
+                ("mtu", ctypes.c_uint16), ("wakes_for_messages", ctypes.c_bool)]
+
+
+class Functions:
+    """Those that return at once keep the interpreter's lock, which makes them cheaper. The busiest
+    have no argtypes for the same reason, so they take only bytes, c_void_p and small numbers."""
+
+    def __init__(self, path: str) -> None:
+        quick, waiting = ctypes.PyDLL(path, use_errno=False), ctypes.CDLL(path, use_errno=True)
+        self.call = declare(quick, "call", c_int64)
+        self.send = declare(quick, "send", c_int)
+        self.events = declare(quick, "events", py_object)
+        self.is_cancelled = declare(quick, "is_cancelled", c_int)
+        self.next_result = declare(quick, "next_result", py_object, c_void_p, c_uint64)
+        self.long_data = declare(quick, "long_data", py_object, c_void_p, c_uint64)
+        self.descriptor = declare(quick, "descriptor", c_int, c_void_p)
+        self.delete = declare(quick, "delete", c_void_p, c_void_p)
+        self.address = declare(quick, "address", c_int, c_char_p, c_int, c_char_p)
+        self.offer_name = declare(quick, "offer_name", c_int, c_char_p)
+        self.matches = declare(quick, "matches", c_int, c_char_p, c_char_p)
+        self.conversation = declare(quick, "conversation", c_uint64, c_char_p, c_char_p, c_size_t)
+        self.identify = declare(waiting, "identify", c_int, *[c_char_p] * 6)
+        self.open = declare(waiting, "open", None, ctypes.POINTER(Settings),
+                            ctypes.POINTER(c_void_p), c_char_p)
+        self.wait = declare(waiting, "wait", None, c_void_p, c_double)
+        self.next_unattended = declare(waiting, "next_unattended", c_uint64)
+        self.make_bytes = ctypes.cast(ctypes.pythonapi.PyBytes_FromStringAndSize, c_void_p)
+
+
+def declare(loaded: ctypes.CDLL, name: str, result: Any, *arguments: Any) -> Callable[..., Any]:
+    function = loaded[f"ph_binding_{name}"]
+    function.restype = result
+    if arguments:
+        function.argtypes = arguments
+    return function
+
+
+@functools.cache
+def functions() -> Functions:
+    """Loads the library at the first call. Raises ImportError if it is missing."""
+    return Functions(library.path())
