@@ -104,6 +104,14 @@ void delivery_enqueue(ph_core* core, struct delivery* delivery, bool first) {
 
 void transmit_first(ph_core* core, struct delivery* delivery, uint64_t now) {
     struct path* const path = delivery->path;
+    /* One that waits for its destination tries again too seldom for one that does not. */
+    if (path->retried != NULL && path->retried->route.absence == WAIT_IF_ABSENT &&
+        delivery->route.absence == FAIL_IF_ABSENT) {
+        delivery_resend(core, path->retried, true);
+        path->retried = NULL;
+        delivery_enqueue(core, delivery, true);
+        return;
+    }
     if (!list_is_empty(&path->ready) || path->retried != NULL ||
         path->in_flight >= path->window.size || path->trip.smoothed > kBurst ||
         now < core->deliveries.paused_until || fills_buffers(core, delivery, now)) {
