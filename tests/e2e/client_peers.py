@@ -9,6 +9,8 @@ Each first says its id. A provider says "got" for each message, and acts on its 
     interrupt N SIZE  as count, while another thread reads a line and then closes the agent
     wait              says the time that remains, and then how the handler ended
     withdraw          withdraws its offer, and answers
+    refuse            fails with the text "not now" and the code "busy"
+    header            says the value of the header "a"
     pause             reads a line of its input
     any other         answers with the same data and headers
 

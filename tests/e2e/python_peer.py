@@ -77,6 +77,10 @@ def handle(message):
         "x" + (message.traceparent or ""))
     if MODE == "failing":
         raise RuntimeError("broken")
+    if verb == "refuse":
+        raise posthaste.Failed("not now", code="busy")
+    if verb == "header":
+        say("header", "x" + getattr(message, "headers", {}).get("a", ""))
     if verb == "interrupt":
         threading.Thread(target=lambda: (input(), agent.close())).start()
     if verb in ("count", "break", "close", "interrupt"):

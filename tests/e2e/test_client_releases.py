@@ -134,3 +134,27 @@ def test_parts_headers_and_gathering_pass_between_releases(peers, calling, provi
     assert caller.request(peers.name, "hello", headers={"a": "b"})[3:] == (b"hello", {"a": "b"})
     assert caller.request(peers.name, "once", repeat="never").data == b"once"
     assert caller.gather(peers.name, "all")[provider.id].data == b"all"
+
+
+@pytest.mark.parametrize("release, shared", [(name, None) for name in releases.RELEASES],
+                         indirect=["shared"], scope="module")
+@pytest.mark.parametrize("new, earlier", zip(NEW, reversed(EARLIER)))
+def test_an_earlier_provider_takes_a_message_with_headers(peers, release, new, earlier):
+    """The first release knows no headers, and gets the data alone."""
+    provider, caller = peers.provider(earlier, "receiving"), peers.caller(new)
+    for size in 6, 50_000:
+        caller.begin("post", peers.name, "header", size, headers={"a": "b"})
+        caller.begin("flush")
+        assert caller.outcome().name == "ok" and provider.got()[:2] == ("header", size)
+        assert provider.expect("header") == ["x" if release == releases.FIRST else "xb"]
+
+
+@pytest.mark.parametrize("release, shared", [(name, None) for name in releases.RELEASES],
+                         indirect=["shared"], scope="module")
+@pytest.mark.parametrize("new, earlier", zip(NEW, reversed(EARLIER)))
+def test_an_earlier_caller_takes_a_failure_with_a_code(peers, release, new, earlier):
+    peers.provider(new)
+    failure = peers.caller(earlier).request(peers.name, "refuse")
+    assert failure.name == "Failed" and failure.data.endswith(b"not now")
+    if earlier == "earlier-c":
+        assert failure.headers == ({} if release == releases.FIRST else {"code": "busy"})

@@ -7,6 +7,7 @@ import math
 import pytest
 
 from clients.calls import INBOX_BYTES, Call, data_of
+from clients.changing import ChangingHistory
 from clients.damage import run_damaged
 from clients.history import History
 from clients.mixes import ALONE_AND_MIXED, HISTORIES, PAIRS, cores_for, seeds_in_parts
@@ -64,10 +65,22 @@ def test_seeded_histories_keep_the_contract(cores, seeds):
     outcomes = set()
     for seed in seeds:
         try:
-            outcomes.update(call.outcome for call in History(seed, cores).run().world.calls)
+            history = History(seed, cores) if seed % 3 else History(seed, cores).without_receipts()
+            outcomes.update(call.outcome for call in history.run().world.calls)
         except AssertionError as error:
             raise AssertionError(f"seed {seed}: {error}") from error
     assert {"ok", "NoAnswer", "cancelled"} <= outcomes
+
+
+@seeds_in_parts(HISTORIES // 4)
+def test_histories_with_gathering_waiting_and_closing_keep_the_contract(cores, seeds):
+    outcomes = set()
+    for seed in seeds:
+        try:
+            outcomes.update(call.outcome for call in ChangingHistory(seed, cores).run().all_calls)
+        except AssertionError as error:
+            raise AssertionError(f"seed {seed}: {error}") from error
+    assert {"ok", "NoProvider", "Closed", "cancelled"} <= outcomes
 
 
 @seeds_in_parts(HISTORIES // 6)
@@ -88,7 +101,7 @@ def test_damaged_frames_break_no_core(cores, seeds):
 @ALONE_AND_MIXED
 @pytest.mark.parametrize("seed", [91, 460, 600, 1043])
 def test_histories_that_once_broke_the_contract(cores, seed):
-    History(seed, cores).run()
+    History(seed, cores).without_receipts().run()
 
 
 def test_a_seed_gives_the_same_history(cores):

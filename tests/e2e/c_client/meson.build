@@ -1,6 +1,6 @@
 # The Python tests run these. They compile some of them again, with other headers or libraries.
 c_client_programs = []
-foreach name : ['between', 'closing', 'kernel', 'layout', 'leaving', 'names', 'offers',
+foreach name : ['between', 'calls', 'closing', 'kernel', 'layout', 'leaving', 'names', 'offers',
                 'own_names', 'peer', 'process', 'system', 'to_all']
   c_client_programs += executable(
     'c-client-' + name,

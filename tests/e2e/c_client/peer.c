@@ -70,6 +70,10 @@ static void* end_after_a_line(void* unused) {
 static void handle(const ph_message* request, const char* verb, const char* rest) {
     if (arguments[1] != NULL && strcmp(arguments[1], "failing") == 0) {
         CHECK(ph_fail(agent, request, "broken") == PH_OK);
+#ifdef PH_CODE_HEADER /* 0.2.0 lacks it */
+    } else if (strcmp(verb, "refuse") == 0) {
+        CHECK(ph_fail_with(agent, request, "not now", "busy") == PH_OK);
+#endif
     } else if (strcmp(verb, "count") == 0) {
         CHECK(!send_parts(request, rest) || ph_reply(agent, request, NULL, 0) == PH_OK);
     } else if (strcmp(verb, "break") == 0) {
@@ -99,6 +103,7 @@ static void handle(const ph_message* request, const char* verb, const char* rest
     }
 }
 #else
+#define ph_header_value(message, name) NULL
 #define handle(request, verb, rest) ph_reply(agent, request, (request)->data, (request)->bytes)
 #define ph_capability(message) arguments[0]
 #endif
@@ -119,6 +124,10 @@ static void provide(void) {
                ph_capability(message),
                ph_traceparent(message, trace) ? trace : "");
         CHECK(strcmp(text, "pause") != 0 || getchar() == '\n');
+        if (strcmp(text, "header") == 0) {
+            const char* const value = ph_header_value(message, "a");
+            printf("header x%s\n", value != NULL ? value : "");
+        }
         if (ph_wants_reply(message)) {
             handle(message, text, rest + 1);
         }

@@ -5,9 +5,9 @@ from ctypes import POINTER, byref, c_bool, c_char_p, c_int, c_size_t, c_uint, c_
 
 from .calls import Received
 
-OK, ANSWER, PENDING, ACKNOWLEDGE, NEVER = 0, 1, 114, 1, 2**64 - 1
+OK, CLOSED, PENDING, MESSAGE, ANSWER, ACKNOWLEDGE, NEVER = 0, 102, 114, 0, 1, 1, 2**64 - 1
 ERRORS = {1: "UnknownAgent", 2: "NoProvider", 3: "NoProvider", 7: "Refused", 100: "NoAnswer",
-          101: "Failed", 110: "Gone", 111: "NoAnswer"}
+          101: "Failed", 102: "Closed", 110: "Gone", 111: "NoAnswer"}
 REPEATS = ("if-gone", "never", "if-silent")
 STRATEGIES = ("sticky", "priority", "weighted")
 Id = ctypes.c_ubyte * 16
@@ -26,6 +26,7 @@ Options = structure(id=Id, name=c_char_p, capabilities=POINTER(c_char_p), lease=
 Message = structure(source=Id, to=Id, conversation=c_uint64, number=c_uint64,
                     performative=ctypes.c_ubyte, bytes=c_size_t, data=c_void_p)
 Event = structure(kind=c_int, error=c_int, ticket=c_uint64, state=c_int, message=POINTER(Message))
+Gathered = structure(provider=Id, error=c_int, answer=POINTER(Message))
 P, SIZE, TIME = c_void_p, c_size_t, c_uint64
 PROTOTYPES = {
     "seed_entropy": (None, TIME), "ph_core_new": (P, P, c_uint, TIME), "ph_core_delete": (None, P),
@@ -46,6 +47,10 @@ PROTOTYPES = {
     "ph_core_offer": (c_int, P, c_char_p, TIME), "ph_core_withdraw": (c_int, P, c_char_p, TIME),
     "withdraw_for_good": (c_int, P, c_char_p, TIME),
     "ph_core_providers": (TIME, P, c_char_p, TIME, TIME),
+    "ph_core_gather": (TIME, P, c_char_p, P, SIZE, P, TIME, TIME),
+    "ph_core_next_gathered": (c_bool, P, TIME, P), "ph_core_finish": (None, P, TIME, TIME),
+    "send_with_receipt": (TIME, P, P, P, SIZE, P, TIME, TIME), "ph_wait_for": (Address, Address),
+    "next_event_is_undelivered": (c_bool, P), "serve_a_binding": (None, P),
     "first_train_of": (c_uint, P, SIZE), "has_ended": (c_bool, P),
     "leftovers_of": (SIZE, P), "set_burst_frames": (None, P, c_uint),
     "window_after_loss": (ctypes.c_double, ctypes.c_double, ctypes.c_double)}
@@ -70,14 +75,14 @@ def header_list(headers):
 
 
 class CCore:
-    tells_each_outcome = False  # of messages
+    tells_each_outcome = True  # of messages, by receipts. False: they are sent as by ph_send()
 
     def __init__(self, agent, offers, routers, seed, now):
         self.c.seed_entropy(seed)
         names = (c_char_p * (len(offers) + 1))(*(name.encode() for name in offers))
         self.core = self.c.ph_core_new(byref(Options(Id(*agent), None, names)), routers, micro(now))
-        self.requests = {}  # by ticket
-        self.messages = []  # acknowledged ones on their way
+        self.requests = {}  # by ticket; also gatherings, and messages with receipts
+        self.messages = []  # other acknowledged ones on their way
         self.held = set()  # addresses of messages
 
     def input(self, datagram, now, waited):
@@ -110,28 +115,48 @@ class CCore:
             headers[name] = value
         return ctypes.string_at(message[0].data, message[0].bytes), headers
 
-    def _end(self, call, error, answer):
+    def _failure(self, error, undelivered=False):
+        may_have_arrived = self.c.ph_may_have_arrived(error) and not undelivered
+        return ERRORS.get(error, str(error)), None if may_have_arrived else False
+
+    def _take_gathered(self, ticket):
+        each = Gathered()
+        while self.c.ph_core_next_gathered(self.core, ticket, byref(each)):
+            yield bytes(each.provider), *(("ok", self._read(each.answer)) if each.error == OK else
+                                          self._failure(each.error))
+            self.c.ph_free(each.answer)
+
+    def _end(self, call, error, answer, undelivered=False):
         del self.requests[call.handle]
-        if error == OK:
-            call.answer(*self._read(answer))
+        if error != OK:
+            name, delivered = self._failure(error, undelivered)
+            if not call.is_request or error == CLOSED:  # then only the event's detail tells
+                delivered = False if undelivered else None
+            call.fail(name, delivered)
+        elif call.gathers:
+            call.gather([*self._take_gathered(call.handle)])
         else:
-            delivered = None if self.c.ph_may_have_arrived(error) else False
-            call.fail(ERRORS.get(error, str(error)), delivered)
+            call.answer(*self._read(answer) if call.is_request else (b"", {}))
         self.c.ph_free(answer)
 
     def receive(self, now):
         event = Event()
         if not self.requests:
             self.c.ph_core_due(self.core, micro(now))  # it tells the time
-        while self.c.ph_core_event(self.core, byref(event)):
+        while True:
+            undelivered = self.c.next_event_is_undelivered(self.core)
+            if not self.c.ph_core_event(self.core, byref(event)):
+                return None
             if event.kind == ANSWER:
-                self._end(self.requests[event.ticket], event.error, event.message)
-            elif event.message:
+                assert event.ticket in self.requests, "a call has ended twice"
+                self._end(self.requests[event.ticket], event.error, event.message, undelivered)
+            elif event.kind != MESSAGE:
+                self.c.ph_free(event.message)
+            else:
                 address = ctypes.addressof(event.message[0])
                 self.held.add(address)
                 return Received(address, *self._read(event.message), self.c.ph_wants_reply(address),
                                 self.c.ph_missed(address))
-        return None
 
     def is_wanted(self, request, now):
         return micro(now) < self.c.ph_core_deadline(request)
@@ -143,6 +168,7 @@ class CCore:
     def _arguments(self, call):
         to = Address(Id(*call.to)) if isinstance(call.to, bytes) else \
             self.c.ph_to_any(call.to.encode(), STRATEGIES.index(call.strategy))
+        to = self.c.ph_wait_for(to) if call.waits else to
         context = Context(call.conversation or 0, None,
                           header_list(call.headers) if call.headers else None,
                           REPEATS.index(call.repeat))
@@ -150,6 +176,13 @@ class CCore:
 
     def request(self, call, now):
         start = self.c.ph_core_stream if call.parts else self.c.ph_core_request_in
+        self._start(start, call, now)
+
+    def gather(self, call, now):
+        self._start(lambda core, _, *rest: self.c.ph_core_gather(core, call.to.encode(), *rest),
+                    call, now)
+
+    def _start(self, start, call, now):
         call.handle = start(*self._arguments(call), micro(call.timeout), micro(now))
         assert call.handle
         self.requests[call.handle] = call
@@ -170,6 +203,9 @@ class CCore:
         self.c.ph_core_forget(self.core, call.handle, micro(now))
 
     def send(self, call, now):
+        if self.tells_each_outcome and not call.once:
+            self._start(self.c.send_with_receipt, call, now)
+            return
         call.timeout = None  # it has none
         flags = 0 if call.once else ACKNOWLEDGE
         assert self.c.ph_core_send_in(*self._arguments(call), flags, micro(now)) == OK
@@ -185,19 +221,26 @@ class CCore:
 
     def reply(self, request, data, headers, last, now):
         send = self.c.ph_core_reply_with if last else self.c.ph_core_reply_part
-        assert send(self.core, request, data, len(data), header_list(headers), micro(now)) == OK
+        assert send(self.core, request, data, len(data), header_list(headers), micro(now)) == \
+            (CLOSED if self.has_ended() else OK)
 
     def has_room(self, request):
         return self.c.ph_core_has_room(self.core, request)
 
     def drain(self, now):
-        assert self.c.ph_core_drain(self.core, micro(now)) == OK
+        assert self.c.ph_core_drain(self.core, micro(now)) == (CLOSED if self.has_ended() else OK)
 
     def set_load(self, per_mille):
         assert self.c.ph_core_set_load(self.core, per_mille, per_mille) == OK
 
     def end(self, now):
         self.c.ph_core_end(self.core, micro(now))
+
+    def finish(self, timeout, now):
+        self.c.ph_core_finish(self.core, micro(timeout), micro(now))
+
+    def serve_a_binding(self):
+        self.c.serve_a_binding(self.core)
 
     def has_ended(self):
         return self.c.has_ended(self.core)

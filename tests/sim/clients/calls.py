@@ -32,6 +32,8 @@ class Call:
     size: int = 8
     is_request: bool = True
     once: bool = False  # a message without acknowledgement
+    gathers: bool = False  # a request to all providers
+    waits: bool = False  # until its destination has started
     timeout: float = 30.0
     conversation: int | None = None
     strategy: str = "sticky"
@@ -65,6 +67,12 @@ class Call:
         if self.is_request:
             assert (data, headers) == (data_of(self.number, self.answer_size), self.headers), \
                 f"a wrong answer to {self}"
+
+    def gather(self, results):
+        """Each is a provider's id, and "ok" with the data and headers, or as for fail()."""
+        self._end("ok")
+        self.results = {provider: (outcome, more) for provider, outcome, more in results}
+        assert len(self.results) == len(results), f"{self} has asked a provider twice"
 
     def fail(self, error, delivered):
         self._end(error)

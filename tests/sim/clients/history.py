@@ -3,6 +3,7 @@
 import collections
 import math
 
+from .c_core import CCore
 from .calls import Call
 from .processes import LOOK_SECONDS, World
 from .routers import LEASE_SECONDS, REGISTER
@@ -38,6 +39,13 @@ class History:
             self.clock.after(self.random.uniform(0, SECONDS / 2), cluster.waits.setdefault,
                              (router, REGISTER), self.random.choice((0.1, 2)))
         self.clock.after(SECONDS, cluster.waits.clear)
+        return self
+
+    def without_receipts(self):
+        """The C core sends messages as for a C program: it tells only whether all have arrived."""
+        for caller in self.callers:
+            if isinstance(caller.core, CCore):
+                caller.core.tells_each_outcome = False
         return self
 
     def stream(self):
@@ -125,12 +133,15 @@ class History:
             self.clock.run(SECONDS)
             self.world.settle(LONG + 45)
             self.clock.run(70)
-            for check in (self.check_order, self.check_once, self.check_errors, self.check_timeouts,
-                          self.check_progress, self.check_memory):
-                check()
+            self.check()
         finally:
             self.world.close()
         return self
+
+    def check(self):
+        for check in (self.check_order, self.check_once, self.check_errors, self.check_timeouts,
+                      self.check_progress, self.check_memory):
+            check()
 
     @staticmethod
     def _conversation(call):
@@ -183,6 +194,12 @@ class History:
                 assert call.ended_at <= deadline + slack, f"{call} is late"
                 for at, _ in call.begun:  # the way there may take 0.11 s
                     assert at <= deadline + 0.12, f"{call} was begun when nobody waited for it"
+            elif call.timeout and isinstance(call.process.core, CCore):
+                # The messages of a pack share a deadline.
+                seconds = call.ended_at - call.started_at
+                assert seconds <= call.timeout + 0.01 + SLACK, f"{call} is late"
+                assert call.outcome != "NoAnswer" or seconds >= call.timeout - 0.01, \
+                    f"{call} was given up early"
 
     def check_progress(self):
         """A call with enough time fails only if a provider has gone, or does not exist. An agent
@@ -201,7 +218,7 @@ class History:
             elif gone and self.had_silence and call.conversation and call.delivered is False and \
                     call.timeout and call.ended_at > call.started_at + call.timeout - 0.01:
                 pass  # it has waited behind such a message of its conversation
-            elif call.timeout is None:  # a message of the C client
+            elif call.timeout is None:  # a message without a receipt
                 assert call.begun or lapsed or call.to in gone or gone and call.to == JOB, \
                     f"{call} has not arrived"
             elif call.timeout == LONG and call.outcome not in ("ok", "cancelled") and not lapsed:

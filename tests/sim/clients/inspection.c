@@ -10,6 +10,15 @@ void set_burst_frames(ph_core* core, unsigned frames);
 double window_after_loss(double least_trip, double recent_trip);
 ph_error withdraw_for_good(ph_core* core, const char* capability, uint64_t now);
 unsigned first_train_of(const uint8_t* datagrams, size_t bytes);
+void serve_a_binding(ph_core* core);
+uint64_t send_with_receipt(ph_core* core,
+                           const ph_address* to,
+                           const void* data,
+                           size_t bytes,
+                           const ph_context* context,
+                           uint64_t timeout,
+                           uint64_t now);
+bool next_event_is_undelivered(const ph_core* core);
 #pragma GCC visibility pop
 
 bool has_ended(const ph_core* core) {
@@ -21,7 +30,9 @@ size_t leftovers_of(const ph_core* core) {
     const struct deliveries* const all = &core->deliveries;
     size_t sum = ph_core_unreported(core) + all->by_ids.count + all->answer_bytes +
                  core->arrivals.transfers.count + core->arrivals.open_bytes +
-                 core->arrivals.early_bytes + (core->queries != NULL ? 1 : 0);
+                 core->arrivals.early_bytes + (core->queries != NULL ? 1 : 0) +
+                 core->receipts.table.count + core->receipts.unawaited +
+                 core->gatherings.all.count + core->gatherings.calls.count;
     for (const struct link* at = all->paths_by_age.next; at != &all->paths_by_age; at = at->next) {
         const struct path* const path = OWNER(at, struct path, by_age);
         sum += path->in_flight + path->in_hand + path->delivery_count;
@@ -36,6 +47,28 @@ void set_burst_frames(ph_core* core, unsigned frames) {
 
 ph_error withdraw_for_good(ph_core* core, const char* capability, uint64_t now) {
     return core_withdraw_for_good(core, capability, now);
+}
+
+void serve_a_binding(ph_core* core) {
+    core->for_binding = true;
+}
+
+/* An acknowledged message, as a binding sends it. Returns its ticket, or 0. */
+uint64_t send_with_receipt(ph_core* core,
+                           const ph_address* to,
+                           const void* data,
+                           size_t bytes,
+                           const ph_context* context,
+                           uint64_t timeout,
+                           uint64_t now) {
+    struct call call = call_of(context, timeout);
+    struct outgoing message = {.to = to, .data = data, .bytes = bytes, .acknowledge = true};
+    call.receipt = RECEIPT;
+    return send_start(core, &message, &call, now) == PH_OK ? message.ticket : 0;
+}
+
+bool next_event_is_undelivered(const ph_core* core) {
+    return core->events.first != NULL && core->events.first->detail.undelivered;
 }
 
 /* How many of these datagrams leave in the first train. */

@@ -165,21 +165,13 @@ class PolicedHistory(History):
             caller.call(Call(to, choice((100, 100, 400)), is_request=False, timeout=LONG,
                              conversation=conversation))
 
-    def run(self):
-        try:
-            self.clock.run(SECONDS)
-            self.world.settle(LONG + 45)
-            self.clock.run(70)
-            self.check_verdicts()
-            for check in self.check_errors, self.check_timeouts, self.check_memory:
-                check()
-            self.matched = [call for call in self.world.calls if call.text]
-            self.world.calls = [call for call in self.world.calls if not call.text]
-            for check in self.check_order, self.check_once, self.check_progress:
-                check()
-        finally:
-            self.world.close()
-        return self
+    def check(self):
+        for check in self.check_verdicts, self.check_errors, self.check_timeouts, self.check_memory:
+            check()
+        self.matched = [call for call in self.world.calls if call.text]
+        self.world.calls = [call for call in self.world.calls if not call.text]
+        for check in self.check_order, self.check_once, self.check_progress:
+            check()
 
     def check_verdicts(self):
         for call in self.world.calls:

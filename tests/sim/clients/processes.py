@@ -65,7 +65,7 @@ class Process:
     # What happens to it.
 
     def kill(self):
-        self.alive, self.gone_at = False, self.clock.now
+        self.alive, self.gone_at = False, min(self.gone_at, self.clock.now)
 
     def stall(self, seconds):
         self.stalled_until = max(self.stalled_until, self.clock.now + seconds)
@@ -129,7 +129,9 @@ class Process:
     def call(self, call):
         call.begin(len(self.world.calls), self)
         self.world.calls.append(call)
-        (self.core.request if call.is_request else self.core.send)(call, self.clock.now)
+        core = self.core
+        start = core.gather if call.gathers else core.request if call.is_request else core.send
+        start(call, self.clock.now)
         if call.parts:
             self.later(0.0, self._read_part, call)
         self._settle()

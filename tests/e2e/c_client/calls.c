@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* ph_wait_for(), ph_conversation(), ph_fail_with() and headers on messages, for test_c_calls.py. */
+#include "tests/e2e/c_client/steps.h"
+
+static const ph_header kHeaders[] = {{"a", "b"}, {NULL, NULL}};
+
+static ph_agent *caller, *provider;
+
+static bool has_header(const ph_message* message, const char* name, const char* value) {
+    const char* const found = ph_header_value(message, name);
+    return value != NULL ? found != NULL && strcmp(found, value) == 0 : found == NULL;
+}
+
+static bool has_text(const ph_message* message, const char* text) {
+    return message != NULL && message->bytes == strlen(text) &&
+           memcmp(message->data, text, message->bytes) == 0;
+}
+
+static ph_message* receive(const char* text) {
+    ph_message* const message = ph_receive(provider, PATIENCE_MS);
+    CHECK(has_text(message, text));
+    return message;
+}
+
+static ph_stream* ask(ph_address to, const char* text) {
+    const ph_context context = {.conversation = ph_conversation(caller, "first")};
+    ph_stream* stream = NULL;
+    CHECK(ph_request_stream(caller, to, text, strlen(text), &context, -1, &stream) == PH_OK);
+    return stream;
+}
+
+static void expect_failure(ph_stream* stream, const char* code) {
+    ph_message* failure = NULL;
+    CHECK(ph_next_part_within(stream, PATIENCE_MS, &failure) == PH_FAILED);
+    CHECK(has_text(failure, "not now") && has_header(failure, PH_CODE_HEADER, code));
+    ph_free(failure);
+    ph_close_stream(stream);
+}
+
+static void calls_wait_for_their_provider(void) {
+    const ph_address job = ph_wait_for(ph_to("job"));
+    const ph_context context = {.conversation = ph_conversation(caller, "first")};
+    ph_message* answer = NULL;
+    CHECK(ph_send(caller, job, "", 0, PH_ONCE) == PH_INVALID);
+    CHECK(ph_send_in(caller, job, "message", 7, &context, PH_ACKNOWLEDGE) == PH_OK);
+    ph_stream* const stream = ask(job, "request");
+    /* So the router has said that there is no provider. */
+    CHECK(ph_request(caller, ph_to("job"), "", 0, PATIENCE_MS, &answer) == PH_UNKNOWN_CAPABILITY);
+
+    options.capabilities = (const char* const[]){"job", NULL};
+    provider = open_agent();
+    options.capabilities = NULL;
+    ph_free(receive("message"));
+    ph_message* const request = receive("request");
+    CHECK(request->conversation == context.conversation);
+    CHECK(ph_fail_with(provider, request, "not now", "busy") == PH_OK);
+    ph_free(request);
+    expect_failure(stream, "busy");
+    CHECK(ph_flush(caller, PATIENCE_MS) == PH_OK);
+}
+
+static void a_failure_needs_no_code(void) {
+    ph_stream* const stream = ask(ph_to("job"), "request");
+    ph_message* const request = receive("request");
+    CHECK(ph_fail_with(provider, request, "not now", NULL) == PH_OK);
+    ph_free(request);
+    expect_failure(stream, NULL);
+}
+
+static void a_name_is_a_conversation_of_one_agent(void) {
+    const uint64_t first = ph_conversation(caller, "first");
+    CHECK(first != 0 && first == ph_conversation(caller, "first"));
+    CHECK(first != ph_conversation(caller, "second") &&
+          first != ph_conversation(provider, "first"));
+}
+
+/* Those around it may share a frame. */
+static void only_its_message_has_the_headers(ph_address to, ph_flags flags) {
+    for (int i = 0; i < 5; ++i) {
+        const ph_context context = {.conversation = ph_conversation(caller, "second"),
+                                    .headers = i == 2 ? kHeaders : NULL};
+        const char* const text = i == 2 ? "with" : "without";
+        CHECK(ph_send_in(caller, to, text, strlen(text), &context, flags) == PH_OK);
+    }
+    int with = 0;
+    for (int i = 0; i < 5; ++i) {
+        ph_message* const message = ph_receive(provider, PATIENCE_MS);
+        const bool is_with = has_text(message, "with");
+        CHECK(is_with ? i == 2 || flags == PH_ONCE : has_text(message, "without"));
+        CHECK(has_header(message, "a", is_with ? "b" : NULL) && !ph_wants_reply(message));
+        CHECK(message->conversation == ph_conversation(caller, "second"));
+        with += is_with ? 1 : 0;
+        ph_free(message);
+    }
+    CHECK(with == 1);
+}
+
+static void calls(void) {
+    caller = open_agent();
+    calls_wait_for_their_provider();
+    a_failure_needs_no_code();
+    a_name_is_a_conversation_of_one_agent();
+    for (ph_flags flags = PH_ONCE; flags <= PH_ACKNOWLEDGE; ++flags) {
+        only_its_message_has_the_headers(ph_to("job"), flags);
+        only_its_message_has_the_headers(ph_to_agent(ph_agent_id(provider)), flags);
+    }
+    const ph_context context = {.headers = kHeaders};
+    CHECK(ph_send_in(caller, ph_to_all("job"), "", 0, &context, PH_ONCE) == PH_INVALID);
+    ph_close(provider);
+    ph_close(caller);
+}
+
+int main(int count, char** words) {
+    CHECK(count == 4);
+    RUN(words, calls);
+    return 0;
+}
