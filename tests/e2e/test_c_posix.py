@@ -7,7 +7,10 @@ import test_c_kernel as kernel
 import test_c_names as names
 import test_c_offers as offers
 import test_c_process as process
+import test_python_client_calls as python
 from c_programs import output_of, program_of, run_scenario
+from lab.hosts import TwoHosts
+from python_programs import Program
 from test_c_names import routers_on_three_addresses  # noqa: F401  (the fixture "bench")
 
 ONLY_LINUX = {"epoll_create1", "epoll_ctl", "epoll_wait", "eventfd", "eventfd_read",
@@ -98,3 +101,10 @@ def test_moves_between_routers(build, bench, test):
 def test_through_a_router(build, lab):
     offers.test_through_a_router(program_of("offers", build), lab, build,
                                  "strategies_conversations_and_drain")
+
+
+def test_the_python_package(build, lab, library):
+    hosts = TwoHosts(lab, build)
+    hosts.library = library.parent
+    assert Program(hosts, "a", "say(posthaste.library.path())").lines() == [str(library)]
+    python.test_one_task_has_many_posts_on_their_way_and_learns_the_end_of_each(hosts)

@@ -40,8 +40,10 @@ NOT_BY_THE_API = {
     "test_a_full_socket_loses_nothing_in_a_program_with_many_files",
     "test_calls_end_by_their_timeouts_while_the_socket_is_full",
     "test_the_dissector_shows_proofs_and_reasons"}
-# These expect an error for what is allowed now: `timeout=None`, and a name as conversation.
-EXPECT_LESS = {"test_a_wrong_argument_leaves_nothing_behind"}
+# These expect what is mended: an error for `timeout=None` and for a name as conversation, and the
+# end of the lease while a handler holds the interpreter.
+EXPECT_LESS = {"test_a_wrong_argument_leaves_nothing_behind",
+               "test_a_handler_that_holds_the_interpreter_beyond_its_lease_keeps_its_request"}
 
 
 @pytest.fixture(name="released", scope="module")
