@@ -55,6 +55,22 @@ def test_a_child_that_closes_an_asyncio_agent_does_not_harm_the_parent(hosts: Tw
         """).lines() == ["True", "True", "0 b'done'"]
 
 
+@pytest.mark.slow
+def test_a_program_forks_while_another_thread_looks_up_a_router(hosts: TwoHosts) -> None:
+    assert Program(hosts, "a", """
+        def open_agents():
+            for _ in range(1000):
+                outcome(posthaste.blocking.Agent("localhost").open, 0)
+        opener = threading.Thread(target=open_agents)
+        opener.start()
+        while opener.is_alive():
+            if os.fork() == 0:
+                os._exit(0)
+            os.wait()
+        say("no deadlock")
+        """).lines() == ["no deadlock"]
+
+
 NAME_SERVER = """
 import ctypes
 addresses, asked, answering = [], threading.Event(), threading.Event()

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A transport without an owner, as bindings use it, for test_c_transport.py. It is no part of the
+/* A transport without a poller, as bindings use it, for test_c_transport.py. It is no part of the
  * API, so this program is linked with the library's objects. */
 #include "tools/client/c/host/transport.h"
 
@@ -24,7 +24,7 @@ static void print_notice(void* context, ph_error what, const char* text) {
 
 static void open_client(struct client* client) {
     client->core = ph_core_new_as(NULL, &(ph_identity){.notify = print_notice}, 1, now_us());
-    CHECK(transport_open(&client->transport, client->core, routers, options.port, NULL));
+    CHECK(transport_open(&client->transport, client->core, routers, options.port, false));
 }
 
 static void close_client(struct client* client) {

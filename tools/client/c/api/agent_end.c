@@ -2,15 +2,51 @@
 /* Ending an agent with a socket: what it has accepted is delivered, or the program is told. */
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "api/agent.h"
+#include "host/agent/agent.h"
+
+enum {
+    DRAIN_MS = 1000, /* a silent router must not hold up the requests that have come */
+    DEREGISTER_MS = 2000,
+};
 
 struct losses {
     size_t count;
     ph_error error;
     struct link kept; /* those that failed while the agent ended */
 };
+
+static void refuse_requests_in(ph_core* core, struct stored_list* list, uint64_t now) {
+    struct stored_list kept = {NULL, NULL};
+    while (list->first != NULL) {
+        struct stored* const stored = list->first;
+        list->first = stored->next;
+        stored->next = NULL;
+        if (ph_wants_reply(&stored->message)) {
+            ph_core_fail(core, &stored->message, "the agent was closed", "closed", now);
+            ph_free(&stored->message);
+        } else {
+            stored_append(&kept, &(struct stored_list){stored, stored});
+        }
+    }
+    *list = kept;
+}
+
+/* Answers the requests that the program has not received with an error. */
+static void refuse_requests(ph_agent* agent) {
+    pthread_mutex_lock(&agent->taking);
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    refuse_requests_in(agent->core, &agent->taken, now);
+    refuse_requests_in(agent->core, &agent->inbox, now);
+    atomic_store(&agent->has_taken, agent->taken.first != NULL);
+    if (agent->taken.first == NULL && agent->inbox.first == NULL) {
+        wakeup_clear(&agent->ready);
+    }
+    agent_work(agent, now);
+    pthread_mutex_unlock(&agent->lock);
+    pthread_mutex_unlock(&agent->taking);
+}
 
 /* From now on the agent takes no messages, from the program or from others. */
 static void begin_to_end(ph_agent* agent) {
@@ -70,7 +106,7 @@ static void tell_and_free(struct link* kept, ph_undelivered* undelivered, void* 
 }
 
 ph_error ph_finish(ph_agent* agent, int timeout_ms, ph_undelivered* undelivered, void* context) {
-    if (agent->sockets.forked) {
+    if (agent->transport.forked) {
         return PH_FORKED;
     }
     const uint64_t deadline = deadline_in(timeout_ms);
@@ -104,7 +140,7 @@ static void say_losses(const struct identity* identity, const struct losses* los
 }
 
 void ph_end(ph_agent* agent) {
-    if (agent->sockets.forked) {
+    if (agent->transport.forked) {
         return;
     }
     begin_to_end(agent);
@@ -117,4 +153,52 @@ void ph_end(ph_agent* agent) {
     }
     pthread_mutex_unlock(&agent->lock);
     tell_and_free(&losses.kept, NULL, NULL);
+}
+
+void ph_close(ph_agent* agent) {
+    if (agent->transport.forked) {
+        wakeup_close(&agent->ready); /* the memory stays: the parent may have been changing it */
+        return;
+    }
+    ph_end(agent);
+    agent_stop(agent);
+}
+
+/* --- a provider's exit that fails no request --- */
+
+/* Senders may address the agent by its id, or have a route from before the drain. */
+static void refuse_new_messages(ph_agent* agent) {
+    pthread_mutex_lock(&agent->lock);
+    agent->core->leaving = true;
+    pthread_mutex_unlock(&agent->lock);
+}
+
+/* PH_NO_ANSWER: messages were left at the deadline. */
+static ph_error serve_all(ph_agent* agent, uint64_t deadline, ph_serve* serve, void* context) {
+    for (ph_message* message; (message = ph_receive(agent, 0)) != NULL; ph_free(message)) {
+        if (now_us() >= deadline) {
+            if (ph_wants_reply(message)) {
+                ph_fail_with(agent, message, "the agent was closed", "closed");
+            }
+            ph_free(message);
+            return PH_NO_ANSWER;
+        }
+        serve(context, agent, message);
+    }
+    return PH_OK;
+}
+
+ph_error ph_leave(ph_agent* agent, int timeout_ms, ph_serve* serve, void* context) {
+    const uint64_t deadline = deadline_in(timeout_ms);
+    ph_error error = ph_drain(agent, ms_until(earlier(deadline, deadline_in(DRAIN_MS))));
+    if (error != PH_FORKED && error != PH_INTERRUPTED) {
+        refuse_new_messages(agent);
+        error = serve_all(agent, deadline, serve, context);
+    }
+    const ph_error lost =
+        ph_finish(agent, error == PH_INTERRUPTED ? 0 : ms_until(deadline), NULL, NULL);
+    ph_close(agent);
+    error = error != PH_OK ? error : lost;
+    errno = error == PH_INTERRUPTED ? EINTR : errno;
+    return error;
 }

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Opening and deleting an agent with a socket. */
+/* Opening an agent with a socket, and what a program may ask about it. */
 #include <errno.h>
 
-#include "api/agent.h"
+#include "host/agent/agent.h"
+
+enum { OPEN_MS = 10000, ADDRESS_MS = 1250 /* a silent router is left after 1 s */ };
 
 /* Returns 0 or an errno. */
 static int await_registration(ph_agent* agent) {
@@ -68,21 +70,36 @@ ph_agent* ph_open_as_interruptible(const char* routers,
     return open_agent(routers, options, identity, true);
 }
 
-void ph_close(ph_agent* agent) {
-    if (agent->sockets.forked) {
-        wakeup_close(&agent->ready); /* the memory stays: the parent may have been changing it */
-        return;
-    }
-    ph_end(agent);
-    agent_stop(agent);
-}
-
 ph_id ph_agent_id(const ph_agent* agent) {
     return ph_core_id(agent->core);
 }
 
 uint64_t ph_conversation(const ph_agent* agent, const char* name) {
     return ph_core_conversation(agent->core, name);
+}
+
+ph_error ph_on_state(ph_agent* agent, ph_state_changed* changed, void* context) {
+    return agent->transport.forked ? PH_FORKED : observer_start(agent, changed, context);
+}
+
+ph_state ph_agent_state(ph_agent* agent) {
+    if (agent->transport.forked) {
+        return PH_ENDED;
+    }
+    pthread_mutex_lock(&agent->lock);
+    const ph_state state = agent->state;
+    pthread_mutex_unlock(&agent->lock);
+    return state;
+}
+
+uint64_t ph_agent_missed(ph_agent* agent) {
+    if (agent->transport.forked) {
+        return 0;
+    }
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t missed = ph_core_missed(agent->core);
+    pthread_mutex_unlock(&agent->lock);
+    return missed;
 }
 
 /* Without it, an agent saves a descriptor, and two system calls for each message. */
@@ -99,7 +116,7 @@ static void open_ready(ph_agent* agent) {
 }
 
 int ph_fd(const ph_agent* agent) {
-    if (agent->sockets.forked) {
+    if (agent->transport.forked) {
         return -1;
     }
     if (!atomic_load(&agent->polled)) {

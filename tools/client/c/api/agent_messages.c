@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How the threads of a program send and receive messages through an agent with a socket. */
 #include <errno.h>
-#include <limits.h>
 
-#include "api/agent.h"
+#include "host/agent/agent.h"
 
 enum { TAKEN_MAX = 2048, TAKEN_BYTES_MAX = 256 << 10 }; /* then the core learns of the room */
 
 /* Waits while very much is on its way. Without any lock, so that all else goes on. Returns why no
  * message can be sent. */
 static ph_error await_room(ph_agent* agent, const ph_address* to) {
-    if (agent->sockets.forked) {
+    if (agent->transport.forked) {
         return PH_FORKED;
     }
     ph_error error = PH_OK;
@@ -22,83 +21,6 @@ static ph_error await_room(ph_agent* agent, const ph_address* to) {
         pthread_mutex_unlock(&agent->lock);
     }
     return is_open(agent) ? error : PH_CLOSED;
-}
-
-ph_error prepare_request(ph_agent* agent,
-                         const ph_address* to,
-                         size_t bytes,
-                         const ph_context* context) {
-    const ph_error error = agent->sockets.forked ? PH_FORKED : request_error(to, bytes, context);
-    if (error != PH_OK || !is_open(agent)) {
-        return error != PH_OK ? error : PH_CLOSED;
-    }
-    queue_flush(agent);
-    return PH_OK;
-}
-
-ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_message** answer) {
-    if (ticket == 0) {
-        return PH_NO_MEMORY;
-    }
-    struct waiter waiter = {
-        .topic = FOR_ANSWER, .ticket = ticket, .deadline = NEVER, .has_work = true};
-    waiter_add(agent, &waiter);
-    /* The reports that wait would have to wake this thread before the answer does. */
-    if (now + 2 * agent->polling.last_wait > agent->core->arrivals.report_at) {
-        reports_flush(agent->core, now);
-    }
-    if (!waiter_sleep(&waiter) && waiter.listed) {
-        now = now_us();
-        ph_core_forget(agent->core, ticket, now);
-        agent_work(agent, now);
-        errno = EINTR;
-        return PH_INTERRUPTED;
-    }
-    *answer = waiter.answer;
-    return waiter.error;
-}
-
-ph_error ph_request(ph_agent* agent,
-                    ph_address to,
-                    const void* data,
-                    size_t bytes,
-                    int timeout_ms,
-                    ph_message** answer) {
-    return ph_request_in(agent, to, data, bytes, NULL, timeout_ms, answer);
-}
-
-ph_error ph_request_traced(ph_agent* agent,
-                           ph_address to,
-                           const void* data,
-                           size_t bytes,
-                           const char* traceparent,
-                           int timeout_ms,
-                           ph_message** answer) {
-    const ph_error error = ph_request_in(
-        agent, to, data, bytes, &(ph_context){.traceparent = traceparent}, timeout_ms, answer);
-    return error != PH_NOT_DELIVERED ? error : PH_NO_ANSWER;
-}
-
-ph_error ph_request_in(ph_agent* agent,
-                       ph_address to,
-                       const void* data,
-                       size_t bytes,
-                       const ph_context* context,
-                       int timeout_ms,
-                       ph_message** answer) {
-    *answer = NULL;
-    ph_error error = prepare_request(agent, &to, bytes, context);
-    if (error != PH_OK) {
-        return error;
-    }
-    const uint64_t timeout = timeout_of(timeout_ms);
-    pthread_mutex_lock(&agent->lock);
-    const uint64_t now = now_us();
-    const uint64_t ticket =
-        ph_core_request_in(agent->core, &to, data, bytes, context, timeout, now);
-    error = await_answer(agent, ticket, now, answer);
-    pthread_mutex_unlock(&agent->lock);
-    return error;
 }
 
 ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes, ph_flags flags) {
@@ -136,7 +58,7 @@ ph_error ph_send_in(ph_agent* agent,
 }
 
 ph_error ph_flush(ph_agent* agent, int timeout_ms) {
-    if (agent->sockets.forked) {
+    if (agent->transport.forked) {
         return PH_FORKED;
     }
     const uint64_t deadline = deadline_in(timeout_ms);
@@ -199,12 +121,7 @@ static ph_message* take(ph_agent* agent, int timeout_ms) {
 }
 
 int ph_remaining_ms(const ph_message* request) {
-    const uint64_t deadline = ph_core_deadline(request);
-    if (deadline == NEVER) {
-        return -1;
-    }
-    const uint64_t now = now_us();
-    return deadline > now ? (int)earlier((deadline - now + MS - 1) / MS, INT_MAX) : 0;
+    return ms_until(ph_core_deadline(request));
 }
 
 /* In the grace period after a call, only a caller finds what has come. */
@@ -219,7 +136,7 @@ static ph_message* take_without_waiting(ph_agent* agent) {
 }
 
 ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
-    if (agent->sockets.forked) {
+    if (agent->transport.forked) {
         errno = ESHUTDOWN;
         return NULL;
     }
@@ -268,7 +185,7 @@ static ph_error answer(ph_agent* agent,
                        size_t bytes,
                        const ph_header* headers,
                        uint8_t performative) {
-    if (agent->sockets.forked) {
+    if (agent->transport.forked) {
         return PH_FORKED;
     }
     queue_flush(agent);
@@ -305,33 +222,26 @@ ph_error ph_fail_with(ph_agent* agent,
     return answer(agent, request, reason, strlen(reason), headers, FAILURE);
 }
 
-static void refuse_requests_in(ph_core* core, struct stored_list* list, uint64_t now) {
-    struct stored_list kept = {NULL, NULL};
-    while (list->first != NULL) {
-        struct stored* const stored = list->first;
-        list->first = stored->next;
-        stored->next = NULL;
-        if (ph_wants_reply(&stored->message)) {
-            ph_core_fail(core, &stored->message, "the agent was closed", "closed", now);
-            ph_free(&stored->message);
-        } else {
-            stored_append(&kept, &(struct stored_list){stored, stored});
-        }
+ph_error ph_reply_part(ph_agent* agent,
+                       const ph_message* request,
+                       const void* data,
+                       size_t bytes,
+                       const ph_header* headers) {
+    if (agent->transport.forked) {
+        return PH_FORKED;
     }
-    *list = kept;
-}
-
-void refuse_requests(ph_agent* agent) {
-    pthread_mutex_lock(&agent->taking);
     pthread_mutex_lock(&agent->lock);
-    const uint64_t now = now_us();
-    refuse_requests_in(agent->core, &agent->taken, now);
-    refuse_requests_in(agent->core, &agent->inbox, now);
-    atomic_store(&agent->has_taken, agent->taken.first != NULL);
-    if (agent->taken.first == NULL && agent->inbox.first == NULL) {
-        wakeup_clear(&agent->ready);
+    ph_error error = PH_OK;
+    while (error == PH_OK && is_open(agent) && !ph_core_has_room(agent->core, request)) {
+        error = await(agent, FOR_ROOM, NEVER);
     }
-    agent_work(agent, now);
+    /* ph_end() waits as long as messages make progress, so further parts could keep it forever. */
+    error = is_open(agent) ? error : PH_CLOSED;
+    if (error == PH_OK) {
+        const uint64_t now = now_us();
+        error = ph_core_reply_part(agent->core, request, data, bytes, headers, now);
+        agent_work(agent, now);
+    }
     pthread_mutex_unlock(&agent->lock);
-    pthread_mutex_unlock(&agent->taking);
+    return error;
 }

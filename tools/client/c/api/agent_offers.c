@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How the threads of a program change what an agent offers, and learn what others offer. */
+/* How the threads of a program change what an agent offers. */
 #include <errno.h>
-#include <stdlib.h>
 
-#include "api/agent.h"
+#include "host/agent/agent.h"
 
 typedef ph_error change_function(ph_core* core, const char* capability, uint64_t now);
 
@@ -12,7 +11,7 @@ static ph_error change(ph_agent* agent,
                        change_function* function,
                        const char* capability,
                        uint64_t deadline) {
-    if (agent->sockets.forked) {
+    if (agent->transport.forked) {
         return PH_FORKED;
     }
     pthread_mutex_lock(&agent->lock);
@@ -61,63 +60,12 @@ ph_error ph_drain(ph_agent* agent, int timeout_ms) {
 }
 
 ph_error ph_set_load(ph_agent* agent, unsigned per_mille, uint32_t queued) {
-    if (agent->sockets.forked) {
+    if (agent->transport.forked) {
         return PH_FORKED;
     }
     pthread_mutex_lock(&agent->lock);
     const ph_error error = ph_core_set_load(agent->core, per_mille, queued);
     agent_work(agent, now_us()); /* an idle agent reports it at once */
     pthread_mutex_unlock(&agent->lock);
-    return error;
-}
-
-ph_error ph_providers(ph_agent* agent,
-                      const char* capability,
-                      int timeout_ms,
-                      ph_provider** providers,
-                      size_t* count) {
-    *providers = NULL;
-    *count = 0;
-    if (agent->sockets.forked) {
-        return PH_FORKED;
-    }
-    if (ph_to_all(capability).addressing != TO_ALL) {
-        return PH_INVALID;
-    }
-    ph_message* answer = NULL;
-    pthread_mutex_lock(&agent->lock);
-    const uint64_t now = now_us();
-    const uint64_t ticket = ph_core_providers(agent->core, capability, timeout_of(timeout_ms), now);
-    ph_error error = await_answer(agent, ticket, now, &answer);
-    pthread_mutex_unlock(&agent->lock);
-    if (answer != NULL && answer->bytes != 0) {
-        *providers = malloc(answer->bytes);
-        if (*providers == NULL) {
-            error = PH_NO_MEMORY;
-        } else {
-            memcpy(*providers, answer->data, answer->bytes);
-            *count = answer->bytes / sizeof **providers;
-        }
-    }
-    ph_free(answer);
-    return error;
-}
-
-ph_error ph_tenant_of(ph_agent* agent, ph_id of, int timeout_ms, char name[PH_TENANT_BYTES]) {
-    name[0] = '\0';
-    if (agent->sockets.forked) {
-        return PH_FORKED;
-    }
-    ph_message* answer = NULL;
-    pthread_mutex_lock(&agent->lock);
-    const uint64_t now = now_us();
-    const uint64_t ticket = ph_core_tenant_of(agent->core, of, timeout_of(timeout_ms), now);
-    const ph_error error = await_answer(agent, ticket, now, &answer);
-    pthread_mutex_unlock(&agent->lock);
-    if (answer != NULL) { /* a TLV has at most 255 bytes */
-        memcpy(name, answer->data, answer->bytes);
-        name[answer->bytes] = '\0';
-    }
-    ph_free(answer);
     return error;
 }

@@ -18,11 +18,6 @@ static int64_t result_of(ph_error error) {
     return -(int64_t)error;
 }
 
-static ph_address address_of(const struct arguments* given, bool waits) {
-    const ph_address* const to = given->target;
-    return waits ? ph_wait_for(*to) : *to;
-}
-
 static int64_t ask(ph_core* core, const ph_address* to, const struct arguments* given) {
     const ph_error error =
         core->ended ? PH_CLOSED : request_error(to, given->bytes, &given->call.context);
@@ -150,7 +145,8 @@ static int64_t obey(struct connection* connection, struct arguments* given, bool
     ph_core* const core = connection->core;
     int64_t result = 0;
     if (given->verb <= VERB_SEND_AWAITED) {
-        const ph_address to = address_of(given, waits);
+        const ph_address* const named = given->target;
+        const ph_address to = waits ? ph_wait_for(*named) : *named;
         result = given->verb <= VERB_GATHER ? ask(core, &to, given)
                                             : send_message(connection, &to, given);
     } else if (given->verb <= VERB_REPLY_PART) {
@@ -189,7 +185,7 @@ int64_t ph_binding_call(struct binding* binding,
                         const void* target,
                         const void* data) {
     struct connection* const connection = &binding->connection;
-    if (connection->forked) {
+    if (connection->transport.forked) {
         return call->verb == VERB_FORGET ? 0 : result_of(PH_FORKED);
     }
     const char* const header_texts = strchr(call->texts, 0) + 1;
@@ -219,7 +215,7 @@ int64_t ph_binding_call(struct binding* binding,
 
 int ph_binding_send(struct binding* binding, const ph_address* to, const void* data, int bytes) {
     struct connection* const connection = &binding->connection;
-    if (connection->forked || may_exceed_mtu(connection->core, (size_t)bytes)) {
+    if (connection->transport.forked || may_exceed_mtu(connection->core, (size_t)bytes)) {
         return 0;
     }
     pthread_mutex_lock(&connection->lock);
@@ -236,7 +232,7 @@ int ph_binding_send(struct binding* binding, const ph_address* to, const void* d
 
 int ph_binding_is_cancelled(struct binding* binding, const uint8_t* key) {
     struct connection* const connection = &binding->connection;
-    if (connection->forked) {
+    if (connection->transport.forked) {
         return 0;
     }
     pthread_mutex_lock(&connection->lock);

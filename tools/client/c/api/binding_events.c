@@ -185,7 +185,7 @@ static struct batch* _Atomic spare;
 
 /* Takes the lock. NULL: no memory, or this is the child of a fork. */
 static struct batch* begin_batch(struct binding* binding) {
-    if (binding->connection.forked) {
+    if (binding->connection.transport.forked) {
         return NULL;
     }
     struct batch* batch = atomic_exchange(&spare, NULL);
@@ -281,7 +281,7 @@ static ph_message* take_long(struct binding* binding, uint64_t number) {
 
 void* ph_binding_long_data(struct binding* binding, uint64_t number) {
     ph_message* message = NULL;
-    if (!binding->connection.forked) {
+    if (!binding->connection.transport.forked) {
         pthread_mutex_lock(&binding->connection.lock);
         message = take_long(binding, number);
         pthread_mutex_unlock(&binding->connection.lock);

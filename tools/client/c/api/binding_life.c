@@ -85,8 +85,8 @@ void ph_binding_open(const struct binding_settings* settings,
 }
 
 struct binding* ph_binding_delete(struct binding* binding) {
-    static struct binding deleted = {.connection.forked = true};
-    if (binding->connection.forked) {
+    static struct binding deleted = {.connection.transport.forked = true};
+    if (binding->connection.transport.forked) {
         return binding; /* the memory stays: the parent may have been changing it */
     }
     deleted.make_bytes = binding->make_bytes;
@@ -105,7 +105,7 @@ int ph_binding_descriptor(struct binding* binding) {
 }
 
 void ph_binding_wait(struct binding* binding, double seconds) {
-    if (!binding->connection.forked) {
+    if (!binding->connection.transport.forked) {
         connection_wait(&binding->connection, microseconds(seconds));
     }
 }

@@ -4,18 +4,21 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "host/sockets.h"
+#include "host/transport.h"
+
+struct ph_sockets {
+    struct transport transport;
+};
 
 ph_sockets* ph_sockets_open(const char* routers,
                             const ph_options* options,
                             const ph_identity* identity,
                             const ph_key* key) {
     ph_sockets* const sockets = calloc(1, sizeof *sockets);
-    if (sockets == NULL) {
-        return NULL;
-    }
-    const int error = sockets_open(sockets, routers, options, identity, key, SYSTEM_HAS_POLLER_FD);
-    if (error != 0) {
+    if (sockets != NULL &&
+        !transport_open_with_core(
+            &sockets->transport, routers, options, identity, key, SYSTEM_HAS_POLLER_FD)) {
+        const int error = errno;
         free(sockets);
         errno = error;
         return NULL;
@@ -24,26 +27,28 @@ ph_sockets* ph_sockets_open(const char* routers,
 }
 
 void ph_sockets_close(ph_sockets* sockets) {
-    sockets_close(sockets);
+    transport_close_with_core(&sockets->transport);
     free(sockets);
 }
 
 ph_core* ph_sockets_core(ph_sockets* sockets) {
-    return sockets->core;
+    return sockets->transport.core;
 }
 
 int ph_sockets_fd(const ph_sockets* sockets) {
-    return sockets->has_poller ? poller_fd(&sockets->poller) : transport_fd(&sockets->transport);
+    return SYSTEM_HAS_POLLER_FD ? poller_fd(&sockets->transport.poller)
+                                : transport_fd(&sockets->transport);
 }
 
 void ph_sockets_read(ph_sockets* sockets) {
-    sockets_read(sockets, sockets->has_poller ? poller_wait(&sockets->poller, NULL) : 1);
+    transport_read_ready(&sockets->transport,
+                         SYSTEM_HAS_POLLER_FD ? poller_wait(&sockets->transport.poller, NULL) : 1);
 }
 
 uint64_t ph_sockets_work(ph_sockets* sockets) {
     const uint64_t due = transport_work(&sockets->transport, now_us());
-    if (sockets->has_poller) {
-        sockets_watch(sockets, true);
+    if (SYSTEM_HAS_POLLER_FD) {
+        transport_watch(&sockets->transport, true);
     }
     return due;
 }

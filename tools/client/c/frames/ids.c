@@ -44,7 +44,8 @@ static void sha1_block(uint32_t hash[SHA1_WORDS], const uint8_t* block) {
     }
 }
 
-ph_id id_of_name(const ph_id* space, const void* name, size_t bytes) {
+/* The UUID of version 5 of a name in a namespace. */
+static ph_id id_of_name(const ph_id* space, const void* name, size_t bytes) {
     uint32_t hash[SHA1_WORDS] = {0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0};
     uint8_t block[2 * SHA1_BLOCK]; /* the trailer may need a second one */
     uint8_t* at = write_bytes(block, space, sizeof *space);

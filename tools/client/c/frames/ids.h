@@ -12,8 +12,6 @@ static inline bool is_nil_id(const ph_id* id) {
 
 /* A UUID of this version, made of the first 16 bytes. */
 ph_id id_of_version(unsigned version, const uint8_t* bytes);
-/* The UUID of version 5 of a name in a namespace. */
-ph_id id_of_name(const ph_id* space, const void* name, size_t bytes);
 ph_id capability_id(const char* name, size_t length);
 /* The conversation that a name stands for. Only who has the secret can tell it. */
 uint64_t conversation_of(const ph_id* secret, const char* name, size_t bytes);

@@ -8,9 +8,6 @@
 #include <poll.h>
 #include <stdlib.h>
 
-#include "host/process.h"
-#include "host/system.h"
-
 enum { READS_MAX = 8 /* of one visit */, FEW_CALLS = 256 };
 
 static const uint64_t kRound = 50 * MS;
@@ -26,8 +23,6 @@ static struct {
     pthread_mutex_t lock;
     pthread_cond_t news; /* for connection_next_unattended() */
     struct link all, unattended;
-    size_t count;
-    bool runs;
     bool has_lost_one;  /* since the thread fell asleep */
     struct wakeup wake; /* open while the thread runs */
     _Atomic uint64_t wake_at;
@@ -330,14 +325,13 @@ static uint64_t first_visit(void) {
 static void close_wakeup(void) {
     wakeup_close(&process.wake);
     atomic_store(&process.wake_at, 0);
-    process.runs = false;
 }
 
 static void* serve_all(void* unused) {
     struct watch_list list = {0};
     uint64_t round_at = 0;
     pthread_mutex_lock(&process.lock);
-    while (process.count != 0) {
+    while (!list_is_empty(&process.all)) {
         const uint64_t now = now_us();
         if (now >= round_at) {
             make_round(&list, now);
@@ -375,15 +369,10 @@ static void unlock_process(void) {
     pthread_mutex_unlock(&process.lock);
 }
 
-/* A child that kept the sockets would hide the parent's death from the router. */
+/* The child has no thread, and transport.c closes the sockets. */
 static void disown_all(void) {
-    for (struct link* at; (at = list_take(&process.all)) != NULL;) {
-        struct connection* const connection = OWNER(at, struct connection, in_process);
-        connection->forked = true;
-        transport_forked(&connection->transport);
-    }
+    list_clear(&process.all);
     list_clear(&process.unattended);
-    process.count = 0;
     process.news = (pthread_cond_t)PTHREAD_COND_INITIALIZER; /* its waiter is the parent's */
     close_wakeup();
     unlock_process();
@@ -404,7 +393,6 @@ static int start_serving(void) {
         close_wakeup();
         return error;
     }
-    process.runs = true;
     return pthread_detach(thread);
 }
 
@@ -413,16 +401,16 @@ bool connection_open(struct connection* connection,
                      const char* routers,
                      uint16_t port) {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    pthread_once(&once, watch_forks);
     pthread_mutex_init(&connection->lock, NULL);
     connection->closed = true;
-    int error = transport_open(&connection->transport, core, routers, port, NULL) ? 0 : errno;
+    int error = transport_open(&connection->transport, core, routers, port, false) ? 0 : errno;
+    /* After the transport's handlers, so that fork() takes this lock before lock_lists(). */
+    pthread_once(&once, watch_forks);
     connection->core = core;
     lock_process();
-    if (error == 0 && (process.runs || (error = start_serving()) == 0)) {
+    if (error == 0 && (process.wake.fd >= 0 || (error = start_serving()) == 0)) {
         connection->closed = false;
         list_append(&process.all, &connection->in_process);
-        ++process.count;
         connection_flush(connection, now_us());
     } else {
         transport_close(&connection->transport);
@@ -440,7 +428,7 @@ void connection_close(struct connection* connection) {
         list_remove(&connection->in_process);
         list_remove(&connection->unattended);
         transport_close(&connection->transport);
-        if (--process.count == 0) {
+        if (list_is_empty(&process.all)) {
             wake_thread();
             pthread_cond_broadcast(&process.news);
         }
@@ -457,7 +445,7 @@ void connection_delete(struct connection* connection) {
 
 uint64_t connection_next_unattended(void) {
     lock_process();
-    while (process.count != 0 && list_is_empty(&process.unattended)) {
+    while (!list_is_empty(&process.all) && list_is_empty(&process.unattended)) {
         pthread_cond_wait(&process.news, &process.lock);
     }
     const struct link* const first = list_take(&process.unattended);

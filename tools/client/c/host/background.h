@@ -3,8 +3,6 @@
  * thread. One thread of the process serves all of them while their programs do something else. */
 #pragma once
 
-#include <pthread.h>
-
 #include "host/transport.h"
 
 /* The program changes these without a call, and without the lock. */
@@ -18,7 +16,6 @@ struct connection {
     struct program_counters counters;
     uint64_t token; /* for connection_next_unattended() */
     bool wakes_for_messages;
-    bool forked; /* this is the copy in a child: its lock may be held */
 
     pthread_mutex_t lock; /* of the core, and of the members up to `visit_at` */
     ph_core* core;

@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "host/lookup.h"
 
-#include <assert.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "host/addresses.h"
-#include "host/process.h"
 
 static const uint64_t kRecent = 1000 * MS; /* since a lookup began */
 
@@ -22,8 +20,8 @@ struct lookup {
     char host[];
 };
 
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* of the list and all its members */
-static struct lookup* lookups;                           /* the newest first */
+/* The newest first. lock_lists() guards the list and all its members. */
+static struct lookup* lookups;
 
 static struct lookup_result resolve(const char* host, uint16_t port, int flags) {
     const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = flags | AI_NUMERICSERV};
@@ -73,30 +71,22 @@ static void free_unused(uint64_t now) {
 static void* look_up(void* argument) {
     struct lookup* const lookup = argument;
     const struct lookup_result result = resolve(lookup->host, lookup->port, 0);
-    pthread_mutex_lock(&lock);
+    lock_lists();
     lookup->result = result;
     lookup->running = false;
     for (struct link* at; (at = list_take(&lookup->waiting)) != NULL;) {
         const struct lookup_user* const user = OWNER(at, struct lookup_user, link);
-        if (user->done != NULL) {
-            user->done(user->context);
+        if (user->poller != NULL) {
+            poller_wake(user->poller);
         }
     }
     free_unused(now_us());
-    pthread_mutex_unlock(&lock);
+    unlock_lists();
     return NULL;
 }
 
-static void before_fork(void) {
-    pthread_mutex_lock(&lock);
-}
-
-static void in_parent(void) {
-    pthread_mutex_unlock(&lock);
-}
-
 /* The child has none of the threads, so its agents must not wait for them. */
-static void in_child(void) {
+void lookups_forked(void) {
     for (struct lookup* lookup = lookups; lookup != NULL; lookup = lookup->next) {
         lookup->result.error = lookup->running ? EAI_AGAIN : lookup->result.error;
         lookup->running = false;
@@ -104,17 +94,6 @@ static void in_child(void) {
         while (list_take(&lookup->waiting) != NULL) {
         }
     }
-    pthread_mutex_unlock(&lock);
-}
-
-static void watch_forks(void) {
-    pthread_atfork(before_fork, in_parent, in_child);
-}
-
-static void take_lock(void) {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    pthread_once(&once, watch_forks);
-    pthread_mutex_lock(&lock);
 }
 
 /* With the lock. */
@@ -140,7 +119,7 @@ static struct lookup* start(const struct router_name* name, uint64_t now) {
 bool lookup_begin(struct lookup_user* user, const struct router_name* name, bool recent) {
     assert(user->lookup == NULL);
     const uint64_t now = now_us();
-    take_lock();
+    lock_lists();
     free_unused(now);
     struct lookup* lookup = lookups;
     while (lookup != NULL &&
@@ -156,15 +135,15 @@ bool lookup_begin(struct lookup_user* user, const struct router_name* name, bool
             list_append(&lookup->waiting, &user->link);
         }
     }
-    pthread_mutex_unlock(&lock);
+    unlock_lists();
     user->lookup = lookup;
     return lookup != NULL;
 }
 
 bool lookup_take(struct lookup_user* user, struct lookup_result* result) {
-    take_lock();
+    lock_lists();
     const bool running = user->lookup->running;
-    pthread_mutex_unlock(&lock);
+    unlock_lists();
     if (running) {
         return false;
     }
@@ -182,17 +161,17 @@ bool lookup_take(struct lookup_user* user, struct lookup_result* result) {
 
 void lookup_leave(struct lookup_user* user) {
     if (user->lookup != NULL) {
-        take_lock();
+        lock_lists();
         assert(user->lookup->users != 0);
         list_remove(&user->link);
         --user->lookup->users;
-        pthread_mutex_unlock(&lock);
+        unlock_lists();
         user->lookup = NULL;
     }
 }
 
 void lookups_release(void) {
-    take_lock();
+    lock_lists();
     free_unused(NEVER);
-    pthread_mutex_unlock(&lock);
+    unlock_lists();
 }

@@ -3,6 +3,7 @@
  * thread of its own, which nobody waits for. The agents of a process share lookups. */
 #pragma once
 
+#include "host/system.h"
 #include "protocol/registration/router_list.h"
 
 struct lookup_result {
@@ -15,9 +16,8 @@ struct lookup_result {
 struct lookup_user {
     struct link link; /* while the lookup runs */
     struct lookup* lookup;
-    void (*done)(void* context); /* may be NULL; the lookup's thread calls it */
-    void* context;
-    int error; /* of the last lookup */
+    const struct poller* poller; /* may be NULL; the lookup's thread wakes it at its end */
+    int error;                   /* of the last lookup */
 };
 
 /* Reads a host that is an address. Never waits. */
@@ -27,7 +27,9 @@ struct lookup_result lookup_numeric(const struct router_name* name);
 bool lookup_begin(struct lookup_user* user, const struct router_name* name, bool recent);
 /* False: it is still running. Else the user has left it. */
 bool lookup_take(struct lookup_user* user, struct lookup_result* result);
-/* `done` is not called afterwards. */
+/* The poller is not woken afterwards. */
 void lookup_leave(struct lookup_user* user);
 /* Frees the results that nobody uses. */
 void lookups_release(void);
+/* In the child of a fork(), with lock_lists(). */
+void lookups_forked(void);

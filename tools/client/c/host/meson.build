@@ -14,7 +14,6 @@ client_sources += files(
   'libcrypto.c',
   'lookup.c',
   'process.c',
-  'sockets.c',
   'system_linux.c',
   'system_posix.c',
   'transport.c',

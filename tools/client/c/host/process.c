@@ -1,10 +1,19 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "host/process.h"
 
-#include <signal.h>
 #include <stdlib.h>
 
 #include "host/system.h"
+
+static pthread_mutex_t lists = PTHREAD_MUTEX_INITIALIZER;
+
+void lock_lists(void) {
+    pthread_mutex_lock(&lists);
+}
+
+void unlock_lists(void) {
+    pthread_mutex_unlock(&lists);
+}
 
 int start_thread(pthread_t* thread, void* (*function)(void*), void* argument) {
     sigset_t all, before;

@@ -41,6 +41,9 @@ static inline void close_fd(int* fd) {
     *fd = -1;
 }
 
+/* The transports and the lookups of the process. No other lock is taken after this one. */
+void lock_lists(void);
+void unlock_lists(void);
 /* The new thread blocks all signals. Returns 0 or an errno. */
 int start_thread(pthread_t* thread, void* (*function)(void*), void* argument);
 /* The number in a variable of the environment, if it is within the limits; else the upper one. */

@@ -5,12 +5,12 @@
 
 #include <assert.h>
 #include <poll.h>
-#include <pthread.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stddef.h>
-#include <stdint.h>
 #include <sys/socket.h>
+
+#include "host/process.h"
 
 #if defined(__linux__) && !defined(PH_POSIX)
 #include <semaphore.h>

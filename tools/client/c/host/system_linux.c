@@ -16,8 +16,6 @@
 #include <sys/eventfd.h>
 #include <sys/timerfd.h>
 
-#include "host/process.h"
-
 const char* system_getenv(const char* name) {
     return secure_getenv(name);
 }

@@ -3,12 +3,9 @@
 #include "host/system.h"
 
 #if !SYSTEM_LINUX
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-
-#include "host/process.h"
 
 enum { ALARM_MS_MAX = 60000 };
 

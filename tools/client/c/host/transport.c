@@ -6,14 +6,17 @@
 #include <netdb.h>
 #include <stdlib.h>
 
+#include "host/credentials.h"
+
 enum { IPV4_SAVES = 20 }; /* bytes of the IP header, against IPv6 */
 
-/* Nothing wakes a transport without an owner. It looks for the result of a lookup after a quarter
+/* Nothing wakes a transport without a poller. It looks for the result of a lookup after a quarter
  * of the time that has passed, within these limits. */
 static const uint64_t kLookupPollMin = 1 * MS, kLookupPollMax = 100 * MS;
 static const uint64_t kFullSocket = 1 * MS; /* until it is tried again */
 
 static atomic_uint buffer_users;
+static struct link open_transports = {&open_transports, &open_transports}; /* see lock_lists() */
 
 void process_buffers_hold(void) {
     ++buffer_users;
@@ -129,7 +132,8 @@ static bool open_sockets(struct transport* transport) {
     int granted = 0;
     getsockopt(channel[0].fd, SOL_SOCKET, SO_RCVBUF, &granted, &(socklen_t){sizeof granted});
     transport->buffer_bytes = (size_t)granted;
-    return true;
+    return !transport->connected || (poller_add(&transport->poller, 0, channel[0].fd) &&
+                                     poller_add(&transport->poller, 1, channel[1].fd));
 }
 
 /* Takes the hosts that are addresses. False: no memory. */
@@ -142,8 +146,7 @@ static bool read_names(struct transport* transport) {
     }
     for (unsigned i = 0; i < list->name_count; ++i) {
         const struct lookup_result found = lookup_numeric(&list->names[i]);
-        transport->lookups[i].done = transport->owner.lookup_done;
-        transport->lookups[i].context = transport->owner.context;
+        transport->lookups[i].poller = transport->connected ? &transport->poller : NULL;
         list->names[i].numeric = found.error == 0;
         if (list->names[i].numeric) {
             take_addresses(transport, i, found);
@@ -164,60 +167,111 @@ static void send_early(void* context) {
     }
 }
 
+static void close_descriptors(struct transport* transport) {
+    close_fd(&transport->channel[0].fd);
+    if (transport->connected) {
+        close_fd(&transport->channel[1].fd);
+        poller_close(&transport->poller);
+    }
+    transport->channel[1].fd = -1;
+}
+
+/* A child that kept the sockets would hide the parent's death: the router learns of it from "port
+ * unreachable". */
+static void close_in_child(void) {
+    for (struct link* at; (at = list_take(&open_transports)) != NULL;) {
+        struct transport* const transport = OWNER(at, struct transport, in_process);
+        transport->forked = true;
+        close_descriptors(transport);
+    }
+    lookups_forked();
+    unlock_lists();
+}
+
+static void watch_forks(void) {
+    pthread_atfork(lock_lists, unlock_lists, close_in_child);
+}
+
 bool transport_open(struct transport* transport,
                     ph_core* core,
                     const char* routers,
                     uint16_t port,
-                    const struct transport_owner* owner) {
+                    bool with_poller) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, watch_forks);
     const uint64_t now = now_us();
     *transport = (struct transport){.core = core,
-                                    .connected = owner != NULL,
+                                    .connected = with_poller,
                                     .channel = {{.fd = -1}, {.fd = -1}},
                                     .moves = ~0U,
                                     .ipv6_bytes = core->deliveries.datagram_bytes,
                                     .empty_at = now};
-    if (owner != NULL) {
-        transport->owner = *owner;
-    }
     process_buffers_hold();
-    if (!router_list_open(&transport->routers, routers, port, now) || !open_sockets(transport) ||
+    if ((with_poller && !poller_open(&transport->poller)) ||
+        !router_list_open(&transport->routers, routers, port, now) || !open_sockets(transport) ||
         !read_names(transport)) {
         const int error = errno;
         transport_close(transport);
         errno = error;
         return false;
     }
-    if (owner == NULL) { /* until a router has IPv6; the core's buffers cannot grow later */
+    if (!with_poller) { /* until a router has IPv6; the core's buffers cannot grow later */
         core->deliveries.datagram_bytes += IPV4_SAVES;
     }
     core->out.drain = send_early;
     core->out.context = transport;
+    lock_lists();
+    list_append(&open_transports, &transport->in_process);
+    unlock_lists();
     return true;
-}
-
-void transport_forked(struct transport* transport) {
-    if (transport->core != NULL) {
-        close_fd(&transport->channel[0].fd);
-        if (transport->connected) {
-            close_fd(&transport->channel[1].fd);
-        }
-        transport->channel[1].fd = -1;
-    }
 }
 
 void transport_close(struct transport* transport) {
     if (transport->core == NULL) {
         return;
     }
-    transport_forked(transport);
+    lock_lists();
+    list_remove(&transport->in_process);
+    unlock_lists();
     for (unsigned i = 0; transport->lookups != NULL && i < transport->routers.name_count; ++i) {
         lookup_leave(&transport->lookups[i]);
     }
     free(transport->lookups);
     transport->lookups = NULL;
+    close_descriptors(transport); /* no lookup wakes the poller any more */
     router_list_close(&transport->routers);
     transport->core->out.drain = NULL;
     transport->core = NULL;
+    process_buffers_release();
+}
+
+bool transport_open_with_core(struct transport* transport,
+                              const char* routers,
+                              const ph_options* options,
+                              const ph_identity* identity,
+                              const ph_key* key,
+                              bool with_poller) {
+    ph_core* const core = core_open(options, identity, key, 1, now_us()); /* the transport counts */
+    if (core == NULL) {
+        errno = EINVAL;
+        return false;
+    }
+    process_buffers_hold();
+    if (!transport_open(
+            transport, core, routers, options != NULL ? options->port : 0, with_poller)) {
+        const int error = errno;
+        ph_core_delete(core);
+        process_buffers_release();
+        errno = error;
+        return false;
+    }
+    return true;
+}
+
+void transport_close_with_core(struct transport* transport) {
+    ph_core* const core = transport->core;
+    transport_close(transport);
+    ph_core_delete(core);
     process_buffers_release();
 }
 

@@ -6,35 +6,26 @@
 
 #include "host/addresses.h"
 #include "host/lookup.h"
-#include "host/process.h"
+#include "host/system.h"
 #include "protocol/core.h"
 #include "protocol/transport/trains.h"
 
-/* A transport with an owner has two connected sockets, so the kernel finds the way once and not for
- * each datagram. One is for the router that has the registration, and one for the next router. The
- * owner reads both, so messages that the old router still forwards arrive. */
-struct transport_owner {
-    /* Before and after a descriptor gets a socket of another family. False: failed. */
-    void (*unwatch)(void* context, unsigned index);
-    bool (*watch)(void* context, unsigned index);
-    /* Another socket carries the messages now. */
-    void (*socket_changed)(void* context);
-    /* transport_work() is due. Another thread calls this one. */
-    void (*lookup_done)(void* context);
-    void* context;
-};
-
 /* The way to one router. */
 struct channel {
-    int fd; /* the number never changes; without an owner both channels have the same */
+    int fd; /* the number never changes; without a poller both channels have the same */
     int family;
     struct router_address router; /* it may have left the list */
 };
 
+/* A transport with a poller has two connected sockets, so the kernel finds the way once and not for
+ * each datagram. One is for the router that has the registration, and one for the next router. Both
+ * are read, so messages that the old router still forwards arrive. */
 struct transport {
     ph_core* core;
-    struct transport_owner owner;
-    bool connected; /* it has an owner */
+    bool connected; /* it has a poller */
+    bool forked;    /* this is the copy in a child: it has no descriptors, and locks may be held */
+    struct poller poller;
+    struct link in_process;
     struct router_list routers;
     struct lookup_user* lookups; /* one for each name; NULL if all are numeric */
     int lookup_error;            /* of getaddrinfo(), for the last name that had no address */
@@ -55,18 +46,29 @@ struct transport {
     uint64_t malformed;    /* datagrams that were no frames for an agent */
 };
 
-/* `routers` and `port` are those of ph_open(). Without an owner there is one socket, which is not
+/* `routers` and `port` are those of ph_open(). Without a poller there is one socket, which is not
  * connected, and no other descriptor. If no router has an address, transport_work() gives the core
  * the event PH_REFUSED with PH_INVALID. False: see errno; the transport is closed. */
 bool transport_open(struct transport* transport,
                     ph_core* core,
                     const char* routers,
                     uint16_t port,
-                    const struct transport_owner* owner);
+                    bool with_poller);
 /* Before the core is deleted. Does nothing if the transport is closed, or all zero. */
 void transport_close(struct transport* transport);
-/* In the child of a fork(): only closes the descriptors. */
-void transport_forked(struct transport* transport);
+/* The same two with a core of core_open(). */
+bool transport_open_with_core(struct transport* transport,
+                              const char* routers,
+                              const ph_options* options,
+                              const ph_identity* identity,
+                              const ph_key* key,
+                              bool with_poller);
+void transport_close_with_core(struct transport* transport);
+/* Has the poller watch the sockets as the transport needs it. `reads_messages` false: it leaves
+ * the datagrams of the socket for messages to another thread. */
+void transport_watch(struct transport* transport, bool reads_messages);
+/* Reads the sockets that poller_wait() has returned. */
+void transport_read_ready(struct transport* transport, unsigned readable);
 /* Gives one batch of datagrams from a channel's socket to the core. Returns the time. */
 uint64_t transport_read_channel(struct transport* transport, unsigned index);
 /* Does what is due in the core, takes the results of lookups, and sends. What the socket does not

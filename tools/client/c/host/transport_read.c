@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <sys/time.h>
 
-#include "host/system.h"
 #include "host/transport.h"
 
 enum {
@@ -185,4 +184,24 @@ uint64_t transport_read_channel(struct transport* transport, unsigned index) {
     note_wait(transport->core, longest_wait, now);
     buffer_return(buffer);
     return now;
+}
+
+void transport_watch(struct transport* transport, bool reads_messages) {
+    assert(transport->connected);
+    for (unsigned i = 0; i < 2; ++i) {
+        const bool joined = i == transport->joined;
+        const short events = (short)((reads_messages || !joined ? POLLIN : 0) |
+                                     (joined && transport->awaits_room ? POLLOUT : 0));
+        if (events != transport->poller.socket[i].events) {
+            poller_change(&transport->poller, i, events);
+        }
+    }
+}
+
+void transport_read_ready(struct transport* transport, unsigned readable) {
+    for (unsigned i = 0; i < 2; ++i) {
+        if ((readable >> i & 1) != 0) {
+            transport_read_channel(transport, i);
+        }
+    }
 }

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "host/system.h"
 #include "host/transport.h"
 
 enum {
@@ -21,21 +20,20 @@ int transport_socket(int family) {
 
 /* If this fails, the router seems silent, and the next one is asked. */
 static void connect_channel(struct transport* transport, unsigned index) {
-    const struct transport_owner* const owner = &transport->owner;
     const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
     struct channel* const channel = &transport->channel[index];
     const int family = family_of(&channel->router);
     connect(channel->fd, &nowhere, sizeof nowhere);
     if (family != channel->family) {
         int other = transport_socket(family);
-        owner->unwatch(owner->context, index);
+        poller_remove(&transport->poller, index);
         const bool replaced = other >= 0 && system_replace_socket(channel->fd, other);
         close_fd(&other);
-        if (!owner->watch(owner->context, index) || !replaced) {
+        if (!poller_add(&transport->poller, index, channel->fd) || !replaced) {
             return;
         }
         channel->family = family;
-        owner->socket_changed(owner->context);
+        wakeup_set(&transport->poller.reader); /* it may be waiting for the previous socket */
     }
     const struct socket_address router = socket_address_of(&channel->router, family);
     connect(channel->fd, &router.any, router.bytes);
@@ -48,7 +46,7 @@ static void follow_registration(struct transport* transport) {
         transport->joined ^= 1;
         transport->trains = (struct trains){0};
         if (transport->connected) {
-            transport->owner.socket_changed(transport->owner.context);
+            wakeup_set(&transport->poller.reader); /* it may be waiting for the other channel */
         }
     }
     transport->joins = r->joins;

@@ -3,7 +3,9 @@
  * something else. Each file of this folder calls only those that are listed before it below. */
 #pragma once
 
-#include "host/sockets.h"
+#include <limits.h>
+
+#include "host/transport.h"
 
 enum {
     QUEUE_BYTES = 56 << 10, /* its messages make about one train */
@@ -31,8 +33,8 @@ struct waiter {
     uint64_t ticket;
     uint64_t deadline;
     bool ignores_signals;
-    bool
-        has_work; /* waiter_sleep() does it, when the agent's thread can no longer get in the way */
+    /* waiter_sleep() does it, when the agent's thread can no longer get in the way. */
+    bool has_work;
     bool listed;  /* it has not been woken */
     bool sleeps;  /* on the semaphore, which is open only then */
     bool counted; /* among the sleepers */
@@ -78,8 +80,8 @@ struct observer {
 };
 
 struct ph_agent {
-    ph_core* core; /* of the sockets */
-    ph_sockets sockets;
+    ph_core* core; /* of the transport */
+    struct transport transport;
     bool interruptible;
     struct wakeup ready; /* readable while messages wait; closed until ph_fd() */
     pthread_t thread;
@@ -108,6 +110,22 @@ struct ph_agent {
 
 static inline bool is_open(ph_agent* agent) {
     return !atomic_load(&agent->ended) && !atomic_load(&agent->ending);
+}
+
+static inline uint64_t timeout_of(int timeout_ms) {
+    return timeout_ms < 0 ? NEVER : (uint64_t)timeout_ms * MS;
+}
+
+static inline uint64_t deadline_in(int timeout_ms) {
+    return timeout_ms < 0 ? NEVER : later(now_us(), (uint64_t)timeout_ms * MS);
+}
+
+static inline int ms_until(uint64_t deadline) {
+    if (deadline == NEVER) {
+        return -1;
+    }
+    const uint64_t now = now_us();
+    return deadline > now ? (int)earlier((deadline - now + MS - 1) / MS, INT_MAX) : 0;
 }
 
 /* --- signals.c --- */

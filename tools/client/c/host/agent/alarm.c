@@ -8,7 +8,7 @@
 
 void alarm_set(ph_agent* agent, uint64_t horizon) {
     const struct polling* const polling = &agent->polling;
-    struct poller* const poller = &agent->sockets.poller;
+    struct poller* const poller = &agent->transport.poller;
     uint64_t at = polling->flush_at;
     if (polling->reader == NULL) {
         at = earlier(
@@ -21,7 +21,7 @@ void alarm_set(ph_agent* agent, uint64_t horizon) {
     if (at < poller->alarm_at || (at > poller->alarm_at && poller->alarm_at < horizon)) {
         poller_set_alarm(poller, at);
     }
-    sockets_watch(&agent->sockets, !polling->callers_read);
+    transport_watch(&agent->transport, !polling->callers_read);
 }
 
 void wake_at(ph_agent* agent, uint64_t at) {

@@ -92,10 +92,10 @@ static bool poll_unlocked(struct reader* reader, uint64_t time, uint64_t awake) 
 static bool sleep_and_work(struct reader* reader, uint64_t longest) {
     ph_agent* const agent = reader->agent;
     struct polling* const polling = &agent->polling;
-    const unsigned index = agent->sockets.transport.joined;
+    const unsigned index = agent->transport.joined;
     struct pollfd* const ready = reader->wait.ready;
-    ready[0] = (struct pollfd){.fd = transport_fd(&agent->sockets.transport), .events = POLLIN};
-    ready[1] = (struct pollfd){.fd = agent->sockets.poller.reader.fd, .events = POLLIN};
+    ready[0] = (struct pollfd){.fd = transport_fd(&agent->transport), .events = POLLIN};
+    ready[1] = (struct pollfd){.fd = agent->transport.poller.reader.fd, .events = POLLIN};
     polling->callers_read = true;
     polling->reader_until = latest(reader->now, earlier(polling->due_at, reader->now + longest));
     alarm_set(agent, reader->now + ALARM_NEAR_US + 2 * polling->last_wait);
@@ -109,10 +109,10 @@ static bool sleep_and_work(struct reader* reader, uint64_t longest) {
     }
     polling->reader_sleeps = false;
     if (ready[1].revents != 0) {
-        wakeup_clear(&agent->sockets.poller.reader);
+        wakeup_clear(&agent->transport.poller.reader);
     }
     if (ready[0].revents != 0) {
-        reader->now = reader->heard_at = transport_read_channel(&agent->sockets.transport, index);
+        reader->now = reader->heard_at = transport_read_channel(&agent->transport, index);
     } else {
         reader->now = now_us();
     }

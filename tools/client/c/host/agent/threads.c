@@ -10,19 +10,19 @@
 /* Gives up the lock until there is work, and reads what has come. */
 static void sleep_and_read(ph_agent* agent) {
     struct polling* const polling = &agent->polling;
-    struct poller* const poller = &agent->sockets.poller;
+    struct poller* const poller = &agent->transport.poller;
     const unsigned readable = poller_wait(poller, &agent->lock);
     const uint64_t now = now_us();
     poller->alarm_at = poller->alarm_at > now ? poller->alarm_at : NEVER;
     if (polling->callers_read && polling->reader == NULL) {
         polling->callers_read = now < polling->grace_until;
-        transport_read(&agent->sockets.transport);
+        transport_read(&agent->transport);
     } else if (polling->callers_read && now >= later(polling->reader_until, READER_LATE_US)) {
         polling->callers_read = false;
         polling->reader_until = NEVER;
-        transport_read(&agent->sockets.transport);
+        transport_read(&agent->transport);
     }
-    sockets_read(&agent->sockets, readable);
+    transport_read_ready(&agent->transport, readable);
 }
 
 static void flush_when_free(ph_agent* agent, uint64_t now) {
@@ -103,13 +103,11 @@ ph_error observer_start(ph_agent* agent, ph_state_changed* changed, void* contex
 
 static void agent_delete(ph_agent* agent) {
     assert(agent->waiters == NULL && agent->polling.reader == NULL && agent->polling.sleepers == 0);
-    for (ph_message* message; (message = stored_take(&agent->inbox)) != NULL;) {
-        ph_free(message);
-    }
+    stored_append(&agent->taken, &agent->inbox);
     for (ph_message* message; (message = stored_take(&agent->taken)) != NULL;) {
         ph_free(message);
     }
-    sockets_close(&agent->sockets);
+    transport_close_with_core(&agent->transport);
     wakeup_close(&agent->ready);
     free(agent->queue.bytes);
     pthread_mutex_destroy(&agent->lock);
@@ -126,13 +124,13 @@ ph_agent* agent_start(const char* routers,
     if (agent == NULL) {
         return NULL;
     }
-    int error = sockets_open(&agent->sockets, routers, options, identity, NULL, true);
-    if (error != 0) {
+    if (!transport_open_with_core(&agent->transport, routers, options, identity, NULL, true)) {
+        const int error = errno;
         free(agent);
         errno = error;
         return NULL;
     }
-    agent->core = agent->sockets.core;
+    agent->core = agent->transport.core;
     agent->interruptible = interruptible;
     agent->ready = kClosedWakeup;
     agent->alarm_at = agent->polling.due_at = agent->polling.flush_at = NEVER;
@@ -141,7 +139,8 @@ ph_agent* agent_start(const char* routers,
     pthread_mutex_init(&agent->lock, NULL);
     pthread_mutex_init(&agent->taking, NULL);
     pthread_mutex_init(&agent->queue_lock, NULL);
-    if ((error = start_thread(&agent->thread, serve, agent)) != 0) {
+    const int error = start_thread(&agent->thread, serve, agent);
+    if (error != 0) {
         agent_delete(agent);
         errno = error;
         return NULL;
@@ -154,7 +153,7 @@ void agent_stop(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);
     agent->closing = true;
     pthread_mutex_unlock(&agent->lock);
-    poller_wake(&agent->sockets.poller);
+    poller_wake(&agent->transport.poller);
     pthread_join(agent->thread, NULL);
     agent_delete(agent);
 }

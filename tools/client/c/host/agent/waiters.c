@@ -35,7 +35,7 @@ static void wake(struct waiter** at) {
     struct polling* const polling = &waiter->agent->polling;
     if (waiter == polling->reader && polling->reader_sleeps) {
         polling->reader_sleeps = false;
-        wakeup_set(&waiter->agent->sockets.poller.reader);
+        wakeup_set(&waiter->agent->transport.poller.reader);
     } else if (waiter->sleeps) {
         semaphore_post(&waiter->woken);
     }

@@ -12,10 +12,10 @@ static bool wants_datagrams(const struct waiter* waiter) {
 
 static bool may_read(const struct waiter* waiter) {
     const ph_agent* const agent = waiter->agent;
-    const struct channel* const channel = agent->sockets.transport.channel;
+    const struct channel* const channel = agent->transport.channel;
     return agent->polling.reader == NULL && wants_datagrams(waiter) &&
            system_can_wait_for(channel[0].fd) && system_can_wait_for(channel[1].fd) &&
-           system_can_wait_for(agent->sockets.poller.reader.fd);
+           system_can_wait_for(agent->transport.poller.reader.fd);
 }
 
 static void end_wait(struct waiter* waiter) {

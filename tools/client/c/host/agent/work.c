@@ -40,7 +40,7 @@ static void take_events(ph_agent* agent) {
 void agent_work_without_alarm(ph_agent* agent, uint64_t now) {
     const struct output* const out = &agent->core->out;
     const bool was_blocked = out->blocked;
-    const uint64_t due = transport_work(&agent->sockets.transport, now);
+    const uint64_t due = transport_work(&agent->transport, now);
     take_events(agent);
     const size_t on_the_way = ph_core_unreported(agent->core);
     if (all_sent(agent->core) || agent->core->end.step == GIVEN_UP) {
@@ -70,7 +70,7 @@ uint64_t agent_read(ph_agent* agent) {
     }
     polling->callers_read = true;
     const int before = hold_cancel();
-    const uint64_t now = transport_read(&agent->sockets.transport);
+    const uint64_t now = transport_read(&agent->transport);
     allow_cancel(before);
     polling->grace_until = now + GRACE_US;
     return now;

@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The calls of an agent with a socket that wait for answers, from providers or from the router. */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "host/agent/agent.h"
+
+/* Why a request cannot be made. Else it sends the messages that must leave before it. */
+static ph_error prepare_request(ph_agent* agent,
+                                const ph_address* to,
+                                size_t bytes,
+                                const ph_context* context) {
+    const ph_error error = agent->transport.forked ? PH_FORKED : request_error(to, bytes, context);
+    if (error != PH_OK || !is_open(agent)) {
+        return error != PH_OK ? error : PH_CLOSED;
+    }
+    queue_flush(agent);
+    return PH_OK;
+}
+
+/* With the lock. The core ends each request in time. The ticket 0 means that memory is short. */
+static ph_error await_answer(ph_agent* agent, uint64_t ticket, uint64_t now, ph_message** answer) {
+    if (ticket == 0) {
+        return PH_NO_MEMORY;
+    }
+    struct waiter waiter = {
+        .topic = FOR_ANSWER, .ticket = ticket, .deadline = NEVER, .has_work = true};
+    waiter_add(agent, &waiter);
+    /* The reports that wait would have to wake this thread before the answer does. */
+    if (now + 2 * agent->polling.last_wait > agent->core->arrivals.report_at) {
+        reports_flush(agent->core, now);
+    }
+    if (!waiter_sleep(&waiter) && waiter.listed) {
+        now = now_us();
+        ph_core_forget(agent->core, ticket, now);
+        agent_work(agent, now);
+        errno = EINTR;
+        return PH_INTERRUPTED;
+    }
+    *answer = waiter.answer;
+    return waiter.error;
+}
+
+ph_error ph_request(ph_agent* agent,
+                    ph_address to,
+                    const void* data,
+                    size_t bytes,
+                    int timeout_ms,
+                    ph_message** answer) {
+    return ph_request_in(agent, to, data, bytes, NULL, timeout_ms, answer);
+}
+
+ph_error ph_request_traced(ph_agent* agent,
+                           ph_address to,
+                           const void* data,
+                           size_t bytes,
+                           const char* traceparent,
+                           int timeout_ms,
+                           ph_message** answer) {
+    const ph_error error = ph_request_in(
+        agent, to, data, bytes, &(ph_context){.traceparent = traceparent}, timeout_ms, answer);
+    return error != PH_NOT_DELIVERED ? error : PH_NO_ANSWER;
+}
+
+ph_error ph_request_in(ph_agent* agent,
+                       ph_address to,
+                       const void* data,
+                       size_t bytes,
+                       const ph_context* context,
+                       int timeout_ms,
+                       ph_message** answer) {
+    *answer = NULL;
+    ph_error error = prepare_request(agent, &to, bytes, context);
+    if (error != PH_OK) {
+        return error;
+    }
+    const uint64_t timeout = timeout_of(timeout_ms);
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    const uint64_t ticket =
+        ph_core_request_in(agent->core, &to, data, bytes, context, timeout, now);
+    error = await_answer(agent, ticket, now, answer);
+    pthread_mutex_unlock(&agent->lock);
+    return error;
+}
+
+/* --- answers in parts --- */
+
+struct ph_stream {
+    ph_agent* agent;
+    uint64_t ticket;
+    ph_error error; /* with which it has ended */
+};
+
+ph_error ph_request_stream(ph_agent* agent,
+                           ph_address to,
+                           const void* data,
+                           size_t bytes,
+                           const ph_context* context,
+                           int timeout_ms,
+                           ph_stream** stream) {
+    *stream = NULL;
+    const ph_error error = prepare_request(agent, &to, bytes, context);
+    ph_stream* const made = error == PH_OK ? malloc(sizeof *made) : NULL;
+    if (made == NULL) {
+        return error != PH_OK ? error : PH_NO_MEMORY;
+    }
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    *made = (ph_stream){
+        agent,
+        ph_core_stream(agent->core, &to, data, bytes, context, timeout_of(timeout_ms), now),
+        PH_OK};
+    agent_work(agent, now);
+    pthread_mutex_unlock(&agent->lock);
+    if (made->ticket == 0) {
+        free(made);
+        return PH_NO_MEMORY;
+    }
+    *stream = made;
+    return PH_OK;
+}
+
+ph_error ph_next_part(ph_stream* stream, ph_message** part) {
+    return ph_next_part_within(stream, -1, part);
+}
+
+ph_error ph_next_part_within(ph_stream* stream, int timeout_ms, ph_message** part) {
+    ph_agent* const agent = stream->agent;
+    *part = NULL;
+    if (agent->transport.forked || stream->error != PH_OK) {
+        return agent->transport.forked ? PH_FORKED : stream->error;
+    }
+    const uint64_t deadline = deadline_in(timeout_ms);
+    pthread_mutex_lock(&agent->lock);
+    ph_error error;
+    while ((error = ph_core_next_part(agent->core, stream->ticket, part, now_us())) == PH_PENDING &&
+           (deadline == NEVER || now_us() < deadline)) {
+        struct waiter waiter = {
+            .topic = FOR_ANSWER, .ticket = stream->ticket, .deadline = deadline};
+        waiter_add(agent, &waiter);
+        if (!waiter_sleep(&waiter)) {
+            pthread_mutex_unlock(&agent->lock);
+            errno = EINTR;
+            return PH_INTERRUPTED;
+        }
+    }
+    agent_work(agent, now_us());
+    pthread_mutex_unlock(&agent->lock);
+    stream->error = error != PH_PENDING ? error : PH_OK;
+    return error;
+}
+
+void ph_close_stream(ph_stream* stream) {
+    if (stream != NULL && !stream->agent->transport.forked) {
+        ph_agent* const agent = stream->agent;
+        pthread_mutex_lock(&agent->lock);
+        const uint64_t now = now_us();
+        ph_core_forget(agent->core, stream->ticket, now);
+        agent_work(agent, now);
+        pthread_mutex_unlock(&agent->lock);
+    }
+    free(stream);
+}
+
+/* --- all providers of a capability --- */
+
+void ph_free_gathered(ph_gathered* results, size_t count) {
+    for (size_t i = 0; i < count; ++i) {
+        ph_free(results[i].answer);
+    }
+    free(results);
+}
+
+/* With the lock. */
+static ph_error take_results(ph_core* core, uint64_t ticket, ph_gathered** results, size_t* count) {
+    *results = calloc(gather_count(core, ticket) + 1, sizeof **results);
+    while (*results != NULL && ph_core_next_gathered(core, ticket, &(*results)[*count])) {
+        ++*count;
+    }
+    return *results != NULL ? PH_OK : PH_NO_MEMORY;
+}
+
+ph_error ph_gather(ph_agent* agent,
+                   const char* capability,
+                   const void* data,
+                   size_t bytes,
+                   const ph_context* context,
+                   int timeout_ms,
+                   ph_gathered** results,
+                   size_t* count) {
+    const ph_address any = ph_to_any(capability, PH_STICKY);
+    *results = NULL;
+    *count = 0;
+    ph_error error = prepare_request(agent, &any, bytes, context);
+    if (error != PH_OK) {
+        return error;
+    }
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    const uint64_t ticket =
+        ph_core_gather(agent->core, capability, data, bytes, context, timeout_of(timeout_ms), now);
+    ph_message* no_answer = NULL;
+    if ((error = await_answer(agent, ticket, now, &no_answer)) == PH_OK) {
+        error = take_results(agent->core, ticket, results, count);
+    }
+    ph_core_forget(agent->core, ticket, now);
+    pthread_mutex_unlock(&agent->lock);
+    return error;
+}
+
+/* --- the router --- */
+
+ph_error ph_providers(ph_agent* agent,
+                      const char* capability,
+                      int timeout_ms,
+                      ph_provider** providers,
+                      size_t* count) {
+    *providers = NULL;
+    *count = 0;
+    if (agent->transport.forked) {
+        return PH_FORKED;
+    }
+    if (ph_to_all(capability).addressing != TO_ALL) {
+        return PH_INVALID;
+    }
+    ph_message* answer = NULL;
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    const uint64_t ticket = ph_core_providers(agent->core, capability, timeout_of(timeout_ms), now);
+    ph_error error = await_answer(agent, ticket, now, &answer);
+    pthread_mutex_unlock(&agent->lock);
+    if (answer != NULL && answer->bytes != 0) {
+        *providers = malloc(answer->bytes);
+        if (*providers == NULL) {
+            error = PH_NO_MEMORY;
+        } else {
+            memcpy(*providers, answer->data, answer->bytes);
+            *count = answer->bytes / sizeof **providers;
+        }
+    }
+    ph_free(answer);
+    return error;
+}
+
+ph_error ph_tenant_of(ph_agent* agent, ph_id of, int timeout_ms, char name[PH_TENANT_BYTES]) {
+    name[0] = '\0';
+    if (agent->transport.forked) {
+        return PH_FORKED;
+    }
+    ph_message* answer = NULL;
+    pthread_mutex_lock(&agent->lock);
+    const uint64_t now = now_us();
+    const uint64_t ticket = ph_core_tenant_of(agent->core, of, timeout_of(timeout_ms), now);
+    const ph_error error = await_answer(agent, ticket, now, &answer);
+    pthread_mutex_unlock(&agent->lock);
+    if (answer != NULL) { /* a TLV has at most 255 bytes */
+        memcpy(name, answer->data, answer->bytes);
+        name[answer->bytes] = '\0';
+    }
+    ph_free(answer);
+    return error;
+}
