@@ -53,6 +53,7 @@ def test_messages_have_headers(hosts, blocking):
 
 
 @BOTH_AGENTS
+@pytest.mark.slow
 def test_a_stream_ends_when_a_part_is_late(hosts, blocking):
     provider = Provider(hosts, """
         async def handle(message):
@@ -91,6 +92,7 @@ def test_a_name_is_one_conversation_within_an_agent_and_another_in_the_next(host
 
 
 @BOTH_AGENTS
+@pytest.mark.slow
 def test_a_failure_has_a_code(hosts, blocking):
     provider = Provider(hosts, """
         import logging, uuid
@@ -145,6 +147,7 @@ def test_threads_run_the_handlers_of_different_conversations_at_once(hosts):
     assert provider.process.wait() == 7
 
 
+@pytest.mark.slow
 def test_handlers_in_threads_finish_after_sigterm(hosts):
     provider = Provider(hosts, """
         def handle(message):
@@ -179,6 +182,7 @@ def test_a_plain_generator_in_a_thread_stops_no_other_request(hosts):
 
 
 @BOTH_AGENTS
+@pytest.mark.slow
 def test_calls_wait_for_a_provider_that_has_not_started(hosts, blocking):
     later = "10000000-0000-4000-8000-000000000001"
     caller = Program(hosts, "a", f"""
@@ -210,6 +214,7 @@ def test_calls_wait_for_a_provider_that_has_not_started(hosts, blocking):
 
 
 @BOTH_AGENTS
+@pytest.mark.slow
 def test_a_timeout_of_none_is_no_limit(hosts, blocking):
     Provider(hosts, "def handle(message): return b'%r' % message.remaining")
     assert with_agent(hosts, blocking, """
@@ -252,6 +257,7 @@ def test_a_request_waits_for_a_late_first_receive_and_fails_before_its_timeout(h
     assert caller.lines() == ["b'late'"]
 
 
+@pytest.mark.slow
 def test_callbacks_and_posts_go_on_while_a_blocking_program_does_not_call(hosts):
     Provider(hosts, ECHO)
     assert Program(hosts, "a", """
@@ -269,6 +275,7 @@ def test_callbacks_and_posts_go_on_while_a_blocking_program_does_not_call(hosts)
 
 
 @pytest.mark.parametrize("waiting", ["agent.receive()", "agent.run()", "agent.request(other.id)"])
+@pytest.mark.slow
 def test_a_signal_handler_may_close_the_agent_that_its_thread_waits_for(hosts, waiting):
     assert Program(hosts, "a", f"""
         agent = posthaste.blocking.Agent(ROUTER)
@@ -328,10 +335,12 @@ def test_a_few_messages_have_left_when_send_returns(hosts):
     assert [provider.line() for _ in range(20)] == [str(number) for number in range(20)]
 
 
-def test_options_may_be_none_or_text_and_another_loop_may_close(hosts):
+def test_options_may_be_none_or_text_and_another_loop_may_call_and_close(hosts):
+    Provider(hosts, ECHO)
     assert Program(hosts, "a", """
         agent = posthaste.Agent(ROUTER, name=None, port="4747", mtu=1500.0)
         asyncio.run(agent.open())
-        asyncio.run(agent.close())
+        say(asyncio.run(agent.request("job", b"later")).data)
+        asyncio.run(agent.close(None))
         say(agent.state)
-        """).lines() == ["closed"]
+        """).lines() == ["b'later'", "closed"]

@@ -414,7 +414,7 @@ class Agent(Base):
             if self.state != "closed":
                 raise
 
-    # The loop's thread takes all events.
+    # The loop's thread takes all events, as long as the loop exists.
 
     def _serve(self) -> None:
         self._planned = False
@@ -425,7 +425,9 @@ class Agent(Base):
             handlers.take_news(had_none)
 
     def _attend(self) -> None:
-        if not self._planned:
+        if (connection := self._connection) is not None and self._loop.is_closed():
+            connection.take_events()  # for calls in another loop, such as close()
+        elif not self._planned:
             self._planned = True
             call_soon(self._loop, self._serve)
 
