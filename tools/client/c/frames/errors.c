@@ -3,17 +3,14 @@
 #include "frames/frame.h"
 
 bool time_in(const struct frame* frame, uint8_t type, uint64_t* time) {
-    size_t bytes = 0;
-    const uint8_t* const value = tlv_find(frame->data, frame->bytes, type, &bytes);
-    const bool found = value != NULL && bytes == 4;
-    *time = found ? read32(value) * MS : 0;
-    return found;
+    const uint8_t* const value = payload_tlv(frame, type, 4);
+    *time = value != NULL ? read32(value) * MS : 0;
+    return value != NULL;
 }
 
 unsigned error_limit(const struct frame* frame) {
-    size_t bytes = 0;
-    const uint8_t* const value = tlv_find(frame->data, frame->bytes, TLV_LIMIT, &bytes);
-    return value != NULL && bytes == 2 ? read16(value) : DATAGRAM_SMALL;
+    const uint8_t* const value = payload_tlv(frame, TLV_LIMIT, 2);
+    return value != NULL ? read16(value) : DATAGRAM_SMALL;
 }
 
 bool ph_may_have_arrived(ph_error error) {

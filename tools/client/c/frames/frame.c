@@ -46,13 +46,28 @@ const uint8_t* tlv_find(const uint8_t* tlvs, size_t bytes, uint8_t type, size_t*
     return NULL;
 }
 
+const uint8_t* header_tlv(const struct frame* frame, uint8_t type, size_t length) {
+    size_t found = 0;
+    const uint8_t* const value = tlv_find(frame->tlvs, frame->tlv_bytes, type, &found);
+    return found == length ? value : NULL;
+}
+
+const uint8_t* payload_tlv(const struct frame* frame, uint8_t type, size_t length) {
+    size_t found = 0;
+    const uint8_t* const value = tlv_find(frame->data, frame->bytes, type, &found);
+    return found == length ? value : NULL;
+}
+
+bool has_tlv(const struct frame* frame, uint8_t type) {
+    size_t length = 0;
+    return tlv_find(frame->data, frame->bytes, type, &length) != NULL;
+}
+
 size_t write_name(const ph_address* to, uint8_t* tlvs) {
     const size_t length = strlen(to->capability);
     if (length == 0) {
         return 0;
     }
-    tlvs[0] = TLV_NAME;
-    tlvs[1] = (uint8_t)length;
-    memcpy(tlvs + 2, to->capability, length);
+    memcpy(begin_tlv(tlvs, TLV_NAME, length), to->capability, length);
     return 2 + length;
 }

@@ -142,6 +142,12 @@ ph_id router_id(void);
 bool frame_read(struct frame* frame, const uint8_t* datagram, size_t bytes);
 /* Finds a TLV; returns its value, or NULL. */
 const uint8_t* tlv_find(const uint8_t* tlvs, size_t bytes, uint8_t type, size_t* length);
+/* The value of a TLV in the header or in the payload. NULL: it is missing, or has another length.
+ */
+const uint8_t* header_tlv(const struct frame* frame, uint8_t type, size_t length);
+const uint8_t* payload_tlv(const struct frame* frame, uint8_t type, size_t length);
+/* Whether the payload has it, with any length. */
+bool has_tlv(const struct frame* frame, uint8_t type);
 /* Writes the name of a capability as a TLV; returns its length. */
 size_t write_name(const ph_address* to, uint8_t* tlvs);
 
@@ -181,7 +187,10 @@ static inline uint8_t* write64(uint8_t* at, uint64_t value) {
 }
 
 /* Writes the fixed fields of a header of so many bytes, and zeros in place of its TLVs. */
-static inline void write_header(const struct frame* frame, size_t header, uint8_t* at) {
+static inline void write_header(const struct frame* frame,
+                                const ph_id* from,
+                                size_t header,
+                                uint8_t* at) {
     memset(at, 0, header);
     write16(at, 0x5048);
     at[2] = (uint8_t)(1 << 4 | header / 16);
@@ -194,14 +203,27 @@ static inline void write_header(const struct frame* frame, size_t header, uint8_
     write16(at + 10, (uint16_t)frame->bytes);
     write32(at + 12, frame->lifetime_ms);
     memcpy(at + 16, &frame->to, sizeof frame->to);
-    memcpy(at + 32, &frame->from, sizeof frame->from);
+    memcpy(at + 32, from, sizeof *from);
     write64(at + 48, frame->conversation);
     write64(at + 56, frame->number);
 }
 
-/* Returns the end of the copy. */
+/* Returns the end of the copy. Without bytes, `data` may be NULL. */
 static inline uint8_t* write_bytes(void* at, const void* data, size_t bytes) {
-    return (uint8_t*)memcpy(at, data, bytes) + bytes;
+    return bytes != 0 ? (uint8_t*)memcpy(at, data, bytes) + bytes : at;
+}
+
+/* Writes the type and the length of a TLV; returns where its value goes. */
+static inline uint8_t* begin_tlv(uint8_t* at, uint8_t type, size_t length) {
+    at[0] = type;
+    at[1] = (uint8_t)length;
+    return at + 2;
+}
+
+/* Writes the TLV of a fragment; returns its end. */
+static inline uint8_t* write_position(uint8_t* at, size_t index, size_t count) {
+    at = begin_tlv(at, TLV_FRAGMENT, FRAGMENT_BYTES);
+    return write16(write16(at, (uint16_t)index), (uint16_t)count);
 }
 
 /* The length of a text, but at most `limit`. */
@@ -241,9 +263,7 @@ static inline size_t trace_tlv_bytes(const struct trace* trace) {
 /* Writes the TLV; returns its length. */
 static inline size_t write_trace(const struct trace* trace, uint8_t* tlvs) {
     if (trace->present) {
-        tlvs[0] = TLV_TRACE;
-        tlvs[1] = sizeof trace->value;
-        memcpy(tlvs + 2, trace->value, sizeof trace->value);
+        memcpy(begin_tlv(tlvs, TLV_TRACE, sizeof trace->value), trace->value, sizeof trace->value);
     }
     return trace_tlv_bytes(trace);
 }

@@ -6,7 +6,6 @@
 
 #include "frames/ids.h"
 #include "protocol/feedback/feedback.h"
-#include "protocol/registration/pace.h"
 
 enum { MTU_MIN = 1280, MTU_MAX = 9216, IP_UDP = 48 };
 

@@ -25,7 +25,6 @@ client_sources += files(
   'common/output.c',
   'common/random.c',
   'common/receipts.c',
-  'common/records.c',
   'common/streams.c',
   'core.c',
   'deliveries/answers.c',

@@ -20,7 +20,8 @@ void report_taken(ph_core* core, const struct arrival* arrival, uint64_t wait, u
         write32(write32(run, (uint32_t)arrival->order->key.number), arrival->order->next);
         report(core, frame, TAKEN, run, sizeof run, wait, now);
     } else if ((frame->flags & (FRAGMENT | EXTENDED)) == FRAGMENT) {
-        report_basic(core, frame, arrival->count, arrival->count, PH_OK, NULL, 0, wait, now);
+        const struct basic_report all = {.received = arrival->count, .granted = arrival->count};
+        report_basic(core, frame, &all, wait, now);
     } else {
         report(core, frame, TAKEN, NULL, 0, wait, now);
     }
@@ -32,7 +33,7 @@ void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code, uin
     if ((frame->flags & EXTENDED) != 0) {
         report(core, frame, REFUSED, &detail, 1, 0, now);
     } else if (code != OVERLOADED && code != DRAINING) {
-        report_basic(core, frame, 0, 0, code, NULL, 0, 0, now);
+        report_basic(core, frame, &(struct basic_report){.code = code}, 0, now);
     }
 }
 

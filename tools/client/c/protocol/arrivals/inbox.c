@@ -86,18 +86,11 @@ bool arrival_keep(struct arrival* arrival) {
     if (arrival->message != NULL) {
         return true;
     }
-    struct block* const block = block_new(1, frame->bytes);
-    if (block == NULL) {
+    if ((arrival->message = message_copy(frame, arrival->name)) == NULL) {
         return false;
     }
-    uint8_t* const data = block_data(block);
-    if (frame->bytes != 0) {
-        memcpy(data, frame->data, frame->bytes);
-    }
-    block_name(block, arrival->name);
-    arrival->message = message_in(block, 0, frame, data, frame->bytes);
-    arrival->name = block->capability;
-    frame->data = data;
+    arrival->name = block_of(arrival->message)->capability;
+    frame->data = arrival->message->data;
     frame->tlv_bytes = 0;
     return true;
 }
@@ -135,20 +128,13 @@ static void accept_part(ph_core* core, const struct arrival* part, uint64_t now)
     stream_add(core, request->stream, part->message);
 }
 
-/* Reads the record at `at`: where its data begins, and how long it is. False: it is malformed. */
-static bool read_record(const struct frame* frame, size_t* at, size_t* bytes, const uint8_t** ids) {
-    if (*at + 2 > frame->bytes) {
-        return false;
+/* Those of a pack, up to the first one that is malformed. */
+static unsigned count_records(const struct frame* frame) {
+    unsigned count = 0;
+    for (size_t at = 0; at + 2 <= frame->bytes; count += at <= frame->bytes ? 1 : 0) {
+        at += record_length(frame->data + at);
     }
-    const unsigned length = read16(frame->data + *at);
-    *at += 2;
-    *ids = NULL;
-    if ((length & 0x8000) != 0) {
-        *ids = frame->data + *at;
-        *at += 17;
-    }
-    *bytes = length & 0x7fff;
-    return *at + *bytes <= frame->bytes;
+    return count;
 }
 
 /* The sender may cut a pack for a capability, and send its messages again in other frames. */
@@ -165,11 +151,7 @@ static bool accept_packed(ph_core* core,
                           const struct frame* frame,
                           const char* name,
                           uint64_t now) {
-    const uint8_t* ids = NULL;
-    unsigned count = 0;
-    for (size_t at = 0, bytes = 0; read_record(frame, &at, &bytes, &ids); at += bytes) {
-        ++count;
-    }
+    const unsigned count = count_records(frame);
     struct block* const block = count != 0 ? block_new(count, frame->bytes) : NULL;
     if (block == NULL) {
         return count == 0;
@@ -181,16 +163,17 @@ static bool accept_packed(ph_core* core,
     if (name[0] != 0 && same_id(&frame->to, &core->id)) {
         one.to = offers_id_of(core, name);
     }
+    struct records records = {
+        {frame->conversation, frame->number, data, 0, frame->performative}, count, true};
     unsigned index = 0;
-    for (size_t at = 0, bytes = 0; index < count && read_record(frame, &at, &bytes, &ids);
-         at += bytes) {
-        one.performative = ids != NULL ? ids[0] : frame->performative;
-        one.conversation = ids != NULL ? read64(ids + 1) : frame->conversation;
-        one.number = ids != NULL ? read64(ids + 9) : frame->number + index;
+    for (struct record record; next_record(&records, &record);) {
+        one.performative = record.performative;
+        one.conversation = record.conversation;
+        one.number = record.number;
         if (frame->addressing == TO_PROVIDER) {
             seen_prefetch_key(core, &one);
         }
-        message_in(block, index++, &one, data + at, bytes);
+        message_in(block, index++, &one, record.data, record.bytes);
     }
     for (index = 0; index < count; ++index) {
         ph_message* const message = &block->stored[index].message;

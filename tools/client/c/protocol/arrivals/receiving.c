@@ -5,21 +5,18 @@
 #include "protocol/arrivals/arrivals.h"
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
-#include "protocol/registration/pace.h"
+#include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
 static const uint64_t kLate = 50 * MS; /* in the socket */
 
 void arrivals_open(struct arrivals* all) {
-    struct link* const lists[] = {&all->transfers_by_age,
-                                  &all->orders_by_age,
-                                  &all->holding,
-                                  &all->jobs_by_age,
-                                  &all->reporting,
-                                  &all->urgent};
-    for (size_t i = 0; i < sizeof lists / sizeof(void*); ++i) {
-        list_clear(lists[i]);
-    }
+    list_clear(&all->transfers_by_age);
+    list_clear(&all->orders_by_age);
+    list_clear(&all->holding);
+    list_clear(&all->jobs_by_age);
+    list_clear(&all->reporting);
+    list_clear(&all->urgent);
     all->check_at = all->report_at = NEVER;
 }
 
@@ -57,9 +54,8 @@ static void probe(ph_core* core, struct arrival* arrival, uint64_t now) {
 /* False: the fragment is malformed, or empty. */
 static bool read_position(struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
-    size_t bytes = 0;
-    const uint8_t* const value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_FRAGMENT, &bytes);
-    if (value != NULL && bytes == FRAGMENT_BYTES) {
+    const uint8_t* const value = header_tlv(frame, TLV_FRAGMENT, FRAGMENT_BYTES);
+    if (value != NULL) {
         arrival->index = read16(value);
         arrival->count = read16(value + 2);
     }
@@ -69,15 +65,14 @@ static bool read_position(struct arrival* arrival) {
 /* Reads the TLVs of an extended sender. False: the frame needs nothing more. */
 static bool find_turn(ph_core* core, struct arrival* arrival, uint64_t now) {
     const struct frame* const frame = &arrival->frame;
-    size_t bytes = 0;
-    const uint8_t* value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_PART, &bytes);
-    if (value != NULL && bytes == PART_BYTES) {
+    const uint8_t* value = header_tlv(frame, TLV_PART, PART_BYTES);
+    if (value != NULL) {
         arrival->is_part = true;
         arrival->request = read64(value);
         arrival->incarnation = read32(value + 8);
     }
-    value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_ORDER, &bytes);
-    if (value == NULL || bytes != ORDER_BYTES) {
+    value = header_tlv(frame, TLV_ORDER, ORDER_BYTES);
+    if (value == NULL) {
         return true;
     }
     struct order* const order = order_get(core, frame, read32(value), read32(value + 8), now);

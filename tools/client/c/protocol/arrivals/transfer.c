@@ -53,10 +53,9 @@ void transfer_end(ph_core* core, struct transfer* transfer) {
 /* --- room --- */
 
 /* Messages that are early leave half of it to those that they wait for. */
-static bool find_room(
-    ph_core* core, const struct arrival* arrival, unsigned count, size_t wanted, uint64_t now) {
+static bool find_room(ph_core* core, const struct arrival* arrival, size_t wanted, uint64_t now) {
     struct arrivals* const all = &core->arrivals;
-    const bool early = is_early(arrival), is_short = count <= FIRST_FRAGMENTS;
+    const bool early = is_early(arrival), is_short = arrival->count <= FIRST_FRAGMENTS;
     if (arrival->hash == all->next_hash || now >= all->next_until) {
         all->next_hash = all->next_bytes = 0;
     }
@@ -80,26 +79,25 @@ static bool find_room(
 }
 
 /* Takes the first fragment that comes. NULL: the sender is told why not. */
-static struct transfer* begin(
-    ph_core* core, struct arrival* arrival, unsigned index, unsigned count, uint64_t now) {
+static struct transfer* begin(ph_core* core, struct arrival* arrival, uint64_t now) {
+    const unsigned index = arrival->index, count = arrival->count;
     /* The last one does not tell how long the others are. */
     const size_t fragment_bytes = index + 1 < count || count == 1 ? arrival->frame.bytes : 0;
     const size_t bytes = fragment_bytes != 0 ? fragment_bytes * count : arrival->frame.bytes;
-    if (!find_room(core, arrival, count, bytes, now)) {
+    if (!find_room(core, arrival, bytes, now)) {
         arrival_refuse(core, &arrival->frame, OVERLOADED, now);
         return NULL;
     }
     struct transfer* const transfer = calloc(1, sizeof *transfer + count / 8 + 1);
-    struct block* const block = block_new(1, bytes);
-    if (transfer == NULL || block == NULL) {
+    ph_message* const message = message_new(&arrival->frame, arrival->name, bytes);
+    if (transfer == NULL || message == NULL) {
         free(transfer);
-        free(block);
+        ph_free(message);
         return NULL;
     }
-    block_name(block, arrival->name);
     transfer->first = *arrival;
-    transfer->first.message = message_in(block, 0, &arrival->frame, block_data(block), bytes);
-    transfer->first.name = block->capability;
+    transfer->first.message = message;
+    transfer->first.name = block_of(message)->capability;
     transfer->first.frame.tlv_bytes = 0; /* they lie in the datagram */
     transfer->count = transfer->gap = count;
     transfer->granted = (unsigned)earlier(FIRST_FRAGMENTS, count);
@@ -144,22 +142,21 @@ static void keep(ph_core* core,
 static struct transfer* widen(ph_core* core,
                               struct transfer* narrow,
                               const struct arrival* arrival,
-                              unsigned index,
                               uint64_t now) {
-    const unsigned count = narrow->count;
     struct arrival first = narrow->first;
     ph_message* const last = first.message;
     narrow->first.message = NULL;
     transfer_end(core, narrow);
+    first.index = arrival->index;
     first.order = arrival->order;
     first.turn = arrival->turn;
     first.frame.flags = arrival->frame.flags;
     first.frame.bytes = arrival->frame.bytes;
-    struct transfer* const transfer = begin(core, &first, index, count, now);
+    struct transfer* const transfer = begin(core, &first, now);
     if (transfer != NULL) {
         block_of(transfer->first.message)->trace = block_of(last)->trace;
         if (last->bytes <= transfer->fragment_bytes) {
-            keep(core, transfer, last->data, last->bytes, count - 1, now);
+            keep(core, transfer, last->data, last->bytes, transfer->count - 1, now);
         }
     }
     ph_free(last);
@@ -201,15 +198,8 @@ static void ask(
             write16(write16(gaps + 4 * count++, (uint16_t)first), (uint16_t)(at - first));
         }
     }
-    report_basic(core,
-                 &transfer->first.frame,
-                 transfer->received,
-                 transfer->granted,
-                 PH_OK,
-                 gaps,
-                 count,
-                 0,
-                 now);
+    const struct basic_report what = {transfer->received, transfer->granted, PH_OK, gaps, count};
+    report_basic(core, &transfer->first.frame, &what, 0, now);
 }
 
 /* A basic sender waits for grants, and repeats only what it is asked for. */
@@ -274,8 +264,8 @@ static bool agrees(const ph_core* core, const struct frame* fragment, const stru
 }
 
 /* The message that a fragment belongs to, if it has room. */
-static struct transfer* transfer_for(
-    ph_core* core, struct arrival* arrival, unsigned index, unsigned count, uint64_t now) {
+static struct transfer* transfer_for(ph_core* core, struct arrival* arrival, uint64_t now) {
+    const unsigned index = arrival->index, count = arrival->count;
     const struct frame* const frame = &arrival->frame;
     struct transfer* transfer = transfer_find(core, frame, arrival->hash);
     if (transfer != NULL &&
@@ -291,17 +281,16 @@ static struct transfer* transfer_for(
     }
     if (transfer == NULL || ((frame->flags & REPEATED) != 0 && !has(transfer, index))) {
         transfer_end(core, same_id(&frame->to, &core->id) ? NULL : transfer);
-        return arrival_admit(core, arrival, now) ? begin(core, arrival, index, count, now) : NULL;
+        return arrival_admit(core, arrival, now) ? begin(core, arrival, now) : NULL;
     }
-    return transfer->fragment_bytes == 0 && index + 1 < count
-               ? widen(core, transfer, arrival, index, now)
-               : transfer;
+    return transfer->fragment_bytes == 0 && index + 1 < count ? widen(core, transfer, arrival, now)
+                                                              : transfer;
 }
 
 void transfer_fragment(ph_core* core, struct arrival* arrival, uint64_t now) {
     const struct frame* const frame = &arrival->frame;
     const unsigned index = arrival->index, count = arrival->count;
-    struct transfer* const transfer = transfer_for(core, arrival, index, count, now);
+    struct transfer* const transfer = transfer_for(core, arrival, now);
     if (transfer == NULL) {
         return;
     }

@@ -58,6 +58,13 @@ static inline struct link* list_take(struct link* head) {
     return first;
 }
 
+/* Moves all members of `more` to the end. */
+static inline void list_append_all(struct link* head, struct link* more) {
+    for (struct link* at; (at = list_take(more)) != NULL;) {
+        list_append(head, at);
+    }
+}
+
 struct entry {
     struct entry* next;
     uint64_t hash;
@@ -79,6 +86,15 @@ struct entry* table_find(const struct table* table, uint64_t hash, const struct 
 static inline uint64_t hash_add(uint64_t hash, uint64_t value) {
     hash = (hash ^ value) * UINT64_C(0x9e3779b97f4a7c15);
     return (hash ^ hash >> 32) * UINT64_C(0xd6e8feb86659fd93);
+}
+
+/* For tables by tickets or message ids. Their hash is one to one, so nothing else is compared. */
+static inline void table_add_number(struct table* table, struct entry* entry, uint64_t number) {
+    table_add(table, entry, hash_add(0, number));
+}
+
+static inline struct entry* table_find_number(const struct table* table, uint64_t number) {
+    return table_find(table, hash_add(0, number), NULL);
 }
 
 /* It only moves forward in the queue. If it fires too early, its owner sets it again. So a time

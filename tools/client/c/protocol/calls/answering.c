@@ -20,9 +20,7 @@ static ph_error collect(struct job* job, const void* data, size_t bytes) {
         job->collected = grown;
         job->collected_size = 2 * wanted;
     }
-    if (bytes != 0) {
-        memcpy(job->collected + job->collected_bytes, data, bytes);
-    }
+    write_bytes(job->collected + job->collected_bytes, data, bytes);
     job->collected_bytes = wanted;
     return PH_OK;
 }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How an agent ends: it takes no more messages, delivers those on their way, and deregisters. */
-#include <assert.h>
 
 #include "protocol/calls/calls.h"
 #include "protocol/common/common.h"

@@ -10,10 +10,6 @@ static const uint64_t kFullSocket = 1 * MS; /* until it is worth another try */
 
 static const unsigned kOfMessages = FRAGMENT | PACKED | ACKNOWLEDGE | PROBE | HEADERS | PART;
 
-static size_t overhead(const ph_core* core) {
-    return HEADER + tag_room(&core->identity, TYPE_MESSAGE);
-}
-
 void ph_core_receive_datagrams(ph_core* core, const ph_datagram_receiver* receiver) {
     core->receiver = *receiver;
 }
@@ -23,26 +19,22 @@ ph_error ph_core_send_datagram(ph_core* core, const ph_datagram* datagram, uint6
     if (core->ended) {
         return PH_CLOSED;
     }
-    if (bytes > core->deliveries.datagram_bytes - overhead(core)) {
+    if (bytes > core->deliveries.datagram_bytes - header_length(core, 0)) {
         return PH_TOO_LARGE;
     }
     const struct frame frame = {.to = datagram->peer,
-                                .from = core->id,
                                 .conversation = datagram->conversation,
                                 .number = next_ticket(core),
                                 .flags = EXTENDED | WANT_ERROR,
                                 .type = TYPE_MESSAGE,
                                 .performative = datagram->answers ? INFORM : PROXY,
+                                .data = datagram->data,
                                 .bytes = bytes};
-    uint8_t* const at = output_frame(core, &frame);
-    if (at == NULL) {
+    if (!output_frame(core, &frame)) {
         return PH_NO_MEMORY;
     }
-    if (bytes != 0) {
-        memcpy(at, datagram->data, bytes);
-    }
     struct path* const path =
-        bytes + overhead(core) >= DATAGRAM_MIN ? path_get(core, &frame.to) : NULL;
+        bytes + header_length(core, 0) >= DATAGRAM_MIN ? path_get(core, &frame.to) : NULL;
     if (path != NULL) {
         size_sent_once(core, path, frame.conversation, frame.number, now);
     }
@@ -52,7 +44,7 @@ ph_error ph_core_send_datagram(ph_core* core, const ph_datagram* datagram, uint6
 size_t ph_core_datagram_bytes(ph_core* core, ph_id to) {
     const struct path* const path = path_find(core, &to);
     const bool measured = path != NULL && path->unpacks && !path->basic;
-    return (measured ? size_safe(core, path) : DATAGRAM_SMALL) - overhead(core);
+    return (measured ? size_safe(core, path) : DATAGRAM_SMALL) - header_length(core, 0);
 }
 
 uint64_t ph_core_datagrams_wait_until(const ph_core* core, uint64_t now) {
@@ -96,6 +88,6 @@ void datagrams_error(ph_core* core, const struct frame* error, uint64_t now) {
     const ph_refusal refusal = {.conversation = error->conversation,
                                 .error = error->performative,
                                 .kind = kind_of(core, error, now),
-                                .bytes_max = limit - earlier(limit, overhead(core))};
+                                .bytes_max = limit - earlier(limit, header_length(core, 0))};
     core->receiver.refusal(core->receiver.context, &refusal);
 }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Asks all providers of a capability: a query lists them, and each gets a request. */
-#include <assert.h>
 #include <stdlib.h>
 
 #include "protocol/calls/calls.h"
@@ -51,10 +50,7 @@ static struct gathering* gathering_new(const void* data, size_t bytes, const str
     }
     char* at = (char*)(made->headers + count + 1);
     *made = (struct gathering){.call = *call, .data = (uint8_t*)at, .bytes = bytes};
-    if (bytes != 0) {
-        memcpy(at, data, bytes);
-    }
-    at += bytes;
+    at = (char*)write_bytes(at, data, bytes);
     for (size_t i = 0; i < count; ++i) {
         made->headers[i].name = copy_text(&at, headers[i].name);
         made->headers[i].value = copy_text(&at, headers[i].value);
@@ -69,7 +65,7 @@ static struct gathering* gathering_new(const void* data, size_t bytes, const str
 static void expect(ph_core* core, struct member_call* call, struct gathering* gathering) {
     call->gathering = gathering;
     call->ticket = coming_ticket(core);
-    table_add(&core->gatherings.calls, &call->entry, hash_add(0, call->ticket));
+    table_add_number(&core->gatherings.calls, &call->entry, call->ticket);
 }
 
 static void expect_no_longer(ph_core* core, struct member_call* call) {
@@ -92,9 +88,8 @@ static void gathering_delete(ph_core* core, struct gathering* gathering) {
 }
 
 static struct gathering* gathering_find(const ph_core* core, uint64_t ticket) {
-    struct entry* const found = table_find(&core->gatherings.all, hash_add(0, ticket), NULL);
-    return found != NULL ? OWNER(found, struct gathering, entry)
-                         : NULL; /* the hash is one to one */
+    struct entry* const found = table_find_number(&core->gatherings.all, ticket);
+    return found != NULL ? OWNER(found, struct gathering, entry) : NULL;
 }
 
 uint64_t gather_start(ph_core* core,
@@ -111,7 +106,7 @@ uint64_t gather_start(ph_core* core,
     gathering->to = *to;
     gathering->ticket = gathering->query.ticket;
     gathering->deadline = later(now, call->timeout);
-    table_add(&core->gatherings.all, &gathering->entry, hash_add(0, gathering->ticket));
+    table_add_number(&core->gatherings.all, &gathering->entry, gathering->ticket);
     list_append(&core->gatherings.list, &gathering->link);
     const uint64_t ticket = providers_start(core, to, 0, call->timeout, now);
     if (ticket == 0) {
@@ -199,8 +194,7 @@ static void take_answer(ph_core* core,
 bool gatherings_due(ph_core* core, uint64_t now) {
     const bool has_answers = core->gatherings.answers.first != NULL;
     for (struct queued* event; (event = events_take(&core->gatherings.answers)) != NULL;) {
-        struct entry* const found =
-            table_find(&core->gatherings.calls, hash_add(0, event->event.ticket), NULL);
+        struct entry* const found = table_find_number(&core->gatherings.calls, event->event.ticket);
         if (found != NULL) {
             take_answer(core, OWNER(found, struct member_call, entry), event, now);
         } else { /* the program has forgotten the gathering */

@@ -17,9 +17,7 @@ static ph_error prepare_change(ph_core* core) {
         if (copy == NULL) {
             return PH_NO_MEMORY;
         }
-        if (bytes != 0) {
-            memcpy(copy, offers->wanted.each, bytes);
-        }
+        write_bytes(copy, offers->wanted.each, bytes);
         offers->accepted = (struct offer_list){copy, offers->wanted.count};
     }
     return PH_OK;

@@ -6,9 +6,7 @@
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/feeds/feeds.h"
-#include "protocol/registration/queries.h"
 #include "protocol/registration/registration.h"
-#include "protocol/transport/transport.h"
 
 /* For a router that knows no provider to ask the other routers. */
 static const uint64_t kDiscover = 100 * MS;
@@ -29,7 +27,7 @@ static uint64_t begin_query(ph_core* core, struct query* query, uint64_t now) {
 
 uint64_t providers_start(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t timeout, uint64_t now) {
-    struct query* const query = query_new(core, to, later(now, timeout));
+    struct query* const query = query_new(core, FOR_PROVIDERS, to, later(now, timeout));
     if (query != NULL) {
         query->flags = flags;
     }
@@ -42,11 +40,8 @@ uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeo
 }
 
 uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t now) {
-    struct query* const query = query_new(core, &(ph_address){.id = of}, later(now, timeout));
-    if (query != NULL) {
-        query->wants_tenant = true;
-    }
-    return begin_query(core, query, now);
+    return begin_query(
+        core, query_new(core, FOR_TENANT, &(ph_address){.id = of}, later(now, timeout)), now);
 }
 
 static void delete_query(struct query** at) {
@@ -59,16 +54,15 @@ static void delete_query(struct query** at) {
 /* Ends a query of the program. The data may belong to the query. */
 static void end_with(
     ph_core* core, struct query** at, ph_error error, const void* data, size_t bytes) {
-    struct block* const block = error == PH_OK ? block_new(1, bytes) : NULL;
     ph_event event = {.kind = PH_ANSWER, .ticket = (*at)->ticket, .error = error};
-    if (block != NULL) {
-        const struct frame frame = {.to = core->id, .from = router_id(), .performative = INFORM};
-        if (bytes != 0) {
-            memcpy(block_data(block), data, bytes);
-        }
-        event.message = message_in(block, 0, &frame, block_data(block), bytes);
-    } else if (error == PH_OK) {
-        event.error = PH_NO_MEMORY;
+    if (error == PH_OK) {
+        const struct frame frame = {.to = core->id,
+                                    .from = router_id(),
+                                    .performative = INFORM,
+                                    .data = data,
+                                    .bytes = bytes};
+        event.message = message_copy(&frame, "");
+        event.error = event.message != NULL ? PH_OK : PH_NO_MEMORY;
     } else {
         event.message = reason_for(core, error);
     }
@@ -78,26 +72,19 @@ static void end_with(
 
 static void end(ph_core* core, struct query** at, ph_error error) {
     struct query* const query = *at;
-    if (query->ticket == 0) {
-        static const ph_provider kNobody;
-        const ph_provider* const listed = query->count != 0 ? query->providers : &kNobody;
-        struct path* const path = query->notes ? path_find(core, &query->to.id) : NULL;
-        if (path != NULL) {
-            search_noted(path, error == PH_OK ? listed : NULL, query->count);
-        }
-        if (query->feeds) {
-            audience_listed(core, &query->to.id, error == PH_OK ? listed : NULL, query->count);
-        }
-        searches_listed(core,
-                        &query->searches,
-                        error == PH_OK ? listed : NULL,
-                        query->count,
-                        query->unsettled,
-                        core->now);
-        delete_query(at);
+    if (query->ticket != 0) {
+        end_with(core, at, error, query->providers, query->count * sizeof *query->providers);
         return;
     }
-    end_with(core, at, error, query->providers, query->count * sizeof *query->providers);
+    const struct listing listing = {
+        query->providers, query->count, error != PH_OK, query->unsettled};
+    if (query->purpose == FOR_NOTE) {
+        search_noted(core, &query->to.id, &listing);
+    } else if (query->purpose == FOR_FEED) {
+        audience_listed(core, &query->to.id, &listing);
+    }
+    searches_listed(core, &query->searches, &listing);
+    delete_query(at);
 }
 
 /* The cursor counts providers. So one that registers between two pages moves the last ones of a
@@ -159,22 +146,22 @@ bool query_answer(ph_core* core, const struct frame* frame, uint64_t now) {
         query->small = true;
         query_send(core, query, QUERY_WAIT_FIRST, now);
     } else if (frame->type == TYPE_ERROR && frame->performative == PH_UNKNOWN_CAPABILITY &&
-               !query->asked_again && !query->feeds && now + 2 * kDiscover <= query->deadline) {
+               !query->asked_again && query->purpose != FOR_FEED &&
+               now + 2 * kDiscover <= query->deadline) {
         query->asked_again = true;
         query->wait = 1; /* not 0, since it has been sent */
         query->again_at = now + kDiscover;
     } else if (frame->type == TYPE_ERROR && !is_transient(frame->performative)) {
         const bool nobody = frame->performative == PH_UNKNOWN_CAPABILITY;
         end(core, at, nobody ? PH_OK : (ph_error)frame->performative);
-    } else if (frame->type == TYPE_QUERY_REPLY && query->wants_tenant) {
+    } else if (frame->type == TYPE_QUERY_REPLY && query->purpose == FOR_TENANT) {
         size_t bytes = 0;
         const uint8_t* const name = tlv_find(frame->data, frame->bytes, TLV_TENANT, &bytes);
         end_with(core, at, PH_OK, name, name != NULL ? bytes : 0);
     } else if (frame->type == TYPE_QUERY_REPLY) {
         const ph_error error = take_page(core, query, frame);
-        size_t bytes = 0;
-        const uint8_t* const cursor = tlv_find(frame->data, frame->bytes, TLV_CURSOR, &bytes);
-        const uint32_t next = bytes == 4 ? read32(cursor) : 0;
+        const uint8_t* const cursor = payload_tlv(frame, TLV_CURSOR, 4);
+        const uint32_t next = cursor != NULL ? read32(cursor) : 0;
         if (error != PH_OK || next <= query->cursor) {
             end(core, at, error);
         } else {

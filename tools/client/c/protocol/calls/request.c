@@ -176,7 +176,7 @@ static void cancel(ph_core* core, const struct delivery* request, uint64_t now) 
 }
 
 void request_forget(ph_core* core, uint64_t ticket, uint64_t now) {
-    struct entry* const found = table_find(&core->deliveries.by_ticket, hash_add(0, ticket), NULL);
+    struct entry* const found = table_find_number(&core->deliveries.by_ticket, ticket);
     struct stream* const stream = stream_find(core, ticket);
     if (found != NULL) {
         struct delivery* const request = OWNER(found, struct delivery, by_ticket);
@@ -200,8 +200,7 @@ void requests_end(ph_core* core, uint64_t now) {
             list_prepend(&requests, &delivery->picked); /* the latest first, so that none is sent */
         }
     }
-    for (struct link* at; (at = list_take(&requests)) != NULL;) {
-        struct delivery* const request = OWNER(at, struct delivery, picked);
+    for (struct delivery* request; (request = take_picked(&requests)) != NULL;) {
         cancel(core, request, now);
         delivery_finish(core, request, PH_CLOSED, NULL, now);
     }

@@ -55,16 +55,13 @@ static void send_pack(ph_core* core, struct path* peer, bool acknowledge, uint64
                 ? size_sent_once(core, peer, pack->conversation, pack->number, now)
                 : 0;
         const struct frame frame = {.to = peer->id,
-                                    .from = core->id,
                                     .conversation = pack->conversation,
                                     .number = pack->number,
                                     .flags = PACKED | EXTENDED | flags,
                                     .type = TYPE_MESSAGE,
+                                    .data = pack->bytes,
                                     .bytes = pack->used};
-        uint8_t* const data = output_frame(core, &frame);
-        if (data != NULL) {
-            memcpy(data, pack->bytes, pack->used);
-        }
+        output_frame(core, &frame);
     }
     pack->used = pack->records = 0;
 }
@@ -76,7 +73,7 @@ static void fill_pack(ph_core* core, struct pack* pack, size_t room, bool acknow
     if (core->out.in_trains && pack->uneven && bytes >= RECORD_HEAD &&
         bytes <= room / FILLER_SHARE) {
         uint8_t* const filler = memset(pack->bytes + pack->used, 0, bytes);
-        *write16(filler, (uint16_t)(0x8000 | (bytes - RECORD_HEAD))) = INFORM;
+        *write16(filler, (uint16_t)(OWN_IDS | (bytes - RECORD_HEAD))) = INFORM;
         pack->used = room;
         core->deliveries.packed_bytes += acknowledge ? bytes : 0;
     }
@@ -112,10 +109,7 @@ static ph_error pack_message(ph_core* core,
         pack->timeout = message->timeout;
         pack->due_at = now - peer->packed_at < kPackWait ? now + kPackWait : now;
     }
-    write16(pack->bytes + pack->used, (uint16_t)bytes);
-    if (bytes != 0) {
-        memcpy(pack->bytes + pack->used + 2, message->data, bytes);
-    }
+    write_bytes(write16(pack->bytes + pack->used, (uint16_t)bytes), message->data, bytes);
     pack->used += bytes + 2;
     ++pack->records;
     core->deliveries.packed_bytes += acknowledge ? bytes + 2 : 0;
@@ -203,27 +197,6 @@ static ph_error send_reliably(ph_core* core,
     return start_message(core, delivery, message->has_conversation, now) ? PH_OK : PH_NO_MEMORY;
 }
 
-/* With a `provider`, the frame goes to its id. */
-static ph_error send_once(ph_core* core,
-                          struct frame frame,
-                          const void* data,
-                          const struct path* provider) {
-    frame.from = core->id;
-    frame.type = TYPE_MESSAGE;
-    if (provider != NULL) {
-        frame.to = provider->id;
-        frame.addressing = TO_AGENT;
-    }
-    uint8_t* const at = output_frame(core, &frame);
-    if (at == NULL) {
-        return PH_NO_MEMORY;
-    }
-    if (frame.bytes != 0) {
-        memcpy(at, data, frame.bytes);
-    }
-    return PH_OK;
-}
-
 /* `peer` is the path of an agent; NULL for a capability. */
 static ph_error send_alone(ph_core* core,
                            struct outgoing* message,
@@ -235,8 +208,7 @@ static ph_error send_alone(ph_core* core,
     uint8_t tlvs[TLVS_MAX];
     size_t tlv_bytes = write_name(to, tlvs);
     tlv_bytes += write_trace(&extras->trace, tlvs + tlv_bytes);
-    const size_t size =
-        HEADER + padded(tlv_bytes) + tag_room(&core->identity, TYPE_MESSAGE) + message->bytes;
+    const size_t size = header_length(core, tlv_bytes) + message->bytes;
     const bool is_long = !message->acknowledge && size > DATAGRAM_MIN;
     struct path* const path = is_long ? path_get(core, &to->id) : NULL;
     if (is_long && path == NULL) {
@@ -256,18 +228,21 @@ static ph_error send_alone(ph_core* core,
         }
         return error;
     }
-    struct frame frame = {.to = to->id,
-                          .conversation = conversation,
-                          .number = number,
-                          .addressing = to->addressing,
-                          .tlvs = tlvs,
-                          .tlv_bytes = tlv_bytes,
-                          .bytes = message->bytes};
-    frame.flags = (uint16_t)(EXTENDED | question_flag(peer, now) | trace_flag(&extras->trace));
-    frame.flags |= is_long ? size_sent_once(core, path, conversation, number, now) : 0;
+    uint16_t flags = (uint16_t)(EXTENDED | question_flag(peer, now) | trace_flag(&extras->trace));
+    flags |= is_long ? size_sent_once(core, path, conversation, number, now) : 0;
     const bool follows = message->has_conversation && (to->addressing & 15) == TO_ANY;
-    return send_once(
-        core, frame, message->data, follows ? provider_of(core, to, conversation, now) : NULL);
+    const struct path* const provider = follows ? provider_of(core, to, conversation, now) : NULL;
+    const struct frame frame = {.to = provider != NULL ? provider->id : to->id,
+                                .conversation = conversation,
+                                .number = number,
+                                .flags = flags,
+                                .type = TYPE_MESSAGE,
+                                .addressing = provider != NULL ? TO_AGENT : to->addressing,
+                                .tlvs = tlvs,
+                                .tlv_bytes = tlv_bytes,
+                                .data = message->data,
+                                .bytes = message->bytes};
+    return output_frame(core, &frame) ? PH_OK : PH_NO_MEMORY;
 }
 
 static ph_error send_message(ph_core* core,

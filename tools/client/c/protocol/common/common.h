@@ -13,8 +13,14 @@ uint64_t jitter(ph_core* core, uint64_t time);
 uint64_t share_of(ph_core* core, uint64_t time);
 
 /* --- output.c --- */
-/* Adds a frame; returns where its payload goes, or NULL without memory. */
-uint8_t* output_frame(ph_core* core, const struct frame* frame);
+/* Adds a frame from this agent. If it has no `data`, its payload is zeros. False: no memory. */
+bool output_frame(ph_core* core, const struct frame* frame);
+
+/* Of a message with so many bytes of TLVs. */
+static inline size_t header_length(const ph_core* core, size_t tlv_bytes) {
+    return HEADER + tag_room(&core->identity, TYPE_MESSAGE) + padded(tlv_bytes);
+}
+
 /* ph_core_output() will return this datagram again, and those that it has returned since. */
 void output_put_back(ph_core* core, const uint8_t* datagram);
 /* Whether a datagram goes to the router that the agent is leaving. */
@@ -40,7 +46,10 @@ ph_message* message_in(struct block* block,
                        const struct frame* frame,
                        const uint8_t* data,
                        size_t bytes);
-/* A message from nobody, for an event. NULL: no memory. */
+/* These three return NULL without memory. The caller fills in the data of the first. */
+ph_message* message_new(const struct frame* frame, const char* capability, size_t bytes);
+ph_message* message_copy(const struct frame* frame, const char* capability);
+/* A message from nobody, for an event. */
 ph_message* message_of_text(const char* capability, const void* data, size_t bytes);
 struct job* job_hold(struct job* job);
 /* Any thread. */
@@ -60,10 +69,6 @@ bool core_event_with(ph_core* core, const ph_event* event, const struct event_de
 bool core_take_event(ph_core* core, struct queued* taken);
 /* For a binding: the text with which a router has just given this error. Else NULL. */
 ph_message* reason_for(const ph_core* core, ph_error error);
-
-/* --- records.c --- */
-/* False: there are no more. */
-bool next_record(struct records* records, struct record* record);
 
 /* --- receipts.c --- */
 /* Takes the next message id for it, and so enters its receipt. */

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The events that wait for the program. */
-#include <assert.h>
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -27,9 +26,8 @@ bool core_event_with(ph_core* core, const ph_event* event, const struct event_de
         return false;
     }
     *queued = (struct queued){.event = *event, .detail = *detail};
-    const bool is_gathered =
-        event->kind == PH_ANSWER && core->gatherings.calls.count != 0 &&
-        table_find(&core->gatherings.calls, hash_add(0, event->ticket), NULL) != NULL;
+    const bool is_gathered = event->kind == PH_ANSWER && core->gatherings.calls.count != 0 &&
+                             table_find_number(&core->gatherings.calls, event->ticket) != NULL;
     events_append(is_gathered ? &core->gatherings.answers : &core->events, queued);
     return true;
 }

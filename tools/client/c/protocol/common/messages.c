@@ -48,16 +48,25 @@ ph_message* message_in(struct block* block,
     return &stored->message;
 }
 
-ph_message* message_of_text(const char* capability, const void* data, size_t bytes) {
+ph_message* message_new(const struct frame* frame, const char* capability, size_t bytes) {
     struct block* const block = block_new(1, bytes);
     if (block == NULL) {
         return NULL;
     }
-    if (bytes != 0) {
-        memcpy(block_data(block), data, bytes);
-    }
     block_name(block, capability);
-    return message_in(block, 0, &(struct frame){0}, block_data(block), bytes);
+    return message_in(block, 0, frame, block_data(block), bytes);
+}
+
+ph_message* message_copy(const struct frame* frame, const char* capability) {
+    ph_message* const message = message_new(frame, capability, frame->bytes);
+    if (message != NULL) {
+        write_bytes((uint8_t*)message->data, frame->data, frame->bytes);
+    }
+    return message;
+}
+
+ph_message* message_of_text(const char* capability, const void* data, size_t bytes) {
+    return message_copy(&(struct frame){.data = data, .bytes = bytes}, capability);
 }
 
 struct job* job_hold(struct job* job) {

@@ -4,7 +4,7 @@
 
 #include "protocol/common/common.h"
 
-uint8_t* output_frame(ph_core* core, const struct frame* frame) {
+bool output_frame(ph_core* core, const struct frame* frame) {
     struct output* const output = &core->out;
     if (output->used + HEADER + TAG_ROOM + padded(frame->tlv_bytes) + frame->bytes > OUTPUT_SLICE &&
         output->drain != NULL && !output->blocked && frame->type == TYPE_MESSAGE) {
@@ -19,24 +19,25 @@ uint8_t* output_frame(ph_core* core, const struct frame* frame) {
         const size_t size = output->size * 2 + bytes + 4096;
         uint8_t* grown = realloc(output->bytes, size);
         if (grown == NULL) {
-            return NULL;
+            return false;
         }
         output->bytes = grown;
         output->size = size;
     }
     uint8_t* at = output->bytes + output->used;
     output->used += bytes;
-    write_header(frame, header, at);
+    write_header(frame, &core->id, header, at);
     uint8_t* tlvs = at + HEADER;
-    if (tag != 0) { /* ph_core_output() fills it in, when the payload is there */
-        tlvs[0] = TLV_TAG;
-        tlvs[1] = TAG_BYTES;
-        tlvs += 2 + TAG_BYTES;
+    if (tag != 0) { /* ph_core_output() fills it in */
+        tlvs = begin_tlv(tlvs, TLV_TAG, TAG_BYTES) + TAG_BYTES;
     }
-    if (frame->tlv_bytes != 0) {
-        memcpy(tlvs, frame->tlvs, frame->tlv_bytes);
+    write_bytes(tlvs, frame->tlvs, frame->tlv_bytes);
+    if (frame->data != NULL) {
+        memcpy(at + header, frame->data, frame->bytes);
+    } else {
+        memset(at + header, 0, frame->bytes);
     }
-    return at + header;
+    return true;
 }
 
 size_t ph_core_output(ph_core* core, const uint8_t** datagram) {

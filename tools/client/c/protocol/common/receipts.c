@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Tells the program of the end of each message for which it has asked that. */
-#include <assert.h>
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
 
 static struct receipt* take(ph_core* core, uint64_t number) {
-    struct entry* const found = table_find(&core->receipts.table, hash_add(0, number), NULL);
+    struct entry* const found = table_find_number(&core->receipts.table, number);
     if (found == NULL) {
         return NULL;
     }
-    table_remove(&core->receipts.table, found); /* the hash is one to one */
+    table_remove(&core->receipts.table, found);
     return OWNER(found, struct receipt, entry);
 }
 
@@ -21,7 +20,7 @@ uint64_t number_for(ph_core* core, struct outgoing* message) {
         assert(receipt->kind != NO_RECEIPT);
         message->ticket = receipt->ticket = number;
         message->receipt = NULL;
-        table_add(&core->receipts.table, &receipt->entry, hash_add(0, number));
+        table_add_number(&core->receipts.table, &receipt->entry, number);
         core->receipts.unawaited += receipt->kind == RECEIPT ? 1 : 0;
     }
     return number;
@@ -30,7 +29,7 @@ uint64_t number_for(ph_core* core, struct outgoing* message) {
 void receipt_move(ph_core* core, uint64_t from, uint64_t to) {
     struct receipt* const receipt = take(core, from);
     if (receipt != NULL) {
-        table_add(&core->receipts.table, &receipt->entry, hash_add(0, to));
+        table_add_number(&core->receipts.table, &receipt->entry, to);
     }
 }
 

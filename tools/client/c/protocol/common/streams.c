@@ -8,15 +8,15 @@ struct stream* stream_new(ph_core* core, uint64_t ticket) {
     struct stream* const stream = calloc(1, sizeof *stream);
     if (stream != NULL) {
         stream->ticket = ticket;
-        table_add(&core->streams, &stream->entry, hash_add(0, ticket));
+        table_add_number(&core->streams, &stream->entry, ticket);
         list_append(&core->stream_list, &stream->link);
     }
     return stream;
 }
 
 struct stream* stream_find(const ph_core* core, uint64_t ticket) {
-    struct entry* const found = table_find(&core->streams, hash_add(0, ticket), NULL);
-    return found != NULL ? OWNER(found, struct stream, entry) : NULL; /* the hash is one to one */
+    struct entry* const found = table_find_number(&core->streams, ticket);
+    return found != NULL ? OWNER(found, struct stream, entry) : NULL;
 }
 
 void stream_delete(ph_core* core, struct stream* stream) {

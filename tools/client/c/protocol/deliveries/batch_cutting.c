@@ -29,7 +29,7 @@ size_t batch_room(const ph_core* core, const struct path* path, const ph_address
 static size_t piece_end(const struct delivery* batch, size_t first, size_t room, unsigned* count) {
     size_t end = first;
     for (*count = 0; end < batch->bytes; ++*count) {
-        const size_t next = end + RECORD_HEAD + (read16(batch->data + end) & 0x7fff);
+        const size_t next = end + record_length(batch->data + end);
         if (*count != 0 && next - first > room) {
             break;
         }
@@ -84,16 +84,10 @@ static void cut_up(
     delivery_close(core, batch, true);
 }
 
-static struct delivery* take_piece(struct link* pieces) {
-    struct link* const at = list_take(pieces);
-    return at != NULL ? OWNER(at, struct delivery, picked) : NULL;
-}
-
 /* Sends a message without acknowledgement as if it had never been in a batch. */
 static void send_unacknowledged(ph_core* core, struct delivery* message) {
     uint8_t tlvs[TLVS_MAX];
     const struct frame frame = {.to = message->to.id,
-                                .from = core->id,
                                 .conversation = message->conversation,
                                 .number = message->number,
                                 .flags = EXTENDED,
@@ -101,10 +95,10 @@ static void send_unacknowledged(ph_core* core, struct delivery* message) {
                                 .addressing = message->to.addressing,
                                 .tlvs = tlvs,
                                 .tlv_bytes = write_name(&message->to, tlvs),
+                                .data = message->data,
                                 .bytes = message->bytes};
-    uint8_t* const data = message->copies.maybe_elsewhere ? NULL : output_frame(core, &frame);
-    if (data != NULL && frame.bytes != 0) {
-        memcpy(data, message->data, frame.bytes);
+    if (!message->copies.maybe_elsewhere) {
+        output_frame(core, &frame);
     }
     delivery_close(core, message, true);
 }
@@ -113,7 +107,7 @@ void batch_send_singly(ph_core* core, struct delivery* batch, const ph_id* recei
     struct link pieces;
     const bool uncertain = may_have_arrived(batch);
     cut_up(core, batch, kSingle, kSingle, &pieces);
-    for (struct delivery* piece; (piece = take_piece(&pieces)) != NULL;) {
+    for (struct delivery* piece; (piece = take_picked(&pieces)) != NULL;) {
         if (is_best_effort(piece)) {
             send_unacknowledged(core, piece);
         } else {
@@ -129,8 +123,8 @@ static void send_lead(ph_core* core, struct delivery* batch, uint64_t now) {
     struct link pieces;
     const unsigned records = batch->records;
     cut_up(core, batch, kSingle, kWhole, &pieces);
-    struct delivery* const lead = take_piece(&pieces);
-    struct delivery* const followers = take_piece(&pieces);
+    struct delivery* const lead = take_picked(&pieces);
+    struct delivery* const followers = take_picked(&pieces);
     if (lead == NULL) {
         return;
     }
@@ -185,7 +179,7 @@ bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* receiver, uin
         struct link pieces;
         const size_t room = batch_room(core, peer, &batch->to);
         cut_up(core, batch, room, room, &pieces);
-        for (struct delivery* piece; (piece = take_piece(&pieces)) != NULL;) {
+        for (struct delivery* piece; (piece = take_picked(&pieces)) != NULL;) {
             delivery_send(core,
                           piece,
                           is_batch(piece) || piece->copies.maybe_elsewhere ? &peer->id : NULL,
@@ -239,9 +233,7 @@ void leads_due(ph_core* core, uint64_t now) {
     if (now >= all->leads_look_at) {
         struct link waiting;
         list_clear(&waiting);
-        for (struct link* at; (at = list_take(&all->leads)) != NULL;) {
-            list_append(&waiting, at);
-        }
+        list_append_all(&waiting, &all->leads);
         for (struct link* at; (at = list_take(&waiting)) != NULL;) {
             list_append(&all->leads, at);
             look_at_lead(core, OWNER(at, struct delivery, batching.leading), now);

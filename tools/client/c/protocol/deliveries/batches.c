@@ -168,13 +168,11 @@ bool batch_add(ph_core* core, struct outgoing* message, uint64_t now) {
     const uint64_t number = message->acknowledge && message->receipt != NULL
                                 ? number_for(core, message)
                                 : next_ticket(core);
-    uint8_t* at = write16(batch->bytes + batch->used, (uint16_t)(0x8000 | bytes));
+    uint8_t* at = write16(batch->bytes + batch->used, (uint16_t)(OWN_IDS | bytes));
     *at++ = 0; /* the performative */
     at = write64(at, conversation != 0 ? conversation : hash_add(batch->salt, number));
     at = write64(at, number);
-    if (bytes != 0) {
-        memcpy(at, message->data, bytes);
-    }
+    write_bytes(at, message->data, bytes);
     batch->used += size;
     core->deliveries.packed_bytes += size;
     if (++batch->records == batch->records_max) {

@@ -100,21 +100,16 @@ void search_start(ph_core* core,
 /* Notes the providers while a message gets no report. One that has begun it may stand still until
  * its lease ends, and then no query lists it. */
 void search_note(ph_core* core, struct delivery* delivery, uint64_t now);
-/* The result of that. `providers` is NULL if the query has failed. */
-void search_noted(struct path* path, const ph_provider* providers, size_t count);
+/* The result of that. */
+void search_noted(ph_core* core, const ph_id* capability, const struct listing* listing);
 /* Finds another provider than the silent one. */
 void search_replacement(ph_core* core, struct delivery* request);
 /* A probe has ended: its provider has not seen the message, or is gone. */
 void search_answered(ph_core* core, struct delivery* probe, ph_error error, uint64_t now);
 /* Starts the queries that searches wait for. */
 void searches_due(ph_core* core, uint64_t now);
-/* A query has ended. `providers` is NULL if it has failed. */
-void searches_listed(ph_core* core,
-                     struct link* searches,
-                     const ph_provider* providers,
-                     size_t count,
-                     bool unsettled,
-                     uint64_t now);
+/* A query has ended. */
+void searches_listed(ph_core* core, struct link* searches, const struct listing* listing);
 
 /* --- ending.c --- */
 /* Takes over the answer, which may be NULL. */

@@ -46,15 +46,14 @@ void deliveries_move(
             list_prepend(&sequence->waiting, &delivery->place.link);
         }
     }
-    for (struct link* at; (at = list_take(picked)) != NULL;) {
-        struct delivery* const delivery = OWNER(at, struct delivery, picked);
+    for (struct delivery* delivery; (delivery = take_picked(picked)) != NULL;) {
         if (delivery->state != ENDED && delivery->sequence != NULL) {
             sequence_advance(core, delivery->sequence, now);
         } else if (delivery->state != ENDED) {
             delivery_dispatch(core, delivery, same ? &gone->id : NULL, now);
         }
     }
-    for (struct link* at; (at = list_take(&failed)) != NULL;) {
-        delivery_fail(core, OWNER(at, struct delivery, picked), code, now);
+    for (struct delivery* each; (each = take_picked(&failed)) != NULL;) {
+        delivery_fail(core, each, code, now);
     }
 }

@@ -5,7 +5,7 @@
 
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
-#include "protocol/registration/queries.h"
+#include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
 static const uint64_t kQuery = 2000 * MS;
@@ -55,7 +55,7 @@ void search_note(ph_core* core, struct delivery* delivery, uint64_t now) {
     }
     delivery->search.state = SILENT;
     if (path->listed_at < delivery->copies.first_at &&
-        query_for_note(core, &delivery->to, now + kQuery)) {
+        query_new(core, FOR_NOTE, &delivery->to, now + kQuery) != NULL) {
         path->listed_at = now;
     }
 }
@@ -70,9 +70,13 @@ static struct listed* find_listed(const struct path* path, const ph_id* id) {
                : NULL;
 }
 
-void search_noted(struct path* path, const ph_provider* providers, size_t count) {
+void search_noted(ph_core* core, const ph_id* capability, const struct listing* listing) {
+    struct path* const path = path_find(core, capability);
+    if (path == NULL) {
+        return;
+    }
     struct listed* const all =
-        providers != NULL ? malloc((path->listed_count + count + 1) * sizeof *all) : NULL;
+        !listing->failed ? malloc((path->listed_count + listing->count + 1) * sizeof *all) : NULL;
     if (all == NULL) {
         path->listed_at = 0;
         return;
@@ -83,12 +87,12 @@ void search_noted(struct path* path, const ph_provider* providers, size_t count)
         oldest = earlier(oldest, has_been_silent(delivery) ? delivery->copies.first_at : NEVER);
     }
     size_t kept = 0;
-    for (size_t i = 0; i < count; ++i) {
-        struct listed* const before = find_listed(path, &providers[i].id);
+    for (size_t i = 0; i < listing->count; ++i) {
+        struct listed* const before = find_listed(path, &listing->providers[i].id);
         if (before != NULL) {
             before->at = 0;
         }
-        all[kept++] = (struct listed){providers[i].id, path->listed_at};
+        all[kept++] = (struct listed){listing->providers[i].id, path->listed_at};
     }
     for (size_t i = 0; i < path->listed_count; ++i) {
         all[kept] = path->listed[i];
@@ -101,16 +105,14 @@ void search_noted(struct path* path, const ph_provider* providers, size_t count)
 }
 
 /* Whether a provider that may have the message is no longer listed. */
-static bool has_vanished(const struct delivery* delivery,
-                         const ph_provider* providers,
-                         size_t count) {
+static bool has_vanished(const struct delivery* delivery, const struct listing* listing) {
     const struct path* const path = delivery->path;
     size_t suspects = 0, found = 0;
     for (size_t i = 0; has_been_silent(delivery) && i < path->listed_count; ++i) {
         suspects += path->listed[i].at >= delivery->copies.first_at ? 1 : 0;
     }
-    for (size_t i = 0; suspects != 0 && i < count; ++i) {
-        const struct listed* const listed = find_listed(path, &providers[i].id);
+    for (size_t i = 0; suspects != 0 && i < listing->count; ++i) {
+        const struct listed* const listed = find_listed(path, &listing->providers[i].id);
         found += listed != NULL && listed->at >= delivery->copies.first_at ? 1 : 0;
     }
     return found < suspects;
@@ -161,17 +163,13 @@ static bool is_other(const ph_core* core,
 
 /* A provider that has the message reports it, and that ends the search. The others report the
  * probe, and refuse a late copy from then on. */
-static void ask(ph_core* core,
-                struct search* search,
-                const ph_provider* providers,
-                size_t count,
-                uint64_t now) {
-    for (size_t i = 0; i < count; ++i) {
-        if (!is_other(core, search, &providers[i])) {
+static void ask(ph_core* core, struct search* search, const struct listing* listing, uint64_t now) {
+    for (size_t i = 0; i < listing->count; ++i) {
+        if (!is_other(core, search, &listing->providers[i])) {
             continue;
         }
         struct delivery* const probe =
-            probe_new(core, QUESTION, search->delivery, &providers[i].id, ASK);
+            probe_new(core, QUESTION, search->delivery, &listing->providers[i].id, ASK);
         if (probe == NULL || !probe_start(core, probe, now)) {
             search_end(core, search);
             return;
@@ -198,13 +196,12 @@ static void replace_provider(ph_core* core,
 
 static void choose_another(ph_core* core,
                            struct search* search,
-                           const ph_provider* providers,
-                           size_t count,
+                           const struct listing* listing,
                            uint64_t now) {
     struct delivery* const request = search->delivery;
     const ph_provider* chosen = NULL;
-    for (size_t i = 0, first = random_id(core) >> 32; i < count && chosen == NULL; ++i) {
-        const ph_provider* const provider = &providers[(first + i) % count];
+    for (size_t i = 0, first = random_id(core) >> 32; i < listing->count && chosen == NULL; ++i) {
+        const ph_provider* const provider = &listing->providers[(first + i) % listing->count];
         chosen = is_other(core, search, provider) ? provider : NULL;
     }
     search_end(core, search);
@@ -213,23 +210,19 @@ static void choose_another(ph_core* core,
     }
 }
 
-void searches_listed(ph_core* core,
-                     struct link* searches,
-                     const ph_provider* providers,
-                     size_t count,
-                     bool unsettled,
-                     uint64_t now) {
+void searches_listed(ph_core* core, struct link* searches, const struct listing* listing) {
+    const uint64_t now = core->now;
     core->searches_changed = true;
     for (struct link* at; (at = list_take(searches)) != NULL;) {
         struct search* const search = OWNER(at, struct search, link);
-        if (providers == NULL || unsettled ||
-            (search->flags != 0 && has_vanished(search->delivery, providers, count))) {
-            if (unsettled) {
+        if (listing->failed || listing->unsettled ||
+            (search->flags != 0 && has_vanished(search->delivery, listing))) {
+            if (listing->unsettled) {
                 search->delivery->search.scope = ASK_ALL;
             }
             search_end(core, search);
         } else {
-            (search->flags != 0 ? ask : choose_another)(core, search, providers, count, now);
+            (search->flags != 0 ? ask : choose_another)(core, search, listing, now);
         }
     }
 }

@@ -86,12 +86,11 @@ void pack_remove_struck(
             }
         }
     }
-    for (struct link* link; (link = list_take(&dropped)) != NULL;) {
-        delivery_fail(core, OWNER(link, struct delivery, picked), PH_UNAUTHORISED, now);
+    for (struct delivery* each; (each = take_picked(&dropped)) != NULL;) {
+        delivery_fail(core, each, PH_UNAUTHORISED, now);
     }
-    for (struct link* link; (link = list_take(&redirected)) != NULL;) {
-        delivery_dispatch(
-            core, OWNER(link, struct delivery, picked), direct ? &receiver : NULL, now);
+    for (struct delivery* each; (each = take_picked(&redirected)) != NULL;) {
+        delivery_dispatch(core, each, direct ? &receiver : NULL, now);
     }
 }
 
@@ -109,8 +108,8 @@ static void send_unsent_singly(ph_core* core,
             list_append(&unsent, &each->picked);
         }
     }
-    for (struct link* at; (at = list_take(&unsent)) != NULL;) {
-        batch_send_singly(core, OWNER(at, struct delivery, picked), NULL, now);
+    for (struct delivery* each; (each = take_picked(&unsent)) != NULL;) {
+        batch_send_singly(core, each, NULL, now);
     }
 }
 
@@ -128,10 +127,7 @@ void batch_unpack(ph_core* core,
     if (delivery->sequence != NULL) { /* the messages need numbers of their own, so a new run */
         struct link picked;
         list_clear(&picked);
-        const struct link* const open = &delivery->sequence->open;
-        for (struct link* at = open->next; at != open; at = at->next) {
-            list_append(&picked, &OWNER(at, struct delivery, place.link)->picked);
-        }
+        pick_open(&picked, delivery->sequence);
         deliveries_move(core, &picked, peer, error->performative, true, now);
     } else {
         batch_send_singly(core, delivery, may_have_arrived(delivery) ? &peer->id : NULL, now);

@@ -27,12 +27,6 @@ static struct delivery* find(ph_core* core,
     return at;
 }
 
-static void pick_open(struct link* picked, const struct sequence* sequence) {
-    for (struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
-        list_append(picked, &OWNER(at, struct delivery, place.link)->picked);
-    }
-}
-
 bool is_current(ph_core* core, struct path* peer, uint32_t incarnation, uint64_t now) {
     if (incarnation == peer->incarnation) {
         return incarnation != 0;
@@ -61,9 +55,7 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation, uint64_t
             pick_open(&open, sequence);
         }
     }
-    for (struct link* at; (at = list_take(&open)) != NULL;) {
-        list_append(&in_hand, at);
-    }
+    list_append_all(&in_hand, &open);
     deliveries_move(core, &in_hand, peer, PH_UNKNOWN_AGENT, true, now);
     return true;
 }
@@ -153,9 +145,7 @@ static void held(ph_core* core, struct delivery* delivery, const struct report* 
     if (first_open(delivery->sequence) == delivery) {
         delivery_back_off(core, delivery, EARLY, now);
     } else {
-        flight_discard(core, delivery);
-        delivery_set_state(delivery, EARLY);
-        delivery->retry.at = NEVER;
+        delivery_rest(core, delivery, EARLY);
     }
     sequence_advance(core, delivery->sequence, now);
 }
@@ -283,9 +273,7 @@ static void refused(ph_core* core, struct delivery* delivery, ph_error code, uin
         if (is_next) {
             delivery_back_off(core, delivery, BACKING_OFF, now);
         } else {
-            flight_discard(core, delivery);
-            delivery_set_state(delivery, BACKING_OFF);
-            delivery->retry.at = NEVER;
+            delivery_rest(core, delivery, BACKING_OFF);
             list_append(&delivery->sequence->parked, &delivery->place.parked);
         }
     }

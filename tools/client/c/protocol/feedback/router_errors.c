@@ -30,8 +30,7 @@ static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code
             list_prepend(&failed, &delivery->picked); /* the latest first, so that none is sent */
         }
     }
-    for (struct link* at; (at = list_take(&failed)) != NULL;) {
-        struct delivery* const delivery = OWNER(at, struct delivery, picked);
+    for (struct delivery* delivery; (delivery = take_picked(&failed)) != NULL;) {
         if (delivery->state == WAITING && !is_numbered(delivery)) {
             delivery_fail(core, delivery, code, now);
         }
@@ -77,8 +76,7 @@ static void destination_missing(
         }
     }
     deliveries_move(core, &moved, path, code, false, now);
-    for (struct link* at; (at = list_take(&failed)) != NULL;) {
-        struct delivery* const delivery = OWNER(at, struct delivery, picked);
+    for (struct delivery* delivery; (delivery = take_picked(&failed)) != NULL;) {
         if (delivery->sequence != NULL) {
             fail_waiting(core, delivery->sequence, code, now);
         }

@@ -135,11 +135,6 @@ static void begin_again(ph_core* core,
     }
 }
 
-static bool has_tlv(const struct frame* error, uint8_t type) {
-    size_t bytes = 0;
-    return tlv_find(error->data, error->bytes, type, &bytes) != NULL;
-}
-
 bool verdicts_error(ph_core* core,
                     struct delivery* delivery,
                     const struct frame* error,

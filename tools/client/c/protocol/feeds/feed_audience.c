@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "protocol/feeds/feeds.h"
-#include "protocol/registration/queries.h"
+#include "protocol/registration/registration.h"
 
 enum { MEMBERS_MAX = 16384, ALL_MEMBERS_MAX = 1 << 18 }; /* of one feed, and of all */
 
@@ -64,7 +64,7 @@ uint64_t audience_refresh(const struct feed* feed) {
 
 void audience_list(ph_core* core, struct feed* feed, uint64_t age, uint64_t now) {
     if (!feed->listing && (feed->listed_frames == 0 || now >= feed->listing_at + age)) {
-        feed->listing = query_for_feed(core, &feed->to, now + LEAVE_BEHIND_MS * MS);
+        feed->listing = query_new(core, FOR_FEED, &feed->to, now + LEAVE_BEHIND_MS * MS) != NULL;
         feed->listing_at = now;
         feed->listed_frames = feed->frames;
         feed->dense = 0;
@@ -87,10 +87,7 @@ static void forget_absent(ph_core* core, struct feed* feed, uint64_t now) {
     feed->member_count = kept;
 }
 
-void audience_listed(ph_core* core,
-                     const ph_id* capability,
-                     const ph_provider* providers,
-                     size_t count) {
+void audience_listed(ph_core* core, const ph_id* capability, const struct listing* listing) {
     struct feed* const feed = feed_to(core, capability);
     const uint64_t now = core->now;
     if (feed == NULL) {
@@ -98,18 +95,18 @@ void audience_listed(ph_core* core,
     }
     feed->listing = false;
     feed_review_at(core, feed, now);
-    if (providers == NULL) {
+    if (listing->failed) {
         return;
     }
     for (size_t i = 0; i < feed->member_count; ++i) {
         feed->members[i].listed = false;
     }
     bool complete = true;
-    for (size_t i = 0; i < count; ++i) {
-        if (same_id(&providers[i].id, &core->id)) {
+    for (size_t i = 0; i < listing->count; ++i) {
+        if (same_id(&listing->providers[i].id, &core->id)) {
             continue;
         }
-        struct member* const member = audience_get(core, feed, &providers[i].id, now);
+        struct member* const member = audience_get(core, feed, &listing->providers[i].id, now);
         complete &= member != NULL;
         if (member != NULL) {
             member->listed = true;

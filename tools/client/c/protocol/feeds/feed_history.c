@@ -43,10 +43,11 @@ static struct bundle* add_bundle(ph_core* core, struct feed* feed, size_t bytes)
 
 bool history_add(ph_core* core,
                  struct feed* feed,
-                 const void* data,
-                 size_t bytes,
-                 const struct trace* trace,
-                 uint64_t conversation) {
+                 const struct outgoing* message,
+                 const struct trace* trace) {
+    const size_t bytes = message->bytes;
+    const uint64_t conversation =
+        message->has_conversation ? message->conversation : feed->conversation;
     const bool is_long = bytes > core->deliveries.datagram_bytes;
     struct bundle* bundle = feed->newest;
     if (bundle == NULL || bundle->used + 2 + bytes > bundle->size || is_long || trace->present ||
@@ -59,9 +60,7 @@ bool history_add(ph_core* core,
         bundle->long_bytes = is_long ? bytes : 0;
     }
     uint8_t* const at = write16(bundle->data + bundle->used, is_long ? 0 : (uint16_t)bytes);
-    if (bytes != 0) {
-        memcpy(at, data, bytes);
-    }
+    write_bytes(at, message->data, bytes);
     bundle->used += 2 + bytes;
     ++feed->messages;
     feed->queued += 2 + bytes;
@@ -179,11 +178,8 @@ static void cut_fragment(const struct feed* feed,
         each = (total - 1) / ((total + each - 1) / each);
     }
     const size_t index = offset_at(cursor->position) / each, first = index * each;
-    uint8_t* at =
-        write_bytes(tlvs + frame->tlv_bytes, (uint8_t[]){TLV_FRAGMENT, FRAGMENT_BYTES}, 2);
-    at = write16(write16(at, (uint16_t)index), (uint16_t)((total + each - 1) / each));
-    at = write_bytes(at, (uint8_t[]){TLV_PIECE, PIECE_BYTES}, 2);
-    write32(write32(at, (uint32_t)first), (uint32_t)total);
+    uint8_t* const at = write_position(tlvs + frame->tlv_bytes, index, (total + each - 1) / each);
+    write32(write32(begin_tlv(at, TLV_PIECE, PIECE_BYTES), (uint32_t)first), (uint32_t)total);
     frame->tlv_bytes += added;
     frame->flags |= FRAGMENT;
     frame->data += first;
@@ -195,13 +191,11 @@ static void cut_fragment(const struct feed* feed,
     }
 }
 
-static struct frame frame_at(const ph_core* core,
-                             const struct feed* feed,
+static struct frame frame_at(const struct feed* feed,
                              const struct cursor* cursor,
                              const ph_id* member,
                              uint8_t* tlvs) {
     return (struct frame){.to = member != NULL ? *member : feed->to.id,
-                          .from = core->id,
                           .conversation = cursor->bundle->conversation,
                           .number = message_id_at(feed, cursor->position),
                           .flags = EXTENDED | PART,
@@ -213,8 +207,8 @@ static struct frame frame_at(const ph_core* core,
 
 void history_void(ph_core* core, struct feed* feed, struct cursor* cursor, const ph_id* member) {
     uint8_t tlvs[TLVS_MAX];
-    struct frame frame = frame_at(core, feed, cursor, member, tlvs);
-    memcpy(tlvs + frame.tlv_bytes, (uint8_t[]){TLV_VOID, 0}, 2);
+    struct frame frame = frame_at(feed, cursor, member, tlvs);
+    begin_tlv(tlvs + frame.tlv_bytes, TLV_VOID, 0);
     frame.tlv_bytes += 2;
     frame.flags |= PROBE;
     frame.performative = INFORM;
@@ -229,13 +223,12 @@ void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const 
         return;
     }
     uint8_t tlvs[TLVS_MAX];
-    struct frame frame = frame_at(core, feed, cursor, cut->via_all ? NULL : cut->member, tlvs);
-    const size_t header = HEADER + tag_room(&core->identity, TYPE_MESSAGE);
+    struct frame frame = frame_at(feed, cursor, cut->via_all ? NULL : cut->member, tlvs);
     frame.tlv_bytes += write_trace(&cursor->bundle->trace, tlvs + frame.tlv_bytes);
     frame.flags |= cut->flags | trace_flag(&cursor->bundle->trace);
     frame.data = record_at(cursor) + 2;
     frame.bytes = length_at(cursor);
-    if (header + padded(frame.tlv_bytes) + frame.bytes > cut->whole) {
+    if (header_length(core, frame.tlv_bytes) + frame.bytes > cut->whole) {
         cut_fragment(feed, cursor, &frame, tlvs);
     } else if (!cut->packs || !cut_pack(feed, cursor, cut->until, &frame)) {
         pass_message(cursor);
@@ -244,25 +237,20 @@ void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const 
         frame.flags |= (frame.flags & PACKED) != 0 ? 0 : WANT_ERROR | REPEATS_ONE;
         frame.addressing |= cut->via_all ? 0 : TO_PROVIDER;
     } else if (cursor == &feed->unsent &&
-               header + padded(frame.tlv_bytes + 2 + PACING_BYTES) + frame.bytes <= feed->size) {
-        uint8_t* const at =
-            write_bytes(tlvs + frame.tlv_bytes, (uint8_t[]){TLV_PACING, PACING_BYTES}, 2);
+               header_length(core, frame.tlv_bytes + 2 + PACING_BYTES) + frame.bytes <=
+                   feed->size) {
+        uint8_t* const at = begin_tlv(tlvs + frame.tlv_bytes, TLV_PACING, PACING_BYTES);
         write16(write32(at, cut->pause_ms), feed->has_list ? (uint16_t)feed->member_count : 0);
         frame.tlv_bytes += 2 + PACING_BYTES;
     }
-    uint8_t* const data = output_frame(core, &frame);
-    if (data != NULL) {
-        memcpy(data, frame.data, frame.bytes);
-    }
+    output_frame(core, &frame);
 }
 
 bool history_is_divided(const ph_core* core, const struct feed* feed, uint64_t position) {
     const struct cursor cursor = history_seek(feed, position);
     const size_t tlv_bytes =
         2 + strlen(feed->to.capability) + trace_tlv_bytes(&cursor.bundle->trace);
-    return HEADER + tag_room(&core->identity, TYPE_MESSAGE) + padded(tlv_bytes) +
-               length_at(&cursor) >
-           feed->size;
+    return header_length(core, tlv_bytes) + length_at(&cursor) > feed->size;
 }
 
 void history_divide_anew(ph_core* core, struct feed* feed, uint64_t position, uint64_t now) {

@@ -270,19 +270,17 @@ void repairs_error(ph_core* core, const struct frame* error, uint64_t now) {
     if (feed == NULL || position >= feed->unsent.position) {
         return;
     }
-    size_t bytes = 0;
-    const uint8_t* const limit = tlv_find(error->data, error->bytes, TLV_LIMIT, &bytes);
+    const uint8_t* const limit = payload_tlv(error, TLV_LIMIT, 2);
     const bool final = (error->flags & FINAL) != 0;
     const bool is_kept =
         feed->first_frame != feed->frames && number_at(position) >= number_at(floor_of(feed));
     const uint64_t kept = latest(position, floor_of(feed));
     const bool is_long = is_kept && history_is_divided(core, feed, kept);
-    if (error->performative == PH_TOO_LARGE && limit != NULL && bytes == 2) {
+    if (error->performative == PH_TOO_LARGE && limit != NULL) {
         lower_size(feed, read16(limit), now);
     } else if (error->performative == MALFORMED) {
         feed->packs_at = feed->old_router_until = now + kAfterOldRouter;
-    } else if (error->performative == OVERLOADED && is_long &&
-               tlv_find(error->data, error->bytes, TLV_BEGIN_AGAIN, &bytes) != NULL) {
+    } else if (error->performative == OVERLOADED && is_long && has_tlv(error, TLV_BEGIN_AGAIN)) {
         history_divide_anew(core, feed, kept, now);
     } else if (final && (error->flags & ATTEMPT_BITS) != REPEATS_ONE && !is_long) {
         feed->packs_at = latest(feed->packs_at, now + kAfterPolicy);

@@ -10,14 +10,12 @@ static void send_status(ph_core* core,
                         const uint64_t status[3],
                         unsigned size) {
     uint8_t tlvs[TLVS_MAX];
-    uint8_t* at =
-        write_bytes(tlvs + write_name(&feed->to, tlvs), (uint8_t[]){TLV_STATUS, STATUS_BYTES}, 2);
+    uint8_t* at = begin_tlv(tlvs + write_name(&feed->to, tlvs), TLV_STATUS, STATUS_BYTES);
     at = write64(at, member->standing != UNHEARD ? member->next : NEVER);
     at = write32(write64(write64(at, status[0]), status[1]), (uint32_t)status[2]);
     const size_t tlv_bytes = (size_t)(write16(at, (uint16_t)size) - tlvs);
-    const size_t header = HEADER + tag_room(&core->identity, TYPE_MESSAGE) + padded(tlv_bytes);
+    const size_t header = header_length(core, tlv_bytes);
     const struct frame frame = {.to = member->id,
-                                .from = core->id,
                                 .conversation = feed->conversation,
                                 .number = message_id_at(feed, 0),
                                 .flags = EXTENDED | PART | PROBE,
@@ -26,10 +24,7 @@ static void send_status(ph_core* core,
                                 .tlvs = tlvs,
                                 .tlv_bytes = tlv_bytes,
                                 .bytes = size > header ? size - header : 0};
-    uint8_t* const data = output_frame(core, &frame);
-    if (data != NULL) {
-        memset(data, 0, frame.bytes);
-    }
+    output_frame(core, &frame);
 }
 
 void status_ask(ph_core* core,

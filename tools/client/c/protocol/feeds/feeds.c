@@ -101,9 +101,7 @@ ph_error feeds_send(ph_core* core,
         all->last = feed;
         list_append(&all->by_age, &feed->by_age);
     }
-    const uint64_t conversation =
-        message->has_conversation ? message->conversation : feed->conversation;
-    if (!history_add(core, feed, message->data, message->bytes, trace, conversation)) {
+    if (!history_add(core, feed, message, trace)) {
         return PH_NO_MEMORY;
     }
     timer_set(&all->timers, &feed->timer, now);

@@ -26,10 +26,8 @@ struct cut {
 /* False: no memory. */
 bool history_add(ph_core* core,
                  struct feed* feed,
-                 const void* data,
-                 size_t bytes,
-                 const struct trace* trace,
-                 uint64_t conversation);
+                 const struct outgoing* message,
+                 const struct trace* trace);
 size_t history_pack_room(const struct feed* feed);
 /* Sends the next frame to all. False: no memory. */
 bool history_send(ph_core* core, struct feed* feed, const struct cut* cut, uint64_t now);
@@ -75,11 +73,8 @@ void status_end(ph_core* core, const struct feed* feed, const struct member* mem
 struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, uint64_t now);
 /* Starts a query, unless one runs or has begun within `age`. */
 void audience_list(ph_core* core, struct feed* feed, uint64_t age, uint64_t now);
-/* The result of that. `providers` is NULL if the query has failed. */
-void audience_listed(ph_core* core,
-                     const ph_id* capability,
-                     const ph_provider* providers,
-                     size_t count);
+/* The result of that. */
+void audience_listed(ph_core* core, const ph_id* capability, const struct listing* listing);
 /* The time between two queries during a burst. */
 uint64_t audience_refresh(const struct feed* feed);
 /* Finds how far the feed may go, asks members, and leaves some behind. */

@@ -24,9 +24,8 @@ static unsigned count_records(const struct frame* frame) {
  * there. */
 static bool read_division(struct piece* piece, size_t offset) {
     const struct frame* const frame = &piece->frame;
-    size_t bytes = 0;
-    const uint8_t* const value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_FRAGMENT, &bytes);
-    if (value == NULL || bytes != FRAGMENT_BYTES || (frame->flags & PACKED) != 0) {
+    const uint8_t* const value = header_tlv(frame, TLV_FRAGMENT, FRAGMENT_BYTES);
+    if (value == NULL || (frame->flags & PACKED) != 0) {
         return false;
     }
     const size_t index = read16(value);
@@ -50,9 +49,8 @@ bool piece_read(struct piece* piece, const struct frame* frame, uint64_t now) {
     if ((frame->flags & PROBE) != 0) {
         piece->frame.bytes = 0;
     } else if ((frame->flags & FRAGMENT) != 0) {
-        size_t bytes = 0;
-        const uint8_t* const value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_PIECE, &bytes);
-        if (value == NULL || bytes != PIECE_BYTES) {
+        const uint8_t* const value = header_tlv(frame, TLV_PIECE, PIECE_BYTES);
+        if (value == NULL) {
             return false;
         }
         const uint64_t end = (uint64_t)read32(value) + frame->bytes;
@@ -71,25 +69,17 @@ bool piece_read(struct piece* piece, const struct frame* frame, uint64_t now) {
 
 /* --- for the program --- */
 
-static ph_message* message_of(const struct subscription* subscription,
-                              struct block* block,
-                              unsigned index,
-                              const struct frame* frame,
-                              const uint8_t* data,
-                              size_t bytes) {
-    ph_message* const message = message_in(block, index, frame, data, bytes);
-    message->to = subscription->to.id;
-    message->number =
-        (uint64_t)subscription->id << NUMBER_BITS | (number_at(subscription->next) + index);
-    return message;
-}
-
+/* The first message of the block is the one at `next`. */
 static void hand_over(ph_core* core, struct subscription* subscription, struct block* block) {
     const unsigned count = atomic_load_explicit(&block->messages, memory_order_relaxed);
+    const uint64_t first =
+        (uint64_t)subscription->id << NUMBER_BITS | number_at(subscription->next);
     block_name(block, subscription->to.capability);
     block->missed = subscription->missed;
     subscription->missed = 0;
     for (unsigned i = 0; i < count; ++i) {
+        block->stored[i].message.to = subscription->to.id;
+        block->stored[i].message.number = first + i;
         block->stored[i].next = i + 1 < count ? &block->stored[i + 1] : NULL;
         inbox_count(&core->inbox, &block->stored[i].message);
     }
@@ -138,7 +128,7 @@ static bool take_messages(ph_core* core,
     for (unsigned i = 0; i < count; ++i) {
         const size_t bytes = packed ? read16(at) : frame->bytes;
         at += packed ? 2 : 0;
-        message_of(subscription, block, i, frame, at, bytes);
+        message_in(block, i, frame, at, bytes);
         at += bytes;
     }
     hand_over(core, subscription, block);
@@ -152,24 +142,22 @@ static bool take_fragment(ph_core* core,
     const size_t offset = offset_at(piece->start);
     if (subscription->partial == NULL) {
         const bool fits = core->subscriptions.long_bytes + piece->total <= LONG_BYTES_MAX;
-        struct block* const block = fits ? block_new(1, piece->total) : NULL;
-        if (block == NULL) {
+        subscription->partial = fits ? message_new(&piece->frame, "", piece->total) : NULL;
+        if (subscription->partial == NULL) {
             return false;
         }
-        subscription->partial =
-            message_of(subscription, block, 0, &piece->frame, block_data(block), piece->total);
         core->subscriptions.long_bytes += piece->total;
     }
     struct block* const block = block_of(subscription->partial);
     assert(offset + piece->frame.bytes <= subscription->partial->bytes);
     memcpy(block_data(block) + offset, piece->frame.data, piece->frame.bytes);
     subscription->last = *piece;
-    subscription->next = piece->end;
     if (offset_at(piece->end) == 0) {
         core->subscriptions.long_bytes -= piece->total;
         subscription->partial = NULL;
         hand_over(core, subscription, block);
     }
+    subscription->next = piece->end;
     return true;
 }
 

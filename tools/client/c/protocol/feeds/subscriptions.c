@@ -75,7 +75,6 @@ static void send_report(ph_core* core, struct subscription* subscription, uint64
     tlvs[1] = (uint8_t)(at - tlvs - 2);
     output_frame(core,
                  &(struct frame){.to = subscription->from,
-                                 .from = core->id,
                                  .conversation = core->incarnation,
                                  .number = (uint64_t)subscription->id << NUMBER_BITS,
                                  .flags = EXTENDED | PART | REPORT,
@@ -186,9 +185,7 @@ static void take_frame(ph_core* core,
                        const struct piece* piece,
                        uint64_t now) {
     const struct frame* const frame = &piece->frame;
-    size_t bytes = 0;
-    const uint8_t* pacing = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_PACING, &bytes);
-    pacing = bytes == PACING_BYTES ? pacing : NULL;
+    const uint8_t* const pacing = header_tlv(frame, TLV_PACING, PACING_BYTES);
     subscription->audience = pacing != NULL ? read16(pacing + 4) : subscription->audience;
     if (!subscription->placed) {
         /* Nothing was sent between the offer and this frame. */

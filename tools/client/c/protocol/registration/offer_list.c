@@ -5,7 +5,7 @@
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
 
-enum { TLV_LOAD = 35, TLV_OFFER, TLV_PATTERN, GLOB = 0 };
+enum { TLV_AGENT_NAME = 32, TLV_LOAD = 35, TLV_OFFER, TLV_PATTERN, TLV_SESSION = 41, GLOB = 0 };
 
 enum { ASKED_NAMES = 1024 }; /* a name that has lost its place is asked for again */
 
@@ -129,8 +129,7 @@ size_t offer_tlv_bytes(const struct offer* offer) {
 }
 
 uint8_t* write_offer(const struct offer* offer, uint8_t* at) {
-    *at++ = offer->pattern ? TLV_PATTERN : TLV_OFFER;
-    *at++ = (uint8_t)(offer_tlv_bytes(offer) - 2);
+    at = begin_tlv(at, offer->pattern ? TLV_PATTERN : TLV_OFFER, offer_tlv_bytes(offer) - 2);
     if (offer->pattern) {
         *at++ = GLOB;
     }
@@ -142,25 +141,17 @@ uint8_t* write_settings(const ph_core* core, uint8_t* at) {
     const struct registration* const r = &core->registration;
     if (r->name != NULL && r->name[0] != 0) {
         const size_t length = text_length(r->name, 255);
-        *at++ = 32;
-        *at++ = (uint8_t)length;
-        memcpy(at, r->name, length);
-        at += length;
+        at = write_bytes(begin_tlv(at, TLV_AGENT_NAME, length), r->name, length);
     }
     if (r->lease_ms != 0) {
-        *at++ = 33;
-        *at++ = 4;
-        at = write32(at, r->lease_ms);
+        at = write32(begin_tlv(at, TLV_LEASE, 4), r->lease_ms);
     }
     if (core->offers.draining) {
-        *at++ = TLV_STATE;
-        *at++ = 1;
+        at = begin_tlv(at, TLV_STATE, 1);
         *at++ = STATE_DRAINING;
     }
     if (r->epoch != 0) {
-        *at++ = 41;
-        *at++ = 5;
-        at = write32(at, r->epoch);
+        at = write32(begin_tlv(at, TLV_SESSION, 5), r->epoch);
         *at++ = 0;
     }
     return at;
@@ -172,8 +163,7 @@ uint8_t* write_load(const ph_core* core, uint8_t* at) {
         return at;
     }
     const unsigned requests = (unsigned)unfinished_work(core);
-    *at++ = TLV_LOAD;
-    *at++ = 6;
+    at = begin_tlv(at, TLV_LOAD, 6);
     if (offers->load_set) {
         return write32(write16(at, offers->load), offers->queued);
     }

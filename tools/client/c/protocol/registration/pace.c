@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "protocol/registration/pace.h"
-
+/* When an agent sends heartbeats, and when it repeats a request to its router.
+ *
+ * A crowded router tells its agents a longer interval. An idle agent waits that long for its next
+ * heartbeat, and as long at a silent router. Work ends such a wait at once. */
 #include "protocol/common/common.h"
+#include "protocol/registration/registration.h"
 
-enum { TLV_LEASE = 33, TLV_HEARTBEAT = 50, HELD_TRIES = 10 };
+enum { TLV_HEARTBEAT = 50, HELD_TRIES = 10 };
 
 static const uint64_t kHeartbeat = 1000 * MS; /* so that a restarted router is noticed soon */
 static const uint64_t kIdleMax = 15000 * MS;  /* between two heartbeats, whatever the router says */

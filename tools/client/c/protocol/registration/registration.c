@@ -3,9 +3,6 @@
 #include "protocol/registration/registration.h"
 
 #include "protocol/common/common.h"
-#include "protocol/registration/pace.h"
-#include "protocol/registration/retry_after.h"
-#include "protocol/registration/trials.h"
 
 enum {
     COOKIES_MAX = 12, /* for one request; each repetition may get one */
@@ -68,16 +65,13 @@ static void changed(ph_core* core, ph_state state, ph_error error) {
 static void send_request(ph_core* core) {
     struct registration* const r = &core->registration;
     const struct frame frame = {.to = router_id(),
-                                .from = core->id,
                                 .conversation = r->conversation,
                                 .number = r->number,
                                 .flags = EXTENDED,
                                 .type = r->asked,
+                                .data = r->request,
                                 .bytes = r->request_bytes};
-    uint8_t* const data = output_frame(core, &frame);
-    if (data != NULL) {
-        memcpy(data, r->request, r->request_bytes);
-    }
+    output_frame(core, &frame);
 }
 
 static void try_again(ph_core* core, uint64_t now) {
@@ -435,9 +429,8 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
 static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
     pace_renewed(&r->pace, now);
-    size_t bytes = 0;
-    const uint8_t* const state = tlv_find(frame->data, frame->bytes, TLV_STATE, &bytes);
-    const bool leaves = asked == TYPE_HEARTBEAT && bytes == 1 && state[0] == STATE_DRAINING;
+    const uint8_t* const state = payload_tlv(frame, TLV_STATE, 1);
+    const bool leaves = asked == TYPE_HEARTBEAT && state != NULL && state[0] == STATE_DRAINING;
     /* Without a key, an agent cannot be sure that another router takes it. */
     const bool may_try = asked == TYPE_HEARTBEAT && r->may_try && has_key(&core->identity);
     const enum condition condition = condition_in(frame, WELL);
@@ -456,9 +449,7 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         r->moving = r->on_trial = false;
         pace_take_lease(&r->pace, frame);
         if (r->offered < core->offers.wanted.count) {
-            r->tlvs[0] = TLV_ADDS;
-            r->tlvs[1] = 0;
-            ask_offers(core, r->tlvs + 2, now);
+            ask_offers(core, begin_tlv(r->tlvs, TLV_ADDS, 0), now);
             return;
         }
         r->registered_at = now;

@@ -43,6 +43,117 @@ const char* offers_name_of(ph_core* core, const struct frame* frame);
 bool offers_withdrawn(const struct offers* offers, const char* name);
 ph_id offers_id_of(const ph_core* core, const char* name);
 
+/* --- pace.c --- */
+
+void pace_open(struct pace* pace);
+/* Returns when the next request leaves at the latest. */
+uint64_t pace_note_work(struct pace* pace, uint64_t now);
+bool pace_is_idle(const struct pace* pace, uint64_t now);
+
+void pace_renewed(struct pace* pace, uint64_t now);
+bool pace_may_have_lapsed(const struct pace* pace, uint64_t now);
+/* From the ack of a register, and from that of a heartbeat. */
+void pace_take_lease(struct pace* pace, const struct frame* ack);
+void pace_take_interval(struct pace* pace, const struct frame* ack);
+/* After an ack. These three return the time of the next heartbeat. */
+uint64_t pace_plan_beat(ph_core* core, bool may_idle, uint64_t now);
+uint64_t pace_next_beat(ph_core* core, uint64_t now);
+/* The router has said that it shuts down. */
+uint64_t pace_plan_restart(ph_core* core, uint64_t now);
+
+/* Of a register that the router may hold for 1.5 s, while it asks the id's holder. */
+unsigned pace_held_tries(const ph_core* core);
+/* A request leaves for the `tries`-th time. Returns when its answer is overdue. */
+uint64_t pace_plan_try(ph_core* core, unsigned tries, bool held, uint64_t now);
+/* After a refusal that ends by itself, and names no time. */
+uint64_t pace_plan_refused(ph_core* core, uint64_t now);
+/* `held`: the router may have kept the request for a while. */
+void pace_answered(struct pace* pace, bool held, uint64_t now);
+
+/* Whether this conflict gets a heartbeat, and whether the program is told of it. */
+bool pace_answers_conflict(struct pace* pace, uint64_t now);
+bool pace_tells_conflict(struct pace* pace, uint64_t now);
+
+/* --- retry_after.c --- */
+
+/* A longer wait would delay the notice of a dead router. */
+bool is_long_wait(uint64_t at, uint64_t now);
+
+/* False: the wait is long, and another router has named an earlier time. */
+bool retry_after_take(
+    struct retry_after* retry_after, unsigned router, uint64_t at, ph_error refusal, uint64_t now);
+/* Whether a register to this router must wait. */
+bool retry_after_holds_back(struct retry_after* retry_after, unsigned router, uint64_t now);
+bool retry_after_asks_others(struct retry_after* retry_after, uint64_t now);
+/* This router is silent. If it starts anew, its time means nothing. */
+void retry_after_cancel(struct retry_after* retry_after, unsigned router);
+/* When the router wants to be asked again. 0: its answer names no time. */
+uint64_t retry_at_of(ph_core* core, const struct frame* frame, uint64_t now);
+
+/* --- trials.c --- */
+
+enum { TLV_CONDITION = 49 };
+
+/* After the ack of a heartbeat. `urgent`: the router knows of a better one. Returns the router to
+ * ask, or the agent's own one. */
+unsigned trials_choose(ph_core* core, enum condition condition, bool urgent, uint64_t now);
+/* For the answer of the router that was asked. */
+bool trials_is_better(const struct trials* trials, enum condition condition);
+/* The agent has registered at another router. `returned`: at one before the last. */
+void trials_moved(struct trials* trials, bool returned, uint64_t now);
+/* A router that seemed better has not taken the agent. */
+void trials_failed(struct trials* trials, uint64_t now);
+/* A router that was asked has named a time. The next round begins then. */
+void trials_postpone(struct trials* trials, unsigned router, uint64_t at);
+enum condition condition_in(const struct frame* frame, enum condition otherwise);
+
+/* --- queries.c --- */
+
+enum { TLV_PROVIDER = 38, TLV_CURSOR, TLV_FLAGS, PROVIDER_BYTES = 24, PROVIDERS_MAX = 100000 };
+
+enum { TLV_ABOUT = 15, TLV_TENANT, TLV_SINCE = 48 };
+
+enum { QUERY_WAIT_FIRST = 250000, QUERY_WAIT_MAX = 1000000 }; /* microseconds, for a reply */
+
+/* Only the program's queries, the first two, have tickets. */
+enum purpose {
+    FOR_PROVIDERS,
+    FOR_TENANT /* of the agent `to` */,
+    FOR_SEARCHES,
+    FOR_NOTE,
+    FOR_FEED
+};
+
+struct query {
+    struct query* next;
+    enum purpose purpose;
+    ph_address to;
+    uint64_t ticket, conversation;
+    uint32_t cursor; /* also the message id, so that a page is taken once */
+    uint64_t deadline, again_at, wait;
+    ph_provider* providers;
+    size_t count;
+    uint8_t flags;
+    uint64_t since;       /* providers whose router was out of use before are left out */
+    struct link searches; /* that wait for it */
+    bool unsettled;       /* the list may be incomplete */
+    bool asked_again;     /* after the router had no provider */
+    bool small;           /* its pages */
+};
+
+/* It is sent by the next queries_due(). NULL: no memory. */
+struct query* query_new(ph_core* core,
+                        enum purpose purpose,
+                        const ph_address* to,
+                        uint64_t deadline);
+/* Asks for its next page, and repeats that after `wait`. */
+void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now);
+/* The list of the searches that wait for a query with these flags, which has not been sent yet.
+ * It lists the providers that could be reached `since`. NULL: one is running, or there is no
+ * memory. */
+struct link* query_for_searches(
+    ph_core* core, const ph_address* to, uint8_t flags, uint64_t since, uint64_t deadline);
+
 /* --- registration.c --- */
 void registration_start(ph_core* core, uint64_t now);
 /* These two may end the registration. Their caller then ends all calls, and tells the program. */

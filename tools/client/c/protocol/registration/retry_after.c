@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "protocol/registration/retry_after.h"
-
+/* The time that a full router has named for an agent's register.
+ *
+ * If the wait is long, an agent that needs a router may first ask its other ones. It does so once,
+ * and keeps the earliest time. All of this ends when it is registered. */
 #include "protocol/common/common.h"
+#include "protocol/registration/registration.h"
 
 static const uint64_t kRetryMin = 20 * MS, kRetryMax = 30000 * MS;
 static const uint64_t kRetryJitterMax = 250 * MS; /* is added to a wait, and at most an eighth */

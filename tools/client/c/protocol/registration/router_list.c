@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "protocol/registration/router_list.h"
 
-#include <assert.h>
 #include <stdlib.h>
 
 #include "protocol/common/common.h"

@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "protocol/registration/trials.h"
-
+/* When a registered agent asks another router of its list whether it should move there.
+ *
+ * An agent at a router that is well asks those before it in the list. An agent at a router that is
+ * cut off asks all others. One is asked after each heartbeat, until a round is over.
+ *
+ * The more agents a router has, the longer is the interval that it tells them. Their rounds spread
+ * by it, so that they do not all return to another router at once. */
 #include "protocol/common/common.h"
+#include "protocol/registration/registration.h"
 
 /* Between two rounds. It doubles whenever a router is left soon after the return to it. */
 static const uint64_t kPause = 3000 * MS, kSoon = 10000 * MS;
@@ -74,7 +80,6 @@ void trials_postpone(struct trials* trials, unsigned router, uint64_t at) {
 }
 
 enum condition condition_in(const struct frame* frame, enum condition otherwise) {
-    size_t bytes = 0;
-    const uint8_t* const value = tlv_find(frame->data, frame->bytes, TLV_CONDITION, &bytes);
-    return bytes != 1 ? otherwise : (enum condition)earlier(value[0], CONDITION_UNKNOWN);
+    const uint8_t* const value = payload_tlv(frame, TLV_CONDITION, 1);
+    return value == NULL ? otherwise : (enum condition)earlier(value[0], CONDITION_UNKNOWN);
 }

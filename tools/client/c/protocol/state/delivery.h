@@ -3,6 +3,7 @@
  * of ph_core_due(), so they stay valid while others end. */
 #pragma once
 
+#include "frames/records.h"
 #include "protocol/state/events.h"
 #include "protocol/state/path.h"
 
@@ -255,25 +256,9 @@ static inline unsigned fragments_ahead(const struct delivery* delivery) {
     return (unsigned)earlier(FRAGMENTS_AHEAD, 8 * (uint64_t)(delivery->fragments.bytes - 32));
 }
 
-enum { RECORD_HEAD = 19 }; /* each record of a batch has its length and its own ids */
-
-/* One of the messages of a pack or of a delivery. */
-struct record {
-    uint64_t conversation, number;
-    const uint8_t* data;
-    size_t bytes;
-};
-
-/* Those that next_record() has not returned yet. */
-struct records {
-    struct record next; /* of a pack, its data are the head of the record */
-    unsigned count;
-    bool packed;
-};
-
 static inline struct records records_of(const struct delivery* delivery) {
     return (struct records){
-        {delivery->conversation, delivery->number, delivery->data, delivery->bytes},
+        {delivery->conversation, delivery->number, delivery->data, delivery->bytes, 0},
         delivery->records,
         (delivery->flags & PACKED) != 0};
 }
@@ -312,6 +297,18 @@ struct sequence {
 static inline struct delivery* first_open(const struct sequence* sequence) {
     return list_is_empty(&sequence->open) ? NULL
                                           : OWNER(sequence->open.next, struct delivery, place.link);
+}
+
+static inline void pick_open(struct link* picked, const struct sequence* sequence) {
+    for (struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
+        list_append(picked, &OWNER(at, struct delivery, place.link)->picked);
+    }
+}
+
+/* NULL: the list is empty. */
+static inline struct delivery* take_picked(struct link* picked) {
+    struct link* const at = list_take(picked);
+    return at != NULL ? OWNER(at, struct delivery, picked) : NULL;
 }
 
 /* Finds out whether another provider has a message. */

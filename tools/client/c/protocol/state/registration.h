@@ -88,6 +88,14 @@ struct registration {
     size_t request_bytes;
 };
 
+/* The result of a query that the core has made for itself. */
+struct listing {
+    const ph_provider* providers;
+    size_t count;
+    bool failed;
+    bool unsettled; /* it may be incomplete */
+};
+
 struct offer_list {
     struct offer* each;
     size_t count;
@@ -108,4 +116,4 @@ struct offers {
     uint32_t queued;
 };
 
-enum { TLV_STATE = 34, STATE_DRAINING = 2 };
+enum { TLV_LEASE = 33, TLV_STATE = 34, STATE_DRAINING = 2 };

@@ -38,9 +38,7 @@ struct delivery* delivery_new(enum role role,
                                   .bytes = bytes,
                                   .header_bytes = header_bytes};
     delivery_undivide(delivery);
-    if (bytes != 0) {
-        memcpy(delivery->data, data, bytes);
-    }
+    write_bytes(delivery->data, data, bytes);
     if (header_bytes != 0) {
         write_headers(headers, delivery->data + bytes);
     }
@@ -134,7 +132,7 @@ bool delivery_enter(ph_core* core, struct delivery* delivery, uint64_t now) {
     table_add(
         &all->by_ids, &delivery->by_ids, hash_ids(core, delivery->conversation, delivery->number));
     if (delivery->role == A_REQUEST) {
-        table_add(&all->by_ticket, &delivery->by_ticket, hash_add(0, delivery->number));
+        table_add_number(&all->by_ticket, &delivery->by_ticket, delivery->number);
     }
     list_append(&all->open, &delivery->in_core);
     count_unreported(core, delivery, true);

@@ -10,11 +10,9 @@ static bool has_origin(const struct delivery* delivery) {
     return delivery->job != NULL && delivery->job->extended;
 }
 
-static size_t write_part(const ph_core* core, const struct delivery* delivery, uint8_t* tlvs) {
-    tlvs[0] = TLV_PART;
-    tlvs[1] = PART_BYTES;
-    write32(write64(tlvs + 2, delivery->job->number), core->incarnation);
-    return 2 + PART_BYTES;
+static uint8_t* write_part(const ph_core* core, const struct delivery* delivery, uint8_t* at) {
+    at = begin_tlv(at, TLV_PART, PART_BYTES);
+    return write32(write64(at, delivery->job->number), core->incarnation);
 }
 
 /* All but that of the fragment. */
@@ -22,14 +20,12 @@ static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, u
     const bool named = is_direct(delivery) ? !is_probe(delivery) : delivery->path->named;
     uint8_t* at = tlvs + (named ? write_name(&delivery->to, tlvs) : 0);
     at += write_trace(&delivery->trace, at);
-    at += delivery->role == A_PART ? write_part(core, delivery, at) : 0;
+    at = delivery->role == A_PART ? write_part(core, delivery, at) : at;
     if (is_lead(delivery)) {
-        *at++ = TLV_LEAD;
-        *at++ = 0;
+        at = begin_tlv(at, TLV_LEAD, 0);
     }
     if (is_numbered(delivery)) {
-        *at++ = TLV_ORDER;
-        *at++ = ORDER_BYTES;
+        at = begin_tlv(at, TLV_ORDER, ORDER_BYTES);
         at = write32(write32(at, delivery->sequence->run), delivery->place.turn);
         at = write32(at, first_open(delivery->sequence)->place.turn);
     }
@@ -46,12 +42,8 @@ unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery)
     return size_of(core, delivery->path) - HEADER - TAG_ROOM - (unsigned)padded(longest);
 }
 
-static size_t header_bytes(const ph_core* core, size_t tlv_bytes) {
-    return HEADER + tag_room(&core->identity, TYPE_MESSAGE) + padded(tlv_bytes);
-}
-
 static bool is_one_frame(const ph_core* core, const struct delivery* delivery, size_t tlv_bytes) {
-    return header_bytes(core, tlv_bytes) + delivery->fragments.payload_bytes <=
+    return header_length(core, tlv_bytes) + delivery->fragments.payload_bytes <=
            size_of(core, delivery->path);
 }
 
@@ -136,7 +128,6 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64
     assert(index <= delivery->fragments.sent && index < delivery->fragments.count);
     const bool repeated = index < delivery->fragments.sent;
     struct frame frame = {.to = delivery->path->id,
-                          .from = core->id,
                           .conversation = delivery->conversation,
                           .number = delivery->number,
                           .flags = delivery->flags | trace_flag(&delivery->trace),
@@ -156,13 +147,10 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64
     if (delivery->fragments.count > 1) {
         frame.flags |= FRAGMENT;
         frame.bytes = earlier(delivery->fragments.bytes, delivery->fragments.payload_bytes - first);
-        if (delivery->role == AN_ANSWER && has_origin(delivery)) {
-            tlv_bytes += write_part(core, delivery, tlvs + tlv_bytes);
-        }
-        tlvs[tlv_bytes++] = TLV_FRAGMENT;
-        tlvs[tlv_bytes++] = FRAGMENT_BYTES;
-        write16(write16(tlvs + tlv_bytes, (uint16_t)index), (uint16_t)delivery->fragments.count);
-        tlv_bytes += FRAGMENT_BYTES;
+        uint8_t* at = tlvs + tlv_bytes;
+        at = delivery->role == AN_ANSWER && has_origin(delivery) ? write_part(core, delivery, at)
+                                                                 : at;
+        tlv_bytes = (size_t)(write_position(at, index, delivery->fragments.count) - tlvs);
     }
     if (index == delivery->fragments.sent &&
         ++delivery->fragments.sent == delivery->fragments.count) {
@@ -173,11 +161,9 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64
         frame.lifetime_ms = (uint32_t)latest(1, earlier((left + MS - 1) / MS, UINT32_MAX));
     }
     frame.tlv_bytes = tlv_bytes;
-    uint8_t* const data = output_frame(core, &frame);
-    if (data != NULL && frame.bytes != 0) {
-        memcpy(data, delivery->data + first, frame.bytes);
-    }
-    const size_t size = header_bytes(core, tlv_bytes) + frame.bytes;
+    frame.data = delivery->data + first;
+    output_frame(core, &frame);
+    const size_t size = header_length(core, tlv_bytes) + frame.bytes;
     if (repeated && size > DATAGRAM_MIN && delivery->path->code == PH_OK &&
         delivery->state != EARLY && !throttle_is_recent(core, now)) {
         size_repeated(core, delivery, size, now);

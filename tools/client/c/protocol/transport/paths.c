@@ -11,19 +11,16 @@ enum { REORDERING = 3 }; /* later frames that make a missing one a loss (RFC 900
 
 void paths_open(struct deliveries* all) {
     all->due_at = all->leads_look_at = NEVER;
-    struct link* const lists[] = {&all->timers.line,
-                                  &all->open,
-                                  &all->ended,
-                                  &all->paths_by_age,
-                                  &all->sequences_by_age,
-                                  &all->scheduled,
-                                  &all->packing,
-                                  &all->batches,
-                                  &all->leads,
-                                  &all->failed};
-    for (size_t i = 0; i < sizeof lists / sizeof(void*); ++i) {
-        list_clear(lists[i]);
-    }
+    list_clear(&all->timers.line);
+    list_clear(&all->open);
+    list_clear(&all->ended);
+    list_clear(&all->paths_by_age);
+    list_clear(&all->sequences_by_age);
+    list_clear(&all->scheduled);
+    list_clear(&all->packing);
+    list_clear(&all->batches);
+    list_clear(&all->leads);
+    list_clear(&all->failed);
 }
 
 struct path* path_find(ph_core* core, const ph_id* id) {

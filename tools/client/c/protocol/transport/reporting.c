@@ -31,14 +31,13 @@ static void send_reports(ph_core* core, struct path* peer, uint64_t now) {
     }
     const uint16_t extended = REPORT | EXTENDED | (peer->flow.has_led ? PACKED : 0);
     const struct frame frame = {.to = peer->id,
-                                .from = core->id,
                                 .conversation = all->extended ? core->incarnation : 0,
                                 .flags = all->extended ? extended : REPORT,
                                 .type = TYPE_MESSAGE,
+                                .data = all->bytes,
                                 .bytes = all->used};
-    uint8_t* const data = all->count != 0 ? output_frame(core, &frame) : NULL;
-    if (data != NULL) {
-        memcpy(data, all->bytes, all->used);
+    if (all->count != 0) {
+        output_frame(core, &frame);
     }
     all->used = all->count = 0;
     all->urgent = false;
@@ -111,22 +110,16 @@ static uint8_t* add(ph_core* core,
 
 void report_basic(ph_core* core,
                   const struct frame* frame,
-                  unsigned received,
-                  unsigned granted,
-                  ph_error code,
-                  const uint8_t* gaps,
-                  unsigned count,
+                  const struct basic_report* what,
                   uint64_t wait,
                   uint64_t now) {
-    uint8_t* at =
-        add(core, path_get(core, &frame->from), frame, REPORT_BYTES + 4 * (size_t)count, wait, now);
+    const size_t bytes = 4 * what->gap_count;
+    uint8_t* at = add(core, path_get(core, &frame->from), frame, REPORT_BYTES + bytes, wait, now);
     if (at != NULL) {
-        at = write16(write16(at, (uint16_t)received), (uint16_t)granted);
-        *at++ = (uint8_t)code;
-        *at++ = (uint8_t)count;
-        if (count != 0) {
-            memcpy(at, gaps, 4 * (size_t)count);
-        }
+        at = write16(write16(at, (uint16_t)what->received), (uint16_t)what->granted);
+        *at++ = (uint8_t)what->code;
+        *at++ = (uint8_t)what->gap_count;
+        write_bytes(at, what->gaps, bytes);
     }
 }
 
@@ -138,7 +131,7 @@ void report(ph_core* core,
             uint64_t wait,
             uint64_t now) {
     if ((frame->flags & EXTENDED) == 0) {
-        report_basic(core, frame, 1, 1, PH_OK, NULL, 0, wait, now);
+        report_basic(core, frame, &(struct basic_report){.received = 1, .granted = 1}, wait, now);
         return;
     }
     struct path* const peer = path_get(core, &frame->from);
@@ -158,10 +151,7 @@ void report(ph_core* core,
     if (at != NULL) {
         *at++ = (uint8_t)state;
         *at++ = (uint8_t)attempt_of(frame);
-        at = write16(at + 2, (uint16_t)bytes);
-        if (bytes != 0) {
-            memcpy(at, details, bytes);
-        }
+        write_bytes(write16(at + 2, (uint16_t)bytes), details, bytes);
     }
 }
 

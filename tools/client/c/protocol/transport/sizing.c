@@ -69,10 +69,9 @@ static void send_probe(ph_core* core, const struct path* path, unsigned size) {
     const struct sizing* const sizing = &path->sizing;
     uint8_t tlvs[TLVS_MAX];
     const size_t tlv_bytes = sizing->to != NULL && path->named ? write_name(sizing->to, tlvs) : 0;
-    const size_t header = HEADER + padded(tlv_bytes) + tag_room(&core->identity, TYPE_MESSAGE);
+    const size_t header = header_length(core, tlv_bytes);
     const struct frame frame = {
         .to = path->id,
-        .from = core->id,
         .conversation = sizing->conversation,
         .number = number_of_round(core, sizing->round) | size,
         .flags = ACKNOWLEDGE | EXTENDED | PROBE,
@@ -82,10 +81,7 @@ static void send_probe(ph_core* core, const struct path* path, unsigned size) {
         .tlvs = tlvs,
         .tlv_bytes = tlv_bytes,
         .bytes = size > header ? size - header : 0};
-    uint8_t* const data = output_frame(core, &frame);
-    if (data != NULL) {
-        memset(data, 0, frame.bytes);
-    }
+    output_frame(core, &frame);
 }
 
 /* Those of the steps between two sizes. */

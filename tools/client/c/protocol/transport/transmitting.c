@@ -446,12 +446,17 @@ static void wait_again(
     timer_set(&core->deliveries.timers, &delivery->timer, delivery->retry.at);
 }
 
+void delivery_rest(ph_core* core, struct delivery* delivery, enum delivery_state state) {
+    flight_discard(core, delivery);
+    delivery_set_state(delivery, state);
+    delivery->retry.at = NEVER;
+}
+
 void delivery_back_off(ph_core* core,
                        struct delivery* delivery,
                        enum delivery_state state,
                        uint64_t now) {
-    flight_discard(core, delivery);
-    delivery_set_state(delivery, state);
+    delivery_rest(core, delivery, state);
     wait_again(core, delivery, kBackOffFirst, kBackOffMax, now);
 }
 
@@ -461,8 +466,7 @@ void delivery_repeat(ph_core* core,
                      bool at_once,
                      uint64_t now) {
     const struct path* const path = delivery->path;
-    flight_discard(core, delivery);
-    delivery_set_state(delivery, state);
+    delivery_rest(core, delivery, state);
     if (at_once && may_repeat(delivery) && !core->out.blocked) {
         send_frame(core, delivery, 0, now);
     }

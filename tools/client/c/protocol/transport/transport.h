@@ -30,14 +30,18 @@ void report(ph_core* core,
             size_t bytes,
             uint64_t wait,
             uint64_t now);
-/* To a sender without the flag EXTENDED. `gaps` has `count` pairs. */
+
+/* For a sender without the flag EXTENDED. */
+struct basic_report {
+    unsigned received, granted; /* fragments */
+    ph_error code;
+    const uint8_t* gaps; /* pairs of a first index and a count */
+    size_t gap_count;
+};
+
 void report_basic(ph_core* core,
                   const struct frame* frame,
-                  unsigned received,
-                  unsigned granted,
-                  ph_error code,
-                  const uint8_t* gaps,
-                  unsigned count,
+                  const struct basic_report* what,
                   uint64_t wait,
                   uint64_t now);
 /* An answer is on its way, which tells as much as the report. */
@@ -136,6 +140,8 @@ void fragment_lost(ph_core* core, struct fragment* fragment, uint64_t now);
 /* Repeats a lost fragment even if the window is full. A basic receiver reports nothing behind a
  * gap, so those fragments fill the window until this one arrives. */
 void fill_gap(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now);
+/* Nothing more of it is sent, until something else changes that. */
+void delivery_rest(ph_core* core, struct delivery* delivery, enum delivery_state state);
 /* It was refused, and is sent again after a while. */
 void delivery_back_off(ph_core* core,
                        struct delivery* delivery,
