@@ -46,7 +46,7 @@ ph_core* ph_core_new_with(const ph_options* options,
     core->number = random_id(core);
     core->seed = random_id(core);
     core->incarnation = (uint32_t)(random_id(core) % UINT32_MAX) + 1;
-    core->now = now;
+    core->now = core->served_at = now;
     pace_open(&core->registration.pace);
     list_clear(&core->searches);
     list_clear(&core->stream_list);
@@ -134,7 +134,7 @@ bool ph_core_event(ph_core* core, ph_event* event) {
     *event = (ph_event){.kind = PH_MESSAGE};
     while ((event->message = stored_take(&core->messages)) != NULL) {
         inbox_release(&core->inbox, FOR_HANDLERS, (struct account){1, event->message->bytes});
-        if (ph_core_deadline(event->message) > core->now) {
+        if (ph_core_deadline(event->message) > core->served_at) {
             return true;
         }
         ph_free(event->message);
@@ -148,13 +148,13 @@ bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t n
     return ph_core_input_late(core, datagram, bytes, now, now);
 }
 
-static void take_message(ph_core* core, const struct frame* frame, uint64_t came_at, uint64_t now) {
+static void take_message(ph_core* core, const struct frame* frame, uint64_t came_at) {
     core->registration.pace.had_work = true;
     if (is_of_feed(frame) && (frame->flags & REPORT) != 0) {
-        repairs_report(core, frame, came_at, now);
+        repairs_report(core, frame, came_at);
         return;
     }
-    if (is_of_feed(frame) && subscriptions_frame(core, frame, now)) {
+    if (is_of_feed(frame) && subscriptions_frame(core, frame)) {
         return;
     }
     struct path* const peer = path_get(core, &frame->from);
@@ -171,16 +171,17 @@ static void take_message(ph_core* core, const struct frame* frame, uint64_t came
         peer->flow.has_led = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_LEAD, &bytes) != NULL;
     }
     if ((frame->flags & REPORT) != 0) {
-        reports_frame(core, frame, peer, now);
+        reports_frame(core, frame, peer);
     } else if (!datagrams_frame(core, frame)) {
-        arrivals_frame(core, frame, came_at, now);
+        arrivals_frame(core, frame, came_at);
     }
 }
 
 /* False: the frame is not for an agent. */
-static bool take_from_router(ph_core* core, const struct frame* frame, uint64_t now) {
+static bool take_from_router(ph_core* core, const struct frame* frame) {
+    const uint64_t now = core->now;
     if ((frame->type == TYPE_QUERY_REPLY || frame->type == TYPE_ERROR) &&
-        query_answer(core, frame, now)) {
+        query_answer(core, frame)) {
         return true;
     }
     if (frame->type != TYPE_ACK && frame->type != TYPE_ERROR && frame->type != TYPE_COOKIE) {
@@ -194,9 +195,9 @@ static bool take_from_router(ph_core* core, const struct frame* frame, uint64_t 
         registration_answer(core, frame, now);
         follow_registration(core, before);
     } else if (frame->type == TYPE_ERROR) {
-        repairs_error(core, frame, now);
-        errors_frame(core, frame, now);
-        datagrams_error(core, frame, now);
+        repairs_error(core, frame);
+        errors_frame(core, frame);
+        datagrams_error(core, frame);
         if (frame->performative == PH_UNAUTHORISED && (frame->flags & FINAL) == 0) {
             registration_check(core, now); /* perhaps the router has started anew */
         } else if ((frame->flags & UNSETTLED) != 0) {
@@ -209,12 +210,12 @@ static bool take_from_router(ph_core* core, const struct frame* frame, uint64_t 
 bool ph_core_input_late(
     ph_core* core, const void* datagram, size_t bytes, uint64_t came_at, uint64_t now) {
     struct frame frame;
-    core->now = now;
+    core->now = core->served_at = now;
     if (!frame_read(&frame, datagram, bytes)) {
         return false;
     }
     if (frame.type == TYPE_MESSAGE) {
-        take_message(core, &frame, came_at, now);
+        take_message(core, &frame, came_at);
         return true;
     }
     /* A program that plays the router itself may turn a request into its answer. */
@@ -223,35 +224,35 @@ bool ph_core_input_late(
         return false;
     }
     core->router_error = frame.type == TYPE_ERROR ? &frame : NULL;
-    const bool is_for_agent = take_from_router(core, &frame, now);
+    const bool is_for_agent = take_from_router(core, &frame);
     core->router_error = NULL;
     return is_for_agent;
 }
 
 uint64_t ph_core_due(ph_core* core, uint64_t now) {
-    core->now = now;
+    core->now = core->served_at = now;
     uint64_t next = packs_due(core, now, now);
     core->registration.pace.had_work |=
         !list_is_empty(&core->deliveries.open) || core->queries != NULL;
     const ph_state before = core->registration.state;
     next = earlier(next, registration_due(core, now));
     follow_registration(core, before);
-    next = earlier(next, arrivals_due(core, now));
+    next = earlier(next, arrivals_due(core));
     if (core->queries != NULL) { /* those that end may start probes and requests */
         queries_due(core, now);
     }
-    next = earlier(next, deliveries_due(core, now));
-    searches_due(core, now);
-    next = earlier(next, earlier(feeds_due(core, now), subscriptions_due(core, now)));
+    next = earlier(next, deliveries_due(core));
+    searches_due(core);
+    next = earlier(next, earlier(feeds_due(core), subscriptions_due(core)));
     if (core->queries != NULL) { /* deliveries may have started some */
         next = earlier(next, queries_due(core, now));
     }
     if (core->gatherings.answers.first != NULL) {
-        gatherings_due(core, now);
-        next = earlier(next, deliveries_due(core, now));
+        gatherings_due(core);
+        next = earlier(next, deliveries_due(core));
     }
     if (core->gatherings.answers.first != NULL) {
         return now;
     }
-    return core->closing ? earlier(next, closing_due(core, now)) : next;
+    return core->closing ? earlier(next, closing_due(core)) : next;
 }

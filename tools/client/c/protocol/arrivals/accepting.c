@@ -13,57 +13,57 @@ bool arrival_is_known(ph_core* core, const struct frame* frame, uint64_t hash) {
             job_find(core, &frame->from, frame->conversation, frame->number) != NULL);
 }
 
-void report_taken(ph_core* core, const struct arrival* arrival, uint64_t wait, uint64_t now) {
+void report_taken(ph_core* core, const struct arrival* arrival, uint64_t wait) {
     const struct frame* const frame = &arrival->frame;
     uint8_t run[RUN_BYTES];
     if (arrival->order != NULL) {
         write32(write32(run, (uint32_t)arrival->order->key.number), arrival->order->next);
-        report(core, frame, TAKEN, run, sizeof run, wait, now);
+        report(core, frame, TAKEN, run, sizeof run, wait);
     } else if ((frame->flags & (FRAGMENT | EXTENDED)) == FRAGMENT) {
         const struct basic_report all = {.received = arrival->count, .granted = arrival->count};
-        report_basic(core, frame, &all, wait, now);
+        report_basic(core, frame, &all, wait);
     } else {
-        report(core, frame, TAKEN, NULL, 0, wait, now);
+        report(core, frame, TAKEN, NULL, 0, wait);
     }
 }
 
 /* A basic sender gives up after any refusal, and tries again after silence. */
-void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code, uint64_t now) {
+void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code) {
     const uint8_t detail = (uint8_t)code;
     if ((frame->flags & EXTENDED) != 0) {
-        report(core, frame, REFUSED, &detail, 1, 0, now);
+        report(core, frame, REFUSED, &detail, 1, 0);
     } else if (code != OVERLOADED && code != DRAINING) {
-        report_basic(core, frame, &(struct basic_report){.code = code}, 0, now);
+        report_basic(core, frame, &(struct basic_report){.code = code}, 0);
     }
 }
 
-bool arrival_admit(ph_core* core, struct arrival* arrival, uint64_t now) {
+bool arrival_admit(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     if ((frame->flags & REPEATED) != 0 ||
         ((frame->flags & EXTENDED) != 0 && !same_id(&frame->to, &core->id) &&
          seen_before(core, fence_of(arrival->hash)))) {
         uint8_t offered[4];
-        write32(offered, (uint32_t)earlier(offered_time(core, now) / MS, UINT32_MAX));
-        seen_add(core, fence_of(arrival->hash), now);
-        report(core, frame, NOT_SEEN, offered, sizeof offered, 0, now);
+        write32(offered, (uint32_t)earlier(offered_time(core, core->now) / MS, UINT32_MAX));
+        seen_add(core, fence_of(arrival->hash));
+        report(core, frame, NOT_SEEN, offered, sizeof offered, 0);
         return false;
     }
     ph_error code = inbox_refusal(core, arrival);
-    if (code == PH_OK && is_early(arrival) && !orders_have_room(core, now)) {
+    if (code == PH_OK && is_early(arrival) && !orders_have_room(core)) {
         code = OVERLOADED;
     }
     if (code != PH_OK) {
-        arrival_refuse(core, frame, code, now);
+        arrival_refuse(core, frame, code);
     }
     return code == PH_OK;
 }
 
 /* False: no memory. */
-static bool take_turn(ph_core* core, struct arrival* arrival, uint64_t now) {
+static bool take_turn(ph_core* core, struct arrival* arrival) {
     if (arrival->order != NULL && arrival_is_known(core, &arrival->frame, arrival->hash)) {
         ph_free(arrival->message); /* it has come in an earlier run */
-    } else if (inbox_accept(core, arrival, now)) {
-        seen_add(core, arrival->hash, now);
+    } else if (inbox_accept(core, arrival)) {
+        seen_add(core, arrival->hash);
     } else {
         return false;
     }
@@ -73,40 +73,40 @@ static bool take_turn(ph_core* core, struct arrival* arrival, uint64_t now) {
     return true;
 }
 
-void order_release(ph_core* core, struct order* order, uint64_t now) {
+void order_release(ph_core* core, struct order* order) {
     struct arrival arrival, last = {.order = NULL};
     while (order_take(core, order, &arrival)) {
         const ph_error code = inbox_refusal(core, &arrival);
         if (code != PH_OK && code != OVERLOADED) {
             ph_free(arrival.message);
             order_drop(core, order);
-        } else if (take_turn(core, &arrival, now)) {
+        } else if (take_turn(core, &arrival)) {
             last = arrival;
         }
     }
     if (last.order != NULL) {
         last.frame.flags &= (uint16_t)~ATTEMPT_BITS;
-        report_taken(core, &last, 0, now);
+        report_taken(core, &last, 0);
     }
 }
 
-void arrival_complete(ph_core* core, struct arrival* arrival, uint64_t now) {
+void arrival_complete(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     if (is_early(arrival)) {
         if (arrival_keep(arrival) && order_hold(core, arrival)) {
-            core->arrivals.check_at = earlier(core->arrivals.check_at, now + GIVE_UP_MS * MS);
-            report(core, frame, HELD, NULL, 0, 0, now);
+            core->arrivals.check_at = earlier(core->arrivals.check_at, core->now + GIVE_UP_MS * MS);
+            report(core, frame, HELD, NULL, 0, 0);
         }
         return;
     }
     bool soon = (frame->performative == REQUEST || is_answer(frame->performative)) &&
                 (frame->flags & (FRAGMENT | PART)) == 0;
-    if (!take_turn(core, arrival, now)) {
+    if (!take_turn(core, arrival)) {
         return;
     }
     if (arrival->order != NULL && !list_is_empty(&arrival->order->early)) {
         soon = false;
-        order_release(core, arrival->order, now);
+        order_release(core, arrival->order);
     }
-    report_taken(core, arrival, soon ? kReportWait : 0, now);
+    report_taken(core, arrival, soon ? kReportWait : 0);
 }

@@ -10,7 +10,7 @@ bool seen_before(const ph_core* core, uint64_t hash);
 void seen_prefetch(const ph_core* core, const uint8_t* datagram, size_t bytes);
 /* The tables of a busy agent do not fit the cache. */
 void seen_prefetch_key(const ph_core* core, const struct frame* frame);
-void seen_add(ph_core* core, uint64_t hash, uint64_t now);
+void seen_add(ph_core* core, uint64_t hash);
 
 /* Stands for a message that is taken only if it comes to this agent's id. */
 static inline uint64_t fence_of(uint64_t hash) {
@@ -20,17 +20,16 @@ static inline uint64_t fence_of(uint64_t hash) {
 /* --- ordering.c --- */
 /* The sender waits for no message below `floor`, so the receiver does not either. NULL: no
  * memory. */
-struct order* order_get(
-    ph_core* core, const struct frame* frame, uint32_t run, uint32_t floor, uint64_t now);
+struct order* order_get(ph_core* core, const struct frame* frame, uint32_t run, uint32_t floor);
 bool order_holds(ph_core* core, const struct order* order, uint32_t turn);
-bool orders_have_room(ph_core* core, uint64_t now);
+bool orders_have_room(ph_core* core);
 /* Takes over the arrival's message. False: no memory. */
 bool order_hold(ph_core* core, const struct arrival* arrival);
 /* Takes out the message whose turn it is. False: it has not come. */
 bool order_take(ph_core* core, struct order* order, struct arrival* arrival);
 /* Their sender still has the early messages, and sends them again if it lives. */
 void order_drop(ph_core* core, struct order* order);
-void orders_drop_silent(ph_core* core, uint64_t silence, uint64_t now);
+void orders_drop_silent(ph_core* core, uint64_t silence);
 void orders_close(ph_core* core);
 
 /* --- inbox.c --- */
@@ -41,29 +40,29 @@ ph_error inbox_refusal(ph_core* core, struct arrival* arrival);
 /* Copies the data out of the datagram, unless that is done. False: no memory. */
 bool arrival_keep(struct arrival* arrival);
 /* Gives a message to its request or to the program. Takes over its `message`. False: no memory. */
-bool inbox_accept(ph_core* core, struct arrival* arrival, uint64_t now);
+bool inbox_accept(ph_core* core, struct arrival* arrival);
 
 /* --- accepting.c --- */
 /* Whether the message has come before. */
 bool arrival_is_known(ph_core* core, const struct frame* frame, uint64_t hash);
-void report_taken(ph_core* core, const struct arrival* arrival, uint64_t wait, uint64_t now);
+void report_taken(ph_core* core, const struct arrival* arrival, uint64_t wait);
 /* Whether a new message is taken. If not, the sender is told why. */
-bool arrival_admit(ph_core* core, struct arrival* arrival, uint64_t now);
-void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code, uint64_t now);
+bool arrival_admit(ph_core* core, struct arrival* arrival);
+void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code);
 /* Hands over the early messages whose turn it is, even if the program is full by now. */
-void order_release(ph_core* core, struct order* order, uint64_t now);
+void order_release(ph_core* core, struct order* order);
 /* Delivers a whole message, or holds it until its turn. Takes over its `message`. */
-void arrival_complete(ph_core* core, struct arrival* arrival, uint64_t now);
+void arrival_complete(ph_core* core, struct arrival* arrival);
 
 /* --- transfer.c --- */
-void transfer_fragment(ph_core* core, struct arrival* arrival, uint64_t now);
+void transfer_fragment(ph_core* core, struct arrival* arrival);
 struct transfer* transfer_find(ph_core* core, const struct frame* frame, uint64_t hash);
 void transfer_end(ph_core* core, struct transfer* transfer);
 /* Returns when to call it next. */
-uint64_t transfers_due(ph_core* core, uint64_t now);
+uint64_t transfers_due(ph_core* core);
 
 /* --- receiving.c --- */
 void arrivals_open(struct arrivals* all);
-void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t came_at, uint64_t now);
-uint64_t arrivals_due(ph_core* core, uint64_t now);
+void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t came_at);
+uint64_t arrivals_due(ph_core* core);
 void arrivals_close(ph_core* core);

@@ -95,12 +95,12 @@ bool arrival_keep(struct arrival* arrival) {
     return true;
 }
 
-static void accept_message(ph_core* core, ph_message* message, uint64_t now) {
+static void accept_message(ph_core* core, ph_message* message) {
     struct delivery* const request =
         request_for(core, &message->from, message->conversation, message->number);
     struct path* const peer = request != NULL ? path_get(core, &message->from) : NULL;
     if (peer != NULL) {
-        reports_answered(core, request, peer, message, now);
+        reports_answered(core, request, peer, message);
         return;
     }
     if (is_answer(message->performative)) {
@@ -116,15 +116,15 @@ static void accept_message(ph_core* core, ph_message* message, uint64_t now) {
     stored_append(&core->messages, &(struct stored_list){stored, stored});
 }
 
-static void accept_part(ph_core* core, const struct arrival* part, uint64_t now) {
+static void accept_part(ph_core* core, const struct arrival* part) {
     struct delivery* const request = stream_for(core, part);
     struct path* const peer = path_find(core, &part->frame.from);
-    if (request == NULL || !is_current(core, peer, part->incarnation, now) ||
+    if (request == NULL || !is_current(core, peer, part->incarnation) ||
         request->state == WAITING || request->state == ENDED) {
         ph_free(part->message);
         return;
     }
-    reports_answered(core, request, peer, NULL, now);
+    reports_answered(core, request, peer, NULL);
     stream_add(core, request->stream, part->message);
 }
 
@@ -138,19 +138,16 @@ static unsigned count_records(const struct frame* frame) {
 }
 
 /* The sender may cut a pack for a capability, and send its messages again in other frames. */
-static bool is_new_record(ph_core* core, const ph_message* message, uint64_t now) {
+static bool is_new_record(ph_core* core, const ph_message* message) {
     const uint64_t hash = hash_key(core, &message->from, message->conversation, message->number);
     if (seen_before(core, hash)) {
         return false;
     }
-    seen_add(core, hash, now);
+    seen_add(core, hash);
     return true;
 }
 
-static bool accept_packed(ph_core* core,
-                          const struct frame* frame,
-                          const char* name,
-                          uint64_t now) {
+static bool accept_packed(ph_core* core, const struct frame* frame, const char* name) {
     const unsigned count = count_records(frame);
     struct block* const block = count != 0 ? block_new(count, frame->bytes) : NULL;
     if (block == NULL) {
@@ -177,8 +174,8 @@ static bool accept_packed(ph_core* core,
     }
     for (index = 0; index < count; ++index) {
         ph_message* const message = &block->stored[index].message;
-        if (frame->addressing != TO_PROVIDER || is_new_record(core, message, now)) {
-            accept_message(core, message, now);
+        if (frame->addressing != TO_PROVIDER || is_new_record(core, message)) {
+            accept_message(core, message);
         } else {
             ph_free(message);
         }
@@ -186,12 +183,12 @@ static bool accept_packed(ph_core* core,
     return true;
 }
 
-static bool add_job(ph_core* core, const struct arrival* request, uint64_t now) {
+static bool add_job(ph_core* core, const struct arrival* request) {
     const uint32_t lifetime_ms = request->frame.lifetime_ms;
     struct job* const job = job_add(core,
                                     request->message,
                                     lifetime_ms != 0 ? request->came_at + lifetime_ms * MS : NEVER,
-                                    now);
+                                    core->now);
     if (job != NULL) {
         job->extended = true;
         job->takes_parts = (request->frame.flags & PART) != 0;
@@ -200,10 +197,10 @@ static bool add_job(ph_core* core, const struct arrival* request, uint64_t now) 
     return job != NULL;
 }
 
-bool inbox_accept(ph_core* core, struct arrival* arrival, uint64_t now) {
+bool inbox_accept(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     if ((frame->flags & PACKED) != 0) {
-        const bool accepted = accept_packed(core, frame, arrival->name, now);
+        const bool accepted = accept_packed(core, frame, arrival->name);
         ph_free(arrival->message);
         return accepted;
     }
@@ -213,7 +210,7 @@ bool inbox_accept(ph_core* core, struct arrival* arrival, uint64_t now) {
     const bool has_job = frame->performative == REQUEST && (frame->flags & EXTENDED) != 0;
     if (((frame->flags & HEADERS) != 0 &&
          !split_headers(arrival->message, &block_of(arrival->message)->header_bytes)) ||
-        (has_job && !add_job(core, arrival, now))) {
+        (has_job && !add_job(core, arrival))) {
         ph_free(arrival->message);
         return false;
     }
@@ -221,9 +218,9 @@ bool inbox_accept(ph_core* core, struct arrival* arrival, uint64_t now) {
         arrival->message->to = offers_id_of(core, arrival->name);
     }
     if ((frame->flags & PART) != 0 && is_answer(frame->performative)) {
-        accept_part(core, arrival, now);
+        accept_part(core, arrival);
     } else {
-        accept_message(core, arrival->message, now);
+        accept_message(core, arrival->message);
     }
     return true;
 }

@@ -79,8 +79,7 @@ static struct order* find_or_add(ph_core* core, const struct key* key, uint32_t 
     return order;
 }
 
-struct order* order_get(
-    ph_core* core, const struct frame* frame, uint32_t run, uint32_t floor, uint64_t now) {
+struct order* order_get(ph_core* core, const struct frame* frame, uint32_t run, uint32_t floor) {
     struct arrivals* const all = &core->arrivals;
     struct order* const order =
         find_or_add(core, &(struct key){frame->from, frame->conversation, run}, floor);
@@ -88,7 +87,7 @@ struct order* order_get(
         return NULL;
     }
     list_append(&all->orders_by_age, &order->by_age);
-    order->heard_at = now;
+    order->heard_at = core->now;
     if (precedes(order->next, floor)) {
         order->next = floor;
         for (struct link *at = order->early.next, *next; at != &order->early; at = next) {
@@ -106,20 +105,20 @@ bool order_holds(ph_core* core, const struct order* order, uint32_t turn) {
     return !list_is_empty(&order->early) && find_early(core, order, turn) != NULL;
 }
 
-void orders_drop_silent(ph_core* core, uint64_t silence, uint64_t now) {
+void orders_drop_silent(ph_core* core, uint64_t silence) {
     const struct link* const holding = &core->arrivals.holding;
     for (struct link *at = holding->next, *next; at != holding; at = next) {
         struct order* const order = OWNER(at, struct order, holding);
         next = at->next;
-        if (now >= order->heard_at + silence) {
+        if (core->now >= order->heard_at + silence) {
             order_drop(core, order);
         }
     }
 }
 
-bool orders_have_room(ph_core* core, uint64_t now) {
+bool orders_have_room(ph_core* core) {
     if (core->arrivals.early_bytes >= EARLY_BYTES_MAX) {
-        orders_drop_silent(core, STALLED_MS * MS, now);
+        orders_drop_silent(core, STALLED_MS * MS);
     }
     return core->arrivals.early_bytes < EARLY_BYTES_MAX;
 }

@@ -22,13 +22,13 @@ void arrivals_open(struct arrivals* all) {
 
 /* --- probes --- */
 
-static void probe(ph_core* core, struct arrival* arrival, uint64_t now) {
+static void probe(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     if (frame->bytes < PROBE_BYTES) {
         /* The sender looks for a provider, or wants to know whether this agent lives. */
         if (((core->closing || core->leaving) && !same_id(&frame->to, &core->id)) ||
             is_for_withdrawn_offer(core, frame)) {
-            arrival_refuse(core, frame, DRAINING, now);
+            arrival_refuse(core, frame, DRAINING);
             return;
         }
     } else if (frame->data[0] == ASK || frame->data[0] == CANCEL) {
@@ -39,14 +39,14 @@ static void probe(ph_core* core, struct arrival* arrival, uint64_t now) {
                                     .performative = REQUEST};
         const uint64_t hash = hash_key(core, &about.from, about.conversation, about.number);
         if (frame->data[0] == ASK && arrival_is_known(core, &about, hash)) {
-            report(core, &about, TAKEN, NULL, 0, 0, now);
+            report(core, &about, TAKEN, NULL, 0, 0);
             return;
         }
-        seen_add(core, frame->data[0] == ASK ? fence_of(hash) : hash, now);
+        seen_add(core, frame->data[0] == ASK ? fence_of(hash) : hash);
         transfer_end(core, transfer_find(core, &about, hash));
-        job_abandon(core, job_find(core, &about.from, about.conversation, about.number), now);
+        job_abandon(core, job_find(core, &about.from, about.conversation, about.number));
     }
-    report(core, frame, TAKEN, NULL, 0, 0, now);
+    report(core, frame, TAKEN, NULL, 0, 0);
 }
 
 /* --- frames --- */
@@ -63,7 +63,7 @@ static bool read_position(struct arrival* arrival) {
 }
 
 /* Reads the TLVs of an extended sender. False: the frame needs nothing more. */
-static bool find_turn(ph_core* core, struct arrival* arrival, uint64_t now) {
+static bool find_turn(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     const uint8_t* value = header_tlv(frame, TLV_PART, PART_BYTES);
     if (value != NULL) {
@@ -75,91 +75,90 @@ static bool find_turn(ph_core* core, struct arrival* arrival, uint64_t now) {
     if (value == NULL) {
         return true;
     }
-    struct order* const order = order_get(core, frame, read32(value), read32(value + 8), now);
+    struct order* const order = order_get(core, frame, read32(value), read32(value + 8));
     if (order == NULL) {
         return false;
     }
     arrival->order = order;
     arrival->turn = read32(value + 4);
     if (!list_is_empty(&order->early)) {
-        order_release(core, order, now);
+        order_release(core, order);
     }
     if (precedes(arrival->turn, order->next)) {
-        report_taken(core, arrival, 0, now);
+        report_taken(core, arrival, 0);
         return false;
     }
     if (order_holds(core, order, arrival->turn)) {
-        report(core, frame, HELD, NULL, 0, 0, now);
+        report(core, frame, HELD, NULL, 0, 0);
         return false;
     }
     return true;
 }
 
 /* A feed repeats a message that a policy redirects, since its providers lack it. */
-static void take_unacknowledged(ph_core* core, struct arrival* arrival, uint64_t now) {
+static void take_unacknowledged(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     const bool of_feed = (frame->flags & PART) != 0;
     const uint64_t hash =
         of_feed ? hash_key(core, &frame->from, frame->conversation, frame->number) : 0;
     if (!(of_feed && seen_before(core, hash)) && inbox_refusal(core, arrival) == PH_OK &&
-        inbox_accept(core, arrival, now) && of_feed) {
-        seen_add(core, hash, now);
+        inbox_accept(core, arrival) && of_feed) {
+        seen_add(core, hash);
     }
 }
 
-void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t came_at, uint64_t now) {
+void arrivals_frame(ph_core* core, const struct frame* frame, uint64_t came_at) {
     struct arrival arrival = {.frame = *frame, .came_at = came_at, .name = ""};
     if ((frame->flags & EXTENDED) == 0) {
         arrival.frame.flags %= EXTENDED; /* the higher flags need that one */
     }
     if ((frame->flags & (FRAGMENT | ACKNOWLEDGE)) == 0) {
-        take_unacknowledged(core, &arrival, now);
+        take_unacknowledged(core, &arrival);
         return;
     }
-    if ((now > came_at + kLate || !same_id(&frame->to, &core->id)) &&
+    if ((core->now > came_at + kLate || !same_id(&frame->to, &core->id)) &&
         (frame->flags & EXTENDED) != 0 && !is_answer(frame->performative) && !frame->follows &&
-        pace_may_have_lapsed(&core->registration.pace, now)) {
+        pace_may_have_lapsed(&core->registration.pace, core->now)) {
         /* Its sender may take this agent for gone, and give it to another one. One that follows a
          * redirect could not send it to this agent's id. */
         arrival.frame.flags |= REPEATED;
     }
     arrival.hash = hash_key(core, &frame->from, frame->conversation, frame->number);
     if ((arrival.frame.flags & PROBE) != 0) {
-        probe(core, &arrival, now);
+        probe(core, &arrival);
         return;
     }
     if ((frame->flags & FRAGMENT) != 0 && !read_position(&arrival)) {
         return;
     }
-    if (frame->tlv_bytes != 0 && (frame->flags & EXTENDED) != 0 &&
-        !find_turn(core, &arrival, now)) {
+    if (frame->tlv_bytes != 0 && (frame->flags & EXTENDED) != 0 && !find_turn(core, &arrival)) {
         return;
     }
     if (!arrival_is_known(core, frame, arrival.hash)) {
         if ((frame->flags & FRAGMENT) != 0) {
-            transfer_fragment(core, &arrival, now);
-        } else if (arrival_admit(core, &arrival, now)) {
+            transfer_fragment(core, &arrival);
+        } else if (arrival_admit(core, &arrival)) {
             if (core->arrivals.transfers.count != 0) { /* a failure takes the place of an answer */
                 transfer_end(core, transfer_find(core, frame, arrival.hash));
             }
-            arrival_complete(core, &arrival, now);
+            arrival_complete(core, &arrival);
         }
     } else if (arrival.order != NULL) { /* in a new run; it only takes its turn */
         arrival.frame.bytes = 0;
-        arrival_complete(core, &arrival, now);
+        arrival_complete(core, &arrival);
     } else {
-        report_taken(core, &arrival, 0, now);
+        report_taken(core, &arrival, 0);
     }
 }
 
-uint64_t arrivals_due(ph_core* core, uint64_t now) {
+uint64_t arrivals_due(ph_core* core) {
     struct arrivals* const all = &core->arrivals;
-    if (now >= all->check_at) {
-        orders_drop_silent(core, GIVE_UP_MS * MS, now);
-        all->check_at = earlier(transfers_due(core, now),
-                                list_is_empty(&all->holding) ? NEVER : now + GIVE_UP_MS * MS);
+    if (core->now >= all->check_at) {
+        orders_drop_silent(core, GIVE_UP_MS * MS);
+        all->check_at = earlier(transfers_due(core),
+                                list_is_empty(&all->holding) ? NEVER : core->now + GIVE_UP_MS * MS);
     }
-    return earlier(all->check_at, reports_due(core, now));
+    return earlier(all->check_at, reports_due(core));
 }
 
 void arrivals_close(ph_core* core) {

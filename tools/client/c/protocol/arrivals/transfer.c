@@ -53,10 +53,10 @@ void transfer_end(ph_core* core, struct transfer* transfer) {
 /* --- room --- */
 
 /* Messages that are early leave half of it to those that they wait for. */
-static bool find_room(ph_core* core, const struct arrival* arrival, size_t wanted, uint64_t now) {
+static bool find_room(ph_core* core, const struct arrival* arrival, size_t wanted) {
     struct arrivals* const all = &core->arrivals;
     const bool early = is_early(arrival), is_short = arrival->count <= FIRST_FRAGMENTS;
-    if (arrival->hash == all->next_hash || now >= all->next_until) {
+    if (arrival->hash == all->next_hash || core->now >= all->next_until) {
         all->next_hash = all->next_bytes = 0;
     }
     const size_t limit = early      ? OPEN_BYTES_MAX / 2
@@ -65,11 +65,11 @@ static bool find_room(ph_core* core, const struct arrival* arrival, size_t wante
     while (all->open_bytes + wanted > limit ||
            all->transfers.count >= TRANSFERS_MAX / (early ? 2 : 1)) {
         struct transfer* const oldest = OWNER(all->transfers_by_age.next, struct transfer, by_age);
-        if (all->transfers.count == 0 || now < oldest->progress_at + STALLED_MS * MS) {
+        if (all->transfers.count == 0 || core->now < oldest->progress_at + STALLED_MS * MS) {
             if (all->next_hash == 0 && !is_short && !early) {
                 all->next_hash = arrival->hash;
                 all->next_bytes = wanted;
-                all->next_until = now + STALLED_MS * MS;
+                all->next_until = core->now + STALLED_MS * MS;
             }
             return false;
         }
@@ -79,13 +79,13 @@ static bool find_room(ph_core* core, const struct arrival* arrival, size_t wante
 }
 
 /* Takes the first fragment that comes. NULL: the sender is told why not. */
-static struct transfer* begin(ph_core* core, struct arrival* arrival, uint64_t now) {
+static struct transfer* begin(ph_core* core, struct arrival* arrival) {
     const unsigned index = arrival->index, count = arrival->count;
     /* The last one does not tell how long the others are. */
     const size_t fragment_bytes = index + 1 < count || count == 1 ? arrival->frame.bytes : 0;
     const size_t bytes = fragment_bytes != 0 ? fragment_bytes * count : arrival->frame.bytes;
-    if (!find_room(core, arrival, bytes, now)) {
-        arrival_refuse(core, &arrival->frame, OVERLOADED, now);
+    if (!find_room(core, arrival, bytes)) {
+        arrival_refuse(core, &arrival->frame, OVERLOADED);
         return NULL;
     }
     struct transfer* const transfer = calloc(1, sizeof *transfer + count / 8 + 1);
@@ -103,21 +103,17 @@ static struct transfer* begin(ph_core* core, struct arrival* arrival, uint64_t n
     transfer->granted = (unsigned)earlier(FIRST_FRAGMENTS, count);
     transfer->fragment_bytes = fragment_bytes;
     transfer->room = bytes;
-    transfer->asked_at = transfer->progress_at = now;
+    transfer->asked_at = transfer->progress_at = core->now;
     transfer->wait = kAskAgain;
     table_add(&core->arrivals.transfers, &transfer->entry, arrival->hash);
     list_append(&core->arrivals.transfers_by_age, &transfer->by_age);
     core->arrivals.open_bytes += bytes;
-    core->arrivals.check_at = earlier(core->arrivals.check_at, now + GIVE_UP_MS * MS);
+    core->arrivals.check_at = earlier(core->arrivals.check_at, core->now + GIVE_UP_MS * MS);
     return transfer;
 }
 
-static void keep(ph_core* core,
-                 struct transfer* transfer,
-                 const uint8_t* data,
-                 size_t bytes,
-                 unsigned index,
-                 uint64_t now) {
+static void keep(
+    ph_core* core, struct transfer* transfer, const uint8_t* data, size_t bytes, unsigned index) {
     ph_message* const message = transfer->first.message;
     assert(!has(transfer, index) && index * transfer->fragment_bytes + bytes <= transfer->room);
     memcpy((uint8_t*)message->data + index * transfer->fragment_bytes, data, bytes);
@@ -130,7 +126,7 @@ static void keep(ph_core* core,
         transfer->gap = expected;
     }
     transfer->highest = (unsigned)latest(index, transfer->highest);
-    transfer->progress_at = now;
+    transfer->progress_at = core->now;
     transfer->wait = kAskAgain;
     list_append(&core->arrivals.transfers_by_age, &transfer->by_age);
     while (transfer->received < transfer->count && has(transfer, transfer->received)) {
@@ -141,8 +137,7 @@ static void keep(ph_core* core,
 /* A transfer that has only the last fragment becomes one with room for all. */
 static struct transfer* widen(ph_core* core,
                               struct transfer* narrow,
-                              const struct arrival* arrival,
-                              uint64_t now) {
+                              const struct arrival* arrival) {
     struct arrival first = narrow->first;
     ph_message* const last = first.message;
     narrow->first.message = NULL;
@@ -152,11 +147,11 @@ static struct transfer* widen(ph_core* core,
     first.turn = arrival->turn;
     first.frame.flags = arrival->frame.flags;
     first.frame.bytes = arrival->frame.bytes;
-    struct transfer* const transfer = begin(core, &first, now);
+    struct transfer* const transfer = begin(core, &first);
     if (transfer != NULL) {
         block_of(transfer->first.message)->trace = block_of(last)->trace;
         if (last->bytes <= transfer->fragment_bytes) {
-            keep(core, transfer, last->data, last->bytes, transfer->count - 1, now);
+            keep(core, transfer, last->data, last->bytes, transfer->count - 1);
         }
     }
     ph_free(last);
@@ -171,7 +166,7 @@ static struct frame with_attempt(const struct transfer* transfer, struct frame f
     return frame;
 }
 
-static void report_partial(ph_core* core, struct transfer* transfer, bool urgent, uint64_t now) {
+static void report_partial(ph_core* core, struct transfer* transfer, bool urgent) {
     uint8_t details[4 + FRAGMENTS_AHEAD / 8 + 2];
     const unsigned first = transfer->received / 8;
     const size_t end = earlier(transfer->highest, transfer->received + FRAGMENTS_AHEAD) / 8 + 1;
@@ -180,13 +175,12 @@ static void report_partial(ph_core* core, struct transfer* transfer, bool urgent
     write16(write16(details, (uint16_t)transfer->count), (uint16_t)transfer->received);
     memcpy(details + 4, transfer->bits + first, bytes);
     transfer->unreported = urgent ? 0 : transfer->unreported;
-    report(core, &frame, PARTIAL, details, 4 + bytes, urgent ? 0 : kFragmentsWait, now);
+    report(core, &frame, PARTIAL, details, 4 + bytes, urgent ? 0 : kFragmentsWait);
 }
 
 /* Tells a basic sender how far its message is, and which fragments from `at` to before `end` are
  * missing. */
-static void ask(
-    ph_core* core, const struct transfer* transfer, unsigned at, unsigned end, uint64_t now) {
+static void ask(ph_core* core, const struct transfer* transfer, unsigned at, unsigned end) {
     unsigned count = 0;
     uint8_t gaps[4 * GAPS_MAX];
     for (; at < end && count < GAPS_MAX; ++at) {
@@ -199,11 +193,11 @@ static void ask(
         }
     }
     const struct basic_report what = {transfer->received, transfer->granted, PH_OK, gaps, count};
-    report_basic(core, &transfer->first.frame, &what, 0, now);
+    report_basic(core, &transfer->first.frame, &what, 0);
 }
 
 /* A basic sender waits for grants, and repeats only what it is asked for. */
-static void grant(ph_core* core, struct transfer* transfer, uint64_t now) {
+static void grant(ph_core* core, struct transfer* transfer) {
     const size_t share = latest(8, GRANTED / core->arrivals.transfers.count);
     const unsigned granted = (unsigned)earlier(transfer->received + share, transfer->count);
     const bool lost = transfer->highest >= transfer->gap + GAP_AGE;
@@ -213,21 +207,17 @@ static void grant(ph_core* core, struct transfer* transfer, uint64_t now) {
         ask(core,
             transfer,
             transfer->gap,
-            lost ? (unsigned)earlier(transfer->highest, transfer->granted) : 0,
-            now);
+            lost ? (unsigned)earlier(transfer->highest, transfer->granted) : 0);
         transfer->gap = lost ? transfer->count : transfer->gap;
     }
-    core->arrivals.check_at = earlier(core->arrivals.check_at, now + transfer->wait);
+    core->arrivals.check_at = earlier(core->arrivals.check_at, core->now + transfer->wait);
 }
 
 /* --- fragments --- */
 
 /* It is delivered even if the program has no room now. Here it would keep out the answers that the
  * program may need before it can take more. */
-static void join(ph_core* core,
-                 struct transfer* transfer,
-                 const struct arrival* last,
-                 uint64_t now) {
+static void join(ph_core* core, struct transfer* transfer, const struct arrival* last) {
     struct arrival whole = transfer->first;
     whole.frame = with_attempt(transfer, whole.frame);
     whole.frame.data = whole.message->data;
@@ -240,9 +230,9 @@ static void join(ph_core* core,
     transfer_end(core, transfer);
     const ph_error code = inbox_refusal(core, &whole);
     if (code == PH_OK || code == OVERLOADED) {
-        arrival_complete(core, &whole, now);
+        arrival_complete(core, &whole);
     } else {
-        arrival_refuse(core, &whole.frame, code, now);
+        arrival_refuse(core, &whole.frame, code);
         ph_free(whole.message);
     }
 }
@@ -264,33 +254,33 @@ static bool agrees(const ph_core* core, const struct frame* fragment, const stru
 }
 
 /* The message that a fragment belongs to, if it has room. */
-static struct transfer* transfer_for(ph_core* core, struct arrival* arrival, uint64_t now) {
+static struct transfer* transfer_for(ph_core* core, struct arrival* arrival) {
     const unsigned index = arrival->index, count = arrival->count;
     const struct frame* const frame = &arrival->frame;
     struct transfer* transfer = transfer_find(core, frame, arrival->hash);
     if (transfer != NULL &&
         (transfer->count != count || transfer->first.incarnation != arrival->incarnation ||
-         now >= transfer->progress_at + GIVE_UP_MS * MS ||
+         core->now >= transfer->progress_at + GIVE_UP_MS * MS ||
          !agrees(core, frame, &transfer->first))) {
         transfer_end(core, transfer); /* the sender has divided it anew, or restarted */
         transfer = NULL;
     }
     if (frame->bytes * (count - 1) > PAYLOAD_MAX) {
-        arrival_refuse(core, frame, PH_TOO_LARGE, now);
+        arrival_refuse(core, frame, PH_TOO_LARGE);
         return NULL;
     }
     if (transfer == NULL || ((frame->flags & REPEATED) != 0 && !has(transfer, index))) {
         transfer_end(core, same_id(&frame->to, &core->id) ? NULL : transfer);
-        return arrival_admit(core, arrival, now) ? begin(core, arrival, now) : NULL;
+        return arrival_admit(core, arrival) ? begin(core, arrival) : NULL;
     }
-    return transfer->fragment_bytes == 0 && index + 1 < count ? widen(core, transfer, arrival, now)
+    return transfer->fragment_bytes == 0 && index + 1 < count ? widen(core, transfer, arrival)
                                                               : transfer;
 }
 
-void transfer_fragment(ph_core* core, struct arrival* arrival, uint64_t now) {
+void transfer_fragment(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     const unsigned index = arrival->index, count = arrival->count;
-    struct transfer* const transfer = transfer_for(core, arrival, now);
+    struct transfer* const transfer = transfer_for(core, arrival);
     if (transfer == NULL) {
         return;
     }
@@ -304,14 +294,14 @@ void transfer_fragment(ph_core* core, struct arrival* arrival, uint64_t now) {
         }
         urgent = ++transfer->unreported >= FRAGMENTS_REPORTED ||
                  index != (transfer->held != 0 ? transfer->highest + 1 : 0);
-        keep(core, transfer, frame->data, frame->bytes, index, now);
+        keep(core, transfer, frame->data, frame->bytes, index);
     }
     if (transfer->held == count) {
-        join(core, transfer, arrival, now);
+        join(core, transfer, arrival);
     } else if ((frame->flags & EXTENDED) != 0) {
-        report_partial(core, transfer, urgent, now);
+        report_partial(core, transfer, urgent);
     } else {
-        grant(core, transfer, now);
+        grant(core, transfer);
     }
 }
 
@@ -321,7 +311,8 @@ static uint64_t ask_at(const struct transfer* transfer, size_t senders) {
            earlier(transfer->wait * senders, kAskMax);
 }
 
-uint64_t transfers_due(ph_core* core, uint64_t now) {
+uint64_t transfers_due(ph_core* core) {
+    const uint64_t now = core->now;
     const struct link* const all = &core->arrivals.transfers_by_age;
     size_t senders = 0;
     for (const struct link* at = all->next; at != all; at = at->next) {
@@ -341,7 +332,7 @@ uint64_t transfers_due(ph_core* core, uint64_t now) {
             if (now >= ask_at(transfer, senders)) {
                 transfer->wait = earlier(2 * transfer->wait, kAskMax);
                 transfer->asked_at = now;
-                ask(core, transfer, transfer->received, transfer->granted, now);
+                ask(core, transfer, transfer->received, transfer->granted);
             }
             first = earlier(first, ask_at(transfer, senders));
         }

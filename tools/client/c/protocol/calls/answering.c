@@ -43,6 +43,7 @@ ph_error reply_start(ph_core* core,
                      const ph_header* headers,
                      uint8_t performative,
                      uint64_t now) {
+    core->now = now;
     ph_error error = answer_error(core, bytes, headers);
     if (error != PH_OK) {
         return error;
@@ -65,7 +66,7 @@ ph_error reply_start(ph_core* core,
     if (answer != NULL) {
         answer->performative = performative;
     }
-    return answer_start(core, request, job, answer, now);
+    return answer_start(core, request, job, answer);
 }
 
 ph_error ph_core_reply(ph_core* core,
@@ -98,6 +99,7 @@ ph_error part_start(ph_core* core,
                     size_t bytes,
                     const ph_header* headers,
                     uint64_t now) {
+    core->now = now;
     const ph_error error = answer_error(core, bytes, headers);
     if (error != PH_OK || !job->takes_parts) {
         return error != PH_OK ? error : collect(job, data, bytes);
@@ -115,7 +117,7 @@ ph_error part_start(ph_core* core,
     }
     const ph_message request = {
         .from = job->from, .conversation = job->conversation, .number = job->number};
-    return answer_start(core, &request, job, part, now);
+    return answer_start(core, &request, job, part);
 }
 
 ph_error ph_core_reply_part(ph_core* core,

@@ -6,7 +6,7 @@
 
 /* --- query.c --- */
 /* False: the frame answers no query. */
-bool query_answer(ph_core* core, const struct frame* frame, uint64_t now);
+bool query_answer(ph_core* core, const struct frame* frame);
 /* Returns a ticket, or 0 without memory. `flags` are those of the query. */
 uint64_t providers_start(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t timeout, uint64_t now);
@@ -21,7 +21,7 @@ ph_error core_withdraw_for_good(ph_core* core, const char* capability, uint64_t 
 /* --- datagrams.c --- */
 /* False: the frame is no datagram, or the program takes none. */
 bool datagrams_frame(ph_core* core, const struct frame* frame);
-void datagrams_error(ph_core* core, const struct frame* error, uint64_t now);
+void datagrams_error(ph_core* core, const struct frame* error);
 
 /* --- send.c --- */
 /* The caller sets the destination, the data and `acknowledge`. With a receipt in the call, the
@@ -38,7 +38,7 @@ bool has_room_for(ph_core* core, const ph_address* to);
 /* Sends the packs that are due; with the time NEVER all. */
 uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now);
 /* So that a message in a frame of its own does not overtake them. */
-void packs_send_to(ph_core* core, const ph_id* agent, uint64_t now);
+void packs_send_to(ph_core* core, const ph_id* agent);
 
 /* --- request.c --- */
 /* What is wrong with a request before it is sent. */
@@ -53,9 +53,9 @@ uint64_t request_start(ph_core* core,
 /* The next part, or the end. False: it has not come yet. */
 bool stream_take(ph_core* core, uint64_t ticket, struct queued* taken, uint64_t now);
 /* ph_core_forget() for a request, a stream or a query. */
-void request_forget(ph_core* core, uint64_t ticket, uint64_t now);
+void request_forget(ph_core* core, uint64_t ticket);
 /* Ends all with PH_CLOSED, and tells their providers that nobody will wait for the answers. */
-void requests_end(ph_core* core, uint64_t now);
+void requests_end(ph_core* core);
 
 /* --- answering.c --- */
 /* Only the ids of the request are read. */
@@ -86,7 +86,7 @@ size_t gather_count(const ph_core* core, uint64_t ticket);
 /* As ph_core_next_gathered(). The provider is in the key. */
 bool gather_take(ph_core* core, uint64_t ticket, struct queued* result);
 /* Takes the answers that have come. Returns whether there were any. */
-bool gatherings_due(ph_core* core, uint64_t now);
+bool gatherings_due(ph_core* core);
 void gatherings_close(ph_core* core);
 
 /* --- closing.c --- */
@@ -98,6 +98,6 @@ void closing_begin(ph_core* core);
 void closing_deliver(ph_core* core, uint64_t timeout, enum closing_wait wait, uint64_t now);
 /* Ends all calls, and deregisters. */
 void closing_give_up(ph_core* core, uint64_t now);
-uint64_t closing_due(ph_core* core, uint64_t now);
+uint64_t closing_due(ph_core* core);
 /* Nothing can be sent or answered any more. */
 void core_ended(ph_core* core);

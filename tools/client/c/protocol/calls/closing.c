@@ -26,17 +26,18 @@ void core_ended(ph_core* core) {
     packs_due(core, NEVER, core->now); /* so that packed messages fail like the others */
     reports_flush(core, core->now);
     deliveries_end(core);
-    feeds_end(core, core->now);
+    feeds_end(core);
     queries_due(core, NEVER);
     offers_answered(core, PH_CLOSED);
-    while (gatherings_due(core, core->now)) {
+    while (gatherings_due(core)) {
     }
 }
 
 void ph_core_end(ph_core* core, uint64_t now) {
+    core->now = now;
     if (core->registration.state < PH_REFUSED && core->registration.asked != TYPE_DEREGISTER) {
         packs_due(core, NEVER, now);
-        feeds_end(core, now);
+        feeds_end(core);
         reports_flush(core, now);
     }
     registration_end(core, now);
@@ -84,8 +85,8 @@ void closing_give_up(ph_core* core, uint64_t now) {
     }
     closing_begin(core);
     core->end.step = GIVEN_UP;
-    core->now = now;
-    requests_end(core, now);
+    core->now = core->served_at = now;
+    requests_end(core);
     core_ended(core);
     if (core->for_binding) {
         tell_unsent(core);
@@ -101,7 +102,8 @@ static uint64_t patience_ends_at(const ph_core* core) {
                : core->end.progress_at + kNoProgress;
 }
 
-uint64_t closing_due(ph_core* core, uint64_t now) {
+uint64_t closing_due(ph_core* core) {
+    const uint64_t now = core->now;
     struct ending* const end = &core->end;
     if (end->step != DELIVERING && end->step != DELIVERING_SLOWLY) {
         return NEVER;
@@ -121,7 +123,7 @@ uint64_t closing_due(ph_core* core, uint64_t now) {
     }
     if (end->step == DELIVERING && now >= end->begun_at + kSlow) {
         end->step = DELIVERING_SLOWLY;
-        requests_end(core, now);
+        requests_end(core);
         if (core->offers.wanted.count != 0) {
             ph_core_drain(core, now);
         }

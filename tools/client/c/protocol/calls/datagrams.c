@@ -15,6 +15,7 @@ void ph_core_receive_datagrams(ph_core* core, const ph_datagram_receiver* receiv
 }
 
 ph_error ph_core_send_datagram(ph_core* core, const ph_datagram* datagram, uint64_t now) {
+    core->now = now;
     const size_t bytes = datagram->bytes;
     if (core->ended) {
         return PH_CLOSED;
@@ -36,7 +37,7 @@ ph_error ph_core_send_datagram(ph_core* core, const ph_datagram* datagram, uint6
     struct path* const path =
         bytes + header_length(core, 0) >= DATAGRAM_MIN ? path_get(core, &frame.to) : NULL;
     if (path != NULL) {
-        size_sent_once(core, path, frame.conversation, frame.number, now);
+        size_sent_once(core, path, frame.conversation, frame.number);
     }
     return PH_OK;
 }
@@ -63,7 +64,7 @@ bool datagrams_frame(ph_core* core, const struct frame* frame) {
     return true;
 }
 
-static ph_refusal_kind kind_of(const ph_core* core, const struct frame* error, uint64_t now) {
+static ph_refusal_kind kind_of(const ph_core* core, const struct frame* error) {
     const ph_error code = error->performative;
     if (code == PH_FORBIDDEN || (code == PH_UNAUTHORISED && (error->flags & FINAL) != 0)) {
         return PH_REFUSAL_BARRED;
@@ -75,19 +76,19 @@ static ph_refusal_kind kind_of(const ph_core* core, const struct frame* error, u
         return PH_REFUSAL_OTHER;
     }
     if ((error->flags & EXTENDED) == 0) { /* such a router does not say why */
-        return is_unsettled(core, now) ? PH_REFUSAL_AWAY : PH_REFUSAL_OTHER;
+        return is_unsettled(core, core->now) ? PH_REFUSAL_AWAY : PH_REFUSAL_OTHER;
     }
     return (error->flags & (UNREACHABLE | UNSETTLED)) != 0 ? PH_REFUSAL_AWAY : PH_REFUSAL_GONE;
 }
 
-void datagrams_error(ph_core* core, const struct frame* error, uint64_t now) {
+void datagrams_error(ph_core* core, const struct frame* error) {
     if (core->receiver.refusal == NULL) {
         return;
     }
     const size_t limit = error->performative == PH_TOO_LARGE ? error_limit(error) : 0;
     const ph_refusal refusal = {.conversation = error->conversation,
                                 .error = error->performative,
-                                .kind = kind_of(core, error, now),
+                                .kind = kind_of(core, error),
                                 .bytes_max = limit - earlier(limit, header_length(core, 0))};
     core->receiver.refusal(core->receiver.context, &refusal);
 }

@@ -131,16 +131,13 @@ uint64_t ph_core_gather(ph_core* core,
 }
 
 /* False: no memory. */
-static bool ask_each(ph_core* core,
-                     struct gathering* gathering,
-                     const ph_message* list,
-                     uint64_t now) {
+static bool ask_each(ph_core* core, struct gathering* gathering, const ph_message* list) {
     const size_t listed = list->bytes / sizeof(ph_provider);
     if ((gathering->requests = calloc(listed + 1, sizeof *gathering->requests)) == NULL) {
         return false;
     }
     const uint64_t deadline = gathering->deadline;
-    gathering->call.timeout = deadline == NEVER ? NEVER : deadline - earlier(deadline, now);
+    gathering->call.timeout = deadline == NEVER ? NEVER : deadline - earlier(deadline, core->now);
     for (size_t i = 0; i < listed; ++i) {
         struct member_call* const request = &gathering->requests[gathering->count];
         memcpy(&request->provider, list->data + i * sizeof(ph_provider), sizeof(ph_id));
@@ -148,12 +145,12 @@ static bool ask_each(ph_core* core,
             continue;
         }
         const ph_address to = ph_to_provider(request->provider, gathering->to.capability);
-        packs_send_to(core, &to.id, now); /* it takes tickets, too */
+        packs_send_to(core, &to.id); /* it takes tickets, too */
         expect(core, request, gathering);
         ++gathering->count;
         ++gathering->open;
-        if (request_start(core, &to, gathering->data, gathering->bytes, &gathering->call, now) ==
-            0) {
+        if (request_start(
+                core, &to, gathering->data, gathering->bytes, &gathering->call, core->now) == 0) {
             expect_no_longer(core, request);
             --gathering->open;
         }
@@ -162,10 +159,7 @@ static bool ask_each(ph_core* core,
 }
 
 /* Takes over the event. */
-static void take_answer(ph_core* core,
-                        struct member_call* call,
-                        struct queued* event,
-                        uint64_t now) {
+static void take_answer(ph_core* core, struct member_call* call, struct queued* event) {
     struct gathering* const gathering = call->gathering;
     expect_no_longer(core, call);
     if (call != &gathering->query) {
@@ -178,7 +172,7 @@ static void take_answer(ph_core* core,
     if (event->event.error == PH_OK) {
         ph_message* const list = event->event.message;
         event->event.message = NULL;
-        event->event.error = ask_each(core, gathering, list, now) ? PH_OK : PH_NO_MEMORY;
+        event->event.error = ask_each(core, gathering, list) ? PH_OK : PH_NO_MEMORY;
         ph_free(list);
     }
     if (gathering->open != 0) {
@@ -191,12 +185,12 @@ static void take_answer(ph_core* core,
     events_append(&core->events, event);
 }
 
-bool gatherings_due(ph_core* core, uint64_t now) {
+bool gatherings_due(ph_core* core) {
     const bool has_answers = core->gatherings.answers.first != NULL;
     for (struct queued* event; (event = events_take(&core->gatherings.answers)) != NULL;) {
         struct entry* const found = table_find_number(&core->gatherings.calls, event->event.ticket);
         if (found != NULL) {
-            take_answer(core, OWNER(found, struct member_call, entry), event, now);
+            take_answer(core, OWNER(found, struct member_call, entry), event);
         } else { /* the program has forgotten the gathering */
             ph_free(event->event.message);
             free(event);
@@ -237,33 +231,34 @@ bool ph_core_next_gathered(ph_core* core, uint64_t ticket, ph_gathered* result) 
     return true;
 }
 
-static void forget_call(ph_core* core, struct member_call* call, uint64_t now) {
+static void forget_call(ph_core* core, struct member_call* call) {
     if (call->ticket != 0) {
-        request_forget(core, call->ticket, now);
+        request_forget(core, call->ticket);
         expect_no_longer(core, call);
     }
 }
 
-static void forget(ph_core* core, struct gathering* gathering, uint64_t now) {
-    forget_call(core, &gathering->query, now);
+static void forget(ph_core* core, struct gathering* gathering) {
+    forget_call(core, &gathering->query);
     for (size_t i = 0; i < gathering->count; ++i) {
-        forget_call(core, &gathering->requests[i], now);
+        forget_call(core, &gathering->requests[i]);
     }
     gathering_delete(core, gathering);
 }
 
 void ph_core_forget(ph_core* core, uint64_t ticket, uint64_t now) {
+    core->now = now;
     struct gathering* const gathering = gathering_find(core, ticket);
     if (gathering != NULL) {
-        forget(core, gathering, now);
+        forget(core, gathering);
     } else {
-        request_forget(core, ticket, now);
+        request_forget(core, ticket);
     }
 }
 
 void gatherings_close(ph_core* core) {
     for (struct link* at; (at = list_take(&core->gatherings.list)) != NULL;) {
-        forget(core, OWNER(at, struct gathering, link), core->now);
+        forget(core, OWNER(at, struct gathering, link));
     }
     free(core->gatherings.all.buckets);
     free(core->gatherings.calls.buckets);

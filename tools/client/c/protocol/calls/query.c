@@ -12,7 +12,7 @@
 static const uint64_t kDiscover = 100 * MS;
 
 /* For a query of the program. Returns its ticket. */
-static uint64_t begin_query(ph_core* core, struct query* query, uint64_t now) {
+static uint64_t begin_query(ph_core* core, struct query* query) {
     if (query == NULL) {
         return 0;
     }
@@ -20,18 +20,19 @@ static uint64_t begin_query(ph_core* core, struct query* query, uint64_t now) {
     if (core->ended) {
         queries_due(core, NEVER);
     } else {
-        query_send(core, query, QUERY_WAIT_FIRST, now);
+        query_send(core, query, QUERY_WAIT_FIRST, core->now);
     }
     return ticket;
 }
 
 uint64_t providers_start(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t timeout, uint64_t now) {
+    core->now = now;
     struct query* const query = query_new(core, FOR_PROVIDERS, to, later(now, timeout));
     if (query != NULL) {
         query->flags = flags;
     }
-    return begin_query(core, query, now);
+    return begin_query(core, query);
 }
 
 uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now) {
@@ -40,8 +41,9 @@ uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeo
 }
 
 uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t now) {
-    return begin_query(
-        core, query_new(core, FOR_TENANT, &(ph_address){.id = of}, later(now, timeout)), now);
+    core->now = now;
+    return begin_query(core,
+                       query_new(core, FOR_TENANT, &(ph_address){.id = of}, later(now, timeout)));
 }
 
 static void delete_query(struct query** at) {
@@ -130,7 +132,8 @@ static ph_error take_page(const ph_core* core, struct query* query, const struct
     return PH_OK;
 }
 
-bool query_answer(ph_core* core, const struct frame* frame, uint64_t now) {
+bool query_answer(ph_core* core, const struct frame* frame) {
+    const uint64_t now = core->now;
     struct query** at = &core->queries;
     while (*at != NULL && (*at)->conversation != frame->conversation) {
         at = &(*at)->next;

@@ -8,6 +8,7 @@
 static const uint64_t kCancel = 5000 * MS; /* for how long a cancellation is repeated */
 
 bool stream_take(ph_core* core, uint64_t ticket, struct queued* taken, uint64_t now) {
+    core->now = now;
     struct stream* const stream = stream_find(core, ticket);
     ph_message* const part = stream != NULL ? stored_take(&stream->parts) : NULL;
     *taken = (struct queued){.event = {.kind = PH_ANSWER, .ticket = ticket, .message = part}};
@@ -16,7 +17,7 @@ bool stream_take(ph_core* core, uint64_t ticket, struct queued* taken, uint64_t 
         stream->bytes -= part->bytes;
         if (stream->refused.flags != 0 && stream->count <= PARTS_MAX / 2 &&
             stream->bytes <= PART_BYTES_MAX / 2) {
-            report(core, &stream->refused, READY, NULL, 0, 0, now);
+            report(core, &stream->refused, READY, NULL, 0, 0);
             stream->refused.flags = 0;
         }
         return true;
@@ -88,10 +89,11 @@ uint64_t request_start(ph_core* core,
                        size_t bytes,
                        const struct call* call,
                        uint64_t now) {
+    core->now = now;
     if (request_error(to, bytes, &call->context) != PH_OK) {
         return 0;
     }
-    packs_send_to(core, &to->id, now);
+    packs_send_to(core, &to->id);
     const uint64_t ticket = next_ticket(core);
     struct stream* const stream = call->in_parts ? stream_new(core, ticket) : NULL;
     if (call->in_parts && stream == NULL) {
@@ -111,7 +113,7 @@ uint64_t request_start(ph_core* core,
         request->deadline = later(now, call->timeout);
         request->stream = stream;
     }
-    if (request != NULL && delivery_start(core, request, now)) {
+    if (request != NULL && delivery_start(core, request)) {
         return ticket;
     }
     if (stream != NULL) {
@@ -164,24 +166,25 @@ uint64_t ph_core_stream(ph_core* core,
 }
 
 /* Tells the provider that nobody waits for the answer. */
-static void cancel(ph_core* core, const struct delivery* request, uint64_t now) {
-    if ((may_have_arrived(request) || has_reported_fragments(request)) && request->deadline > now) {
+static void cancel(ph_core* core, const struct delivery* request) {
+    if ((may_have_arrived(request) || has_reported_fragments(request)) &&
+        request->deadline > core->now) {
         struct delivery* const probe =
             probe_new(core, NOTICE, request, receiver_of(request), CANCEL);
         if (probe != NULL) {
-            probe->deadline = earlier(request->deadline, now + kCancel);
-            probe_start(core, probe, now);
+            probe->deadline = earlier(request->deadline, core->now + kCancel);
+            probe_start(core, probe);
         }
     }
 }
 
-void request_forget(ph_core* core, uint64_t ticket, uint64_t now) {
+void request_forget(ph_core* core, uint64_t ticket) {
     struct entry* const found = table_find_number(&core->deliveries.by_ticket, ticket);
     struct stream* const stream = stream_find(core, ticket);
     if (found != NULL) {
         struct delivery* const request = OWNER(found, struct delivery, by_ticket);
-        cancel(core, request, now);
-        delivery_finish(core, request, PH_CANCELLED, NULL, now);
+        cancel(core, request);
+        delivery_finish(core, request, PH_CANCELLED, NULL);
     } else {
         query_forget(core, ticket);
     }
@@ -190,7 +193,7 @@ void request_forget(ph_core* core, uint64_t ticket, uint64_t now) {
     }
 }
 
-void requests_end(ph_core* core, uint64_t now) {
+void requests_end(ph_core* core) {
     const struct link* const open = &core->deliveries.open;
     struct link requests;
     list_clear(&requests);
@@ -201,8 +204,8 @@ void requests_end(ph_core* core, uint64_t now) {
         }
     }
     for (struct delivery* request; (request = take_picked(&requests)) != NULL;) {
-        cancel(core, request, now);
-        delivery_finish(core, request, PH_CLOSED, NULL, now);
+        cancel(core, request);
+        delivery_finish(core, request, PH_CLOSED, NULL);
     }
-    deliveries_due(core, now); /* on a long path the probes are only queued so far */
+    deliveries_due(core); /* on a long path the probes are only queued so far */
 }

@@ -20,40 +20,39 @@ static size_t pack_room(const ph_core* core, const struct path* peer, bool ackno
 }
 
 /* Takes over an acknowledged message. */
-static bool start_message(ph_core* core, struct delivery* message, bool ordered, uint64_t now) {
+static bool start_message(ph_core* core, struct delivery* message, bool ordered) {
     if (ordered &&
         (message->sequence = sequence_get(core, &message->to, message->conversation)) == NULL) {
         delivery_delete(message);
         return false;
     }
-    return delivery_start(core, message, now);
+    return delivery_start(core, message);
 }
 
-static void send_pack(ph_core* core, struct path* peer, bool acknowledge, uint64_t now) {
+static void send_pack(ph_core* core, struct path* peer, bool acknowledge) {
     struct pack* const pack = &peer->pack[acknowledge];
     const ph_address to = ph_to_agent(peer->id);
-    peer->packed_at = now;
+    peer->packed_at = core->now;
     if (acknowledge) {
         struct delivery* const delivery =
             delivery_new(A_MESSAGE, &to, pack->bytes, pack->used, NULL);
         if (delivery != NULL) {
-            set_timeout(delivery, pack->timeout, now);
+            set_timeout(delivery, pack->timeout, core->now);
             delivery->conversation = pack->conversation;
             delivery->number = pack->number;
             delivery->flags |= PACKED;
             delivery->records = pack->records;
         }
-        if (delivery == NULL || !start_message(core, delivery, true, now)) {
+        if (delivery == NULL || !start_message(core, delivery, true)) {
             records_lost(core,
                          (struct records){
                              {.number = pack->number, .data = pack->bytes}, pack->records, true});
         }
         core->deliveries.packed_bytes -= pack->used;
     } else {
-        const uint16_t flags =
-            HEADER + TAG_ROOM + pack->used > DATAGRAM_MIN
-                ? size_sent_once(core, peer, pack->conversation, pack->number, now)
-                : 0;
+        const uint16_t flags = HEADER + TAG_ROOM + pack->used > DATAGRAM_MIN
+                                   ? size_sent_once(core, peer, pack->conversation, pack->number)
+                                   : 0;
         const struct frame frame = {.to = peer->id,
                                     .conversation = pack->conversation,
                                     .number = pack->number,
@@ -79,10 +78,8 @@ static void fill_pack(ph_core* core, struct pack* pack, size_t room, bool acknow
     }
 }
 
-static ph_error pack_message(ph_core* core,
-                             struct path* peer,
-                             struct outgoing* message,
-                             uint64_t now) {
+static ph_error pack_message(ph_core* core, struct path* peer, struct outgoing* message) {
+    const uint64_t now = core->now;
     const size_t bytes = message->bytes;
     const bool acknowledge = message->acknowledge;
     struct pack* const pack = &peer->pack[acknowledge];
@@ -99,7 +96,7 @@ static ph_error pack_message(ph_core* core,
          pack->conversation != message->conversation ||
          (acknowledge && !is_same_timeout(pack->timeout, message->timeout)))) {
         fill_pack(core, pack, room, acknowledge);
-        send_pack(core, peer, acknowledge, now);
+        send_pack(core, peer, acknowledge);
     }
     pack->uneven = differs || (pack->uneven && pack->records != 0);
     pack->last_bytes = bytes;
@@ -114,36 +111,33 @@ static ph_error pack_message(ph_core* core,
     ++pack->records;
     core->deliveries.packed_bytes += acknowledge ? bytes + 2 : 0;
     if (pack->due_at <= now) {
-        send_pack(core, peer, acknowledge, now);
+        send_pack(core, peer, acknowledge);
     } else if (!is_listed(&peer->packing)) {
         list_append(&core->deliveries.packing, &peer->packing);
     }
     return PH_OK;
 }
 
-static void send_packs(ph_core* core, struct path* peer, uint64_t now) {
+static void send_packs(ph_core* core, struct path* peer) {
     for (int acknowledge = 0; acknowledge < 2; ++acknowledge) {
         if (peer->pack[acknowledge].records != 0) {
-            send_pack(core, peer, acknowledge != 0, now);
+            send_pack(core, peer, acknowledge != 0);
         }
     }
 }
 
-void packs_send_to(ph_core* core, const ph_id* agent, uint64_t now) {
+void packs_send_to(ph_core* core, const ph_id* agent) {
     struct path* const peer =
         list_is_empty(&core->deliveries.packing) ? NULL : path_find(core, agent);
     if (peer != NULL) {
-        send_packs(core, peer, now);
+        send_packs(core, peer);
     }
-    batches_send_to(core, agent, now);
+    batches_send_to(core, agent);
 }
 
 /* A message that is sent once follows the acknowledged ones of its conversation. NULL: it goes to
  * the capability. */
-static const struct path* provider_of(ph_core* core,
-                                      const ph_address* to,
-                                      uint64_t conversation,
-                                      uint64_t now) {
+static const struct path* provider_of(ph_core* core, const ph_address* to, uint64_t conversation) {
     struct sequence* const sequence = sequence_find(core, &to->id, conversation);
     struct path* const peer =
         sequence != NULL && sequence->direct ? path_get(core, &sequence->receiver) : NULL;
@@ -152,7 +146,7 @@ static const struct path* provider_of(ph_core* core,
         return NULL;
     }
     if (peer != NULL) {
-        provider_ping(core, peer, now);
+        provider_ping(core, peer);
     }
     return peer;
 }
@@ -176,8 +170,7 @@ struct extras {
 static ph_error send_reliably(ph_core* core,
                               const struct outgoing* message,
                               const struct extras* extras,
-                              uint64_t number,
-                              uint64_t now) {
+                              uint64_t number) {
     const ph_address* const to = message->to;
     struct delivery* const delivery =
         delivery_new(A_MESSAGE, to, message->data, message->bytes, extras->headers);
@@ -190,19 +183,18 @@ static ph_error send_reliably(ph_core* core,
     delivery->route.start =
         is_for_offer(to) || extras->headers != NULL ? WHEN_RECEIVER_IS_KNOWN : AT_ONCE;
     delivery->route.absence = extras->waits ? WAIT_IF_ABSENT : FAIL_IF_ABSENT;
-    set_timeout(delivery, message->timeout, now);
+    set_timeout(delivery, message->timeout, core->now);
     if (!message->acknowledge && message->timeout != 0 && message->timeout != NEVER) {
         delivery->patience = message->timeout; /* nobody waits for it, so it may take its time */
     }
-    return start_message(core, delivery, message->has_conversation, now) ? PH_OK : PH_NO_MEMORY;
+    return start_message(core, delivery, message->has_conversation) ? PH_OK : PH_NO_MEMORY;
 }
 
 /* `peer` is the path of an agent; NULL for a capability. */
 static ph_error send_alone(ph_core* core,
                            struct outgoing* message,
                            const struct extras* extras,
-                           struct path* peer,
-                           uint64_t now) {
+                           struct path* peer) {
     const ph_address* const to = message->to;
     /* It is sent once, so it says the name at once, for routers and agents that need it. */
     uint8_t tlvs[TLVS_MAX];
@@ -222,16 +214,17 @@ static ph_error send_alone(ph_core* core,
                                 ? number_for(core, message)
                                 : next_ticket(core);
     if (is_reliable || (is_long && size > size_safe(core, path))) {
-        const ph_error error = send_reliably(core, message, extras, number, now);
+        const ph_error error = send_reliably(core, message, extras, number);
         if (is_long && size_safe(core, path) < size_of(core, path)) {
-            size_sent_once(core, path, conversation, number, now);
+            size_sent_once(core, path, conversation, number);
         }
         return error;
     }
-    uint16_t flags = (uint16_t)(EXTENDED | question_flag(peer, now) | trace_flag(&extras->trace));
-    flags |= is_long ? size_sent_once(core, path, conversation, number, now) : 0;
+    uint16_t flags =
+        (uint16_t)(EXTENDED | question_flag(peer, core->now) | trace_flag(&extras->trace));
+    flags |= is_long ? size_sent_once(core, path, conversation, number) : 0;
     const bool follows = message->has_conversation && (to->addressing & 15) == TO_ANY;
-    const struct path* const provider = follows ? provider_of(core, to, conversation, now) : NULL;
+    const struct path* const provider = follows ? provider_of(core, to, conversation) : NULL;
     const struct frame frame = {.to = provider != NULL ? provider->id : to->id,
                                 .conversation = conversation,
                                 .number = number,
@@ -245,10 +238,7 @@ static ph_error send_alone(ph_core* core,
     return output_frame(core, &frame) ? PH_OK : PH_NO_MEMORY;
 }
 
-static ph_error send_message(ph_core* core,
-                             struct outgoing* message,
-                             const struct extras* extras,
-                             uint64_t now) {
+static ph_error send_message(ph_core* core, struct outgoing* message, const struct extras* extras) {
     const ph_address* const to = message->to;
     const ph_error error = core->ended ? PH_CLOSED : message_error(to, message->bytes);
     if (error != PH_OK || (extras->waits && !message->acknowledge)) {
@@ -257,33 +247,34 @@ static ph_error send_message(ph_core* core,
     if (to->addressing == TO_ALL) {
         return message->acknowledge || extras->headers != NULL
                    ? PH_INVALID
-                   : feeds_send(core, message, &extras->trace, now);
+                   : feeds_send(core, message, &extras->trace);
     }
     const bool is_plain = !extras->trace.present && extras->headers == NULL && !extras->waits;
     if (to->addressing != TO_AGENT) {
-        if (is_plain && batch_add(core, message, now)) {
+        if (is_plain && batch_add(core, message)) {
             return PH_OK;
         }
-        batches_send_to(core, &to->id, now);
-        return send_alone(core, message, extras, NULL, now);
+        batches_send_to(core, &to->id);
+        return send_alone(core, message, extras, NULL);
     }
     message->conversation = message->has_conversation ? message->conversation : core->own;
     message->has_conversation = true;
     struct path* const peer = path_get(core, &to->id);
     if (peer != NULL && peer->unpacks && is_plain && !is_for_offer(to) &&
         message->bytes + RECORD_ROOM <= pack_room(core, peer, message->acknowledge)) {
-        return pack_message(core, peer, message, now);
+        return pack_message(core, peer, message);
     }
     if (peer != NULL) {
-        send_packs(core, peer, now);
+        send_packs(core, peer);
     }
-    return send_alone(core, message, extras, peer, now);
+    return send_alone(core, message, extras, peer);
 }
 
 ph_error send_start(ph_core* core,
                     struct outgoing* message,
                     const struct call* call,
                     uint64_t now) {
+    core->now = now;
     const ph_header* const headers = call->context.headers;
     struct extras extras = {.headers = headers != NULL && headers->name != NULL ? headers : NULL,
                             .waits = (message->to->addressing & WAITS) != 0};
@@ -304,7 +295,7 @@ ph_error send_start(ph_core* core,
         }
         message->receipt->kind = call->receipt;
     }
-    const ph_error error = send_message(core, message, &extras, now);
+    const ph_error error = send_message(core, message, &extras);
     message->to = given;
     free(message->receipt);
     if (error != PH_OK && message->ticket != 0) {
@@ -319,10 +310,11 @@ ph_error ph_core_send(ph_core* core,
                       size_t bytes,
                       ph_flags flags,
                       uint64_t now) {
+    core->now = now;
     static const struct extras kNone;
     struct outgoing message = {
         .to = to, .data = data, .bytes = bytes, .acknowledge = (flags & PH_ACKNOWLEDGE) != 0};
-    return (to->addressing & WAITS) == 0 ? send_message(core, &message, &kNone, now)
+    return (to->addressing & WAITS) == 0 ? send_message(core, &message, &kNone)
                                          : ph_core_send_in(core, to, data, bytes, NULL, flags, now);
 }
 
@@ -359,8 +351,9 @@ bool has_room_for(ph_core* core, const ph_address* to) {
 }
 
 uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now) {
+    core->now = now;
     const struct link* const all = &core->deliveries.packing;
-    uint64_t first = batches_due(core, until, now);
+    uint64_t first = batches_due(core, until);
     for (struct link *at = all->next, *next; at != all; at = next) {
         struct path* const peer = OWNER(at, struct path, packing);
         uint64_t due = NEVER;
@@ -368,7 +361,7 @@ uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now) {
         for (int acknowledge = 0; acknowledge < 2; ++acknowledge) {
             const struct pack* const pack = &peer->pack[acknowledge];
             if (pack->records != 0 && pack->due_at <= until) {
-                send_pack(core, peer, acknowledge != 0, now);
+                send_pack(core, peer, acknowledge != 0);
             }
             due = earlier(due, pack->records != 0 ? pack->due_at : NEVER);
         }

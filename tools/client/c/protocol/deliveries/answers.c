@@ -7,8 +7,7 @@
 ph_error answer_start(ph_core* core,
                       const ph_message* request,
                       struct job* job,
-                      struct delivery* answer,
-                      uint64_t now) {
+                      struct delivery* answer) {
     if (answer == NULL) {
         return PH_NO_MEMORY;
     }
@@ -23,9 +22,9 @@ ph_error answer_start(ph_core* core,
     answer->deadline = job != NULL ? job->deadline : answer->deadline;
     if (answer->deadline == NEVER || answer->deadline == 0) {
         answer->patience = PATIENCE_MS * MS;
-        answer->deadline = now + answer->patience;
+        answer->deadline = core->now + answer->patience;
     }
-    if (!delivery_start(core, answer, now)) {
+    if (!delivery_start(core, answer)) {
         return PH_NO_MEMORY;
     }
     core->deliveries.answer_bytes += bytes;

@@ -59,7 +59,7 @@ static struct delivery* piece_new(
     piece->copies.maybe_elsewhere = !is_undelivered(batch);
     piece->copies.attempt =
         batch->copies.attempt; /* so that late errors for the pack match no open attempt */
-    return delivery_enter(core, piece, core->now) ? piece : NULL;
+    return delivery_enter(core, piece) ? piece : NULL;
 }
 
 /* Ends the batch, and lists its pieces by their link `picked`. None of them is sent yet. */
@@ -103,7 +103,7 @@ static void send_unacknowledged(ph_core* core, struct delivery* message) {
     delivery_close(core, message, true);
 }
 
-void batch_send_singly(ph_core* core, struct delivery* batch, const ph_id* receiver, uint64_t now) {
+void batch_send_singly(ph_core* core, struct delivery* batch, const ph_id* receiver) {
     struct link pieces;
     const bool uncertain = may_have_arrived(batch);
     cut_up(core, batch, kSingle, kSingle, &pieces);
@@ -113,12 +113,12 @@ void batch_send_singly(ph_core* core, struct delivery* batch, const ph_id* recei
         } else {
             piece->copies.extent = uncertain ? WHOLLY_SENT : PARTLY_SENT;
             piece->copies.open = uncertain ? 1 : 0;
-            delivery_send(core, piece, receiver, now);
+            delivery_send(core, piece, receiver);
         }
     }
 }
 
-static void send_lead(ph_core* core, struct delivery* batch, uint64_t now) {
+static void send_lead(ph_core* core, struct delivery* batch) {
     struct deliveries* const all = &core->deliveries;
     struct link pieces;
     const unsigned records = batch->records;
@@ -129,7 +129,7 @@ static void send_lead(ph_core* core, struct delivery* batch, uint64_t now) {
         return;
     }
     if (is_batch(lead)) { /* there was no memory for the first message */
-        batch_send_singly(core, lead, NULL, now);
+        batch_send_singly(core, lead, NULL);
         return;
     }
     if (followers != NULL && followers->records == records - 1) {
@@ -137,19 +137,16 @@ static void send_lead(ph_core* core, struct delivery* batch, uint64_t now) {
         lead->batching.partner = followers;
         followers->batching.partner = lead;
         list_append(&all->leads, &lead->batching.leading);
-        all->leads_look_at = earlier(all->leads_look_at, now + kLeadLook);
+        all->leads_look_at = earlier(all->leads_look_at, core->now + kLeadLook);
     }
     lead->origin->named |= is_best_effort(lead); /* an error that asks for the name may be lost */
-    delivery_send(core, lead, NULL, now);
+    delivery_send(core, lead, NULL);
 }
 
 /* The pieces wait where the batch has waited: at the front of its sequence. */
-static bool cut_in_sequence(ph_core* core,
-                            struct delivery* batch,
-                            struct path* peer,
-                            uint64_t now) {
+static bool cut_in_sequence(ph_core* core, struct delivery* batch, struct path* peer) {
     struct sequence* const sequence = batch->sequence;
-    const bool packs = may_pack(batch->origin, now) && !sequence->basic;
+    const bool packs = may_pack(batch->origin, core->now) && !sequence->basic;
     const bool leads = packs && !takes_packs(peer);
     const size_t room = packs && !leads ? batch_room(core, peer, &batch->to) : kSingle;
     if (batch->records > 1 && batch->bytes <= room) {
@@ -166,24 +163,22 @@ static bool cut_in_sequence(ph_core* core,
     return true;
 }
 
-bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* receiver, uint64_t now) {
+bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* receiver) {
     struct path* const peer = receiver != NULL ? path_find(core, receiver) : NULL;
     if (batch->sequence != NULL) {
-        return cut_in_sequence(core, batch, peer, now);
+        return cut_in_sequence(core, batch, peer);
     }
-    if (receiver == NULL && batch->records > 2 && may_pack(batch->origin, now)) {
-        send_lead(core, batch, now);
-    } else if (!takes_packs(peer) || now < batch->origin->flow.alone_until) {
-        batch_send_singly(core, batch, batch->copies.maybe_elsewhere ? receiver : NULL, now);
+    if (receiver == NULL && batch->records > 2 && may_pack(batch->origin, core->now)) {
+        send_lead(core, batch);
+    } else if (!takes_packs(peer) || core->now < batch->origin->flow.alone_until) {
+        batch_send_singly(core, batch, batch->copies.maybe_elsewhere ? receiver : NULL);
     } else if (batch->bytes > batch_room(core, peer, &batch->to)) {
         struct link pieces;
         const size_t room = batch_room(core, peer, &batch->to);
         cut_up(core, batch, room, room, &pieces);
         for (struct delivery* piece; (piece = take_picked(&pieces)) != NULL;) {
-            delivery_send(core,
-                          piece,
-                          is_batch(piece) || piece->copies.maybe_elsewhere ? &peer->id : NULL,
-                          now);
+            delivery_send(
+                core, piece, is_batch(piece) || piece->copies.maybe_elsewhere ? &peer->id : NULL);
         }
     } else {
         return false;
@@ -203,7 +198,7 @@ struct delivery* batch_separate(struct delivery* delivery) {
 }
 
 /* No batch begins while a lead is overdue, so a silent provider keeps its share of the stream. */
-static void look_at_lead(ph_core* core, struct delivery* lead, uint64_t now) {
+static void look_at_lead(ph_core* core, struct delivery* lead) {
     struct delivery* const followers = lead->batching.partner;
     struct path* const origin = lead->origin;
     assert(lead->batching.state == LEAD && followers->state == WAITING);
@@ -211,33 +206,34 @@ static void look_at_lead(ph_core* core, struct delivery* lead, uint64_t now) {
         followers->copies.first_at = lead->copies.first_at;
     }
     const bool sent = followers->copies.first_at != 0;
-    if (sent ? now < followers->copies.first_at + latest(kOverdue, 2 * path_timeout(core, origin))
-             : may_pack(origin, now)) {
+    if (sent ? core->now <
+                   followers->copies.first_at + latest(kOverdue, 2 * path_timeout(core, origin))
+             : may_pack(origin, core->now)) {
         return;
     }
     batch_separate(lead);
     if (sent && is_best_effort(lead)) {
         delivery_close(core, lead, false);
-        pause_packs(origin, ALONE_MS * MS, now);
+        pause_packs(origin, ALONE_MS * MS, core->now);
     } else if (is_best_effort(lead)) {
         send_unacknowledged(core, lead);
     } else if (sent) {
         lead->batching.state = OVERDUE_LEAD;
         ++origin->flow.overdue;
     }
-    batch_send_singly(core, followers, NULL, now);
+    batch_send_singly(core, followers, NULL);
 }
 
-void leads_due(ph_core* core, uint64_t now) {
+void leads_due(ph_core* core) {
     struct deliveries* const all = &core->deliveries;
-    if (now >= all->leads_look_at) {
+    if (core->now >= all->leads_look_at) {
         struct link waiting;
         list_clear(&waiting);
         list_append_all(&waiting, &all->leads);
         for (struct link* at; (at = list_take(&waiting)) != NULL;) {
             list_append(&all->leads, at);
-            look_at_lead(core, OWNER(at, struct delivery, batching.leading), now);
+            look_at_lead(core, OWNER(at, struct delivery, batching.leading));
         }
-        all->leads_look_at = list_is_empty(&all->leads) ? NEVER : now + kLeadLook;
+        all->leads_look_at = list_is_empty(&all->leads) ? NEVER : core->now + kLeadLook;
     }
 }

@@ -37,7 +37,7 @@ struct batch {
     uint8_t bytes[];
 };
 
-static void start_batch(ph_core* core, struct batch* batch, uint64_t now) {
+static void start_batch(ph_core* core, struct batch* batch) {
     struct delivery* delivery = delivery_new(batch->acknowledge ? A_MESSAGE : A_BEST_EFFORT_MESSAGE,
                                              &batch->to,
                                              batch->bytes,
@@ -59,9 +59,9 @@ static void start_batch(ph_core* core, struct batch* batch, uint64_t now) {
         delivery->records = (unsigned)batch->records;
         delivery->batching.state = BATCHED;
         delivery->repeat = batch->acknowledge ? PH_IF_GONE : PH_NEVER;
-        set_timeout(delivery, batch->acknowledge ? batch->timeout : ONCE_MS * MS, now);
+        set_timeout(delivery, batch->acknowledge ? batch->timeout : ONCE_MS * MS, core->now);
     }
-    if ((delivery == NULL || !delivery_start(core, delivery, now)) && batch->acknowledge) {
+    if ((delivery == NULL || !delivery_start(core, delivery)) && batch->acknowledge) {
         records_lost(core,
                      (struct records){{.data = batch->bytes}, (unsigned)batch->records, true});
     }
@@ -107,15 +107,15 @@ static struct batch* find_batch(ph_core* core, const struct batch* like, size_t*
     return NULL;
 }
 
-static struct batch* begin_batch(ph_core* core, const struct batch* like, uint64_t now) {
+static struct batch* begin_batch(ph_core* core, const struct batch* like) {
     const size_t records =
-        records_allowed(like->origin, like->conversation, like->acknowledge, now);
+        records_allowed(like->origin, like->conversation, like->acknowledge, core->now);
     const size_t room = like->conversation != 0 ? like->room : BATCH_BYTES_MAX;
     struct batch* const batch = records != 0 ? malloc(sizeof *batch + room) : NULL;
     if (batch != NULL) {
         *batch = *like;
         batch->salt = random_id(core);
-        batch->due_at = now + kBatchWait;
+        batch->due_at = core->now + kBatchWait;
         batch->records_max = records;
         batch->room = room;
         ++batch->origin->users;
@@ -134,7 +134,7 @@ static bool count_in_stream(struct path* origin, uint64_t now) {
     return gap < kBatchWait;
 }
 
-bool batch_add(ph_core* core, struct outgoing* message, uint64_t now) {
+bool batch_add(ph_core* core, struct outgoing* message) {
     const ph_address* const to = message->to;
     const uint64_t conversation = message->conversation;
     const size_t bytes = message->bytes;
@@ -143,7 +143,7 @@ bool batch_add(ph_core* core, struct outgoing* message, uint64_t now) {
         (message->has_conversation && conversation == 0)) {
         return false;
     }
-    const bool soon = count_in_stream(origin, now);
+    const bool soon = count_in_stream(origin, core->now);
     const size_t size = RECORD_HEAD + bytes;
     const struct batch like = {.origin = origin,
                                .to = *to,
@@ -158,11 +158,11 @@ bool batch_add(ph_core* core, struct outgoing* message, uint64_t now) {
     struct batch* batch = find_batch(core, &like, &others);
     if (batch != NULL &&
         (batch->used + size > batch->room || !is_same_timeout(batch->timeout, like.timeout))) {
-        start_batch(core, batch, now);
+        start_batch(core, batch);
         batch = NULL;
     }
     if (batch == NULL &&
-        (!soon || others >= OPEN_BATCHES_MAX || (batch = begin_batch(core, &like, now)) == NULL)) {
+        (!soon || others >= OPEN_BATCHES_MAX || (batch = begin_batch(core, &like)) == NULL)) {
         return false;
     }
     const uint64_t number = message->acknowledge && message->receipt != NULL
@@ -176,30 +176,30 @@ bool batch_add(ph_core* core, struct outgoing* message, uint64_t now) {
     batch->used += size;
     core->deliveries.packed_bytes += size;
     if (++batch->records == batch->records_max) {
-        start_batch(core, batch, now);
+        start_batch(core, batch);
     }
     return true;
 }
 
-void batches_send_to(ph_core* core, const ph_id* capability, uint64_t now) {
+void batches_send_to(ph_core* core, const ph_id* capability) {
     const struct link* const all = &core->deliveries.batches;
     for (struct link *at = all->next, *next; at != all; at = next) {
         struct batch* const batch = OWNER(at, struct batch, link);
         next = at->next;
         if (same_id(&batch->to.id, capability)) {
-            start_batch(core, batch, now);
+            start_batch(core, batch);
         }
     }
 }
 
-uint64_t batches_due(ph_core* core, uint64_t until, uint64_t now) {
+uint64_t batches_due(ph_core* core, uint64_t until) {
     const struct link* const all = &core->deliveries.batches;
     uint64_t first = NEVER;
     for (struct link *at = all->next, *next; at != all; at = next) {
         struct batch* const batch = OWNER(at, struct batch, link);
         next = at->next;
         if (batch->due_at <= until) {
-            start_batch(core, batch, now);
+            start_batch(core, batch);
         } else {
             first = earlier(first, batch->due_at);
         }

@@ -16,7 +16,7 @@ void join_path(struct delivery* delivery, struct path* path) {
 }
 
 /* Without memory for a path or a probe, the message waits until its deadline. */
-void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiver, uint64_t now) {
+void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiver) {
     assert(delivery->state == WAITING && is_listed(&delivery->in_core));
     /* Only a router may choose the provider of the policy's capability. */
     if (is_redirected(delivery)) {
@@ -36,21 +36,21 @@ void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiv
         struct delivery* const probe = probe_new(core, FINDER, delivery, receiver, 0);
         if (probe != NULL) {
             probe->route.probe = delivery;
-            delivery->route.probe = probe_start(core, probe, now) ? probe : NULL;
+            delivery->route.probe = probe_start(core, probe) ? probe : NULL;
         }
         return;
     }
     delivery->fragments.payload_bytes = delivery->bytes + delivery->header_bytes;
     delivery->flags |= delivery->header_bytes != 0 ? HEADERS : 0;
-    transmit_first(core, delivery, now);
+    transmit_first(core, delivery);
 }
 
-bool probe_start(ph_core* core, struct delivery* probe, uint64_t now) {
+bool probe_start(ph_core* core, struct delivery* probe) {
     assert(is_probe(probe) && probe->sequence == NULL);
-    if (!delivery_enter(core, probe, now)) {
+    if (!delivery_enter(core, probe)) {
         return false;
     }
-    delivery_send(core, probe, is_for_any(probe) ? NULL : &probe->to.id, now);
+    delivery_send(core, probe, is_for_any(probe) ? NULL : &probe->to.id);
     return true;
 }
 

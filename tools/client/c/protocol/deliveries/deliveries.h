@@ -7,9 +7,9 @@
 /* --- binding.c --- */
 void join_path(struct delivery* delivery, struct path* path);
 /* Begins to send it to an agent; NULL: to its capability. A batch must fit that agent. */
-void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiver, uint64_t now);
+void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiver);
 /* Takes over the probe. False: no memory. */
-bool probe_start(ph_core* core, struct delivery* probe, uint64_t now);
+bool probe_start(ph_core* core, struct delivery* probe);
 /* Also ends its probes. */
 void search_end(ph_core* core, struct search* search);
 /* Its frames stay in flight. */
@@ -23,20 +23,17 @@ void delivery_close(ph_core* core, struct delivery* delivery, bool arrived);
 /* The rest of its conversation goes to this provider, too. */
 void keep_provider(const struct delivery* delivery, const struct path* peer);
 /* Its frames go to this provider from now on. */
-void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer, uint64_t now);
+void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer);
 /* Takes it off its path, so that it can be sent anew. */
 void delivery_reset(ph_core* core, struct delivery* delivery);
 /* Pings the provider after a while; and on, while it has requests in hand. */
-void provider_watch(ph_core* core, struct path* peer, uint64_t now);
-void provider_watch_due(ph_core* core, struct path* peer, uint64_t now);
+void provider_watch(ph_core* core, struct path* peer);
+void provider_watch_due(ph_core* core, struct path* peer);
 /* A router's error tells if the agent is gone, and its report if it has restarted. */
-void provider_ping(ph_core* core, struct path* peer, uint64_t now);
+void provider_ping(ph_core* core, struct path* peer);
 /* Has a receiver drop the fragments of a message that it will not get. NULL: the provider of its
  * conversation. */
-void release_fragments(ph_core* core,
-                       const struct delivery* delivery,
-                       const ph_id* agent,
-                       uint64_t now);
+void release_fragments(ph_core* core, const struct delivery* delivery, const ph_id* agent);
 
 /* --- batch_cutting.c --- */
 enum { ALONE_MS = 10000 }; /* without packs, after a provider or a policy has taken none */
@@ -47,38 +44,35 @@ void pause_packs(struct path* capability, uint64_t time, uint64_t now);
 size_t batch_room(const ph_core* core, const struct path* path, const ph_address* to);
 /* Called before a batch is sent to a provider; NULL: to the capability. True: it has ended, and
  * its pieces have taken its place. */
-bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* receiver, uint64_t now);
+bool batch_cut(ph_core* core, struct delivery* batch, const ph_id* receiver);
 /* Ends the batch, and sends each message alone: to a provider, or else to the capability. */
-void batch_send_singly(ph_core* core, struct delivery* batch, const ph_id* receiver, uint64_t now);
+void batch_send_singly(ph_core* core, struct delivery* batch, const ph_id* receiver);
 /* Returns the followers of a lead, or the lead of followers. NULL: it has none. */
 struct delivery* batch_separate(struct delivery* delivery);
 /* Releases the messages that wait for a silent lead. */
-void leads_due(ph_core* core, uint64_t now);
+void leads_due(ph_core* core);
 
 /* --- sequences.c --- */
 /* Like delivery_send(), but it cuts a batch first. */
-void delivery_dispatch(ph_core* core,
-                       struct delivery* delivery,
-                       const ph_id* receiver,
-                       uint64_t now);
+void delivery_dispatch(ph_core* core, struct delivery* delivery, const ph_id* receiver);
 /* A policy redirects the message, so its followers need another lead. */
-void batch_dismiss_lead(ph_core* core, struct delivery* lead, uint64_t now);
+void batch_dismiss_lead(ph_core* core, struct delivery* lead);
 /* Takes over the delivery. False: no memory. */
-bool delivery_start(ph_core* core, struct delivery* delivery, uint64_t now);
+bool delivery_start(ph_core* core, struct delivery* delivery);
 /* Sends the messages whose turn it is. */
-void sequence_advance(ph_core* core, struct sequence* sequence, uint64_t now);
-void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived, uint64_t now);
+void sequence_advance(ph_core* core, struct sequence* sequence);
+void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived);
 /* Takes it out of its conversation's order. */
-void sequence_detach(ph_core* core, struct delivery* delivery, uint64_t now);
+void sequence_detach(ph_core* core, struct delivery* delivery);
 /* Its provider has reported it, and will answer. */
-void take_in_hand(ph_core* core, struct delivery* request, uint64_t now);
+void take_in_hand(ph_core* core, struct delivery* request);
 
 /* --- batches.c --- */
 /* False: the message goes alone. */
-bool batch_add(ph_core* core, struct outgoing* message, uint64_t now);
-void batches_send_to(ph_core* core, const ph_id* capability, uint64_t now);
+bool batch_add(ph_core* core, struct outgoing* message);
+void batches_send_to(ph_core* core, const ph_id* capability);
 /* Starts the batches that are due by `until`. Returns when to call it next. */
-uint64_t batches_due(ph_core* core, uint64_t until, uint64_t now);
+uint64_t batches_due(ph_core* core, uint64_t until);
 
 /* --- answers.c --- */
 /* Takes over the answer. If that is NULL, there was no memory for it. Without a `job`, the answer
@@ -86,8 +80,7 @@ uint64_t batches_due(ph_core* core, uint64_t until, uint64_t now);
 ph_error answer_start(ph_core* core,
                       const ph_message* request,
                       struct job* job,
-                      struct delivery* answer,
-                      uint64_t now);
+                      struct delivery* answer);
 
 /* --- search.c --- */
 /* `candidate` gets the message if no other provider has it; it may be NULL. `offered`: for how long
@@ -95,30 +88,28 @@ ph_error answer_start(ph_core* core,
 void search_start(ph_core* core,
                   struct delivery* delivery,
                   const ph_id* candidate,
-                  uint64_t offered,
-                  uint64_t now);
+                  uint64_t offered);
 /* Notes the providers while a message gets no report. One that has begun it may stand still until
  * its lease ends, and then no query lists it. */
-void search_note(ph_core* core, struct delivery* delivery, uint64_t now);
+void search_note(ph_core* core, struct delivery* delivery);
 /* The result of that. */
 void search_noted(ph_core* core, const ph_id* capability, const struct listing* listing);
 /* Finds another provider than the silent one. */
 void search_replacement(ph_core* core, struct delivery* request);
 /* A probe has ended: its provider has not seen the message, or is gone. */
-void search_answered(ph_core* core, struct delivery* probe, ph_error error, uint64_t now);
+void search_answered(ph_core* core, struct delivery* probe, ph_error error);
 /* Starts the queries that searches wait for. */
-void searches_due(ph_core* core, uint64_t now);
+void searches_due(ph_core* core);
 /* A query has ended. */
 void searches_listed(ph_core* core, struct link* searches, const struct listing* listing);
 
 /* --- ending.c --- */
 /* Takes over the answer, which may be NULL. */
-void delivery_finish(
-    ph_core* core, struct delivery* delivery, ph_error error, ph_message* answer, uint64_t now);
+void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, ph_message* answer);
 /* Ends a message that cannot arrive any more, with the code or PH_GONE. */
-void delivery_fail(ph_core* core, struct delivery* delivery, ph_error code, uint64_t now);
+void delivery_fail(ph_core* core, struct delivery* delivery, ph_error code);
 /* Cancels the job, which may be NULL, and ends what is on its way for it. */
-void job_abandon(ph_core* core, struct job* job, uint64_t now);
+void job_abandon(ph_core* core, struct job* job);
 /* Ends all, since the agent is closed. */
 void deliveries_end(ph_core* core);
 
@@ -128,10 +119,10 @@ bool is_repeatable(const struct delivery* delivery);
 /* Sends the picked messages anew: to the same agent, or else to their capabilities. With a message
  * of a sequence, all its open ones must be picked, in their order. */
 void deliveries_move(
-    ph_core* core, struct link* picked, struct path* gone, ph_error code, bool same, uint64_t now);
+    ph_core* core, struct link* picked, struct path* gone, ph_error code, bool same);
 
 /* --- timing.c --- */
 /* Whether this process has just stood still, and so has counted no timeouts. */
-bool has_stalled(const ph_core* core, uint64_t now);
-uint64_t deliveries_due(ph_core* core, uint64_t now);
+bool has_stalled(const ph_core* core);
+uint64_t deliveries_due(ph_core* core);
 void deliveries_close(ph_core* core);

@@ -7,8 +7,7 @@
 #include "protocol/transport/transport.h"
 
 /* The probe has ended that precedes a message. */
-static void finder_ended(
-    ph_core* core, struct delivery* probe, struct path* peer, ph_error error, uint64_t now) {
+static void finder_ended(ph_core* core, struct delivery* probe, struct path* peer, ph_error error) {
     struct delivery* const delivery = probe->route.probe;
     if (delivery == NULL) {
         return;
@@ -19,11 +18,11 @@ static void finder_ended(
         const bool direct = is_direct(delivery);
         const ph_id receiver = delivery->path->id;
         delivery_unbind(core, delivery);
-        delivery_dispatch(core, delivery, direct ? &receiver : NULL, now);
+        delivery_dispatch(core, delivery, direct ? &receiver : NULL);
     } else if (error != PH_OK) {
-        delivery_fail(core, delivery, error == PH_GONE ? probe->code : error, now);
+        delivery_fail(core, delivery, error == PH_GONE ? probe->code : error);
     } else if (peer->incarnation == 0 && !is_for_any(delivery) && delivery->to.capability[0] != 0) {
-        delivery_finish(core, delivery, PH_UNSUPPORTED, NULL, now);
+        delivery_finish(core, delivery, PH_UNSUPPORTED, NULL);
     } else {
         delivery_unbind(core, delivery);
         keep_provider(delivery, peer);
@@ -32,16 +31,16 @@ static void finder_ended(
             delivery->header_bytes = 0;
             delivery->flags &= (uint16_t)~HEADERS;
         }
-        delivery_dispatch(core,
-                          delivery,
-                          peer->incarnation != 0 || !is_for_any(delivery) ? &peer->id : NULL,
-                          now);
+        delivery_dispatch(
+            core, delivery, peer->incarnation != 0 || !is_for_any(delivery) ? &peer->id : NULL);
     }
 }
 
 /* A batch or a piece of one has ended. `peer` has reported it, if any has. */
-static void batch_ended(
-    ph_core* core, struct delivery* delivery, struct path* peer, ph_error error, uint64_t now) {
+static void batch_ended(ph_core* core,
+                        struct delivery* delivery,
+                        struct path* peer,
+                        ph_error error) {
     struct delivery* const followers = batch_separate(delivery);
     delivery->origin->flow.overdue -= delivery->batching.state == OVERDUE_LEAD ? 1 : 0;
     if (is_batch(delivery) && error == PH_OK && peer != NULL) {
@@ -51,29 +50,29 @@ static void batch_ended(
         return;
     }
     if (error == PH_OK ? !takes_packs(peer) : error == PH_NO_ANSWER) {
-        pause_packs(delivery->origin, ALONE_MS * MS, now);
+        pause_packs(delivery->origin, ALONE_MS * MS, core->now);
     }
     if (followers == NULL) {
         return;
     }
     if (error == PH_OK) {
-        delivery_dispatch(core, followers, &peer->id, now);
+        delivery_dispatch(core, followers, &peer->id);
     } else if (error <= PH_NO_PROVIDER) {
-        delivery_fail(core, followers, error, now);
+        delivery_fail(core, followers, error);
     } else {
-        batch_send_singly(core, followers, NULL, now);
+        batch_send_singly(core, followers, NULL);
     }
 }
 
 /* A router does not let the answer pass, so the caller gets a failure instead. */
-static void tell_blocked(ph_core* core, const struct delivery* answer, uint64_t now) {
+static void tell_blocked(ph_core* core, const struct delivery* answer) {
     struct job* const job = answer->job;
     const ph_message request = {
         .from = job->from, .conversation = job->conversation, .number = job->number};
     const ph_address to = ph_to_agent(job->from);
     char text[64];
     snprintf(text, sizeof text, "the answer was not delivered: %s", ph_error_text(answer->code));
-    job_abandon(core, job, now);
+    job_abandon(core, job);
     const ph_header code[] = {{PH_CODE_HEADER, "undelivered"}, {0}};
     struct delivery* const failure =
         delivery_new(AN_ANSWER, &to, text, strlen(text), job->extended ? code : NULL);
@@ -83,23 +82,20 @@ static void tell_blocked(ph_core* core, const struct delivery* answer, uint64_t 
         /* So that late errors for the answer match no open attempt. */
         failure->copies.attempt = answer->role == AN_ANSWER ? answer->copies.attempt : 0;
     }
-    answer_start(core, &request, NULL, failure, now);
+    answer_start(core, &request, NULL, failure);
 }
 
 static bool is_half_full(const struct job* job) {
     return job->parts > PARTS_MAX / 2 || job->part_bytes > PART_BYTES_MAX / 2;
 }
 
-static void answer_ended(ph_core* core,
-                         const struct delivery* answer,
-                         ph_error error,
-                         uint64_t now) {
+static void answer_ended(ph_core* core, const struct delivery* answer, ph_error error) {
     struct job* const job = answer->job;
     assert(core->deliveries.answer_bytes >= answer->bytes);
     core->deliveries.answer_bytes -= answer->bytes;
     if (job != NULL && !job->abandoned && answer->performative == INFORM &&
         (answer->code == PH_UNAUTHORISED || answer->code == PH_TOO_LARGE)) {
-        tell_blocked(core, answer, now);
+        tell_blocked(core, answer);
     }
     if (job != NULL && answer->role == AN_ANSWER) {
         job_forget(core, job);
@@ -113,34 +109,33 @@ static void answer_ended(ph_core* core,
             job_tell(core, job);
         }
         if (error != PH_OK && !core->ended) { /* the rest must not arrive without it */
-            job_abandon(core, job, now);
+            job_abandon(core, job);
         }
     }
 }
 
-static void end_all(ph_core* core, const struct link* list, uint64_t now) {
+static void end_all(ph_core* core, const struct link* list) {
     while (!list_is_empty(list)) {
-        delivery_finish(
-            core, OWNER(list->previous, struct delivery, place.link), PH_CLOSED, NULL, now);
+        delivery_finish(core, OWNER(list->previous, struct delivery, place.link), PH_CLOSED, NULL);
     }
 }
 
-void job_abandon(ph_core* core, struct job* job, uint64_t now) {
+void job_abandon(ph_core* core, struct job* job) {
     if (job == NULL || job->abandoned) {
         return;
     }
     job->abandoned = true;
     job_cancel(core, job);
     if (job->sequence != NULL) {
-        end_all(core, &job->sequence->waiting, now);
-        end_all(core, &job->sequence->open, now);
+        end_all(core, &job->sequence->waiting);
+        end_all(core, &job->sequence->open);
     }
     struct delivery* answer = NULL;
     while ((answer = delivery_find(core, job->conversation, job->number, answer)) != NULL &&
            answer->job != job) {
     }
     if (answer != NULL) {
-        delivery_finish(core, answer, PH_CLOSED, NULL, now);
+        delivery_finish(core, answer, PH_CLOSED, NULL);
     }
 }
 
@@ -159,8 +154,7 @@ static bool has_left(const struct delivery* answer, ph_error error) {
            error == SUPERSEDED || (answer->job != NULL && atomic_load(&answer->job->cancelled));
 }
 
-void delivery_finish(
-    ph_core* core, struct delivery* delivery, ph_error error, ph_message* answer, uint64_t now) {
+void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, ph_message* answer) {
     if (delivery->state == ENDED) {
         return;
     }
@@ -169,7 +163,7 @@ void delivery_finish(
     delivery_close(core, delivery, error == PH_OK);
     if (delivery->sequence != NULL) {
         if (!in_hand) {
-            leave_sequence(core, delivery, error == PH_OK, now);
+            leave_sequence(core, delivery, error == PH_OK);
         }
         assert(delivery->sequence->users != 0);
         --delivery->sequence->users;
@@ -177,9 +171,9 @@ void delivery_finish(
     if (delivery->role == A_REQUEST) {
         request_ended(core, delivery, error, answer);
     } else if (delivery->role == FINDER) {
-        finder_ended(core, delivery, path, error, now);
+        finder_ended(core, delivery, path, error);
     } else if (delivery->role == QUESTION) {
-        search_answered(core, delivery, error, now);
+        search_answered(core, delivery, error);
     } else if (delivery->role == NOTICE) {
         delivery->origin->ping = delivery->origin->ping != delivery ? delivery->origin->ping : NULL;
     } else {
@@ -192,24 +186,23 @@ void delivery_finish(
             receipts_tell(core, records_of(delivery), error, &detail);
         }
         if (delivery->batching.state != UNBATCHED) {
-            batch_ended(core, delivery, path, error, now);
+            batch_ended(core, delivery, path, error);
         }
         if (answers) {
-            answer_ended(core, delivery, error, now);
+            answer_ended(core, delivery, error);
         }
     }
 }
 
-void delivery_fail(ph_core* core, struct delivery* delivery, ph_error code, uint64_t now) {
+void delivery_fail(ph_core* core, struct delivery* delivery, ph_error code) {
     delivery->code = code;
-    delivery_finish(core, delivery, is_undelivered(delivery) ? code : PH_GONE, NULL, now);
+    delivery_finish(core, delivery, is_undelivered(delivery) ? code : PH_GONE, NULL);
 }
 
 /* The latest first, so that none is sent. */
 void deliveries_end(ph_core* core) {
     struct link* const open = &core->deliveries.open;
     while (!list_is_empty(open)) {
-        delivery_finish(
-            core, OWNER(open->previous, struct delivery, in_core), PH_CLOSED, NULL, core->now);
+        delivery_finish(core, OWNER(open->previous, struct delivery, in_core), PH_CLOSED, NULL);
     }
 }

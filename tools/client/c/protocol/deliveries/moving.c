@@ -20,7 +20,7 @@ static void restart_sequence(ph_core* core, struct sequence* sequence, bool same
 }
 
 void deliveries_move(
-    ph_core* core, struct link* picked, struct path* gone, ph_error code, bool same, uint64_t now) {
+    ph_core* core, struct link* picked, struct path* gone, ph_error code, bool same) {
     struct link failed;
     list_clear(&failed);
     for (struct link *at = picked->previous, *previous; at != picked; at = previous) {
@@ -48,12 +48,12 @@ void deliveries_move(
     }
     for (struct delivery* delivery; (delivery = take_picked(picked)) != NULL;) {
         if (delivery->state != ENDED && delivery->sequence != NULL) {
-            sequence_advance(core, delivery->sequence, now);
+            sequence_advance(core, delivery->sequence);
         } else if (delivery->state != ENDED) {
-            delivery_dispatch(core, delivery, same ? &gone->id : NULL, now);
+            delivery_dispatch(core, delivery, same ? &gone->id : NULL);
         }
     }
     for (struct delivery* each; (each = take_picked(&failed)) != NULL;) {
-        delivery_fail(core, each, code, now);
+        delivery_fail(core, each, code);
     }
 }

@@ -16,14 +16,14 @@ void keep_provider(const struct delivery* delivery, const struct path* peer) {
     }
 }
 
-void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer, uint64_t now) {
+void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer) {
     struct path* const before = delivery->path;
     if (before == peer) {
         return;
     }
     if (!is_direct(delivery) &&
-        now < peer->sizing.raise_at) { /* first frames must reach any provider */
-        size_lower(core, before, peer->sizing.datagram_bytes, now);
+        core->now < peer->sizing.raise_at) { /* first frames must reach any provider */
+        size_lower(core, before, peer->sizing.datagram_bytes);
     }
     leave_path(core, delivery);
     if (peer->trip.smoothed <= 0 && before->trip.smoothed > 0) {
@@ -32,7 +32,7 @@ void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer, 
     delivery->route.kind = DIRECT;
     join_path(delivery, peer);
     if (delivery->state == IN_HAND) {
-        provider_watch(core, peer, now);
+        provider_watch(core, peer);
     }
     keep_provider(delivery, peer);
 }
@@ -53,15 +53,16 @@ void delivery_reset(ph_core* core, struct delivery* delivery) {
     delivery_undivide(delivery);
 }
 
-void provider_watch(ph_core* core, struct path* peer, uint64_t now) {
+void provider_watch(ph_core* core, struct path* peer) {
     ++peer->in_hand;
     if (peer->watch_at == NEVER) {
-        peer->watch_at = now + kWatch;
+        peer->watch_at = core->now + kWatch;
         timer_set(&core->deliveries.timers, &peer->timer, peer->watch_at);
     }
 }
 
-void provider_ping(ph_core* core, struct path* peer, uint64_t now) {
+void provider_ping(ph_core* core, struct path* peer) {
+    const uint64_t now = core->now;
     if (peer->ping != NULL || (peer->pinged_at != 0 && now < peer->pinged_at + kWatch / 2)) {
         return;
     }
@@ -70,15 +71,15 @@ void provider_ping(ph_core* core, struct path* peer, uint64_t now) {
     if (probe != NULL) {
         probe->deadline = now + kPing;
         peer->pinged_at = now;
-        peer->ping = probe_start(core, probe, now) ? probe : NULL;
+        peer->ping = probe_start(core, probe) ? probe : NULL;
     }
 }
 
-void provider_watch_due(ph_core* core, struct path* peer, uint64_t now) {
-    if (now >= peer->watch_at) {
-        peer->watch_at = peer->in_hand != 0 ? now + kWatch : NEVER;
+void provider_watch_due(ph_core* core, struct path* peer) {
+    if (core->now >= peer->watch_at) {
+        peer->watch_at = peer->in_hand != 0 ? core->now + kWatch : NEVER;
         if (peer->in_hand != 0) {
-            provider_ping(core, peer, now);
+            provider_ping(core, peer);
         }
     }
     timer_set(&core->deliveries.timers, &peer->timer, peer->watch_at);
@@ -86,10 +87,7 @@ void provider_watch_due(ph_core* core, struct path* peer, uint64_t now) {
 
 /* That would also keep out what has the same ids: a failure after an answer, or a record after its
  * pack. */
-void release_fragments(ph_core* core,
-                       const struct delivery* delivery,
-                       const ph_id* agent,
-                       uint64_t now) {
+void release_fragments(ph_core* core, const struct delivery* delivery, const ph_id* agent) {
     const struct path* const peer = agent != NULL ? path_find(core, agent) : NULL;
     if (delivery->fragments.count == 1 || (delivery->flags & PACKED) != 0 ||
         delivery->role == AN_ANSWER || (peer != NULL && peer->basic)) {
@@ -97,7 +95,7 @@ void release_fragments(ph_core* core,
     }
     struct delivery* const probe = probe_new(core, NOTICE, delivery, agent, CANCEL);
     if (probe != NULL) {
-        probe->deadline = now + kRelease;
-        probe_start(core, probe, now);
+        probe->deadline = core->now + kRelease;
+        probe_start(core, probe);
     }
 }

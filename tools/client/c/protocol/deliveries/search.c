@@ -32,11 +32,10 @@ static void add(ph_core* core, struct delivery* delivery, const ph_id* candidate
 void search_start(ph_core* core,
                   struct delivery* delivery,
                   const ph_id* candidate,
-                  uint64_t offered,
-                  uint64_t now) {
+                  uint64_t offered) {
     delivery->search.state = has_been_silent(delivery) ? SEARCHED_AFTER_SILENCE : SEARCHED;
     if (has_been_silent(delivery) || delivery->to.addressing != TO_ANY ||
-        offered < now - delivery->copies.first_at + kNews ||
+        offered < core->now - delivery->copies.first_at + kNews ||
         delivery->copies.first_at < core->registration.joined_at) {
         delivery->search.scope = ASK_ALL;
     }
@@ -46,17 +45,17 @@ void search_start(ph_core* core,
         ALL_STATES | (delivery->search.scope == ASK_ALL ? 0 : ONLY_UNAVAILABLE));
 }
 
-void search_note(ph_core* core, struct delivery* delivery, uint64_t now) {
+void search_note(ph_core* core, struct delivery* delivery) {
     struct path* const path = delivery->path;
     if (delivery->search.state >= SEARCHED || is_probe(delivery) || path->code != PH_OK ||
         !may_have_arrived(delivery) ||
-        now < delivery->copies.first_at + latest(kSilent, 2 * path_timeout(core, path))) {
+        core->now < delivery->copies.first_at + latest(kSilent, 2 * path_timeout(core, path))) {
         return;
     }
     delivery->search.state = SILENT;
     if (path->listed_at < delivery->copies.first_at &&
-        query_new(core, FOR_NOTE, &delivery->to, now + kQuery) != NULL) {
-        path->listed_at = now;
+        query_new(core, FOR_NOTE, &delivery->to, core->now + kQuery) != NULL) {
+        path->listed_at = core->now;
     }
 }
 
@@ -124,7 +123,7 @@ void search_replacement(ph_core* core, struct delivery* request) {
     }
 }
 
-static void conclude(ph_core* core, struct search* search, uint64_t now) {
+static void conclude(ph_core* core, struct search* search) {
     struct delivery* const delivery = search->delivery;
     struct path* const peer = search->has_candidate ? path_get(core, &search->candidate) : NULL;
     search_end(core, search);
@@ -132,7 +131,7 @@ static void conclude(ph_core* core, struct search* search, uint64_t now) {
     delivery->copies.open = 0;
     delivery->copies.maybe_elsewhere = true; /* a provider that has left may have had it */
     if (peer != NULL) {
-        delivery_bind(core, delivery, peer, now);
+        delivery_bind(core, delivery, peer);
     }
     if (delivery->path->retried != delivery && delivery->state != IN_HAND) {
         delivery_resend(core, delivery, true);
@@ -141,7 +140,7 @@ static void conclude(ph_core* core, struct search* search, uint64_t now) {
 
 /* The lease of a provider that has the message may end just as it is asked. So the search for a
  * silent message begins again then, and finds that the provider has vanished. */
-void search_answered(ph_core* core, struct delivery* probe, ph_error error, uint64_t now) {
+void search_answered(ph_core* core, struct delivery* probe, ph_error error) {
     struct search* const search = probe->search.running;
     list_remove(&probe->search.link);
     if (search == NULL) {
@@ -151,7 +150,7 @@ void search_answered(ph_core* core, struct delivery* probe, ph_error error, uint
     if (code > PH_NO_PROVIDER || (code == PH_UNKNOWN_AGENT && has_been_silent(search->delivery))) {
         search_end(core, search);
     } else if (list_is_empty(&search->probes)) {
-        conclude(core, search, now);
+        conclude(core, search);
     }
 }
 
@@ -163,14 +162,14 @@ static bool is_other(const ph_core* core,
 
 /* A provider that has the message reports it, and that ends the search. The others report the
  * probe, and refuse a late copy from then on. */
-static void ask(ph_core* core, struct search* search, const struct listing* listing, uint64_t now) {
+static void ask(ph_core* core, struct search* search, const struct listing* listing) {
     for (size_t i = 0; i < listing->count; ++i) {
         if (!is_other(core, search, &listing->providers[i])) {
             continue;
         }
         struct delivery* const probe =
             probe_new(core, QUESTION, search->delivery, &listing->providers[i].id, ASK);
-        if (probe == NULL || !probe_start(core, probe, now)) {
+        if (probe == NULL || !probe_start(core, probe)) {
             search_end(core, search);
             return;
         }
@@ -178,26 +177,20 @@ static void ask(ph_core* core, struct search* search, const struct listing* list
         list_append(&search->probes, &probe->search.link);
     }
     if (list_is_empty(&search->probes)) {
-        conclude(core, search, now);
+        conclude(core, search);
     }
 }
 
 /* Sends a request to another provider, although the first one may live. */
-static void replace_provider(ph_core* core,
-                             struct delivery* request,
-                             const ph_id* agent,
-                             uint64_t now) {
-    sequence_detach(core, request, now);
+static void replace_provider(ph_core* core, struct delivery* request, const ph_id* agent) {
+    sequence_detach(core, request);
     delivery_reset(core, request);
     request->route.start = WHEN_RECEIVER_IS_KNOWN;
-    request->copies.first_at = now;
-    delivery_dispatch(core, request, agent, now);
+    request->copies.first_at = core->now;
+    delivery_dispatch(core, request, agent);
 }
 
-static void choose_another(ph_core* core,
-                           struct search* search,
-                           const struct listing* listing,
-                           uint64_t now) {
+static void choose_another(ph_core* core, struct search* search, const struct listing* listing) {
     struct delivery* const request = search->delivery;
     const ph_provider* chosen = NULL;
     for (size_t i = 0, first = random_id(core) >> 32; i < listing->count && chosen == NULL; ++i) {
@@ -206,12 +199,11 @@ static void choose_another(ph_core* core,
     }
     search_end(core, search);
     if (chosen != NULL) {
-        replace_provider(core, request, &chosen->id, now);
+        replace_provider(core, request, &chosen->id);
     }
 }
 
 void searches_listed(ph_core* core, struct link* searches, const struct listing* listing) {
-    const uint64_t now = core->now;
     core->searches_changed = true;
     for (struct link* at; (at = list_take(searches)) != NULL;) {
         struct search* const search = OWNER(at, struct search, link);
@@ -222,12 +214,12 @@ void searches_listed(ph_core* core, struct link* searches, const struct listing*
             }
             search_end(core, search);
         } else {
-            (search->flags != 0 ? ask : choose_another)(core, search, listing, now);
+            (search->flags != 0 ? ask : choose_another)(core, search, listing);
         }
     }
 }
 
-void searches_due(ph_core* core, uint64_t now) {
+void searches_due(ph_core* core) {
     if (!core->searches_changed) {
         return;
     }
@@ -242,7 +234,7 @@ void searches_due(ph_core* core, uint64_t now) {
                                                         &search->delivery->to,
                                                         search->flags,
                                                         first_at - earlier(first_at, slack),
-                                                        now + kQuery);
+                                                        core->now + kQuery);
         next = at->next;
         if (sharing != NULL) {
             list_append(sharing, at);

@@ -3,35 +3,31 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-void delivery_dispatch(ph_core* core,
-                       struct delivery* delivery,
-                       const ph_id* receiver,
-                       uint64_t now) {
-    if (!is_batch(delivery) || delivery->sequence != NULL ||
-        !batch_cut(core, delivery, receiver, now)) {
-        delivery_send(core, delivery, receiver, now);
+void delivery_dispatch(ph_core* core, struct delivery* delivery, const ph_id* receiver) {
+    if (!is_batch(delivery) || delivery->sequence != NULL || !batch_cut(core, delivery, receiver)) {
+        delivery_send(core, delivery, receiver);
     }
 }
 
-void batch_dismiss_lead(ph_core* core, struct delivery* lead, uint64_t now) {
+void batch_dismiss_lead(ph_core* core, struct delivery* lead) {
     struct delivery* const followers = batch_separate(lead);
     lead->origin->flow.overdue -= lead->batching.state == OVERDUE_LEAD ? 1 : 0;
     lead->batching.state = is_lead(lead) ? BATCHED : lead->batching.state;
     if (followers != NULL) {
-        delivery_dispatch(core, followers, NULL, now);
+        delivery_dispatch(core, followers, NULL);
     }
 }
 
-bool delivery_start(ph_core* core, struct delivery* delivery, uint64_t now) {
+bool delivery_start(ph_core* core, struct delivery* delivery) {
     struct sequence* const sequence = delivery->sequence;
-    if (!delivery_enter(core, delivery, now)) {
+    if (!delivery_enter(core, delivery)) {
         return false;
     }
     if (sequence == NULL) {
-        delivery_dispatch(core, delivery, is_for_any(delivery) ? NULL : &delivery->to.id, now);
+        delivery_dispatch(core, delivery, is_for_any(delivery) ? NULL : &delivery->to.id);
     } else {
         list_append(&sequence->waiting, &delivery->place.link);
-        sequence_advance(core, sequence, now);
+        sequence_advance(core, sequence);
     }
     return true;
 }
@@ -46,7 +42,7 @@ static bool may_send_next(const struct sequence* sequence) {
             list_is_empty(&sequence->parked));
 }
 
-void sequence_advance(ph_core* core, struct sequence* sequence, uint64_t now) {
+void sequence_advance(ph_core* core, struct sequence* sequence) {
     while (!list_is_empty(&sequence->waiting) && may_send_next(sequence)) {
         struct delivery* const delivery =
             OWNER(list_take(&sequence->waiting), struct delivery, place.link);
@@ -59,7 +55,7 @@ void sequence_advance(ph_core* core, struct sequence* sequence, uint64_t now) {
                                !(peer->basic || (peer->gone && first_open(sequence) == NULL));
         }
         if (is_batch(delivery) &&
-            batch_cut(core, delivery, sequence->direct ? &sequence->receiver : NULL, now)) {
+            batch_cut(core, delivery, sequence->direct ? &sequence->receiver : NULL)) {
             continue;
         }
         if (!sequence->basic) {
@@ -67,7 +63,7 @@ void sequence_advance(ph_core* core, struct sequence* sequence, uint64_t now) {
             delivery->place.turn = sequence->next_turn++;
             list_append(&sequence->open, &delivery->place.link);
         }
-        delivery_dispatch(core, delivery, sequence->direct ? &sequence->receiver : NULL, now);
+        delivery_dispatch(core, delivery, sequence->direct ? &sequence->receiver : NULL);
     }
 }
 
@@ -85,7 +81,7 @@ static void unpark(ph_core* core, struct sequence* sequence) {
     }
 }
 
-void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived, uint64_t now) {
+void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived) {
     struct sequence* const sequence = delivery->sequence;
     const bool was_first = first_open(sequence) == delivery;
     list_remove(&delivery->place.link);
@@ -98,33 +94,33 @@ void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived, uint
     if (was_first && first != NULL && first->state == EARLY) {
         /* Its report may be lost. Or the receiver must learn that nothing comes before it. */
         delivery_repeat(
-            core, first, EARLY, !arrived || first->place.turn != delivery->place.turn + 1, now);
+            core, first, EARLY, !arrived || first->place.turn != delivery->place.turn + 1);
     }
     if (arrived || was_first) {
         unpark(core, sequence);
     }
-    sequence_advance(core, sequence, now);
+    sequence_advance(core, sequence);
 }
 
-void sequence_detach(ph_core* core, struct delivery* delivery, uint64_t now) {
+void sequence_detach(ph_core* core, struct delivery* delivery) {
     if (delivery->sequence != NULL) {
-        leave_sequence(core, delivery, false, now);
+        leave_sequence(core, delivery, false);
         assert(delivery->sequence->users != 0);
         --delivery->sequence->users;
         delivery->sequence = NULL;
     }
 }
 
-void take_in_hand(ph_core* core, struct delivery* request, uint64_t now) {
+void take_in_hand(ph_core* core, struct delivery* request) {
     list_remove(&request->route.ready);
     delivery_set_state(request, IN_HAND);
     request->retry.at = NEVER;
     request->copies.extent = WHOLLY_SENT;
     request->copies.open |= 1;
-    provider_watch(core, request->path, now);
+    provider_watch(core, request->path);
     count_unreported(core, request, false);
     ++core->deliveries.progress;
     if (request->sequence != NULL) {
-        leave_sequence(core, request, true, now);
+        leave_sequence(core, request, true);
     }
 }

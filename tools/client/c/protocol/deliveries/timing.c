@@ -21,7 +21,7 @@ static void note_cause(struct delivery* delivery, const struct path* path) {
     }
 }
 
-static void expire(ph_core* core, struct delivery* delivery, uint64_t now) {
+static void expire(ph_core* core, struct delivery* delivery) {
     const struct sequence* const sequence = delivery->sequence;
     const struct delivery* const first = sequence != NULL ? first_open(sequence) : NULL;
     const struct path* path = delivery->path;
@@ -32,7 +32,7 @@ static void expire(ph_core* core, struct delivery* delivery, uint64_t now) {
         ((first != NULL && first != delivery) || delivery->copies.attempt == 0)) {
         const uint64_t heard_at = sequence != NULL ? sequence->heard_at : path->heard_at;
         delivery->deadline = latest(delivery->deadline, heard_at + delivery->patience);
-        if (delivery->deadline > now) {
+        if (delivery->deadline > core->now) {
             return;
         }
     }
@@ -40,18 +40,18 @@ static void expire(ph_core* core, struct delivery* delivery, uint64_t now) {
     ph_error error = PH_NO_ANSWER;
     if (is_undelivered(delivery) && path->code != PH_OK) {
         error = path->unreachable ? PH_NOT_DELIVERED : path->code;
-    } else if (throttle_explains(core, delivery, path, now)) {
+    } else if (throttle_explains(core, delivery, path)) {
         error = is_undelivered(delivery) ? PH_RATE_LIMITED : PH_LIMITED_NO_ANSWER;
     } else if (is_undelivered(delivery)) {
         error = delivery->timeout_error;
     }
     if (delivery->state != IN_HAND && has_reported_fragments(delivery)) {
-        release_fragments(core, delivery, receiver_of(delivery), now);
+        release_fragments(core, delivery, receiver_of(delivery));
     }
     if (delivery->job != NULL && delivery->patience == 0) {
         job_cancel(core, delivery->job);
     }
-    delivery_finish(core, delivery, error, NULL, now);
+    delivery_finish(core, delivery, error, NULL);
 }
 
 static void delete_all(struct link* list) {
@@ -73,9 +73,10 @@ void deliveries_close(ph_core* core) {
     free(all->timers.heap);
 }
 
-static void wake(ph_core* core, struct delivery* delivery, uint64_t now) {
+static void wake(ph_core* core, struct delivery* delivery) {
+    const uint64_t now = core->now;
     if (now >= delivery->deadline) {
-        expire(core, delivery, now);
+        expire(core, delivery);
     }
     if (delivery->state == ENDED) {
         return;
@@ -84,9 +85,9 @@ static void wake(ph_core* core, struct delivery* delivery, uint64_t now) {
         delivery_resend(core, delivery, true);
     } else if (now >= delivery->retry.at) {
         if (delivery->state == REPEATING && !is_direct(delivery) && !is_redirected(delivery)) {
-            search_note(core, delivery, now);
+            search_note(core, delivery);
         }
-        delivery_repeat(core, delivery, delivery->state, true, now);
+        delivery_repeat(core, delivery, delivery->state, true);
     }
     if (delivery->repeat == PH_IF_SILENT && is_for_any(delivery) && delivery->path != NULL &&
         delivery->state != BACKING_OFF && delivery->copies.first_at != 0 &&
@@ -95,37 +96,38 @@ static void wake(ph_core* core, struct delivery* delivery, uint64_t now) {
                 IF_SILENT_MS * MS) {
         search_replacement(core, delivery);
     }
-    delivery_set_timer(core, delivery, now);
+    delivery_set_timer(core, delivery);
 }
 
-static void serve_path(ph_core* core, struct path* path, uint64_t now) {
-    provider_watch_due(core, path, now);
-    if (path_prepare(core, path, now)) {
-        for (struct sequence* sequence; (sequence = path_send_ready(core, path, now)) != NULL;) {
-            sequence_advance(core, sequence, now);
+static void serve_path(ph_core* core, struct path* path) {
+    provider_watch_due(core, path);
+    if (path_prepare(core, path)) {
+        for (struct sequence* sequence; (sequence = path_send_ready(core, path)) != NULL;) {
+            sequence_advance(core, sequence);
         }
-        path_check_timeout(core, path, now);
+        path_check_timeout(core, path);
     }
 }
 
-bool has_stalled(const ph_core* core, uint64_t now) {
-    return now > later(core->deliveries.due_at, kStall) || now < core->deliveries.stalled_until;
+bool has_stalled(const ph_core* core) {
+    return core->now > later(core->deliveries.due_at, kStall) ||
+           core->now < core->deliveries.stalled_until;
 }
 
-uint64_t deliveries_due(ph_core* core, uint64_t now) {
+uint64_t deliveries_due(ph_core* core) {
     struct deliveries* const all = &core->deliveries;
-    if (now > later(all->due_at, kStall)) {
-        all->stalled_until = now + kAfterStall;
+    if (core->now > later(all->due_at, kStall)) {
+        all->stalled_until = core->now + kAfterStall;
     }
-    leads_due(core, now);
+    leads_due(core);
     while (true) {
-        struct timer* const timer = timers_take(&all->timers, now);
+        struct timer* const timer = timers_take(&all->timers, core->now);
         if (timer != NULL && timer->of_path) {
             path_schedule(core, OWNER(timer, struct path, timer));
         } else if (timer != NULL) {
-            wake(core, OWNER(timer, struct delivery, timer), now);
+            wake(core, OWNER(timer, struct delivery, timer));
         } else if (!list_is_empty(&all->scheduled)) {
-            serve_path(core, OWNER(list_take(&all->scheduled), struct path, scheduled), now);
+            serve_path(core, OWNER(list_take(&all->scheduled), struct path, scheduled));
         } else {
             break;
         }

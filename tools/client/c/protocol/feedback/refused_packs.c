@@ -29,7 +29,7 @@ static void add_single(ph_core* core,
         single->copies.maybe_elsewhere = !is_undelivered(pack);
         single->sequence = sequence;
     }
-    if (single != NULL && delivery_enter(core, single, core->now)) {
+    if (single != NULL && delivery_enter(core, single)) {
         list_append(list, &single->picked);
         receipt_move(core, record->number, single->number);
     } else if (!is_best_effort(pack)) {
@@ -48,8 +48,7 @@ static enum fate fate_of(unsigned place, const uint8_t* struck, size_t bytes) {
 
 /* The pack keeps its number in the order, so the receiver takes only one of its forms. It loses its
  * filler, on which a policy may act as well. */
-void pack_remove_struck(
-    ph_core* core, struct delivery* pack, const uint8_t* struck, size_t bytes, uint64_t now) {
+void pack_remove_struck(ph_core* core, struct delivery* pack, const uint8_t* struck, size_t bytes) {
     struct link dropped, redirected;
     list_clear(&dropped);
     list_clear(&redirected);
@@ -76,7 +75,7 @@ void pack_remove_struck(
     }
     if (kept == 0) {
         pack->role = A_BEST_EFFORT_MESSAGE; /* so that its end counts as no loss */
-        delivery_finish(core, pack, PH_UNAUTHORISED, NULL, now);
+        delivery_finish(core, pack, PH_UNAUTHORISED, NULL);
     } else if (end != pack->bytes) {
         delivery_resend(core, pack, true);
         delivery_rewrite(core, pack, end, kept);
@@ -87,18 +86,15 @@ void pack_remove_struck(
         }
     }
     for (struct delivery* each; (each = take_picked(&dropped)) != NULL;) {
-        delivery_fail(core, each, PH_UNAUTHORISED, now);
+        delivery_fail(core, each, PH_UNAUTHORISED);
     }
     for (struct delivery* each; (each = take_picked(&redirected)) != NULL;) {
-        delivery_dispatch(core, each, direct ? &receiver : NULL, now);
+        delivery_dispatch(core, each, direct ? &receiver : NULL);
     }
 }
 
 /* The packs that wait for this provider's window would all be refused, too. */
-static void send_unsent_singly(ph_core* core,
-                               struct path* peer,
-                               struct path* origin,
-                               uint64_t now) {
+static void send_unsent_singly(ph_core* core, struct path* peer, struct path* origin) {
     struct link unsent;
     list_clear(&unsent);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
@@ -109,18 +105,15 @@ static void send_unsent_singly(ph_core* core,
         }
     }
     for (struct delivery* each; (each = take_picked(&unsent)) != NULL;) {
-        batch_send_singly(core, each, NULL, now);
+        batch_send_singly(core, each, NULL);
     }
 }
 
-void batch_unpack(ph_core* core,
-                  struct delivery* delivery,
-                  const struct frame* error,
-                  uint64_t now) {
+void batch_unpack(ph_core* core, struct delivery* delivery, const struct frame* error) {
     const bool unknown = error->performative == MALFORMED;
     struct path *const peer = delivery->path, *const origin = delivery->origin;
-    const bool is_first = now >= origin->flow.alone_until;
-    pause_packs(origin, unknown ? kAloneAtOldRouter : ALONE_MS * MS, now);
+    const bool is_first = core->now >= origin->flow.alone_until;
+    pause_packs(origin, unknown ? kAloneAtOldRouter : ALONE_MS * MS, core->now);
     if (unknown && !peer->flow.has_packs) {
         delivery->copies.open = 0; /* no copy has passed that router */
     }
@@ -128,25 +121,22 @@ void batch_unpack(ph_core* core,
         struct link picked;
         list_clear(&picked);
         pick_open(&picked, delivery->sequence);
-        deliveries_move(core, &picked, peer, error->performative, true, now);
+        deliveries_move(core, &picked, peer, error->performative, true);
     } else {
-        batch_send_singly(core, delivery, may_have_arrived(delivery) ? &peer->id : NULL, now);
+        batch_send_singly(core, delivery, may_have_arrived(delivery) ? &peer->id : NULL);
     }
     if (is_first) {
-        send_unsent_singly(core, peer, origin, now);
+        send_unsent_singly(core, peer, origin);
     }
 }
 
 /* The messages need numbers of their own, and so a new run. That begins when the messages before
  * them have arrived. */
-void pack_send_singly(ph_core* core,
-                      struct delivery* pack,
-                      const struct frame* error,
-                      uint64_t now) {
+void pack_send_singly(ph_core* core, struct delivery* pack, const struct frame* error) {
     struct sequence* const sequence = pack->sequence;
     struct path* const peer = pack->path;
     if (is_numbered(pack) && first_open(sequence) != pack) {
-        delivery_back_off(core, pack, BACKING_OFF, now);
+        delivery_back_off(core, pack, BACKING_OFF);
         return;
     }
     const struct link* const end = is_numbered(pack) ? &sequence->open : NULL;
@@ -155,7 +145,7 @@ void pack_send_singly(ph_core* core,
         OWNER(at, struct delivery, place.link)->copies.open = 0; /* it has waited for the pack */
     }
     if (pack->batching.state != UNBATCHED || sequence == NULL) {
-        batch_unpack(core, pack, error, now);
+        batch_unpack(core, pack, error);
         return;
     }
     struct link picked;
@@ -171,6 +161,6 @@ void pack_send_singly(ph_core* core,
     list_remove(&pack->place.parked);
     --sequence->users;
     pack->sequence = NULL;
-    delivery_finish(core, pack, PH_OK, NULL, now);
-    deliveries_move(core, &picked, peer, PH_UNAUTHORISED, true, now);
+    delivery_finish(core, pack, PH_OK, NULL);
+    deliveries_move(core, &picked, peer, PH_UNAUTHORISED, true);
 }

@@ -27,7 +27,7 @@ static struct delivery* find(ph_core* core,
     return at;
 }
 
-bool is_current(ph_core* core, struct path* peer, uint32_t incarnation, uint64_t now) {
+bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
     if (incarnation == peer->incarnation) {
         return incarnation != 0;
     }
@@ -56,14 +56,14 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation, uint64_t
         }
     }
     list_append_all(&in_hand, &open);
-    deliveries_move(core, &in_hand, peer, PH_UNKNOWN_AGENT, true, now);
+    deliveries_move(core, &in_hand, peer, PH_UNKNOWN_AGENT, true);
     return true;
 }
 
-static void heard(ph_core* core, struct delivery* delivery, bool progress, uint64_t now) {
+static void heard(ph_core* core, struct delivery* delivery, bool progress) {
     struct path* const path = delivery->path;
     struct delivery* const retried = path->retried;
-    path->heard_at = now;
+    path->heard_at = core->now;
     path->code = PH_OK;
     delivery->retry.refusal = 0;
     if (retried != NULL) {
@@ -74,80 +74,82 @@ static void heard(ph_core* core, struct delivery* delivery, bool progress, uint6
         }
     }
     if (progress && delivery->patience != 0) {
-        delivery->deadline = now + delivery->patience;
+        delivery->deadline = core->now + delivery->patience;
     }
     if (progress && delivery->sequence != NULL) {
-        delivery->sequence->heard_at = now;
+        delivery->sequence->heard_at = core->now;
     }
 }
 
-static void conclude(ph_core* core, struct delivery* delivery, uint64_t now) {
+static void conclude(ph_core* core, struct delivery* delivery) {
     if (delivery->state == WAITING || delivery->state >= IN_HAND) {
         return;
     }
     if (delivery->role == A_REQUEST) {
-        take_in_hand(core, delivery, now);
+        take_in_hand(core, delivery);
     } else {
-        delivery_finish(core, delivery, PH_OK, NULL, now);
+        delivery_finish(core, delivery, PH_OK, NULL);
     }
 }
 
-static void taken(ph_core* core, struct delivery* delivery, const struct report* r, uint64_t now) {
+static void taken(ph_core* core, struct delivery* delivery, const struct report* r) {
     if (delivery->fragments.in_flight != 0) {
-        fragments_arrived(core, delivery, NULL, r->attempt, r->delay, now);
+        fragments_arrived(core, delivery, NULL, r->attempt, r->delay);
     } else if (r->peer->basic && delivery->state == REPEATING) {
         count_loss(delivery);
     }
     if (is_redirected(delivery) && delivery->redirect.has_former &&
         !same_id(&delivery->redirect.former, &r->peer->id)) {
-        release_fragments(core, delivery, &delivery->redirect.former, now);
+        release_fragments(core, delivery, &delivery->redirect.former);
         delivery->redirect.has_former = false;
     }
-    delivery_bind(core, delivery, r->peer, now);
+    delivery_bind(core, delivery, r->peer);
     const struct sequence* const sequence = delivery->sequence;
     if (sequence != NULL && r->bytes == RUN_BYTES && sequence->direct &&
         same_id(&sequence->receiver, &r->peer->id) && read32(r->details) == sequence->run) {
         struct delivery* first;
         while ((first = first_open(sequence)) != NULL && first->state != WAITING &&
                precedes(first->place.turn, read32(r->details + 4))) {
-            fragments_arrived(core, first, NULL, 1, r->delay, now);
-            conclude(core, first, now);
+            fragments_arrived(core, first, NULL, 1, r->delay);
+            conclude(core, first);
         }
     }
-    conclude(core, delivery, now);
+    conclude(core, delivery);
 }
 
-void reports_answered(
-    ph_core* core, struct delivery* request, struct path* peer, ph_message* answer, uint64_t now) {
+void reports_answered(ph_core* core,
+                      struct delivery* request,
+                      struct path* peer,
+                      ph_message* answer) {
     if (request->state != WAITING) {
         request->path->trip.basic = peer->basic;
-        heard(core, request, true, now);
-        fragments_arrived(core, request, NULL, 1, NEVER, now);
+        heard(core, request, true);
+        fragments_arrived(core, request, NULL, 1, NEVER);
         if (request->sequence != NULL || answer == NULL) {
-            delivery_bind(core, request, peer, now);
+            delivery_bind(core, request, peer);
         }
     }
     if (answer == NULL) {
-        conclude(core, request, now);
+        conclude(core, request);
     } else {
-        delivery_finish(core, request, PH_OK, answer, now);
+        delivery_finish(core, request, PH_OK, answer);
     }
 }
 
-static void held(ph_core* core, struct delivery* delivery, const struct report* r, uint64_t now) {
+static void held(ph_core* core, struct delivery* delivery, const struct report* r) {
     if (!is_numbered(delivery)) {
         return;
     }
-    fragments_arrived(core, delivery, NULL, r->attempt, r->delay, now);
-    delivery_bind(core, delivery, r->peer, now);
+    fragments_arrived(core, delivery, NULL, r->attempt, r->delay);
+    delivery_bind(core, delivery, r->peer);
     delivery->copies.extent = WHOLLY_SENT;
     delivery->copies.open |= 1;
     if (first_open(delivery->sequence) == delivery) {
-        delivery_back_off(core, delivery, EARLY, now);
+        delivery_back_off(core, delivery, EARLY);
     } else {
         delivery_rest(core, delivery, EARLY);
     }
-    sequence_advance(core, delivery->sequence, now);
+    sequence_advance(core, delivery->sequence);
 }
 
 /* False: a report of fragments is from the receiver that had them before a redirect. */
@@ -172,16 +174,15 @@ static bool is_taker(struct delivery* delivery, const struct path* peer, unsigne
 static void partial(ph_core* core,
                     struct delivery* delivery,
                     const struct report* r,
-                    const struct received* has,
-                    uint64_t now) {
-    if (fragments_arrived(core, delivery, has, r->attempt, r->delay, now)) {
+                    const struct received* has) {
+    if (fragments_arrived(core, delivery, has, r->attempt, r->delay)) {
         ++core->deliveries.progress;
     }
     if (!is_redirected(delivery)) {
-        delivery_bind(core, delivery, r->peer, now);
+        delivery_bind(core, delivery, r->peer);
     }
     if (delivery->sequence != NULL) {
-        sequence_advance(core, delivery->sequence, now);
+        sequence_advance(core, delivery->sequence);
     }
 }
 
@@ -211,30 +212,27 @@ static void send_more(ph_core* core,
     delivery_enqueue(core, delivery, false);
 }
 
-static void not_seen(ph_core* core,
-                     struct delivery* delivery,
-                     const struct report* r,
-                     uint64_t now) {
+static void not_seen(ph_core* core, struct delivery* delivery, const struct report* r) {
     if (is_redirected(delivery)) {
-        delivery_repeat(core, delivery, REPEATING, false, now);
+        delivery_repeat(core, delivery, REPEATING, false);
     } else if (!is_direct(delivery) && may_have_arrived(delivery)) {
         if (delivery->search.running == NULL && delivery->repeat != PH_NEVER &&
             !is_probe(delivery)) {
             count_loss(delivery);
-            delivery_repeat(core, delivery, REPEATING, false, now);
-            search_start(core, delivery, &r->peer->id, read32(r->details) * MS, now);
+            delivery_repeat(core, delivery, REPEATING, false);
+            search_start(core, delivery, &r->peer->id, read32(r->details) * MS);
         }
     } else if (delivery->repeat == PH_NEVER && delivery->copies.maybe_elsewhere) {
-        delivery_fail(core, delivery, PH_UNKNOWN_AGENT, now);
+        delivery_fail(core, delivery, PH_UNKNOWN_AGENT);
     } else {
-        delivery_bind(core, delivery, r->peer, now);
+        delivery_bind(core, delivery, r->peer);
         delivery->copies.open = 0;
         delivery_resend(core, delivery, true);
     }
 }
 
 /* The provider has not begun this one or those behind it, and never will. */
-static void leave(ph_core* core, struct delivery* delivery, ph_error code, uint64_t now) {
+static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
     struct link picked;
     list_clear(&picked);
     if (is_numbered(delivery)) {
@@ -247,10 +245,10 @@ static void leave(ph_core* core, struct delivery* delivery, ph_error code, uint6
         each->copies.maybe_elsewhere |= may_have_arrived(each);
         each->copies.open = 0;
     }
-    deliveries_move(core, &picked, delivery->path, code, false, now);
+    deliveries_move(core, &picked, delivery->path, code, false);
 }
 
-static void refused(ph_core* core, struct delivery* delivery, ph_error code, uint64_t now) {
+static void refused(ph_core* core, struct delivery* delivery, ph_error code) {
     const bool chosen =
         is_for_any(delivery) && !is_redirected(delivery); /* another one may take it */
     const bool is_next = !is_numbered(delivery) || first_open(delivery->sequence) == delivery;
@@ -260,18 +258,18 @@ static void refused(ph_core* core, struct delivery* delivery, ph_error code, uin
         delivery_resend(core, delivery, true);
     } else if (code != OVERLOADED && code != DRAINING &&
                !(code == PH_UNKNOWN_CAPABILITY && chosen)) {
-        delivery_finish(core, delivery, code, NULL, now);
+        delivery_finish(core, delivery, code, NULL);
     } else if (chosen && is_direct(delivery) &&
                (code != OVERLOADED ? is_next
                                    : delivery->sequence == NULL && !may_have_arrived(delivery) &&
                                          delivery->route.start == AT_ONCE)) {
-        leave(core, delivery, code, now);
+        leave(core, delivery, code);
     } else if (delivery->state != BACKING_OFF) {
         if (is_direct(delivery) && !is_redirected(delivery)) {
             count_loss(delivery);
         }
         if (is_next) {
-            delivery_back_off(core, delivery, BACKING_OFF, now);
+            delivery_back_off(core, delivery, BACKING_OFF);
         } else {
             delivery_rest(core, delivery, BACKING_OFF);
             list_append(&delivery->sequence->parked, &delivery->place.parked);
@@ -279,9 +277,9 @@ static void refused(ph_core* core, struct delivery* delivery, ph_error code, uin
     }
 }
 
-static void other(ph_core* core, struct delivery* delivery, const struct report* r, uint64_t now) {
+static void other(ph_core* core, struct delivery* delivery, const struct report* r) {
     if (r->state == HELD) {
-        held(core, delivery, r, now);
+        held(core, delivery, r);
     } else if (r->state == PARTIAL && r->bytes >= 4) {
         const struct received has = {read16(r->details + 2), r->details + 4, r->bytes - 4};
         /* Without a provider, only the fate of the first frame tells where the rest may go. */
@@ -293,9 +291,9 @@ static void other(ph_core* core, struct delivery* delivery, const struct report*
                 /* It has begun the new division, so it has not completed the one before. */
                 delivery->copies.extent = PARTLY_SENT;
                 delivery->fragments.resent = false;
-                delivery->copies.first_at = now;
+                delivery->copies.first_at = core->now;
             }
-            partial(core, delivery, r, &has, now);
+            partial(core, delivery, r, &has);
             send_more(core, delivery, has.received + fragments_ahead(delivery), &has);
         }
     } else if (r->state == READY) {
@@ -306,58 +304,59 @@ static void other(ph_core* core, struct delivery* delivery, const struct report*
                (r->attempt != 0 ? close_attempt(delivery, r->attempt) : r->state == REFUSED)) {
         if (r->attempt == delivery->copies.attempt) {
             fragments_arrived(
-                core, delivery, &(struct received){.received = 1}, r->attempt, r->delay, now);
+                core, delivery, &(struct received){.received = 1}, r->attempt, r->delay);
         }
         if (r->state == REFUSED && r->details[0] != 0) {
-            refused(core, delivery, r->details[0] < PH_NO_ANSWER ? r->details[0] : MALFORMED, now);
+            refused(core, delivery, r->details[0] < PH_NO_ANSWER ? r->details[0] : MALFORMED);
         } else if (r->state == NOT_SEEN && r->bytes == 4) {
-            not_seen(core, delivery, r, now);
+            not_seen(core, delivery, r);
         }
     }
 }
 
 /* One report of a client without the flag EXTENDED. */
-static void basic(ph_core* core, struct path* peer, const uint8_t* report, uint64_t now) {
+static void basic(ph_core* core, struct path* peer, const uint8_t* report) {
     struct delivery* const delivery = find(core, report, peer, false);
     if (delivery == NULL) {
-        size_reported(core, report, peer, now);
+        size_reported(core, report, peer);
         return;
     }
     const struct report r = {.peer = peer, .attempt = 1, .delay = NEVER};
     const struct received has = {.received = read16(report + 16)};
-    heard(core, delivery, true, now);
+    heard(core, delivery, true);
     if (delivery->state == IN_HAND) {
         return;
     }
     if (report[20] != 0) {
         close_attempt(delivery, 0);
-        refused(core, delivery, report[20] < PH_NO_ANSWER ? report[20] : MALFORMED, now);
+        refused(core, delivery, report[20] < PH_NO_ANSWER ? report[20] : MALFORMED);
         return;
     }
     if (has.received >= delivery->fragments.count) {
-        taken(core, delivery, &r, now);
+        taken(core, delivery, &r);
         return;
     }
     if (!is_taker(delivery, peer, 0)) {
         return;
     }
-    partial(core, delivery, &r, &has, now);
+    partial(core, delivery, &r, &has);
     for (unsigned gap = 0; gap < report[21]; ++gap) {
         const unsigned first = read16(report + REPORT_BYTES + 4 * gap);
         const unsigned end = first + read16(report + REPORT_BYTES + 4 * gap + 2);
         for (unsigned i = first; i < end && i < delivery->fragments.sent; ++i) {
             /* Such a receiver also asks for fragments that are still on their way. */
             struct fragment* const fragment = &delivery->fragments.each[i];
-            if (fragment->path != NULL && (double)(now - fragment->at) >= peer->trip.smoothed) {
-                fragment_lost(core, fragment, now);
+            if (fragment->path != NULL &&
+                (double)(core->now - fragment->at) >= peer->trip.smoothed) {
+                fragment_lost(core, fragment);
             }
-            fill_gap(core, delivery, i, now);
+            fill_gap(core, delivery, i);
         }
     }
     send_more(core, delivery, read16(report + 18), &has);
 }
 
-static void extended(ph_core* core, struct path* peer, const uint8_t* report, uint64_t now) {
+static void extended(ph_core* core, struct path* peer, const uint8_t* report) {
     const struct report r = {peer,
                              report[16],
                              report[17] & ATTEMPT_MAX,
@@ -366,21 +365,21 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* report, ui
                              read16(report + 20)};
     struct delivery* const delivery = find(core, report, peer, r.state == TAKEN);
     if (delivery == NULL) {
-        size_reported(core, report, peer, now);
+        size_reported(core, report, peer);
         return;
     }
-    heard(core, delivery, r.state != NOT_SEEN, now);
+    heard(core, delivery, r.state != NOT_SEEN);
     if (r.state == TAKEN) {
-        taken(core, delivery, &r, now);
+        taken(core, delivery, &r);
     } else if (delivery->state != IN_HAND) {
-        other(core, delivery, &r, now);
+        other(core, delivery, &r);
     }
 }
 
-void reports_frame(ph_core* core, const struct frame* frame, struct path* peer, uint64_t now) {
+void reports_frame(ph_core* core, const struct frame* frame, struct path* peer) {
     const bool is_extended = (frame->flags & EXTENDED) != 0;
-    peer->heard_at = now;
-    if (is_extended && !is_current(core, peer, (uint32_t)frame->conversation, now)) {
+    peer->heard_at = core->now;
+    if (is_extended && !is_current(core, peer, (uint32_t)frame->conversation)) {
         return;
     }
     if (is_extended && (frame->flags & PACKED) != 0) {
@@ -390,7 +389,7 @@ void reports_frame(ph_core* core, const struct frame* frame, struct path* peer, 
         const uint8_t* const report = frame->data + at;
         at += REPORT_BYTES + (is_extended ? read16(report + 20) : 4 * (size_t)report[21]);
         if (at <= frame->bytes) {
-            (is_extended ? extended : basic)(core, peer, report, now);
+            (is_extended ? extended : basic)(core, peer, report);
         }
     }
 }

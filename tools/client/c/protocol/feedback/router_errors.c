@@ -21,7 +21,7 @@ static bool has_uncertain(const struct sequence* sequence) {
     return false;
 }
 
-static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code, uint64_t now) {
+static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code) {
     struct link failed;
     list_clear(&failed);
     for (struct link* at = sequence->waiting.next; at != &sequence->waiting; at = at->next) {
@@ -32,20 +32,19 @@ static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code
     }
     for (struct delivery* delivery; (delivery = take_picked(&failed)) != NULL;) {
         if (delivery->state == WAITING && !is_numbered(delivery)) {
-            delivery_fail(core, delivery, code, now);
+            delivery_fail(core, delivery, code);
         }
     }
 }
 
 /* The destination does not exist. Not `sure`: it may only have lost its lease, or the router says
  * the same of one that it cannot reach. */
-static void destination_missing(
-    ph_core* core, struct path* path, ph_error code, bool sure, uint64_t now) {
+static void destination_missing(ph_core* core, struct path* path, ph_error code, bool sure) {
     struct link failed, moved;
     list_clear(&failed);
     list_clear(&moved);
     path->gone = sure;
-    const bool keeps_answers = !core->closing && now < path->denied_at + kAnswerGrace;
+    const bool keeps_answers = !core->closing && core->now < path->denied_at + kAnswerGrace;
     for (struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
         struct delivery* const delivery = OWNER(at, struct delivery, route.in_path);
         if (keeps_answers && (delivery->role == AN_ANSWER || delivery->role == A_PART)) {
@@ -59,12 +58,12 @@ static void destination_missing(
             continue;
         }
         if (!chosen && delivery->state == SENDING && delivery->copies.open != 0 &&
-            now < delivery->copies.first_at + path_timeout(core, path)) {
+            core->now < delivery->copies.first_at + path_timeout(core, path)) {
             continue; /* its own error will tell that it was not delivered */
         }
         if (!is_direct(delivery) && uncertain) {
             if (delivery->search.running == NULL && delivery->repeat != PH_NEVER) {
-                search_start(core, delivery, NULL, 0, now);
+                search_start(core, delivery, NULL, 0);
             }
         } else if (sure || !is_direct(delivery) || !(uncertain || (answers && !core->closing))) {
             /* A sequence moves as a whole. */
@@ -75,21 +74,21 @@ static void destination_missing(
             }
         }
     }
-    deliveries_move(core, &moved, path, code, false, now);
+    deliveries_move(core, &moved, path, code, false);
     for (struct delivery* delivery; (delivery = take_picked(&failed)) != NULL;) {
         if (delivery->sequence != NULL) {
-            fail_waiting(core, delivery->sequence, code, now);
+            fail_waiting(core, delivery->sequence, code);
         }
-        delivery_fail(core, delivery, code, now);
+        delivery_fail(core, delivery, code);
     }
 }
 
 /* A sender that has stood still cannot tell. It assumes so if a second provider could otherwise get
  * a message. */
-static bool was_silent(const ph_core* core, const struct path* path, uint64_t now) {
+static bool was_silent(const ph_core* core, const struct path* path) {
     bool silent = path->timeouts >= SILENT_TIMEOUTS;
     for (const struct link* at = path->deliveries.next;
-         !silent && at != &path->deliveries && has_stalled(core, now);
+         !silent && at != &path->deliveries && has_stalled(core);
          at = at->next) {
         const struct delivery* const each = OWNER(at, struct delivery, route.in_path);
         silent = each->role == QUESTION ||
@@ -99,10 +98,7 @@ static bool was_silent(const ph_core* core, const struct path* path, uint64_t no
 }
 
 /* The router does not find the destination. One message tries again for all. */
-static void absent(ph_core* core,
-                   struct delivery* delivery,
-                   const struct frame* frame,
-                   uint64_t now) {
+static void absent(ph_core* core, struct delivery* delivery, const struct frame* frame) {
     struct path* const path = delivery->path;
     const ph_error code = frame->performative;
     const bool extended = (frame->flags & EXTENDED) != 0;
@@ -118,56 +114,57 @@ static void absent(ph_core* core,
     }
     if (path->retried == delivery) {
         delivery->retry.wait = path->retry_wait;
-        delivery_back_off(core, delivery, REPEATING, now);
+        delivery_back_off(core, delivery, REPEATING);
         path->retry_wait = delivery->retry.wait;
     } else if (delivery->state != EARLY) {
         delivery_resend(core, delivery, true);
     }
     if (path->code == PH_OK) {
-        path->lapsed = is_direct(delivery) && was_silent(core, path, now);
+        path->lapsed = is_direct(delivery) && was_silent(core, path);
     }
     path->code = code;
     path->unreachable = (frame->flags & UNREACHABLE) != 0;
-    if ((frame->flags & (UNREACHABLE | UNSETTLED)) != 0 || (!extended && is_unsettled(core, now))) {
+    if ((frame->flags & (UNREACHABLE | UNSETTLED)) != 0 ||
+        (!extended && is_unsettled(core, core->now))) {
         path->denied_at = NEVER;
         return;
     }
-    path->denied_at = earlier(path->denied_at, now);
+    path->denied_at = earlier(path->denied_at, core->now);
     const bool stopped = code == PH_NO_PROVIDER && is_direct(delivery);
     if (stopped || (!extended && delivery->fragments.count == 1) ||
         (path->retried == delivery &&
          delivery->retry.at + core->registration.pace.round_trip > path->denied_at + kGrace)) {
-        destination_missing(core, path, code, stopped || (extended && !path->lapsed), now);
+        destination_missing(core, path, code, stopped || (extended && !path->lapsed));
     }
 }
 
-static void too_large(ph_core* core, struct delivery* delivery, unsigned limit, uint64_t now) {
+static void too_large(ph_core* core, struct delivery* delivery, unsigned limit) {
     struct path* const path = delivery->path;
-    size_lower(core, path, limit, now);
+    size_lower(core, path, limit);
     const bool fits = delivery->fragments.bytes != 0 &&
                       delivery->fragments.bytes <= fragment_bytes_of(core, delivery);
-    if (fits && now <= delivery->fragments.divided_at + kStale) {
+    if (fits && core->now <= delivery->fragments.divided_at + kStale) {
         if (delivery->state != BACKING_OFF) {
-            delivery_back_off(core, delivery, BACKING_OFF, now);
+            delivery_back_off(core, delivery, BACKING_OFF);
         }
     } else if (fits && size_of(core, path) <= DATAGRAM_MIN) {
-        delivery_fail(core, delivery, PH_TOO_LARGE, now);
+        delivery_fail(core, delivery, PH_TOO_LARGE);
     } else {
         if (fits) { /* the router has not told the limit, or does not know it */
-            size_lower(core, path, size_of(core, path) > DATAGRAM_SMALL ? DATAGRAM_SMALL : 0, now);
+            size_lower(core, path, size_of(core, path) > DATAGRAM_SMALL ? DATAGRAM_SMALL : 0);
         }
         delivery_resend(core, delivery, true);
-        delivery_divide(core, delivery, now);
+        delivery_divide(core, delivery);
     }
 }
 
-void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
+void errors_frame(ph_core* core, const struct frame* frame) {
     if (frame->performative == RATE_LIMITED) {
-        throttle_pause(core, frame, now);
+        throttle_pause(core, frame);
     }
     struct delivery* const delivery = delivery_find(core, frame->conversation, frame->number, NULL);
     if (delivery == NULL && frame->performative == PH_TOO_LARGE) {
-        size_refused(core, frame, error_limit(frame), now);
+        size_refused(core, frame, error_limit(frame));
     }
     /* An error does not name the destination, so it could be about any with these ids. */
     if (delivery == NULL || delivery->state == WAITING || delivery->state == IN_HAND ||
@@ -176,13 +173,13 @@ void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
     }
     const unsigned attempt = attempt_of(frame);
     const ph_error code = frame->performative;
-    if (code != PH_OK && verdicts_error(core, delivery, frame, now)) {
+    if (code != PH_OK && verdicts_error(core, delivery, frame)) {
         return;
     }
     if (delivery->batching.state != UNBATCHED && code == MALFORMED) {
         if (is_batch(delivery)) { /* else it is about the pack in which it was */
             close_attempt(delivery, attempt);
-            batch_unpack(core, delivery, frame, now);
+            batch_unpack(core, delivery, frame);
         }
         return;
     }
@@ -196,20 +193,20 @@ void errors_frame(ph_core* core, const struct frame* frame, uint64_t now) {
         return; /* about a fragment to a provider that it has left */
     }
     if (code <= PH_NO_PROVIDER) {
-        absent(core, delivery, frame, now);
+        absent(core, delivery, frame);
     } else if (code == PH_TOO_LARGE) {
-        too_large(core, delivery, error_limit(frame), now);
+        too_large(core, delivery, error_limit(frame));
     } else if (!is_transient(code)) {
-        delivery_fail(core, delivery, code < PH_NO_ANSWER ? code : MALFORMED, now);
+        delivery_fail(core, delivery, code < PH_NO_ANSWER ? code : MALFORMED);
     } else if (delivery->state == SENDING) {
         delivery->retry.refusal = (uint8_t)code;
         if (code == OVERLOADED || code == RATE_LIMITED) {
             count_loss(delivery);
         }
         if (code == RATE_LIMITED) {
-            throttle_retry(core, delivery, now);
+            throttle_retry(core, delivery);
         } else {
-            delivery_back_off(core, delivery, BACKING_OFF, now);
+            delivery_back_off(core, delivery, BACKING_OFF);
         }
     }
 }

@@ -23,8 +23,7 @@ static bool close_copy(struct delivery* delivery, const struct frame* error) {
  * were standing. */
 static void close_other_copies(const ph_core* core,
                                struct delivery* delivery,
-                               const struct frame* error,
-                               uint64_t now) {
+                               const struct frame* error) {
     for (unsigned attempt = attempt_of(error);
          attempt != 0 && attempt != delivery->copies.attempt;) {
         attempt = attempt < ATTEMPT_MAX ? attempt + 1 : 2;
@@ -33,16 +32,17 @@ static void close_other_copies(const ph_core* core,
     uint64_t standing = 0;
     const bool only_copy = attempt_of(error) == 0 && delivery->fragments.count > 1 &&
                            !delivery->fragments.resent && !delivery->path->basic;
-    const bool all_judged = time_in(error, TLV_STANDING, &standing) &&
-                            delivery->copies.first_at >
-                                latest(now - earlier(now, standing), core->registration.joined_at);
+    const bool all_judged =
+        time_in(error, TLV_STANDING, &standing) &&
+        delivery->copies.first_at >
+            latest(core->now - earlier(core->now, standing), core->registration.joined_at);
     if (delivery->state != EARLY && (attempt_of(error) == 1 || only_copy || all_judged)) {
         delivery->copies.open = 0;
     }
 }
 
 /* The caller gets a failure with the answer's ids, so a copy follows the redirect. */
-static void divert_answer(ph_core* core, const struct delivery* answer, uint64_t now) {
+static void divert_answer(ph_core* core, const struct delivery* answer) {
     struct delivery* const copy = delivery_new(A_BEST_EFFORT_MESSAGE,
                                                &answer->to,
                                                answer->data,
@@ -55,21 +55,21 @@ static void divert_answer(ph_core* core, const struct delivery* answer, uint64_t
         copy->number = next_ticket(core);
         copy->performative = answer->performative;
         copy->patience = kCopy;
-        copy->deadline = now + kCopy;
-        delivery_start(core, copy, now);
+        copy->deadline = core->now + kCopy;
+        delivery_start(core, copy);
     }
 }
 
 /* Sends the message again from its start, outside of its conversation's order. */
-static void follow(ph_core* core, struct delivery* delivery, uint64_t now) {
+static void follow(ph_core* core, struct delivery* delivery) {
     if (delivery->search.running != NULL) {
         search_end(core, delivery->search.running);
     }
-    sequence_detach(core, delivery, now);
-    batch_dismiss_lead(core, delivery, now);
+    sequence_detach(core, delivery);
+    batch_dismiss_lead(core, delivery);
     delivery->copies.maybe_elsewhere |= may_have_arrived(delivery);
     delivery_resend(core, delivery, true);
-    if (delivery->fragments.count > 1 && !delivery_divide(core, delivery, now)) {
+    if (delivery->fragments.count > 1 && !delivery_divide(core, delivery)) {
         return; /* the router refuses the next copy too */
     }
     delivery->fragments.limit = (unsigned)earlier(delivery->fragments.limit, FIRST_FRAGMENTS);
@@ -81,48 +81,42 @@ static void follow(ph_core* core, struct delivery* delivery, uint64_t now) {
         .state = TAKER_UNKNOWN, .has_former = is_direct(delivery), .former = delivery->path->id};
 }
 
-static void obey_policy(ph_core* core,
-                        struct delivery* delivery,
-                        const struct frame* error,
-                        uint64_t now) {
+static void obey_policy(ph_core* core, struct delivery* delivery, const struct frame* error) {
     ph_error code = error->performative < PH_NO_ANSWER ? error->performative : MALFORMED;
     if ((delivery->flags & PACKED) != 0 && (code == PH_UNAUTHORISED || code == REDIRECT)) {
         size_t bytes = 0;
         const uint8_t* const struck = tlv_find(error->data, error->bytes, TLV_STRUCK, &bytes);
         if (struck == NULL) {
-            pack_send_singly(core, delivery, error, now);
+            pack_send_singly(core, delivery, error);
         } else {
-            pack_remove_struck(core, delivery, struck, bytes, now);
+            pack_remove_struck(core, delivery, struck, bytes);
         }
         return;
     }
     if (code == REDIRECT && (delivery->role == AN_ANSWER || delivery->role == A_PART)) {
-        divert_answer(core, delivery, now);
+        divert_answer(core, delivery);
         code = PH_UNAUTHORISED;
     }
     if (code == REDIRECT) {
-        follow(core, delivery, now);
+        follow(core, delivery);
         return;
     }
     if (attempt_of(error) == 0 || has_reported_fragments(delivery)) { /* so some have passed */
-        release_fragments(core, delivery, is_direct(delivery) ? &delivery->path->id : NULL, now);
+        release_fragments(core, delivery, is_direct(delivery) ? &delivery->path->id : NULL);
     }
-    delivery_fail(core, delivery, code, now);
+    delivery_fail(core, delivery, code);
 }
 
 /* Only the first fragment leaves until a report comes. Meanwhile the errors for other fragments are
  * about the division before. */
-static void begin_again(ph_core* core,
-                        struct delivery* delivery,
-                        const struct frame* error,
-                        uint64_t now) {
+static void begin_again(ph_core* core, struct delivery* delivery, const struct frame* error) {
     if (delivery->fragments.mode == SEND_FIRST_ONLY && attempt_of(error) == 0) {
         return;
     }
     const unsigned each = (unsigned)((delivery->fragments.payload_bytes - 1) /
                                      delivery->fragments.count); /* gives a higher count */
     if (each < FRAGMENT_BYTES_MIN) {
-        delivery_back_off(core, delivery, BACKING_OFF, now);
+        delivery_back_off(core, delivery, BACKING_OFF);
         return;
     }
     delivery->fragments.resent = may_have_arrived(delivery);
@@ -130,15 +124,12 @@ static void begin_again(ph_core* core,
     delivery_resend(core, delivery, true);
     const unsigned before = delivery->fragments.bytes;
     delivery->fragments.bytes = each;
-    if (!delivery_divide(core, delivery, now)) {
+    if (!delivery_divide(core, delivery)) {
         delivery->fragments.bytes = before;
     }
 }
 
-bool verdicts_error(ph_core* core,
-                    struct delivery* delivery,
-                    const struct frame* error,
-                    uint64_t now) {
+bool verdicts_error(ph_core* core, struct delivery* delivery, const struct frame* error) {
     const ph_error code = error->performative;
     const bool is_verdict = (error->flags & FINAL) != 0 || code == REDIRECT;
     const bool again =
@@ -152,16 +143,16 @@ bool verdicts_error(ph_core* core,
         return true;
     }
     if (is_verdict) {
-        close_other_copies(core, delivery, error, now);
-        obey_policy(core, delivery, error, now);
+        close_other_copies(core, delivery, error);
+        obey_policy(core, delivery, error);
     } else if (again) {
-        begin_again(core, delivery, error, now);
+        begin_again(core, delivery, error);
     } else if (delivery->retry.wait >= kAbsentWait &&
                (error->flags & (UNREACHABLE | UNSETTLED)) == 0) {
         /* The policy's capability has no provider. That says nothing about the path. */
-        delivery_fail(core, delivery, code, now);
+        delivery_fail(core, delivery, code);
     } else if (delivery->state != BACKING_OFF) {
-        delivery_back_off(core, delivery, BACKING_OFF, now);
+        delivery_back_off(core, delivery, BACKING_OFF);
     }
     return true;
 }

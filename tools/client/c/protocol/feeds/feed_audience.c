@@ -32,7 +32,7 @@ static size_t place_of(const struct feed* feed, const ph_id* id) {
     return low;
 }
 
-struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, uint64_t now) {
+struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id) {
     const size_t place = place_of(feed, id);
     if (place < feed->member_count && same_id(&feed->members[place].id, id)) {
         return &feed->members[place];
@@ -52,7 +52,7 @@ struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, u
     struct member* const member = &feed->members[place];
     memmove(member + 1, member, (feed->member_count++ - place) * sizeof *member);
     ++core->feeds.members;
-    *member = (struct member){.id = *id, .since = now, .absent_at = NEVER};
+    *member = (struct member){.id = *id, .since = core->now, .absent_at = NEVER};
     return member;
 }
 
@@ -62,24 +62,25 @@ uint64_t audience_refresh(const struct feed* feed) {
     return kRefresh * (1 + feed->member_count / PAGE_PROVIDERS);
 }
 
-void audience_list(ph_core* core, struct feed* feed, uint64_t age, uint64_t now) {
-    if (!feed->listing && (feed->listed_frames == 0 || now >= feed->listing_at + age)) {
-        feed->listing = query_new(core, FOR_FEED, &feed->to, now + LEAVE_BEHIND_MS * MS) != NULL;
-        feed->listing_at = now;
+void audience_list(ph_core* core, struct feed* feed, uint64_t age) {
+    if (!feed->listing && (feed->listed_frames == 0 || core->now >= feed->listing_at + age)) {
+        feed->listing =
+            query_new(core, FOR_FEED, &feed->to, core->now + LEAVE_BEHIND_MS * MS) != NULL;
+        feed->listing_at = core->now;
         feed->listed_frames = feed->frames;
         feed->dense = 0;
     }
 }
 
-static void forget_absent(ph_core* core, struct feed* feed, uint64_t now) {
+static void forget_absent(ph_core* core, struct feed* feed) {
     size_t kept = 0;
     for (size_t i = 0; i < feed->member_count; ++i) {
         struct member* const member = &feed->members[i];
         if (!member->listed && member->since < feed->listing_at) {
-            member->absent_at = earlier(member->absent_at, now);
+            member->absent_at = earlier(member->absent_at, core->now);
         }
         const bool follows = member->standing == KEEPS_UP || member->standing == LEFT_BEHIND;
-        if (member->listed || (follows && now < later(member->absent_at, kForget))) {
+        if (member->listed || (follows && core->now < later(member->absent_at, kForget))) {
             feed->members[kept++] = *member;
         }
     }
@@ -106,14 +107,14 @@ void audience_listed(ph_core* core, const ph_id* capability, const struct listin
         if (same_id(&listing->providers[i].id, &core->id)) {
             continue;
         }
-        struct member* const member = audience_get(core, feed, &listing->providers[i].id, now);
+        struct member* const member = audience_get(core, feed, &listing->providers[i].id);
         complete &= member != NULL;
         if (member != NULL) {
             member->listed = true;
             member->absent_at = NEVER;
         }
     }
-    forget_absent(core, feed, now);
+    forget_absent(core, feed);
     feed->tokens_at = feed->has_list ? feed->tokens_at : now;
     feed->has_list = true;
     feed->listed_at = complete ? now : feed->listed_at; /* else nothing is packed */
@@ -157,7 +158,7 @@ static bool ask_when_due(
         return false;
     }
     ++review->asks;
-    status_ask(core, feed, member, 0, review->now);
+    status_ask(core, feed, member, 0);
     const uint64_t most = member->stuck < LEAVE_BEHIND_MS * MS ? kAskMax : kAskLaggardMax;
     member->wait = latest(earlier(2 * member->wait, most), timeout_for(feed, member));
     member->ask_at = review->now + member->wait;
@@ -233,16 +234,16 @@ static void review_member(ph_core* core,
         review->unsettled |= expected && lacks;
         if (ask_when_due(core, feed, member, ask_time(feed, member), review) && expected &&
             member->stuck >= QUIET_MS * MS) {
-            audience_list(core, feed, latest(kCheckList, audience_refresh(feed)), review->now);
+            audience_list(core, feed, latest(kCheckList, audience_refresh(feed)));
         }
     }
 }
 
-void audience_review(ph_core* core, struct feed* feed, uint64_t now) {
+void audience_review(ph_core* core, struct feed* feed) {
     const uint64_t slowest = feed->slowest;
     struct review review = {
-        .now = now,
-        .elapsed = earlier(now, later(feed->review_at, kLateReview)) - feed->reviewed_at,
+        .now = core->now,
+        .elapsed = earlier(core->now, later(feed->review_at, kLateReview)) - feed->reviewed_at,
         .others_wait = feed->holding_back < feed->keeping_up,
         .next = NEVER,
         .unsettled = feed->listing && !feed->has_list};
@@ -266,7 +267,7 @@ void audience_review(ph_core* core, struct feed* feed, uint64_t now) {
         feed->window = (unsigned)earlier(feed->window, FEED_WINDOW_MAX);
         feed->growth %= frames;
     }
-    feed->reviewed_at = now;
+    feed->reviewed_at = core->now;
     feed->review_at = review.next;
     feed->hurried &= review.unsettled || feed->queued != 0;
     feed_set_unsettled(core, feed, review.unsettled);

@@ -253,13 +253,13 @@ bool history_is_divided(const ph_core* core, const struct feed* feed, uint64_t p
     return header_length(core, tlv_bytes) + length_at(&cursor) > feed->size;
 }
 
-void history_divide_anew(ph_core* core, struct feed* feed, uint64_t position, uint64_t now) {
+void history_divide_anew(ph_core* core, struct feed* feed, uint64_t position) {
     struct cursor cursor = history_seek(feed, position);
     struct bundle* const bundle = cursor.bundle;
     if (bundle->divisions < DIVISIONS_MAX &&
-        (bundle->divisions == 0 || now >= bundle->divided_at + kDivision)) {
+        (bundle->divisions == 0 || core->now >= bundle->divided_at + kDivision)) {
         ++bundle->divisions;
-        bundle->divided_at = now;
+        bundle->divided_at = core->now;
         cursor.position = position_of(number_at(position));
         history_cut(core, feed, &cursor, &(struct cut){.whole = feed->size, .flags = WANTS_REPORT});
     }
@@ -285,12 +285,12 @@ static size_t bytes_before(const struct cursor* cursor) {
     return cursor->at + offset_at(cursor->position);
 }
 
-bool history_send(ph_core* core, struct feed* feed, const struct cut* cut, uint64_t now) {
+bool history_send(ph_core* core, struct feed* feed, const struct cut* cut) {
     if (feed->frames - feed->first_frame == feed->history_size && !grow_history(feed)) {
         return false;
     }
     const struct cursor start = feed->unsent;
-    *sent_frame(feed, feed->frames++) = (struct sent){start, now};
+    *sent_frame(feed, feed->frames++) = (struct sent){start, core->now};
     count_kept(core, feed, sizeof(struct sent), 0);
     history_cut(core, feed, &feed->unsent, cut);
     const size_t end =
@@ -298,8 +298,8 @@ bool history_send(ph_core* core, struct feed* feed, const struct cut* cut, uint6
     assert(feed->queued >= end - bytes_before(&start));
     feed->queued -= end - bytes_before(&start);
     core->feeds.queued -= end - bytes_before(&start);
-    feed->sent_at = now;
-    feed->long_at = offset_at(feed->unsent.position) != 0 ? now : feed->long_at;
+    feed->sent_at = core->now;
+    feed->long_at = offset_at(feed->unsent.position) != 0 ? core->now : feed->long_at;
     return true;
 }
 
@@ -318,7 +318,7 @@ static void free_bundles(ph_core* core, struct feed* feed, const struct bundle* 
     }
 }
 
-uint64_t history_trim(ph_core* core, struct feed* feed, uint64_t now) {
+uint64_t history_trim(ph_core* core, struct feed* feed) {
     const size_t most = feed->has_laggards ? KEPT_FOR_LAGGARDS_MAX : KEPT_MAX;
     uint64_t needed = feed->slowest;
     if (needed >= feed->first_frame && needed != NEVER &&
@@ -328,7 +328,7 @@ uint64_t history_trim(ph_core* core, struct feed* feed, uint64_t now) {
     }
     while (feed->first_frame < earlier(feed->frames, needed)) {
         const uint64_t sent_at = sent_frame(feed, feed->first_frame)->at;
-        if (now < sent_at + kKeep && feed->kept <= feed->queued + most &&
+        if (core->now < sent_at + kKeep && feed->kept <= feed->queued + most &&
             core->feeds.kept <= core->feeds.queued + ALL_KEPT_MAX) {
             return sent_at + kKeep + kKeep / 10; /* then many go at once */
         }

@@ -38,10 +38,10 @@ static void lower_size(struct feed* feed, unsigned size, uint64_t now) {
 
 /* The member has answered a round, but still lacks the same message. A policy may take it away
  * without an error, or the path is narrow. Only the latter is a reason to divide the message. */
-static void try_otherwise(ph_core* core, struct feed* feed, struct member* member, uint64_t now) {
+static void try_otherwise(ph_core* core, struct feed* feed, struct member* member) {
     if (member->tries == TRIES_NARROW && member->longest < feed->size &&
         feed->size > DATAGRAM_MIN) {
-        lower_size(feed, member->longest, now);
+        lower_size(feed, member->longest, core->now);
         member->tries = member->longest = 0;
     } else if (member->tries >= TRIES_MAX) {
         struct cursor cursor = history_seek(feed, member->next);
@@ -50,10 +50,10 @@ static void try_otherwise(ph_core* core, struct feed* feed, struct member* membe
     } else if (member->tries >= TRIES_SUSPECT) {
         history_mark(feed, member->next, SUSPECT);
         if (member->longest < feed->size) {
-            status_ask(core, feed, member, feed->size, now);
+            status_ask(core, feed, member, feed->size);
         }
         if (member->longest < DATAGRAM_SMALL && feed->size > DATAGRAM_SMALL) {
-            status_ask(core, feed, member, DATAGRAM_SMALL, now);
+            status_ask(core, feed, member, DATAGRAM_SMALL);
         }
     }
 }
@@ -113,11 +113,10 @@ static void repeat_gap(ph_core* core,
 static bool repeat_gaps(ph_core* core,
                         struct feed* feed,
                         struct member* member,
-                        const struct reported* reported,
-                        uint64_t now) {
+                        const struct reported* reported) {
     const uint64_t repaired = member->repaired;
     if (repaired == 0 && member->next >= floor_of(feed) && member->next < feed->unsent.position) {
-        try_otherwise(core, feed, member, now);
+        try_otherwise(core, feed, member);
     }
     for (size_t i = 0; i < reported->gap_count; ++i) {
         repeat_gap(core, feed, member, reported->gaps + i * GAP_BYTES);
@@ -167,8 +166,7 @@ static void note_trip(struct member* member, uint64_t time) {
 static void take_report(ph_core* core,
                         struct feed* feed,
                         struct member* member,
-                        const struct reported* reported,
-                        uint64_t now) {
+                        const struct reported* reported) {
     const uint64_t next = earlier(reported->next, next_message_at(feed->unsent.position));
     const bool moved = (reported->flags & UNPLACED) == 0 && next > member->next;
     if (next < member->next && number_at(next) == number_at(member->next) &&
@@ -177,7 +175,7 @@ static void take_report(ph_core* core,
         member->repaired = member->repeats = 0;
     }
     if (reported->stamp != 0) {
-        note_trip(member, (uint32_t)(stamp_of(now) - reported->stamp));
+        note_trip(member, (uint32_t)(stamp_of(core->now) - reported->stamp));
         if (member->repaired != 0 && !precedes(reported->stamp, member->repaired_stamp)) {
             member->repaired = member->repeats = 0;
             ++member->tries;
@@ -189,13 +187,13 @@ static void take_report(ph_core* core,
         member->next = next;
         member->stuck = member->wait = member->tries = member->longest = 0;
         member->was_behind = false;
-        member->ask_at = now + MS;
+        member->ask_at = core->now + MS;
         ++core->deliveries.progress;
     }
     member->stuck = earlier(member->stuck, LEAVE_BEHIND_MS * MS); /* it lives, so it is asked */
     member->frame = history_frame_at(feed, member->next);
     if (moved && feed->run >= FEED_BURST && member->frame > feed->first_frame) {
-        note_trip(member, now - sent_frame(feed, member->frame - 1)->at);
+        note_trip(member, core->now - sent_frame(feed, member->frame - 1)->at);
     }
     if (member->standing == LEFT_BEHIND && member->absent_at == NEVER && member->room != 0 &&
         (moved || member->frame == feed->frames) &&
@@ -211,33 +209,33 @@ static void take_report(ph_core* core,
 static void answer_report(ph_core* core,
                           struct feed* feed,
                           struct member* member,
-                          const struct reported* reported,
-                          uint64_t now) {
+                          const struct reported* reported) {
+    const uint64_t now = core->now;
     const bool unplaced = (reported->flags & UNPLACED) != 0;
     member->must_answer = unplaced || reported->gap_count != 0;
     if (!member->listed && member->next < feed->unsent.position) {
         /* Only providers get repetitions. */
-        audience_list(core, feed, audience_refresh(feed), now);
+        audience_list(core, feed, audience_refresh(feed));
     }
     const bool repeated = !unplaced && reported->gap_count != 0 && member->listed &&
-                          member->room != 0 && repeat_gaps(core, feed, member, reported, now);
+                          member->room != 0 && repeat_gaps(core, feed, member, reported);
     if (repeated && member->tries >= TRIES_SUSPECT) {
         member->repaired_stamp = stamp_of(now + kRoundWait);
         member->ask_at = now + kRoundWait;
         member->wait = 0;
     } else if (repeated || unplaced) {
-        status_ask(core, feed, member, 0, now);
+        status_ask(core, feed, member, 0);
         member->repaired_stamp = stamp_of(now);
         member->ask_at = now + QUIET_MS * MS + 2 * member->round_trip;
     }
 }
 
-void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at, uint64_t now) {
+void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at) {
     struct feed* const feed = feed_of(core, frame->number);
     size_t bytes = 0;
     const uint8_t* const value = tlv_find(frame->tlvs, frame->tlv_bytes, TLV_PROGRESS, &bytes);
     struct member* const member = feed != NULL && value != NULL && bytes >= PROGRESS_BYTES
-                                      ? audience_get(core, feed, &frame->from, now)
+                                      ? audience_get(core, feed, &frame->from)
                                       : NULL;
     if (member == NULL) {
         return;
@@ -251,7 +249,7 @@ void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at, 
                                       .gaps = value + PROGRESS_BYTES,
                                       .gap_count = (bytes - PROGRESS_BYTES) / GAP_BYTES};
     /* A review takes time for each member, so a large audience has fewer of them. */
-    feed_review_at(core, feed, latest(now, feed->reviewed_at + feed->member_count / 4));
+    feed_review_at(core, feed, latest(core->now, feed->reviewed_at + feed->member_count / 4));
     if ((reported.flags & LEAVES) != 0) {
         member->standing = HAS_LEFT;
         return;
@@ -260,11 +258,11 @@ void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at, 
         member->incarnation != (uint32_t)frame->conversation) {
         start_member(feed, member, (uint32_t)frame->conversation, &reported, came_at);
     }
-    take_report(core, feed, member, &reported, now);
-    answer_report(core, feed, member, &reported, now);
+    take_report(core, feed, member, &reported);
+    answer_report(core, feed, member, &reported);
 }
 
-void repairs_error(ph_core* core, const struct frame* error, uint64_t now) {
+void repairs_error(ph_core* core, const struct frame* error) {
     struct feed* const feed = feed_of(core, error->number);
     const uint64_t position = position_of(error->number);
     if (feed == NULL || position >= feed->unsent.position) {
@@ -277,13 +275,13 @@ void repairs_error(ph_core* core, const struct frame* error, uint64_t now) {
     const uint64_t kept = latest(position, floor_of(feed));
     const bool is_long = is_kept && history_is_divided(core, feed, kept);
     if (error->performative == PH_TOO_LARGE && limit != NULL) {
-        lower_size(feed, read16(limit), now);
+        lower_size(feed, read16(limit), core->now);
     } else if (error->performative == MALFORMED) {
-        feed->packs_at = feed->old_router_until = now + kAfterOldRouter;
+        feed->packs_at = feed->old_router_until = core->now + kAfterOldRouter;
     } else if (error->performative == OVERLOADED && is_long && has_tlv(error, TLV_BEGIN_AGAIN)) {
-        history_divide_anew(core, feed, kept, now);
+        history_divide_anew(core, feed, kept);
     } else if (final && (error->flags & ATTEMPT_BITS) != REPEATS_ONE && !is_long) {
-        feed->packs_at = latest(feed->packs_at, now + kAfterPolicy);
+        feed->packs_at = latest(feed->packs_at, core->now + kAfterPolicy);
     } else if (final && is_kept) {
         history_mark(feed, kept, STRUCK);
     }

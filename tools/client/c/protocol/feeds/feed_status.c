@@ -30,12 +30,11 @@ static void send_status(ph_core* core,
 void status_ask(ph_core* core,
                 const struct feed* feed,
                 const struct member* member,
-                unsigned size,
-                uint64_t now) {
+                unsigned size) {
     /* The status may overtake the last frames in a router. */
     const uint64_t top =
-        start_of_frame(feed, history_frame_since(feed, now + 1 - earlier(now, MS)));
-    send_status(core, feed, member, (uint64_t[]){floor_of(feed), top, stamp_of(now)}, size);
+        start_of_frame(feed, history_frame_since(feed, core->now + 1 - earlier(core->now, MS)));
+    send_status(core, feed, member, (uint64_t[]){floor_of(feed), top, stamp_of(core->now)}, size);
 }
 
 void status_end(ph_core* core, const struct feed* feed, const struct member* member) {

@@ -42,7 +42,7 @@ static void delete_feed(ph_core* core, struct feed* feed) {
     free(feed);
 }
 
-static struct feed* new_feed(ph_core* core, const ph_address* to, uint64_t now) {
+static struct feed* new_feed(ph_core* core, const ph_address* to) {
     struct feeds* const all = &core->feeds;
     for (struct link *at = all->by_age.next, *next;
          at != &all->by_age && all->by_id.count >= FEEDS_MAX;
@@ -62,7 +62,7 @@ static struct feed* new_feed(ph_core* core, const ph_address* to, uint64_t now) 
     *feed = (struct feed){.to = *to,
                           .id = all->next_id,
                           .conversation = random_id(core),
-                          .began_at = now,
+                          .began_at = core->now,
                           .review_at = NEVER,
                           .limit = NEVER,
                           .slowest = NEVER,
@@ -80,10 +80,7 @@ static struct feed* new_feed(ph_core* core, const ph_address* to, uint64_t now) 
     return feed;
 }
 
-ph_error feeds_send(ph_core* core,
-                    const struct outgoing* message,
-                    const struct trace* trace,
-                    uint64_t now) {
+ph_error feeds_send(ph_core* core, const struct outgoing* message, const struct trace* trace) {
     const ph_address* const to = message->to;
     struct feeds* const all = &core->feeds;
     struct feed* feed = all->last;
@@ -94,7 +91,7 @@ ph_error feeds_send(ph_core* core,
         delete_feed(core, feed); /* its numbers are used up */
         feed = NULL;
     }
-    if (feed == NULL && (feed = new_feed(core, to, now)) == NULL) {
+    if (feed == NULL && (feed = new_feed(core, to)) == NULL) {
         return PH_NO_MEMORY;
     }
     if (feed != all->last) {
@@ -104,7 +101,7 @@ ph_error feeds_send(ph_core* core,
     if (!history_add(core, feed, message, trace)) {
         return PH_NO_MEMORY;
     }
-    timer_set(&all->timers, &feed->timer, now);
+    timer_set(&all->timers, &feed->timer, core->now);
     return PH_OK;
 }
 
@@ -147,10 +144,10 @@ static bool take_token(struct feed* feed, uint64_t now) {
     return true;
 }
 
-static bool send_next(ph_core* core, struct feed* feed, bool known, uint64_t now) {
-    const uint64_t pause = now - feed->sent_at;
+static bool send_next(ph_core* core, struct feed* feed, bool known) {
+    const uint64_t pause = core->now - feed->sent_at;
     struct cut cut = {.until = NEVER,
-                      .packs = known && now >= feed->packs_at,
+                      .packs = known && core->now >= feed->packs_at,
                       .whole = known ? feed->size : core->deliveries.datagram_bytes,
                       .pause_ms = (uint32_t)earlier(pause / MS, UINT32_MAX)};
     if (++feed->unmarked >= feed->allowed / 4 && feed->has_list) {
@@ -159,11 +156,12 @@ static bool send_next(ph_core* core, struct feed* feed, bool known, uint64_t now
     }
     feed->run = pause < kPause ? (unsigned)earlier(feed->run + 1, FEED_BURST) : 1;
     feed->dense += pause < MS && feed->dense < DENSE_FRAMES ? 1 : 0;
-    return history_send(core, feed, &cut, now);
+    return history_send(core, feed, &cut);
 }
 
 /* Sends what may be sent. Returns when more may be; NEVER: after a message or a report. */
-static uint64_t send_queued(ph_core* core, struct feed* feed, uint64_t now) {
+static uint64_t send_queued(ph_core* core, struct feed* feed) {
+    const uint64_t now = core->now;
     const bool known = knows_all(feed, now), packs = known && now >= feed->packs_at;
     const size_t room = history_pack_room(feed);
     while (feed->queued != 0 && feed->frames < feed->limit) {
@@ -174,30 +172,30 @@ static uint64_t send_queued(ph_core* core, struct feed* feed, uint64_t now) {
         if ((!known || feed->keeping_up == 0) && !take_token(feed, now)) {
             return feed->tokens_at;
         }
-        if (!send_next(core, feed, known, now)) {
+        if (!send_next(core, feed, known)) {
             return now + kPause;
         }
     }
     return NEVER;
 }
 
-static void after_sending(ph_core* core, struct feed* feed, uint64_t now) {
+static void after_sending(ph_core* core, struct feed* feed) {
     ++core->deliveries.progress;
     if (feed->dense >= DENSE_FRAMES) {
-        audience_list(
-            core, feed, has_only_members(feed) ? audience_refresh(feed) : kPlainList, now);
+        audience_list(core, feed, has_only_members(feed) ? audience_refresh(feed) : kPlainList);
     } else if (feed->frames >= feed->listed_frames + 2) {
-        audience_list(core, feed, kOldList, now);
+        audience_list(core, feed, kOldList);
     }
     if (feed->member_count != 0 || feed->listing) {
         feed_set_unsettled(core, feed, true);
     }
     const bool eager = feed->run >= FEED_BURST || feed->queued != 0;
     const uint64_t wait = feed->hurried ? MS : (eager ? QUIET_MS : LAZY_MS) * MS;
-    feed->review_at = earlier(feed->review_at, now + wait);
+    feed->review_at = earlier(feed->review_at, core->now + wait);
 }
 
-static void serve_feed(ph_core* core, struct feed* feed, uint64_t now) {
+static void serve_feed(ph_core* core, struct feed* feed) {
+    const uint64_t now = core->now;
     struct feeds* const all = &core->feeds;
     const uint64_t frames = feed->frames;
     const bool was_full = feed->queued > ON_THE_WAY_MAX / 2;
@@ -207,42 +205,42 @@ static void serve_feed(ph_core* core, struct feed* feed, uint64_t now) {
         feed->raise_at = NEVER;
     }
     if (now >= feed->review_at) {
-        audience_review(core, feed, now);
+        audience_review(core, feed);
     }
-    const uint64_t send_at = send_queued(core, feed, now);
+    const uint64_t send_at = send_queued(core, feed);
     if (feed->frames != frames) {
-        after_sending(core, feed, now);
+        after_sending(core, feed);
     }
     if (feed->queued != 0 && feed->frames >= feed->limit) {
         feed->review_at = earlier(feed->review_at, now + QUIET_MS * MS);
     }
     core->deliveries.has_room |= (was_full && feed->queued <= ON_THE_WAY_MAX / 2) ||
                                  (were_full && all->queued <= ALL_ON_THE_WAY_MAX / 2);
-    const uint64_t next = earlier(earlier(send_at, feed->review_at), history_trim(core, feed, now));
+    const uint64_t next = earlier(earlier(send_at, feed->review_at), history_trim(core, feed));
     timer_set(&all->timers, &feed->timer, latest(next, now + 1));
 }
 
-uint64_t feeds_due(ph_core* core, uint64_t now) {
+uint64_t feeds_due(ph_core* core) {
     struct feeds* const all = &core->feeds;
     if (core->closing && !all->closing) {
         all->closing = true;
-        feeds_hurry(core, now);
+        feeds_hurry(core, core->now);
     }
-    if (now < core->deliveries.paused_until) {
+    if (core->now < core->deliveries.paused_until) {
         return core->deliveries.paused_until;
     }
-    for (struct timer* timer; (timer = timers_take(&all->timers, now)) != NULL;) {
-        serve_feed(core, OWNER(timer, struct feed, timer), now);
+    for (struct timer* timer; (timer = timers_take(&all->timers, core->now)) != NULL;) {
+        serve_feed(core, OWNER(timer, struct feed, timer));
     }
     return timers_first_at(&all->timers);
 }
 
-void feeds_end(ph_core* core, uint64_t now) {
+void feeds_end(ph_core* core) {
     struct feeds* const all = &core->feeds;
     while (!list_is_empty(&all->by_age)) {
         struct feed* const feed = OWNER(all->by_age.next, struct feed, by_age);
         feed->hurried = true;
-        send_queued(core, feed, now);
+        send_queued(core, feed);
         delete_feed(core, feed);
     }
     assert(all->queued == 0 && all->kept == 0 && all->members == 0 && all->unsettled == 0);
@@ -250,6 +248,6 @@ void feeds_end(ph_core* core, uint64_t now) {
     free(all->by_id.buckets);
     free(all->timers.heap);
     *all = (struct feeds){.closing = true};
-    subscriptions_end(core, now);
+    subscriptions_end(core);
     feeds_open(core);
 }

@@ -30,7 +30,7 @@ bool history_add(ph_core* core,
                  const struct trace* trace);
 size_t history_pack_room(const struct feed* feed);
 /* Sends the next frame to all. False: no memory. */
-bool history_send(ph_core* core, struct feed* feed, const struct cut* cut, uint64_t now);
+bool history_send(ph_core* core, struct feed* feed, const struct cut* cut);
 /* Sends one frame, and moves the cursor behind it. */
 void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const struct cut* cut);
 /* Tells a member that it will not get the message at the cursor, and moves on. */
@@ -45,11 +45,11 @@ struct cursor history_seek(const struct feed* feed, uint64_t position);
 bool history_is_divided(const ph_core* core, const struct feed* feed, uint64_t position);
 /* A router must search that message from its start. The first fragment of a new count makes all
  * providers begin anew, and they ask for the rest. */
-void history_divide_anew(ph_core* core, struct feed* feed, uint64_t position, uint64_t now);
+void history_divide_anew(ph_core* core, struct feed* feed, uint64_t position);
 /* Marks the message there; SUSPECT also the rest of its frame. */
 void history_mark(const struct feed* feed, uint64_t position, uint8_t mark);
 /* Forgets the frames that nobody needs. Returns when to do it again. */
-uint64_t history_trim(ph_core* core, struct feed* feed, uint64_t now);
+uint64_t history_trim(ph_core* core, struct feed* feed);
 /* Counts the unsent messages as lost, and frees all. */
 void history_close(ph_core* core, struct feed* feed);
 
@@ -60,30 +60,26 @@ static inline uint32_t stamp_of(uint64_t now) {
 }
 
 /* Sends a status, which the member answers. `size`: of its datagram; 0: it is not padded. */
-void status_ask(ph_core* core,
-                const struct feed* feed,
-                const struct member* member,
-                unsigned size,
-                uint64_t now);
+void status_ask(ph_core* core, const struct feed* feed, const struct member* member, unsigned size);
 /* The last status of a feed. */
 void status_end(ph_core* core, const struct feed* feed, const struct member* member);
 
 /* --- feed_audience.c --- */
 /* Finds a member, or adds it as an unheard one. NULL: there is no room. */
-struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id, uint64_t now);
+struct member* audience_get(ph_core* core, struct feed* feed, const ph_id* id);
 /* Starts a query, unless one runs or has begun within `age`. */
-void audience_list(ph_core* core, struct feed* feed, uint64_t age, uint64_t now);
+void audience_list(ph_core* core, struct feed* feed, uint64_t age);
 /* The result of that. */
 void audience_listed(ph_core* core, const ph_id* capability, const struct listing* listing);
 /* The time between two queries during a burst. */
 uint64_t audience_refresh(const struct feed* feed);
 /* Finds how far the feed may go, asks members, and leaves some behind. */
-void audience_review(ph_core* core, struct feed* feed, uint64_t now);
+void audience_review(ph_core* core, struct feed* feed);
 
 /* --- feed_repairs.c --- */
-void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at, uint64_t now);
+void repairs_report(ph_core* core, const struct frame* frame, uint64_t came_at);
 /* Takes a router's error, if it is about a feed. */
-void repairs_error(ph_core* core, const struct frame* error, uint64_t now);
+void repairs_error(ph_core* core, const struct frame* error);
 
 /* --- subscription_order.c --- */
 /* False: the frame is malformed. */
@@ -99,21 +95,18 @@ void subscription_drop_held(ph_core* core, struct subscription* subscription);
 
 /* --- subscriptions.c --- */
 /* False: it is an ordinary frame after all. */
-bool subscriptions_frame(ph_core* core, const struct frame* frame, uint64_t now);
-uint64_t subscriptions_due(ph_core* core, uint64_t now);
+bool subscriptions_frame(ph_core* core, const struct frame* frame);
+uint64_t subscriptions_due(ph_core* core);
 /* Tells the senders not to wait for this agent, and deletes all. */
-void subscriptions_end(ph_core* core, uint64_t now);
+void subscriptions_end(ph_core* core);
 
 /* --- feeds.c --- */
 void feeds_open(ph_core* core);
-ph_error feeds_send(ph_core* core,
-                    const struct outgoing* message,
-                    const struct trace* trace,
-                    uint64_t now);
+ph_error feeds_send(ph_core* core, const struct outgoing* message, const struct trace* trace);
 /* Whether the program may add a message without waiting. */
 bool feeds_have_room(const ph_core* core, const ph_address* to);
 /* Asks the providers now, since the program waits until they have all messages. */
 void feeds_hurry(ph_core* core, uint64_t now);
-uint64_t feeds_due(ph_core* core, uint64_t now);
+uint64_t feeds_due(ph_core* core);
 /* Tells the providers what they will not get, and deletes all feeds and subscriptions. */
-void feeds_end(ph_core* core, uint64_t now);
+void feeds_end(ph_core* core);

@@ -28,9 +28,9 @@ static void report_within(struct subscription* subscription, uint64_t at) {
     subscription->report_at = earlier(subscription->report_at, at);
 }
 
-static void report_lazily(ph_core* core, struct subscription* subscription, uint64_t now) {
+static void report_lazily(ph_core* core, struct subscription* subscription) {
     if (subscription->report_at == NEVER) {
-        subscription->report_at = now + kLazy + share_of(core, kLazy);
+        subscription->report_at = core->now + kLazy + share_of(core, kLazy);
     }
 }
 
@@ -55,21 +55,21 @@ static unsigned count_senders(struct subscriptions* all, uint64_t now) {
 }
 
 /* A program with sockets of its own has not said how much they hold. */
-static unsigned room_for_one(ph_core* core, uint64_t now) {
+static unsigned room_for_one(ph_core* core) {
     const unsigned socket = core->deliveries.burst_frames;
     const uint64_t all = socket != 0 ? earlier(socket / 3 * 2, ROOM_MAX) : ROOM_FRAMES;
-    return (unsigned)latest(ROOM_MIN, all / count_senders(&core->subscriptions, now));
+    return (unsigned)latest(ROOM_MIN, all / count_senders(&core->subscriptions, core->now));
 }
 
-static void send_report(ph_core* core, struct subscription* subscription, uint64_t now) {
+static void send_report(ph_core* core, struct subscription* subscription) {
     const struct piece* const first = first_held(subscription);
-    const unsigned room = room_for_one(core, now);
+    const unsigned room = room_for_one(core);
     uint8_t tlvs[TLVS_MAX] = {TLV_PROGRESS};
     tlvs[2] = (uint8_t)((subscription->placed ? 0 : UNPLACED) | (subscription->left ? LEAVES : 0));
     const uint64_t earliest = first != NULL ? first->start : NEVER;
     uint8_t* at = write64(tlvs + 3, subscription->placed ? subscription->next : earliest);
     at = write16(at, subscription->full ? 0 : (uint16_t)room);
-    at = write32(at, (uint32_t)earlier(offered_time(core, now) / MS + 1, UINT32_MAX));
+    at = write32(at, (uint32_t)earlier(offered_time(core, core->now) / MS + 1, UINT32_MAX));
     at = write16(write32(at, subscription->stamp), (uint16_t)subscription->longest);
     at = subscription->placed ? subscription_gaps(subscription, at) : at;
     tlvs[1] = (uint8_t)(at - tlvs - 2);
@@ -182,8 +182,8 @@ static void take_status(struct subscription* subscription, const uint8_t* status
 
 static void take_frame(ph_core* core,
                        struct subscription* subscription,
-                       const struct piece* piece,
-                       uint64_t now) {
+                       const struct piece* piece) {
+    const uint64_t now = core->now;
     const struct frame* const frame = &piece->frame;
     const uint8_t* const pacing = header_tlv(frame, TLV_PACING, PACING_BYTES);
     subscription->audience = pacing != NULL ? read16(pacing + 4) : subscription->audience;
@@ -212,7 +212,7 @@ static void take_frame(ph_core* core,
     }
     subscription_take(core, subscription, piece);
     subscription->unanswered = subscription->next != next ? 0 : subscription->unanswered;
-    report_lazily(core, subscription, now);
+    report_lazily(core, subscription);
 }
 
 /* An agent misses nothing while it does not offer the capability. */
@@ -228,13 +228,14 @@ static void follow_offers(ph_core* core, struct subscription* subscription) {
     subscription->left = !offered;
 }
 
-static void set_timer(ph_core* core, struct subscription* subscription, uint64_t now) {
-    timer_set(&core->subscriptions.timers,
-              &subscription->timer,
-              earlier(subscription->report_at, subscription->full ? now + kLookForRoom : NEVER));
+static void set_timer(ph_core* core, struct subscription* subscription) {
+    timer_set(
+        &core->subscriptions.timers,
+        &subscription->timer,
+        earlier(subscription->report_at, subscription->full ? core->now + kLookForRoom : NEVER));
 }
 
-bool subscriptions_frame(ph_core* core, const struct frame* frame, uint64_t now) {
+bool subscriptions_frame(ph_core* core, const struct frame* frame) {
     size_t length = 0, bytes = 0;
     const char* const name =
         (const char*)tlv_find(frame->tlvs, frame->tlv_bytes, TLV_NAME, &length);
@@ -248,7 +249,7 @@ bool subscriptions_frame(ph_core* core, const struct frame* frame, uint64_t now)
     struct piece piece;
     const bool valid =
         status != NULL ? bytes >= STATUS_BYTES
-                       : piece_read(&piece, frame, now) &&
+                       : piece_read(&piece, frame, core->now) &&
                              (!is_probe_frame ||
                               tlv_find(frame->tlvs, frame->tlv_bytes, TLV_VOID, &bytes) != NULL);
     struct subscription* const subscription =
@@ -259,15 +260,15 @@ bool subscriptions_frame(ph_core* core, const struct frame* frame, uint64_t now)
         return true;
     }
     list_append(&core->subscriptions.by_age, &subscription->by_age);
-    subscription->heard_at = now;
+    subscription->heard_at = core->now;
     follow_offers(core, subscription);
     if (status != NULL) {
-        take_status(subscription, status, now);
+        take_status(subscription, status, core->now);
         subscription_release(core, subscription);
     } else {
-        take_frame(core, subscription, &piece, now);
+        take_frame(core, subscription, &piece);
     }
-    set_timer(core, subscription, now);
+    set_timer(core, subscription);
     return true;
 }
 
@@ -279,7 +280,8 @@ static bool is_waiting(const struct subscription* subscription) {
                : !subscription->left;
 }
 
-static void serve_subscription(ph_core* core, struct subscription* subscription, uint64_t now) {
+static void serve_subscription(ph_core* core, struct subscription* subscription) {
+    const uint64_t now = core->now;
     if (subscription->full) {
         subscription_release(core, subscription);
         report_within(subscription, subscription->full ? NEVER : now);
@@ -294,31 +296,31 @@ static void serve_subscription(ph_core* core, struct subscription* subscription,
                 give_up_before(core, subscription, next_message_at(subscription->top));
             }
         }
-        send_report(core, subscription, now);
+        send_report(core, subscription);
         if (!subscription->full && is_waiting(subscription)) {
-            report_lazily(core, subscription, now);
+            report_lazily(core, subscription);
         }
     }
-    set_timer(core, subscription, now);
+    set_timer(core, subscription);
 }
 
-uint64_t subscriptions_due(ph_core* core, uint64_t now) {
+uint64_t subscriptions_due(ph_core* core) {
     struct timers* const timers = &core->subscriptions.timers;
-    for (struct timer* timer; (timer = timers_take(timers, now)) != NULL;) {
-        serve_subscription(core, OWNER(timer, struct subscription, timer), now);
+    for (struct timer* timer; (timer = timers_take(timers, core->now)) != NULL;) {
+        serve_subscription(core, OWNER(timer, struct subscription, timer));
     }
     return timers_first_at(timers);
 }
 
-void subscriptions_end(ph_core* core, uint64_t now) {
+void subscriptions_end(ph_core* core) {
     struct subscriptions* const all = &core->subscriptions;
     while (!list_is_empty(&all->by_age)) {
         struct subscription* const subscription =
             OWNER(all->by_age.next, struct subscription, by_age);
         give_up_before(core, subscription, next_message_at(subscription->top));
-        if (now < subscription->heard_at + LEAVE_BEHIND_MS * MS) {
+        if (core->now < subscription->heard_at + LEAVE_BEHIND_MS * MS) {
             subscription->left = true;
-            send_report(core, subscription, now);
+            send_report(core, subscription);
         }
         delete_subscription(core, subscription);
     }

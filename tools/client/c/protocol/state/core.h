@@ -66,8 +66,10 @@ struct ph_core {
     const struct frame* router_error; /* while it is handled */
     ph_id conversation_secret;
     ph_datagram_receiver receiver;
-    uint64_t now;  /* of the last datagram or ph_core_due() */
-    uint64_t seed; /* of hashes */
+    /* Each function that a host calls sets this, unless it only passes its time on. */
+    uint64_t now;
+    uint64_t served_at; /* of the last datagram or ph_core_due() */
+    uint64_t seed;      /* of hashes */
     uint32_t incarnation;
     uint64_t number;
     uint64_t own; /* conversation of all messages to agents, so that packed ones need no ids */

@@ -113,14 +113,15 @@ void count_unreported(ph_core* core, const struct delivery* delivery, bool unrep
     }
 }
 
-void delivery_set_timer(ph_core* core, struct delivery* delivery, uint64_t now) {
-    const uint64_t look_at = delivery->repeat == PH_IF_SILENT ? now + IF_SILENT_MS * MS / 4 : NEVER;
+void delivery_set_timer(ph_core* core, struct delivery* delivery) {
+    const uint64_t look_at =
+        delivery->repeat == PH_IF_SILENT ? core->now + IF_SILENT_MS * MS / 4 : NEVER;
     timer_set(&core->deliveries.timers,
               &delivery->timer,
               earlier(earlier(delivery->deadline, delivery->retry.at), look_at));
 }
 
-bool delivery_enter(ph_core* core, struct delivery* delivery, uint64_t now) {
+bool delivery_enter(ph_core* core, struct delivery* delivery) {
     struct deliveries* const all = &core->deliveries;
     assert(delivery->state == WAITING && !is_listed(&delivery->in_core));
     delivery->origin = path_get(core, &delivery->to.id);
@@ -136,7 +137,7 @@ bool delivery_enter(ph_core* core, struct delivery* delivery, uint64_t now) {
     }
     list_append(&all->open, &delivery->in_core);
     count_unreported(core, delivery, true);
-    delivery_set_timer(core, delivery, now);
+    delivery_set_timer(core, delivery);
     if (delivery->sequence != NULL) {
         ++delivery->sequence->users;
     }

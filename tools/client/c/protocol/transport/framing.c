@@ -59,7 +59,7 @@ static unsigned rounded_up(size_t bytes, size_t each) {
 }
 
 /* Only by the count can a receiver tell that fragments of another size came before. */
-bool delivery_divide(ph_core* core, struct delivery* delivery, uint64_t now) {
+bool delivery_divide(ph_core* core, struct delivery* delivery) {
     const size_t size = delivery->fragments.payload_bytes, before = delivery->fragments.bytes;
     unsigned bytes =
         (unsigned)earlier(fragment_bytes_of(core, delivery), before != 0 ? before : NEVER);
@@ -74,7 +74,7 @@ bool delivery_divide(ph_core* core, struct delivery* delivery, uint64_t now) {
     }
     delivery_undivide(delivery);
     delivery->fragments.bytes = bytes;
-    delivery->fragments.divided_at = now;
+    delivery->fragments.divided_at = core->now;
     delivery->redirect.state = NOT_REDIRECTED;
     if (count > 1) {
         const bool known = is_direct(delivery) && delivery->path->incarnation != 0;
@@ -116,14 +116,15 @@ static uint8_t addressing_of(const struct delivery* delivery) {
     return is_batch(delivery) ? TO_PROVIDER : TO_AGENT;
 }
 
-void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now) {
+void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
+    const uint64_t now = core->now;
     uint8_t tlvs[TLVS_MAX];
     size_t tlv_bytes = write_tlvs(core, delivery, tlvs);
     if (delivery->fragments.count == 1 && !is_one_frame(core, delivery, tlv_bytes)) {
-        if (!delivery_divide(core, delivery, now)) {
+        if (!delivery_divide(core, delivery)) {
             return;
         }
-        size_divided(core, delivery, now);
+        size_divided(core, delivery);
     }
     assert(index <= delivery->fragments.sent && index < delivery->fragments.count);
     const bool repeated = index < delivery->fragments.sent;
@@ -166,6 +167,6 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64
     const size_t size = header_length(core, tlv_bytes) + frame.bytes;
     if (repeated && size > DATAGRAM_MIN && delivery->path->code == PH_OK &&
         delivery->state != EARLY && !throttle_is_recent(core, now)) {
-        size_repeated(core, delivery, size, now);
+        size_repeated(core, delivery, size);
     }
 }

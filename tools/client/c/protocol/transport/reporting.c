@@ -22,12 +22,13 @@ struct reports {
     uint8_t bytes[REPORT_ROOM];
 };
 
-static void send_reports(ph_core* core, struct path* peer, uint64_t now) {
+static void send_reports(ph_core* core, struct path* peer) {
     struct reports* const all = peer->reports;
     list_remove(&peer->reporting);
     for (unsigned i = 0; all->extended && i < all->count; ++i) {
         write16(all->bytes + all->offset[i] + 18,
-                (uint16_t)earlier((now - earlier(now, all->at[i])) / DELAY_UNIT, UINT16_MAX));
+                (uint16_t)earlier((core->now - earlier(core->now, all->at[i])) / DELAY_UNIT,
+                                  UINT16_MAX));
     }
     const uint16_t extended = REPORT | EXTENDED | (peer->flow.has_led ? PACKED : 0);
     const struct frame frame = {.to = peer->id,
@@ -77,12 +78,8 @@ void report_withdraw(ph_core* core, const ph_id* to, uint64_t conversation, uint
 }
 
 /* Adds a report of so many bytes; returns where the part after its ids goes, or NULL. */
-static uint8_t* add(ph_core* core,
-                    struct path* peer,
-                    const struct frame* frame,
-                    size_t bytes,
-                    uint64_t wait,
-                    uint64_t now) {
+static uint8_t* add(
+    ph_core* core, struct path* peer, const struct frame* frame, size_t bytes, uint64_t wait) {
     struct arrivals* const arrivals = &core->arrivals;
     if (peer == NULL ||
         (peer->reports == NULL && (peer->reports = calloc(1, sizeof *peer->reports)) == NULL)) {
@@ -91,19 +88,19 @@ static uint8_t* add(ph_core* core,
     struct reports* const all = peer->reports;
     const bool extended = (frame->flags & EXTENDED) != 0;
     if (all->used + bytes > REPORT_ROOM || all->extended != extended) {
-        send_reports(core, peer, now);
+        send_reports(core, peer);
     }
     assert(all->used + bytes <= REPORT_ROOM && all->count < REPORTS_MAX);
     uint8_t* const one = all->bytes + all->used;
     all->extended = extended;
-    all->at[all->count] = now;
+    all->at[all->count] = core->now;
     all->offset[all->count] = (uint16_t)all->used;
     all->used += bytes;
     all->offset[++all->count] = (uint16_t)all->used;
     if (!all->urgent) {
         all->urgent = wait == 0 || all->count >= REPORTS_URGENT;
         list_append(all->urgent ? &arrivals->urgent : &arrivals->reporting, &peer->reporting);
-        arrivals->report_at = earlier(arrivals->report_at, all->urgent ? NEVER : now + wait);
+        arrivals->report_at = earlier(arrivals->report_at, all->urgent ? NEVER : core->now + wait);
     }
     return write64(write64(one, frame->conversation), frame->number);
 }
@@ -111,10 +108,9 @@ static uint8_t* add(ph_core* core,
 void report_basic(ph_core* core,
                   const struct frame* frame,
                   const struct basic_report* what,
-                  uint64_t wait,
-                  uint64_t now) {
+                  uint64_t wait) {
     const size_t bytes = 4 * what->gap_count;
-    uint8_t* at = add(core, path_get(core, &frame->from), frame, REPORT_BYTES + bytes, wait, now);
+    uint8_t* at = add(core, path_get(core, &frame->from), frame, REPORT_BYTES + bytes, wait);
     if (at != NULL) {
         at = write16(write16(at, (uint16_t)what->received), (uint16_t)what->granted);
         *at++ = (uint8_t)what->code;
@@ -128,10 +124,9 @@ void report(ph_core* core,
             unsigned state,
             const uint8_t* details,
             size_t bytes,
-            uint64_t wait,
-            uint64_t now) {
+            uint64_t wait) {
     if ((frame->flags & EXTENDED) == 0) {
-        report_basic(core, frame, &(struct basic_report){.received = 1, .granted = 1}, wait, now);
+        report_basic(core, frame, &(struct basic_report){.received = 1, .granted = 1}, wait);
         return;
     }
     struct path* const peer = path_get(core, &frame->from);
@@ -147,7 +142,7 @@ void report(ph_core* core,
         }
         remove_at(peer->reports, index);
     }
-    uint8_t* at = add(core, peer, frame, REPORT_BYTES + bytes, wait, now);
+    uint8_t* at = add(core, peer, frame, REPORT_BYTES + bytes, wait);
     if (at != NULL) {
         *at++ = (uint8_t)state;
         *at++ = (uint8_t)attempt_of(frame);
@@ -155,23 +150,24 @@ void report(ph_core* core,
     }
 }
 
-static void send_list(ph_core* core, const struct link* list, uint64_t now) {
+static void send_list(ph_core* core, const struct link* list) {
     while (!list_is_empty(list)) {
-        send_reports(core, OWNER(list->next, struct path, reporting), now);
+        send_reports(core, OWNER(list->next, struct path, reporting));
     }
 }
 
-uint64_t reports_due(ph_core* core, uint64_t now) {
+uint64_t reports_due(ph_core* core) {
     struct arrivals* const all = &core->arrivals;
-    send_list(core, &all->urgent, now);
-    if (now >= all->report_at) {
-        send_list(core, &all->reporting, now);
+    send_list(core, &all->urgent);
+    if (core->now >= all->report_at) {
+        send_list(core, &all->reporting);
         all->report_at = NEVER;
     }
     return all->report_at;
 }
 
 void reports_flush(ph_core* core, uint64_t now) {
+    core->now = now;
     core->arrivals.report_at = now;
-    reports_due(core, now);
+    reports_due(core);
 }

@@ -33,10 +33,10 @@ unsigned size_safe(const ph_core* core, const struct path* path) {
                                                         : (unsigned)earlier(size, DATAGRAM_SMALL);
 }
 
-void size_lower(ph_core* core, struct path* path, unsigned size, uint64_t now) {
+void size_lower(ph_core* core, struct path* path, unsigned size) {
     if (latest(size, DATAGRAM_MIN) < size_of(core, path)) {
         path->sizing.datagram_bytes = (unsigned)latest(size, DATAGRAM_MIN);
-        path->sizing.raise_at = now + kRaise;
+        path->sizing.raise_at = core->now + kRaise;
         path->sizing.rounds_lost = 0;
     }
 }
@@ -94,7 +94,7 @@ static void send_steps(ph_core* core, const struct path* path, unsigned below, u
 }
 
 /* `about`: a message whose conversation leads to its provider, or NULL. */
-static void probe(ph_core* core, struct path* path, const struct delivery* about, uint64_t now) {
+static void probe(ph_core* core, struct path* path, const struct delivery* about) {
     struct sizing* const sizing = &path->sizing;
     struct deliveries* const all = &core->deliveries;
     if (path->basic && !path->unpacks) {
@@ -111,11 +111,12 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
     if (sizing->to != NULL) {
         remember(core, path, sizing->conversation, number_of_round(core, sizing->round));
     }
-    sizing->probe_at = now + earlier(kCheck, path_timeout(core, path) << sizing->rounds_silent);
+    sizing->probe_at =
+        core->now + earlier(kCheck, path_timeout(core, path) << sizing->rounds_silent);
     sizing->rounds_silent = (unsigned)earlier(sizing->rounds_silent + 1, 8);
     const unsigned size = size_of(core, path);
-    if (now >= sizing->raise_at && size < all->datagram_bytes) {
-        sizing->raise_at = now + kRaise;
+    if (core->now >= sizing->raise_at && size < all->datagram_bytes) {
+        sizing->raise_at = core->now + kRaise;
         send_probe(core, path, all->datagram_bytes);
         send_steps(core, path, all->datagram_bytes, size);
     }
@@ -131,61 +132,60 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
 /* A receiver that has reported since then is slow, not out of reach. */
 static const uint64_t kHeard = 1000 * MS;
 
-void size_repeated(ph_core* core, const struct delivery* delivery, size_t size, uint64_t now) {
+void size_repeated(ph_core* core, const struct delivery* delivery, size_t size) {
     struct sizing* const sizing = &delivery->path->sizing;
     if (size > size_of(core, delivery->path)) {
         path_refit(core, delivery->path);
     }
     if (delivery->state == REPEATING && delivery->fragments.count > 1 &&
-        delivery->path->heard_at != 0 && now < delivery->path->heard_at + kHeard) {
+        delivery->path->heard_at != 0 && core->now < delivery->path->heard_at + kHeard) {
         return; /* it waits for a grant */
     }
-    if (++sizing->long_repeats >= REPEATS && now >= sizing->probe_at) {
-        probe(core, delivery->path, delivery, now);
+    if (++sizing->long_repeats >= REPEATS && core->now >= sizing->probe_at) {
+        probe(core, delivery->path, delivery);
     }
 }
 
-void size_divided(ph_core* core, const struct delivery* delivery, uint64_t now) {
-    if (now >= delivery->path->sizing.raise_at) {
-        probe(core, delivery->path, delivery, now);
+void size_divided(ph_core* core, const struct delivery* delivery) {
+    if (core->now >= delivery->path->sizing.raise_at) {
+        probe(core, delivery->path, delivery);
     }
 }
 
-uint16_t size_sent_once(
-    ph_core* core, struct path* path, uint64_t conversation, uint64_t number, uint64_t now) {
+uint16_t size_sent_once(ph_core* core, struct path* path, uint64_t conversation, uint64_t number) {
     struct sizing* const sizing = &path->sizing;
-    if (now < sizing->probe_at) {
+    if (core->now < sizing->probe_at) {
         return 0;
     }
     if (is_extended(path)) {
-        probe(core, path, NULL, now);
+        probe(core, path, NULL);
         return 0;
     }
-    sizing->probe_at = now + kCheck;
+    sizing->probe_at = core->now + kCheck;
     remember(core, path, conversation, number);
     return WANT_ERROR;
 }
 
 /* --- what comes back --- */
 
-static void end_round(ph_core* core, struct path* path, uint64_t now) {
+static void end_round(ph_core* core, struct path* path) {
     struct sizing* const sizing = &path->sizing;
     sizing->round = sizing->rounds_silent = 0;
     sizing->confirmed = sizing->longest_probe >= size_of(core, path);
     if (!sizing->confirmed) {
         if (++sizing->rounds_lost < ROUNDS_LOST) {
-            probe(core, path, NULL, now);
+            probe(core, path, NULL);
             return;
         }
-        size_lower(core, path, sizing->longest_probe, now);
+        size_lower(core, path, sizing->longest_probe);
     }
     sizing->confirmed = true;
     sizing->rounds_lost = sizing->long_repeats = 0;
-    sizing->probe_at = now + kCheck;
+    sizing->probe_at = core->now + kCheck;
     path_refit(core, path);
 }
 
-void size_reported(ph_core* core, const uint8_t* report, struct path* peer, uint64_t now) {
+void size_reported(ph_core* core, const uint8_t* report, struct path* peer) {
     const uint64_t number = read64(report + 8);
     if (number >> 32 != core->incarnation) {
         return;
@@ -201,13 +201,13 @@ void size_reported(ph_core* core, const uint8_t* report, struct path* peer, uint
             sizing->raise_at = size >= core->deliveries.datagram_bytes ? NEVER : sizing->raise_at;
         }
     } else if ((number >> 16 & 0xffff) == sizing->round) {
-        end_round(core, path, now);
+        end_round(core, path);
     }
 }
 
-void size_refused(ph_core* core, const struct frame* error, unsigned limit, uint64_t now) {
+void size_refused(ph_core* core, const struct frame* error, unsigned limit) {
     struct path* const path = recall(core, error->conversation, error->number);
     if (path != NULL) {
-        size_lower(core, path, limit, now);
+        size_lower(core, path, limit);
     }
 }

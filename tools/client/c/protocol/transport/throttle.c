@@ -9,16 +9,16 @@ static const uint64_t kThrottlePauseMax = 1000 * MS;
 /* By so much a refused path begins after those that have only waited. */
 static const uint64_t kThrottleYield = 1 * MS;
 
-void throttle_pause(ph_core* core, const struct frame* error, uint64_t now) {
+void throttle_pause(ph_core* core, const struct frame* error) {
     uint64_t wait;
     if (!time_in(error, TLV_RETRY, &wait) || wait == 0) {
         wait = kThrottlePause;
     }
     core->deliveries.paused_until =
-        latest(core->deliveries.paused_until, now + earlier(wait, kThrottlePauseMax));
+        latest(core->deliveries.paused_until, core->now + earlier(wait, kThrottlePauseMax));
 }
 
-void throttle_retry(ph_core* core, struct delivery* delivery, uint64_t now) {
+void throttle_retry(ph_core* core, struct delivery* delivery) {
     struct path* const path = delivery->path;
     delivery->copies.limited = true;
     path->paced_until =
@@ -31,7 +31,7 @@ void throttle_retry(ph_core* core, struct delivery* delivery, uint64_t now) {
     /* A copy of the first frame could use up all the room that a low limit leaves. */
     for (unsigned i = 0; delivery->fragments.in_flight != 0; ++i) {
         if (delivery->fragments.each[i].path != NULL) {
-            fragment_lost(core, &delivery->fragments.each[i], now);
+            fragment_lost(core, &delivery->fragments.each[i]);
         }
     }
     if (!list_is_empty(&delivery->fragments.lost)) {
@@ -41,9 +41,8 @@ void throttle_retry(ph_core* core, struct delivery* delivery, uint64_t now) {
 
 bool throttle_explains(const ph_core* core,
                        const struct delivery* delivery,
-                       const struct path* path,
-                       uint64_t now) {
-    if (!throttle_is_recent(core, now) || path->code != PH_OK || is_probe(delivery)) {
+                       const struct path* path) {
+    if (!throttle_is_recent(core, core->now) || path->code != PH_OK || is_probe(delivery)) {
         return false;
     }
     return delivery->state == EARLY ||

@@ -30,19 +30,19 @@ static void flight_remove(struct fragment* fragment) {
     fragment->path = NULL;
 }
 
-static void flight_send(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now) {
+static void flight_send(ph_core* core, struct delivery* delivery, unsigned index) {
     struct path* const path = delivery->path;
     const bool repeated = index < delivery->fragments.sent;
     if (delivery->fragments.each[index].path != NULL) {
         flight_remove(&delivery->fragments.each[index]);
     }
-    send_frame(core, delivery, index, now); /* it may divide the message */
+    send_frame(core, delivery, index); /* it may divide the message */
     struct fragment* const fragment = &delivery->fragments.each[index];
     list_append(&path->flight, &fragment->link);
     fragment->path = path;
     fragment->delivery = delivery;
     fragment->number = path->next_number++;
-    fragment->at = path->sent_at = now;
+    fragment->at = path->sent_at = core->now;
     fragment->repeated = repeated;
     ++path->in_flight;
     ++delivery->fragments.in_flight;
@@ -68,26 +68,26 @@ static uint64_t backed_off(const ph_core* core, const struct path* path) {
 /* On a short path, the frames on their way lie in the socket buffer of the router or the receiver.
  * A burst that overflows it loses its end, which only a timeout reveals. This host's buffer stands
  * for theirs. */
-static unsigned burst_of(const ph_core* core, const struct path* path, uint64_t now) {
+static unsigned burst_of(const ph_core* core, const struct path* path) {
     const unsigned own = core->deliveries.burst_frames;
-    return now < path->overflow.until ? (unsigned)earlier(own, path->overflow.frames) : own;
+    return core->now < path->overflow.until ? (unsigned)earlier(own, path->overflow.frames) : own;
 }
 
-static bool fills_buffers(const ph_core* core, const struct delivery* delivery, uint64_t now) {
+static bool fills_buffers(const ph_core* core, const struct delivery* delivery) {
     const struct path* const path = delivery->path;
-    const unsigned most = burst_of(core, path, now);
+    const unsigned most = burst_of(core, path);
     return most != 0 && path->in_flight >= most && path->trip.least < kNear &&
            delivery->fragments.payload_bytes > DATAGRAM_MIN;
 }
 
 /* Their buffer may be smaller, or others fill it too. The window alone would overflow it again
  * after a few of its short round trips. */
-static void note_overflow(const ph_core* core, struct path* path, uint64_t number, uint64_t now) {
+static void note_overflow(const ph_core* core, struct path* path, uint64_t number) {
     if (number >= path->overflow.from) {
-        const uint64_t frames = earlier(burst_of(core, path, now), (uint64_t)path->window.size);
+        const uint64_t frames = earlier(burst_of(core, path), (uint64_t)path->window.size);
         path->overflow = (struct overflow){.frames = (unsigned)latest(BURST_MIN, frames / 2),
                                            .from = path->next_number,
-                                           .until = now + kOverflow};
+                                           .until = core->now + kOverflow};
     }
 }
 
@@ -102,7 +102,8 @@ void delivery_enqueue(ph_core* core, struct delivery* delivery, bool first) {
     path_schedule(core, delivery->path);
 }
 
-void transmit_first(ph_core* core, struct delivery* delivery, uint64_t now) {
+void transmit_first(ph_core* core, struct delivery* delivery) {
+    const uint64_t now = core->now;
     struct path* const path = delivery->path;
     /* One that waits for its destination tries again too seldom for one that does not. */
     if (path->retried != NULL && path->retried->route.absence == WAIT_IF_ABSENT &&
@@ -114,7 +115,7 @@ void transmit_first(ph_core* core, struct delivery* delivery, uint64_t now) {
     }
     if (!list_is_empty(&path->ready) || path->retried != NULL ||
         path->in_flight >= path->window.size || path->trip.smoothed > kBurst ||
-        now < core->deliveries.paused_until || fills_buffers(core, delivery, now)) {
+        now < core->deliveries.paused_until || fills_buffers(core, delivery)) {
         delivery_enqueue(core, delivery, false);
         return;
     }
@@ -122,7 +123,7 @@ void transmit_first(ph_core* core, struct delivery* delivery, uint64_t now) {
         window_restart(&path->window, WINDOW_FIRST);
     }
     delivery_set_state(delivery, SENDING);
-    flight_send(core, delivery, 0, now);
+    flight_send(core, delivery, 0);
     if (!is_wholly_sent(delivery)) {
         delivery_enqueue(core, delivery, false);
     } else if (path->timer.at > now + TIMEOUT_MIN) {
@@ -162,16 +163,16 @@ static double begin_pacing(struct path* path, uint64_t now) {
     return pause;
 }
 
-struct sequence* path_send_ready(ph_core* core, struct path* path, uint64_t now) {
+struct sequence* path_send_ready(ph_core* core, struct path* path) {
     if (list_is_empty(&path->ready)) {
         return NULL;
     }
-    if (now > path->sent_at + kIdle) {
+    if (core->now > path->sent_at + kIdle) {
         window_restart(&path->window, WINDOW_FIRST);
     }
-    const double pause = begin_pacing(path, now);
+    const double pause = begin_pacing(path, core->now);
     while (!list_is_empty(&path->ready) && path->retried == NULL) {
-        const bool paced = path->paced_until > (double)now;
+        const bool paced = path->paced_until > (double)core->now;
         if (paced) {
             timer_set(&core->deliveries.timers, &path->timer, (uint64_t)path->paced_until + kPace);
         }
@@ -180,7 +181,7 @@ struct sequence* path_send_ready(ph_core* core, struct path* path, uint64_t now)
             break;
         }
         struct delivery* const delivery = OWNER(path->ready.next, struct delivery, route.ready);
-        if (fills_buffers(core, delivery, now)) {
+        if (fills_buffers(core, delivery)) {
             break;
         }
         assert(delivery->path == path && delivery->state == SENDING);
@@ -190,7 +191,7 @@ struct sequence* path_send_ready(ph_core* core, struct path* path, uint64_t now)
             continue;
         }
         const bool was_whole = is_wholly_sent(delivery);
-        flight_send(core, delivery, (unsigned)index, now);
+        flight_send(core, delivery, (unsigned)index);
         path->paced_until += pause;
         if (delivery->fragments.sent >= delivery->fragments.limit &&
             list_is_empty(&delivery->fragments.lost)) {
@@ -289,9 +290,8 @@ bool fragments_arrived(ph_core* core,
                        struct delivery* delivery,
                        const struct received* has,
                        unsigned attempt,
-                       uint64_t delay,
-                       uint64_t now) {
-    struct news news = {.attempt = attempt, .delay = delay, .now = now};
+                       uint64_t delay) {
+    struct news news = {.attempt = attempt, .delay = delay, .now = core->now};
     bool any = false;
     if (has == NULL || is_received(has, 0)) {
         take_arrived(core, delivery->fragments.each, &news);
@@ -305,10 +305,11 @@ bool fragments_arrived(ph_core* core,
     }
     /* If the report was lost, a late answer tells the time of the handler or of repetitions. */
     if (news.path != NULL && has == NULL && delay == NEVER && news.path->trip.smoothed > 0) {
-        news.ambiguous |= now - news.at > path_timeout(core, news.path);
+        news.ambiguous |= core->now - news.at > path_timeout(core, news.path);
     }
     if (news.path != NULL && !news.ambiguous) {
-        trip_sample(&news.path->trip, (double)(now - news.at), delay != NEVER ? (double)delay : 0);
+        trip_sample(
+            &news.path->trip, (double)(core->now - news.at), delay != NEVER ? (double)delay : 0);
     }
     return any;
 }
@@ -326,17 +327,17 @@ void flight_discard(ph_core* core, struct delivery* delivery) {
 
 /* --- loss --- */
 
-void fragment_lost(ph_core* core, struct fragment* fragment, uint64_t now) {
+void fragment_lost(ph_core* core, struct fragment* fragment) {
     struct delivery* const delivery = fragment->delivery;
     struct path* const path = fragment->path;
     if (!is_bound(delivery)) {
         /* One provider may be slow and the others well. This is a loss only if a provider says that
          * it has not seen the message. */
-        delivery_repeat(core, delivery, REPEATING, true, now);
+        delivery_repeat(core, delivery, REPEATING, true);
         return;
     }
     flight_remove(fragment);
-    note_overflow(core, path, fragment->number, now);
+    note_overflow(core, path, fragment->number);
     window_lost(&path->window, fragment->number, path->next_number, &path->trip);
     if (fragment == delivery->fragments.each) {
         delivery->fragments.first = FIRST_DUE;
@@ -347,7 +348,7 @@ void fragment_lost(ph_core* core, struct fragment* fragment, uint64_t now) {
     delivery_enqueue(core, delivery, true);
 }
 
-void fill_gap(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now) {
+void fill_gap(ph_core* core, struct delivery* delivery, unsigned index) {
     struct fragment* const fragment = &delivery->fragments.each[index];
     if (delivery->fragments.mode == SEND_FIRST_ONLY || fragment->path != NULL) {
         return;
@@ -356,7 +357,7 @@ void fill_gap(ph_core* core, struct delivery* delivery, unsigned index, uint64_t
         delivery->fragments.first = FIRST_NOT_DUE;
     }
     if (index != 0 || may_repeat(delivery)) {
-        flight_send(core, delivery, index, now);
+        flight_send(core, delivery, index);
     }
 }
 
@@ -365,20 +366,20 @@ static struct fragment* oldest(const struct path* path) {
     return path->in_flight != 0 ? OWNER(path->flight.next, struct fragment, link) : NULL;
 }
 
-static void find_losses(ph_core* core, struct path* path, uint64_t now) {
+static void find_losses(ph_core* core, struct path* path) {
     for (struct fragment* at; (at = oldest(path)) != NULL && at->number < path->largest_arrived;) {
         const uint64_t lost_at = at->at + trip_loss_delay(&path->trip);
-        if (path->largest_reported < at->number + path->reordering && lost_at > now) {
+        if (path->largest_reported < at->number + path->reordering && lost_at > core->now) {
             timer_set(&core->deliveries.timers, &path->timer, lost_at);
             return;
         }
-        fragment_lost(core, at, now);
+        fragment_lost(core, at);
     }
 }
 
 /* Nothing was reported for too long. A copy of the oldest message's first frame makes the receiver
  * tell what it has. */
-static void time_out(ph_core* core, struct path* path, uint64_t now) {
+static void time_out(ph_core* core, struct path* path) {
     ++core->deliveries.timeouts;
     if (++path->timeouts == PERSISTENT) {
         window_restart(&path->window, WINDOW_MIN);
@@ -386,16 +387,16 @@ static void time_out(ph_core* core, struct path* path, uint64_t now) {
     }
     for (struct fragment* at; (at = oldest(path)) != NULL;) {
         if (at->delivery->path == path && is_bound(at->delivery) && may_repeat(at->delivery)) {
-            flight_send(core, at->delivery, 0, now);
+            flight_send(core, at->delivery, 0);
             break;
         }
-        fragment_lost(core, at, now);
+        fragment_lost(core, at);
     }
     const uint64_t wait = backed_off(core, path);
-    path->sent_at = now - earlier(now, wait - jitter(core, wait));
+    path->sent_at = core->now - earlier(core->now, wait - jitter(core, wait));
 }
 
-static void divide_oversized(ph_core* core, struct path* path, uint64_t now) {
+static void divide_oversized(ph_core* core, struct path* path) {
     path->sizing.has_oversized = false;
     for (struct link* at = path->deliveries.next; at != &path->deliveries && path->retried == NULL;
          at = at->next) {
@@ -404,31 +405,31 @@ static void divide_oversized(ph_core* core, struct path* path, uint64_t now) {
             delivery->search.running == NULL && may_repeat(delivery) &&
             !frames_fit(core, delivery)) {
             delivery_resend(core, delivery, false);
-            delivery_divide(core, delivery, now);
+            delivery_divide(core, delivery);
         }
     }
 }
 
-bool path_prepare(ph_core* core, struct path* path, uint64_t now) {
-    if (now < core->deliveries.paused_until) {
+bool path_prepare(ph_core* core, struct path* path) {
+    if (core->now < core->deliveries.paused_until) {
         timer_set(&core->deliveries.timers, &path->timer, core->deliveries.paused_until);
         return false;
     }
     if (path->retried != NULL && path->retried->state == SENDING) { /* it would wait for itself */
-        delivery_back_off(core, path->retried, REPEATING, now);
+        delivery_back_off(core, path->retried, REPEATING);
     }
     if (path->sizing.has_oversized) {
-        divide_oversized(core, path, now);
+        divide_oversized(core, path);
     }
-    find_losses(core, path, now);
+    find_losses(core, path);
     return true;
 }
 
-void path_check_timeout(ph_core* core, struct path* path, uint64_t now) {
+void path_check_timeout(ph_core* core, struct path* path) {
     if (path->in_flight != 0) {
         const uint64_t at = path->sent_at + backed_off(core, path);
-        if (at <= now) {
-            time_out(core, path, now);
+        if (at <= core->now) {
+            time_out(core, path);
             path_schedule(core, path);
         } else {
             timer_set(&core->deliveries.timers, &path->timer, at);
@@ -438,11 +439,10 @@ void path_check_timeout(ph_core* core, struct path* path, uint64_t now) {
 
 /* --- the timers of deliveries --- */
 
-static void wait_again(
-    ph_core* core, struct delivery* delivery, uint64_t first, uint64_t longest, uint64_t now) {
+static void wait_again(ph_core* core, struct delivery* delivery, uint64_t first, uint64_t longest) {
     delivery->retry.wait =
         earlier(latest(first, 2 * delivery->retry.wait), latest(longest, 2 * first));
-    delivery->retry.at = now + jitter(core, delivery->retry.wait);
+    delivery->retry.at = core->now + jitter(core, delivery->retry.wait);
     timer_set(&core->deliveries.timers, &delivery->timer, delivery->retry.at);
 }
 
@@ -452,27 +452,23 @@ void delivery_rest(ph_core* core, struct delivery* delivery, enum delivery_state
     delivery->retry.at = NEVER;
 }
 
-void delivery_back_off(ph_core* core,
-                       struct delivery* delivery,
-                       enum delivery_state state,
-                       uint64_t now) {
+void delivery_back_off(ph_core* core, struct delivery* delivery, enum delivery_state state) {
     delivery_rest(core, delivery, state);
-    wait_again(core, delivery, kBackOffFirst, kBackOffMax, now);
+    wait_again(core, delivery, kBackOffFirst, kBackOffMax);
 }
 
 void delivery_repeat(ph_core* core,
                      struct delivery* delivery,
                      enum delivery_state state,
-                     bool at_once,
-                     uint64_t now) {
+                     bool at_once) {
     const struct path* const path = delivery->path;
     delivery_rest(core, delivery, state);
     if (at_once && may_repeat(delivery) && !core->out.blocked) {
-        send_frame(core, delivery, 0, now);
+        send_frame(core, delivery, 0);
     }
     const uint64_t crowded = path->delivery_count * 1000 * MS / REPEATS_PER_SECOND;
     const uint64_t longest = path->retried == delivery ? kBackOffMax : latest(kTimeoutMax, crowded);
-    wait_again(core, delivery, path_timeout(core, path), longest, now);
+    wait_again(core, delivery, path_timeout(core, path), longest);
 }
 
 void delivery_resend(ph_core* core, struct delivery* delivery, bool first) {

@@ -28,8 +28,7 @@ void report(ph_core* core,
             unsigned state,
             const uint8_t* details,
             size_t bytes,
-            uint64_t wait,
-            uint64_t now);
+            uint64_t wait);
 
 /* For a sender without the flag EXTENDED. */
 struct basic_report {
@@ -42,12 +41,11 @@ struct basic_report {
 void report_basic(ph_core* core,
                   const struct frame* frame,
                   const struct basic_report* what,
-                  uint64_t wait,
-                  uint64_t now);
+                  uint64_t wait);
 /* An answer is on its way, which tells as much as the report. */
 void report_withdraw(ph_core* core, const ph_id* to, uint64_t conversation, uint64_t number);
 /* Call it after all datagrams at hand. */
-uint64_t reports_due(ph_core* core, uint64_t now);
+uint64_t reports_due(ph_core* core);
 void reports_flush(ph_core* core, uint64_t now);
 
 /* --- delivery.c --- */
@@ -69,8 +67,8 @@ struct delivery* delivery_find(ph_core* core,
                                uint64_t number,
                                const struct delivery* previous);
 /* Takes over the delivery, but neither sends it nor puts it into its sequence. False: no memory. */
-bool delivery_enter(ph_core* core, struct delivery* delivery, uint64_t now);
-void delivery_set_timer(ph_core* core, struct delivery* delivery, uint64_t now);
+bool delivery_enter(ph_core* core, struct delivery* delivery);
+void delivery_set_timer(ph_core* core, struct delivery* delivery);
 /* Gives a pack whose records have changed new ids, which no late error has. */
 void delivery_rewrite(ph_core* core, struct delivery* pack, size_t bytes, unsigned records);
 /* Makes it one frame again, that was never sent. */
@@ -91,26 +89,25 @@ bool has_reported_fragments(const struct delivery* delivery);
 unsigned size_of(const ph_core* core, const struct path* path);
 /* For frames that are sent once. */
 unsigned size_safe(const ph_core* core, const struct path* path);
-void size_lower(ph_core* core, struct path* path, unsigned size, uint64_t now);
+void size_lower(ph_core* core, struct path* path, unsigned size);
 /* A long frame was sent again. */
-void size_repeated(ph_core* core, const struct delivery* delivery, size_t size, uint64_t now);
-void size_divided(ph_core* core, const struct delivery* delivery, uint64_t now);
+void size_repeated(ph_core* core, const struct delivery* delivery, size_t size);
+void size_divided(ph_core* core, const struct delivery* delivery);
 /* A long frame is about to be sent once, and so its loss will not be noticed. Returns flags for it:
  * without probes, only a router's error can tell. */
-uint16_t size_sent_once(
-    ph_core* core, struct path* path, uint64_t conversation, uint64_t number, uint64_t now);
+uint16_t size_sent_once(ph_core* core, struct path* path, uint64_t conversation, uint64_t number);
 /* Takes a report, or the error too-large, that is about no open message. */
-void size_reported(ph_core* core, const uint8_t* report, struct path* peer, uint64_t now);
-void size_refused(ph_core* core, const struct frame* error, unsigned limit, uint64_t now);
+void size_reported(ph_core* core, const uint8_t* report, struct path* peer);
+void size_refused(ph_core* core, const struct frame* error, unsigned limit);
 
 /* --- framing.c --- */
 /* Whether its frames are short enough for its path. */
 bool frames_fit(const ph_core* core, const struct delivery* delivery);
 unsigned fragment_bytes_of(const ph_core* core, const struct delivery* delivery);
 /* False: no memory. */
-bool delivery_divide(ph_core* core, struct delivery* delivery, uint64_t now);
+bool delivery_divide(ph_core* core, struct delivery* delivery);
 /* Without memory the frame is lost, and sent again later. */
-void send_frame(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now);
+void send_frame(ph_core* core, struct delivery* delivery, unsigned index);
 
 /* --- transmitting.c --- */
 /* The fragments that a report names: those before `received`, and those of the bits. */
@@ -124,7 +121,7 @@ bool is_received(const struct received* has, unsigned index);
 /* The delivery has something to send. */
 void delivery_enqueue(ph_core* core, struct delivery* delivery, bool first);
 /* Sends a new message at once if nothing else waits. */
-void transmit_first(ph_core* core, struct delivery* delivery, uint64_t now);
+void transmit_first(ph_core* core, struct delivery* delivery);
 /* Takes fragments out of the flight; all, if `has` is NULL. `attempt`: the last copy of the first
  * frame that came. `delay`: of the report; NEVER: this is known without a report. Returns whether
  * one was not known to have arrived. */
@@ -132,45 +129,39 @@ bool fragments_arrived(ph_core* core,
                        struct delivery* delivery,
                        const struct received* has,
                        unsigned attempt,
-                       uint64_t delay,
-                       uint64_t now);
+                       uint64_t delay);
 /* Forgets its frames on their way. That is no sign of congestion. */
 void flight_discard(ph_core* core, struct delivery* delivery);
-void fragment_lost(ph_core* core, struct fragment* fragment, uint64_t now);
+void fragment_lost(ph_core* core, struct fragment* fragment);
 /* Repeats a lost fragment even if the window is full. A basic receiver reports nothing behind a
  * gap, so those fragments fill the window until this one arrives. */
-void fill_gap(ph_core* core, struct delivery* delivery, unsigned index, uint64_t now);
+void fill_gap(ph_core* core, struct delivery* delivery, unsigned index);
 /* Nothing more of it is sent, until something else changes that. */
 void delivery_rest(ph_core* core, struct delivery* delivery, enum delivery_state state);
 /* It was refused, and is sent again after a while. */
-void delivery_back_off(ph_core* core,
-                       struct delivery* delivery,
-                       enum delivery_state state,
-                       uint64_t now);
+void delivery_back_off(ph_core* core, struct delivery* delivery, enum delivery_state state);
 /* Repeats the first frame until a report comes. */
 void delivery_repeat(ph_core* core,
                      struct delivery* delivery,
                      enum delivery_state state,
-                     bool at_once,
-                     uint64_t now);
+                     bool at_once);
 /* Sends the first frame again, within the window. */
 void delivery_resend(ph_core* core, struct delivery* delivery, bool first);
 /* The three steps of serving a path. The first finds losses. False: the agent pauses. */
-bool path_prepare(ph_core* core, struct path* path, uint64_t now);
+bool path_prepare(ph_core* core, struct path* path);
 /* Sends what the window allows. It returns early with a sequence whose next message may begin, and
  * must then be called again. */
-struct sequence* path_send_ready(ph_core* core, struct path* path, uint64_t now);
-void path_check_timeout(ph_core* core, struct path* path, uint64_t now);
+struct sequence* path_send_ready(ph_core* core, struct path* path);
+void path_check_timeout(ph_core* core, struct path* path);
 
 /* --- throttle.c --- */
-void throttle_pause(ph_core* core, const struct frame* error, uint64_t now);
+void throttle_pause(ph_core* core, const struct frame* error);
 /* A frame of the message was refused. It is sent again after the pause. */
-void throttle_retry(ph_core* core, struct delivery* delivery, uint64_t now);
+void throttle_retry(ph_core* core, struct delivery* delivery);
 /* Whether the limit is why the message has not arrived by its deadline. */
 bool throttle_explains(const ph_core* core,
                        const struct delivery* delivery,
-                       const struct path* path,
-                       uint64_t now);
+                       const struct path* path);
 
 /* Whether the limit may explain a loss or a timeout. */
 static inline bool throttle_is_recent(const ph_core* core, uint64_t now) {
