@@ -66,7 +66,8 @@ ph_error reply_start(ph_core* core,
     if (answer != NULL) {
         answer->performative = performative;
     }
-    return answer_start(core, request, job, answer);
+    const struct key key = {request->from, request->conversation, request->number};
+    return answer_start(core, &key, job, answer);
 }
 
 ph_error ph_core_reply(ph_core* core,
@@ -104,7 +105,7 @@ ph_error part_start(ph_core* core,
     if (error != PH_OK || !job->takes_parts) {
         return error != PH_OK ? error : collect(job, data, bytes);
     }
-    const ph_address to = ph_to_agent(job->from);
+    const ph_address to = ph_to_agent(job->key.from);
     if (job->sequence == NULL) {
         if ((job->sequence = malloc(sizeof *job->sequence)) == NULL) {
             return PH_NO_MEMORY;
@@ -115,9 +116,7 @@ ph_error part_start(ph_core* core,
     if (part != NULL) {
         part->performative = INFORM;
     }
-    const ph_message request = {
-        .from = job->from, .conversation = job->conversation, .number = job->number};
-    return answer_start(core, &request, job, part);
+    return answer_start(core, &job->key, job, part);
 }
 
 ph_error ph_core_reply_part(ph_core* core,

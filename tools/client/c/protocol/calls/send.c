@@ -118,19 +118,24 @@ static ph_error pack_message(ph_core* core, struct path* peer, struct outgoing* 
     return PH_OK;
 }
 
-static void send_packs(ph_core* core, struct path* peer) {
+/* Sends those that are due by `until`. Returns when the others are. */
+static uint64_t send_packs(ph_core* core, struct path* peer, uint64_t until) {
+    uint64_t due = NEVER;
     for (int acknowledge = 0; acknowledge < 2; ++acknowledge) {
-        if (peer->pack[acknowledge].records != 0) {
+        const struct pack* const pack = &peer->pack[acknowledge];
+        if (pack->records != 0 && pack->due_at <= until) {
             send_pack(core, peer, acknowledge != 0);
         }
+        due = earlier(due, pack->records != 0 ? pack->due_at : NEVER);
     }
+    return due;
 }
 
 void packs_send_to(ph_core* core, const ph_id* agent) {
     struct path* const peer =
         list_is_empty(&core->deliveries.packing) ? NULL : path_find(core, agent);
     if (peer != NULL) {
-        send_packs(core, peer);
+        send_packs(core, peer, NEVER);
     }
     batches_send_to(core, agent);
 }
@@ -160,29 +165,19 @@ static uint16_t question_flag(struct path* peer, uint64_t now) {
     return ACKNOWLEDGE;
 }
 
-/* What only a message in a frame of its own can have. */
-struct extras {
-    struct trace trace;
-    const ph_header* headers; /* NULL: none */
-    bool waits;               /* for its destination */
-};
-
-static ph_error send_reliably(ph_core* core,
-                              const struct outgoing* message,
-                              const struct extras* extras,
-                              uint64_t number) {
+static ph_error send_reliably(ph_core* core, const struct outgoing* message, uint64_t number) {
     const ph_address* const to = message->to;
     struct delivery* const delivery =
-        delivery_new(A_MESSAGE, to, message->data, message->bytes, extras->headers);
+        delivery_new(A_MESSAGE, to, message->data, message->bytes, message->headers);
     if (delivery == NULL) {
         return PH_NO_MEMORY;
     }
     delivery->conversation = message->conversation;
     delivery->number = number;
-    delivery->trace = extras->trace;
+    delivery->trace = message->trace;
     delivery->route.start =
-        is_for_offer(to) || extras->headers != NULL ? WHEN_RECEIVER_IS_KNOWN : AT_ONCE;
-    delivery->route.absence = extras->waits ? WAIT_IF_ABSENT : FAIL_IF_ABSENT;
+        is_for_offer(to) || message->headers != NULL ? WHEN_RECEIVER_IS_KNOWN : AT_ONCE;
+    delivery->route.absence = message->waits ? WAIT_IF_ABSENT : FAIL_IF_ABSENT;
     set_timeout(delivery, message->timeout, core->now);
     if (!message->acknowledge && message->timeout != 0 && message->timeout != NEVER) {
         delivery->patience = message->timeout; /* nobody waits for it, so it may take its time */
@@ -191,15 +186,12 @@ static ph_error send_reliably(ph_core* core,
 }
 
 /* `peer` is the path of an agent; NULL for a capability. */
-static ph_error send_alone(ph_core* core,
-                           struct outgoing* message,
-                           const struct extras* extras,
-                           struct path* peer) {
+static ph_error send_alone(ph_core* core, struct outgoing* message, struct path* peer) {
     const ph_address* const to = message->to;
     /* It is sent once, so it says the name at once, for routers and agents that need it. */
     uint8_t tlvs[TLVS_MAX];
     size_t tlv_bytes = write_name(to, tlvs);
-    tlv_bytes += write_trace(&extras->trace, tlvs + tlv_bytes);
+    tlv_bytes += write_trace(&message->trace, tlvs + tlv_bytes);
     const size_t size = header_length(core, tlv_bytes) + message->bytes;
     const bool is_long = !message->acknowledge && size > DATAGRAM_MIN;
     struct path* const path = is_long ? path_get(core, &to->id) : NULL;
@@ -208,20 +200,20 @@ static ph_error send_alone(ph_core* core,
     }
     const uint64_t conversation = message->conversation =
         message->has_conversation ? message->conversation : random_id(core);
-    const bool is_reliable = message->acknowledge || is_for_offer(to) || extras->headers != NULL;
+    const bool is_reliable = message->acknowledge || is_for_offer(to) || message->headers != NULL;
     /* The program expects no word of a message that would fit one frame on a path of full size. */
     const uint64_t number = is_reliable || size > core->deliveries.datagram_bytes
                                 ? number_for(core, message)
                                 : next_ticket(core);
     if (is_reliable || (is_long && size > size_safe(core, path))) {
-        const ph_error error = send_reliably(core, message, extras, number);
+        const ph_error error = send_reliably(core, message, number);
         if (is_long && size_safe(core, path) < size_of(core, path)) {
             size_sent_once(core, path, conversation, number);
         }
         return error;
     }
     uint16_t flags =
-        (uint16_t)(EXTENDED | question_flag(peer, core->now) | trace_flag(&extras->trace));
+        (uint16_t)(EXTENDED | question_flag(peer, core->now) | trace_flag(&message->trace));
     flags |= is_long ? size_sent_once(core, path, conversation, number) : 0;
     const bool follows = message->has_conversation && (to->addressing & 15) == TO_ANY;
     const struct path* const provider = follows ? provider_of(core, to, conversation) : NULL;
@@ -238,24 +230,23 @@ static ph_error send_alone(ph_core* core,
     return output_frame(core, &frame) ? PH_OK : PH_NO_MEMORY;
 }
 
-static ph_error send_message(ph_core* core, struct outgoing* message, const struct extras* extras) {
+static ph_error send_message(ph_core* core, struct outgoing* message) {
     const ph_address* const to = message->to;
     const ph_error error = core->ended ? PH_CLOSED : message_error(to, message->bytes);
-    if (error != PH_OK || (extras->waits && !message->acknowledge)) {
+    if (error != PH_OK || (message->waits && !message->acknowledge)) {
         return error != PH_OK ? error : PH_INVALID;
     }
     if (to->addressing == TO_ALL) {
-        return message->acknowledge || extras->headers != NULL
-                   ? PH_INVALID
-                   : feeds_send(core, message, &extras->trace);
+        return message->acknowledge || message->headers != NULL ? PH_INVALID
+                                                                : feeds_send(core, message);
     }
-    const bool is_plain = !extras->trace.present && extras->headers == NULL && !extras->waits;
+    const bool is_plain = !message->trace.present && message->headers == NULL && !message->waits;
     if (to->addressing != TO_AGENT) {
         if (is_plain && batch_add(core, message)) {
             return PH_OK;
         }
         batches_send_to(core, &to->id);
-        return send_alone(core, message, extras, NULL);
+        return send_alone(core, message, NULL);
     }
     message->conversation = message->has_conversation ? message->conversation : core->own;
     message->has_conversation = true;
@@ -265,9 +256,9 @@ static ph_error send_message(ph_core* core, struct outgoing* message, const stru
         return pack_message(core, peer, message);
     }
     if (peer != NULL) {
-        send_packs(core, peer);
+        send_packs(core, peer, NEVER);
     }
-    return send_alone(core, message, extras, peer);
+    return send_alone(core, message, peer);
 }
 
 ph_error send_start(ph_core* core,
@@ -276,9 +267,10 @@ ph_error send_start(ph_core* core,
                     uint64_t now) {
     core->now = now;
     const ph_header* const headers = call->context.headers;
-    struct extras extras = {.headers = headers != NULL && headers->name != NULL ? headers : NULL,
-                            .waits = (message->to->addressing & WAITS) != 0};
-    if (!trace_from_text(&extras.trace, call->context.traceparent) || !headers_are_valid(headers)) {
+    message->headers = headers != NULL && headers->name != NULL ? headers : NULL;
+    message->waits = (message->to->addressing & WAITS) != 0;
+    if (!trace_from_text(&message->trace, call->context.traceparent) ||
+        !headers_are_valid(headers)) {
         return PH_INVALID;
     }
     const ph_address* const given = message->to;
@@ -288,14 +280,14 @@ ph_error send_start(ph_core* core,
     message->has_conversation = call->has_conversation;
     message->timeout = call->receipt != NO_RECEIPT ? latest(call->timeout, 1) : 0;
     const bool may_fail =
-        message->acknowledge || extras.headers != NULL || may_exceed_mtu(core, message->bytes);
+        message->acknowledge || message->headers != NULL || may_exceed_mtu(core, message->bytes);
     if (call->receipt != NO_RECEIPT && may_fail) {
         if ((message->receipt = malloc(sizeof *message->receipt)) == NULL) {
             return PH_NO_MEMORY;
         }
         message->receipt->kind = call->receipt;
     }
-    const ph_error error = send_message(core, message, &extras);
+    const ph_error error = send_message(core, message);
     message->to = given;
     free(message->receipt);
     if (error != PH_OK && message->ticket != 0) {
@@ -311,10 +303,9 @@ ph_error ph_core_send(ph_core* core,
                       ph_flags flags,
                       uint64_t now) {
     core->now = now;
-    static const struct extras kNone;
     struct outgoing message = {
         .to = to, .data = data, .bytes = bytes, .acknowledge = (flags & PH_ACKNOWLEDGE) != 0};
-    return (to->addressing & WAITS) == 0 ? send_message(core, &message, &kNone)
+    return (to->addressing & WAITS) == 0 ? send_message(core, &message)
                                          : ph_core_send_in(core, to, data, bytes, NULL, flags, now);
 }
 
@@ -355,16 +346,8 @@ uint64_t packs_due(ph_core* core, uint64_t until, uint64_t now) {
     const struct link* const all = &core->deliveries.packing;
     uint64_t first = batches_due(core, until);
     for (struct link *at = all->next, *next; at != all; at = next) {
-        struct path* const peer = OWNER(at, struct path, packing);
-        uint64_t due = NEVER;
         next = at->next;
-        for (int acknowledge = 0; acknowledge < 2; ++acknowledge) {
-            const struct pack* const pack = &peer->pack[acknowledge];
-            if (pack->records != 0 && pack->due_at <= until) {
-                send_pack(core, peer, acknowledge != 0);
-            }
-            due = earlier(due, pack->records != 0 ? pack->due_at : NEVER);
-        }
+        const uint64_t due = send_packs(core, OWNER(at, struct path, packing), until);
         if (due == NEVER) {
             list_remove(at);
         }

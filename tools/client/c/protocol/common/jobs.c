@@ -19,7 +19,7 @@ void job_forget(ph_core* core, struct job* job) {
 
 void job_tell(ph_core* core, struct job* job) {
     if (job->watched) {
-        const struct event_detail detail = {.key = {job->from, job->conversation, job->number}};
+        const struct event_detail detail = {.key = job->key};
         job->watched = !core_event_with(core, &(ph_event){.kind = EVENT_JOB}, &detail);
     }
 }
@@ -54,13 +54,12 @@ struct job* job_add(ph_core* core, const ph_message* request, uint64_t deadline,
     struct job* const job = malloc(sizeof *job);
     if (job != NULL) {
         *job = (struct job){.holders = 1,
-                            .from = request->from,
-                            .conversation = request->conversation,
-                            .number = request->number,
+                            .key = {request->from, request->conversation, request->number},
                             .deadline = deadline,
                             .trace = block_of(request)->trace};
-        table_add(
-            &all->jobs, &job->entry, hash_key(core, &job->from, job->conversation, job->number));
+        table_add(&all->jobs,
+                  &job->entry,
+                  hash_key(core, &request->from, request->conversation, request->number));
         list_append(&all->jobs_by_age, &job->by_age);
     }
     return job;
@@ -71,8 +70,8 @@ struct job* job_find(ph_core* core, const ph_id* from, uint64_t conversation, ui
     struct entry* at = NULL;
     while ((at = table_find(&core->arrivals.jobs, hash, at)) != NULL) {
         struct job* const job = OWNER(at, struct job, entry);
-        if (job->number == number && job->conversation == conversation &&
-            same_id(&job->from, from)) {
+        if (job->key.number == number && job->key.conversation == conversation &&
+            same_id(&job->key.from, from)) {
             return job;
         }
     }

@@ -5,7 +5,7 @@
 #include "protocol/transport/transport.h"
 
 ph_error answer_start(ph_core* core,
-                      const ph_message* request,
+                      const struct key* request,
                       struct job* job,
                       struct delivery* answer) {
     if (answer == NULL) {

@@ -78,7 +78,7 @@ uint64_t batches_due(ph_core* core, uint64_t until);
 /* Takes over the answer. If that is NULL, there was no memory for it. Without a `job`, the answer
  * keeps its own deadline, if it has one. */
 ph_error answer_start(ph_core* core,
-                      const ph_message* request,
+                      const struct key* request,
                       struct job* job,
                       struct delivery* answer);
 

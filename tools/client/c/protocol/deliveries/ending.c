@@ -67,9 +67,7 @@ static void batch_ended(ph_core* core,
 /* A router does not let the answer pass, so the caller gets a failure instead. */
 static void tell_blocked(ph_core* core, const struct delivery* answer) {
     struct job* const job = answer->job;
-    const ph_message request = {
-        .from = job->from, .conversation = job->conversation, .number = job->number};
-    const ph_address to = ph_to_agent(job->from);
+    const ph_address to = ph_to_agent(job->key.from);
     char text[64];
     snprintf(text, sizeof text, "the answer was not delivered: %s", ph_error_text(answer->code));
     job_abandon(core, job);
@@ -82,7 +80,7 @@ static void tell_blocked(ph_core* core, const struct delivery* answer) {
         /* So that late errors for the answer match no open attempt. */
         failure->copies.attempt = answer->role == AN_ANSWER ? answer->copies.attempt : 0;
     }
-    answer_start(core, &request, NULL, failure);
+    answer_start(core, &job->key, NULL, failure);
 }
 
 static bool is_half_full(const struct job* job) {
@@ -131,7 +129,7 @@ void job_abandon(ph_core* core, struct job* job) {
         end_all(core, &job->sequence->open);
     }
     struct delivery* answer = NULL;
-    while ((answer = delivery_find(core, job->conversation, job->number, answer)) != NULL &&
+    while ((answer = delivery_find(core, job->key.conversation, job->key.number, answer)) != NULL &&
            answer->job != job) {
     }
     if (answer != NULL) {

@@ -41,22 +41,20 @@ static struct bundle* add_bundle(ph_core* core, struct feed* feed, size_t bytes)
     return bundle;
 }
 
-bool history_add(ph_core* core,
-                 struct feed* feed,
-                 const struct outgoing* message,
-                 const struct trace* trace) {
+bool history_add(ph_core* core, struct feed* feed, const struct outgoing* message) {
     const size_t bytes = message->bytes;
     const uint64_t conversation =
         message->has_conversation ? message->conversation : feed->conversation;
     const bool is_long = bytes > core->deliveries.datagram_bytes;
     struct bundle* bundle = feed->newest;
-    if (bundle == NULL || bundle->used + 2 + bytes > bundle->size || is_long || trace->present ||
-        bundle->long_bytes != 0 || bundle->trace.present || bundle->conversation != conversation) {
+    if (bundle == NULL || bundle->used + 2 + bytes > bundle->size || is_long ||
+        message->trace.present || bundle->long_bytes != 0 || bundle->trace.present ||
+        bundle->conversation != conversation) {
         if ((bundle = add_bundle(core, feed, 2 + bytes)) == NULL) {
             return false;
         }
         bundle->conversation = conversation;
-        bundle->trace = *trace;
+        bundle->trace = message->trace;
         bundle->long_bytes = is_long ? bytes : 0;
     }
     uint8_t* const at = write16(bundle->data + bundle->used, is_long ? 0 : (uint16_t)bytes);

@@ -80,7 +80,7 @@ static struct feed* new_feed(ph_core* core, const ph_address* to) {
     return feed;
 }
 
-ph_error feeds_send(ph_core* core, const struct outgoing* message, const struct trace* trace) {
+ph_error feeds_send(ph_core* core, const struct outgoing* message) {
     const ph_address* const to = message->to;
     struct feeds* const all = &core->feeds;
     struct feed* feed = all->last;
@@ -98,7 +98,7 @@ ph_error feeds_send(ph_core* core, const struct outgoing* message, const struct 
         all->last = feed;
         list_append(&all->by_age, &feed->by_age);
     }
-    if (!history_add(core, feed, message, trace)) {
+    if (!history_add(core, feed, message)) {
         return PH_NO_MEMORY;
     }
     timer_set(&all->timers, &feed->timer, core->now);

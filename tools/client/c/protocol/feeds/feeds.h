@@ -24,10 +24,7 @@ struct cut {
 };
 
 /* False: no memory. */
-bool history_add(ph_core* core,
-                 struct feed* feed,
-                 const struct outgoing* message,
-                 const struct trace* trace);
+bool history_add(ph_core* core, struct feed* feed, const struct outgoing* message);
 size_t history_pack_room(const struct feed* feed);
 /* Sends the next frame to all. False: no memory. */
 bool history_send(ph_core* core, struct feed* feed, const struct cut* cut);
@@ -102,7 +99,7 @@ void subscriptions_end(ph_core* core);
 
 /* --- feeds.c --- */
 void feeds_open(ph_core* core);
-ph_error feeds_send(ph_core* core, const struct outgoing* message, const struct trace* trace);
+ph_error feeds_send(ph_core* core, const struct outgoing* message);
 /* Whether the program may add a message without waiting. */
 bool feeds_have_room(const ph_core* core, const ph_address* to);
 /* Asks the providers now, since the program waits until they have all messages. */

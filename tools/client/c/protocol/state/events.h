@@ -98,6 +98,10 @@ struct outgoing {
     uint64_t timeout;        /* 0: it is sent while its receiver reports */
     struct receipt* receipt; /* until it has its message id; may be NULL */
     uint64_t ticket;         /* of the receipt */
+    /* What only a message in a frame of its own can have. */
+    struct trace trace;
+    const ph_header* headers; /* NULL: none */
+    bool waits;               /* for its destination */
 };
 
 /* Whether two messages may share a frame, and so a deadline. */

@@ -17,8 +17,8 @@ struct job {
     struct link by_age;  /* unlisted: the core has forgotten it */
     atomic_uint holders; /* the core, the message, and the answers */
     atomic_bool cancelled;
-    ph_id from;
-    uint64_t conversation, number, deadline;
+    struct key key; /* of the request */
+    uint64_t deadline;
     bool extended, takes_parts; /* its caller */
     struct sequence* sequence;  /* of its parts */
     size_t parts, part_bytes;   /* on their way */

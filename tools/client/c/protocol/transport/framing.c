@@ -12,7 +12,7 @@ static bool has_origin(const struct delivery* delivery) {
 
 static uint8_t* write_part(const ph_core* core, const struct delivery* delivery, uint8_t* at) {
     at = begin_tlv(at, TLV_PART, PART_BYTES);
-    return write32(write64(at, delivery->job->number), core->incarnation);
+    return write32(write64(at, delivery->job->key.number), core->incarnation);
 }
 
 /* All but that of the fragment. */
