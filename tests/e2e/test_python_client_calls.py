@@ -344,3 +344,14 @@ def test_options_may_be_none_or_text_and_another_loop_may_call_and_close(hosts):
         asyncio.run(agent.close(None))
         say(agent.state)
         """).lines() == ["b'later'", "closed"]
+
+
+def test_a_task_that_only_sends_lets_the_loop_free_what_has_arrived(hosts):
+    Provider(hosts, ECHO)
+    assert with_agent(hosts, False, """
+        turns = []
+        asyncio.get_running_loop().call_soon(turns.append, 1)
+        for _ in range(5000):
+            await agent.post("job", b"")
+        say(turns)
+        """) == ["[1]"]

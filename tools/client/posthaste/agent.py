@@ -27,6 +27,11 @@ from .native import ENDED
 from .queries import Provider, providers_in
 from .signals import SIGNALS
 
+# The data of a message are kept until the loop takes its result. So a task that only sends gives
+# the loop a turn after so many bytes.
+TURN_BYTES = 4 * 2**20
+MESSAGE_OVERHEAD = 1_000
+
 
 class Posted(Posting):
     """The outcome of post(). Awaiting it waits until the message has arrived, and raises its
@@ -94,6 +99,7 @@ class Agent(Base):
 
     _loop: asyncio.AbstractEventLoop
     _wakes_for_messages = True
+    _sent_bytes = 0
 
     async def __aenter__(self) -> Agent:
         await self.open()
@@ -364,10 +370,8 @@ class Agent(Base):
                 native.SEND_AWAITED, to, data, timeout, done, conversation, strategy, to_all,
                 wait_for_provider, traceparent, headers))
             return
-        message = (native.SEND, to, data, timeout, None, conversation, strategy, to_all,
-                   wait_for_provider, traceparent, headers)
-        if self._send(*message) < 0:
-            await self._send_when_room(message, timeout)
+        await self._send_when_room((native.SEND, to, data, timeout, None, conversation, strategy,
+                                    to_all, wait_for_provider, traceparent, headers), timeout)
 
     async def post(self, to: uuid.UUID | str, data: bytes, *, timeout: float | None = 30.0,
                    conversation: Conversation = None, strategy: str = "sticky",
@@ -376,18 +380,22 @@ class Agent(Base):
         """Begins an acknowledged message. Await the result to wait until it has arrived. The call
         itself waits only while 64 MiB or 100 000 such messages are on their way."""
         posted = Posted(self._losses, to, data := as_bytes(data))
-        message = (native.POST, to, data, timeout, posted.settle, conversation, strategy, False,
-                   wait_for_provider, traceparent, headers)
-        if self._send(*message) < 0:
-            await self._send_when_room(message, timeout)
+        await self._send_when_room((native.POST, to, data, timeout, posted.settle, conversation,
+                                    strategy, False, wait_for_provider, traceparent, headers),
+                                   timeout)
         return posted
 
     async def _send_when_room(self, message: tuple[Any, ...], timeout: float | None) -> None:
-        until = deadline(timeout)
-        while (result := self._send(*(*message, (room := self._future())[1]))) < 0:
-            if time.monotonic() >= until:
-                raise no_room(result, timeout)
-            await asyncio.wait([room[0]], timeout=left(until))
+        if self._send(*message) < 0:
+            until = deadline(timeout)
+            while (result := self._send(*(*message, (room := self._future())[1]))) < 0:
+                if time.monotonic() >= until:
+                    raise no_room(result, timeout)
+                await asyncio.wait([room[0]], timeout=left(until))
+        self._sent_bytes += len(message[2]) + MESSAGE_OVERHEAD
+        if self._sent_bytes >= TURN_BYTES:
+            self._sent_bytes = 0
+            await next_turn()
 
     async def receive(self, timeout: float | None = None) -> Message | None:
         """The next message that no handler takes; None if none came in time. Raises Closed."""

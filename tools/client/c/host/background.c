@@ -13,8 +13,8 @@ enum { READS_MAX = 8 /* of one visit */, FEW_CALLS = 256 };
 static const uint64_t kRound = 50 * MS;
 static const uint64_t kTick = 1 * MS; /* the precision of poll() */
 static const uint64_t kLook = 4 * MS; /* after traffic: whether the program still reads */
-static const uint64_t kTicksFor =
-    5 * MS; /* after output was held back; then calls need not wake the thread */
+/* After output was held back. Meanwhile calls need not wake the thread. */
+static const uint64_t kTicksFor = 5 * MS;
 static const uint64_t kCallsFollow = 50;  /* a call that follows this soon waits for others */
 static const uint64_t kHeldBackMax = 500; /* while further calls come */
 
