@@ -5,7 +5,7 @@ import collections
 import pytest
 
 from clients.history import History
-from clients.mixes import HISTORIES, seeds_in_parts
+from clients.mixes import HISTORIES, PAIRS, seeds_in_parts
 from test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
 
 PACKED = 32
@@ -141,6 +141,18 @@ def test_messages_do_not_wait_for_a_lead_at_a_stalled_provider(scenes):
     scene.clock.run(1.2)
     assert sum(bool(call.begun) for call in calls[1_000:]) > 200
     arrive_once(scene, calls)
+
+
+@pytest.mark.parametrize("scenes", PAIRS[:2], indirect=True)  # this core sends
+def test_a_long_stream_stays_packed_while_its_provider_pauses(scenes):
+    """Single frames have no window, so they would overflow the provider's socket."""
+    scene = scenes(1)
+    calls = stream(scene, 2_000, once=True)
+    frames = frames_to(scene.providers[0])
+    scene.providers[0].stall(0.04)
+    calls += stream(scene, 2_000, once=True)
+    arrive_once(scene, calls)
+    assert len(frames) < 600
 
 
 def test_a_draining_provider_takes_no_more_packs(scenes):

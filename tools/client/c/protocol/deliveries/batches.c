@@ -17,11 +17,13 @@ enum {
     BATCH_SHARE = 128,
     NAMED_ALONE = 16, /* messages at the start of a stream, if they have a conversation */
     OPEN_BATCHES_MAX = 16,
+    LONG_STREAM = 100, /* leads that were reported */
 };
 
 static const uint64_t kBatchWait = 200;     /* a message that follows this soon waits for others */
 static const uint64_t kStreamGap = 5 * MS;  /* ends a stream, unless messages are on their way */
 static const uint64_t kLeadIsLate = 5 * MS; /* and two round trips */
+static const uint64_t kLeadOfLongStreamIsLate = 100 * MS;
 
 /* One that still takes messages. */
 struct batch {
@@ -68,14 +70,16 @@ static void start_batch(ph_core* core, struct batch* batch) {
     free(batch);
 }
 
-/* A provider that reads single frames reports nothing. Few messages should wait for it. */
+/* A provider that reads single frames reports nothing. Few messages should wait for it. But in a
+ * long stream a provider has more likely paused, and single frames would overflow its socket. */
 static bool has_late_lead(const struct path* origin, uint64_t now) {
     if (list_is_empty(&origin->deliveries)) {
         return false;
     }
     const uint64_t sent_at =
         OWNER(origin->deliveries.next, struct delivery, route.in_path)->copies.first_at;
-    return sent_at != 0 && now > sent_at + kLeadIsLate + 2 * (uint64_t)origin->trip.smoothed;
+    const uint64_t wait = origin->flow.leads < LONG_STREAM ? kLeadIsLate : kLeadOfLongStreamIsLate;
+    return sent_at != 0 && now > sent_at + wait + 2 * (uint64_t)origin->trip.smoothed;
 }
 
 /* How many messages a batch may have that begins now; 0: none begins. */
@@ -130,6 +134,7 @@ static bool count_in_stream(struct path* origin, uint64_t now) {
     const uint64_t gap = now - earlier(now, flow->last_at);
     const bool begins = (gap > kStreamGap && origin->bytes == 0) || !may_pack(origin, now);
     flow->count = begins ? 1 : flow->count + 1;
+    flow->leads = begins ? 0 : flow->leads;
     flow->last_at = now;
     return gap < kBatchWait;
 }

@@ -49,6 +49,7 @@ static void batch_ended(ph_core* core,
     if (!is_lead(delivery) || core->ended) {
         return;
     }
+    delivery->origin->flow.leads += error == PH_OK ? 1 : 0;
     if (error == PH_OK ? !takes_packs(peer) : error == PH_NO_ANSWER) {
         pause_packs(delivery->origin, ALONE_MS * MS, core->now);
     }

@@ -21,6 +21,7 @@ struct pack {
 struct flow {
     /* Of the capability. */
     uint64_t last_at, count; /* the messages of the present stream */
+    uint64_t leads;          /* of that stream, which providers have reported */
     uint64_t alone_until;
     size_t overdue; /* leads */
     /* Of an agent. */
