@@ -5,6 +5,7 @@ import socket
 import pytest
 
 from c_programs import MockRouter, Scenario, program_of, suite
+from test_c_names import register_at, routers_on_three_addresses  # noqa: F401  (a fixture)
 
 
 @pytest.fixture(name="program", scope="module")
@@ -12,26 +13,8 @@ def compiled_program(build):
     return program_of("transport", build)
 
 
-@pytest.fixture(name="bench")
-def routers_of_both_families(lab):
-    """127.0.0.1, 127.0.0.2 and ::1, on the host `bench.host`."""
-    host = lab.namespace("a")
-    with host.entered():
-        bench = suite.Bench(["true"])
-        bench.host, bench.port = host, bench.sockets[0].getsockname()[1]
-        bench.sockets.append(socket.socket(socket.AF_INET6, socket.SOCK_DGRAM))
-        bench.sockets[2].bind(("::1", bench.port))
-    yield bench
-    bench.close()
-
-
 def start(program, bench, routers, name="receives"):
     return Scenario(*bench.host.command(program, name, routers, bench.port))
-
-
-def register_at(bench, index):
-    return bench.expect(f"a register at router {index}", lambda frame:
-                        frame.type == suite.REGISTER and bench.router is bench.sockets[index], 10)
 
 
 @pytest.mark.parametrize("routers", ["127.0.0.1", "127.0.0.1,::1"])
