@@ -124,8 +124,7 @@ typedef enum ph_repeat {
 /* Options of one request or message. */
 typedef struct ph_context {
     /* A conversation keeps its provider and its order. 0: a message to a capability, and each
-     * request, is a conversation of its own. Choose a number that others cannot guess, or take
-     * one from ph_conversation(). */
+     * request, is a conversation of its own. ph_conversation() gives the number for a name. */
     uint64_t conversation;
     const char* traceparent;  /* see ph_request_traced() */
     const ph_header* headers; /* may be NULL; a message to all has none */

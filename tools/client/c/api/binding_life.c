@@ -68,7 +68,6 @@ void ph_binding_open(const struct binding_settings* settings,
         return;
     }
     core->for_binding = true;
-    core->number >>= 2; /* a ticket is a positive int64_t */
     core->inbox =
         (struct inbox){.sorting = ID_APART, .limit = {settings->messages_max, settings->bytes_max}};
     core->room = (struct room){.destination_bytes = SIZE_MAX, .receipts = POSTS_MAX};

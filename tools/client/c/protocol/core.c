@@ -43,7 +43,7 @@ ph_core* ph_core_new_with(const ph_options* options,
         return NULL;
     }
     core->own = random_id(core);
-    core->number = random_id(core);
+    next_ticket(core); /* draws the first one */
     core->seed = random_id(core);
     core->incarnation = (uint32_t)(random_id(core) % UINT32_MAX) + 1;
     core->now = core->served_at = now;

@@ -24,6 +24,7 @@ static struct delivery* request_for(ph_core* core,
         }
     }
     if (at == NULL || (!is_for_any(at) && !same_id(&at->to.id, from) && !is_redirected(at)) ||
+        is_taken_by_another(at, from) ||
         (at->stream != NULL && at->stream->begun && !is_from(at, from))) {
         return NULL;
     }

@@ -64,7 +64,7 @@ static struct gathering* gathering_new(const void* data, size_t bytes, const str
 /* Before the call is made, since it may end at once. */
 static void expect(ph_core* core, struct member_call* call, struct gathering* gathering) {
     call->gathering = gathering;
-    call->ticket = coming_ticket(core);
+    call->ticket = core->coming_ticket;
     table_add_number(&core->gatherings.calls, &call->entry, call->ticket);
 }
 

@@ -87,13 +87,10 @@ static ph_error pack_message(ph_core* core, struct path* peer, struct outgoing* 
     if (pack->bytes == NULL && (pack->bytes = malloc(core->deliveries.datagram_bytes)) == NULL) {
         return PH_NO_MEMORY;
     }
-    const uint64_t number =
-        acknowledge && message->receipt != NULL ? number_for(core, message) : next_ticket(core);
     const bool differs = bytes != pack->last_bytes;
     const size_t kept = core->out.in_trains && (pack->uneven || differs) ? RECORD_HEAD : 0;
     if (pack->records != 0 &&
-        (pack->used + bytes + 2 + kept > room || pack->number + pack->records != number ||
-         pack->conversation != message->conversation ||
+        (pack->used + bytes + 2 + kept > room || pack->conversation != message->conversation ||
          (acknowledge && !is_same_timeout(pack->timeout, message->timeout)))) {
         fill_pack(core, pack, room, acknowledge);
         send_pack(core, peer, acknowledge);
@@ -101,10 +98,13 @@ static ph_error pack_message(ph_core* core, struct path* peer, struct outgoing* 
     pack->uneven = differs || (pack->uneven && pack->records != 0);
     pack->last_bytes = bytes;
     if (pack->records == 0) {
-        pack->number = number;
+        pack->number = next_ticket(core);
         pack->conversation = message->conversation;
         pack->timeout = message->timeout;
         pack->due_at = now - peer->packed_at < kPackWait ? now + kPackWait : now;
+    }
+    if (acknowledge && message->receipt != NULL) {
+        receipt_enter(core, message, pack->number + pack->records);
     }
     write_bytes(write16(pack->bytes + pack->used, (uint16_t)bytes), message->data, bytes);
     pack->used += bytes + 2;
@@ -201,10 +201,11 @@ static ph_error send_alone(ph_core* core, struct outgoing* message, struct path*
     const uint64_t conversation = message->conversation =
         message->has_conversation ? message->conversation : random_id(core);
     const bool is_reliable = message->acknowledge || is_for_offer(to) || message->headers != NULL;
+    const uint64_t number = next_ticket(core);
     /* The program expects no word of a message that would fit one frame on a path of full size. */
-    const uint64_t number = is_reliable || size > core->deliveries.datagram_bytes
-                                ? number_for(core, message)
-                                : next_ticket(core);
+    if (is_reliable || size > core->deliveries.datagram_bytes) {
+        receipt_enter(core, message, number);
+    }
     if (is_reliable || (is_long && size > size_safe(core, path))) {
         const ph_error error = send_reliably(core, message, number);
         if (is_long && size_safe(core, path) < size_of(core, path)) {

@@ -7,6 +7,10 @@
 /* --- random.c --- */
 /* An id that others cannot guess. */
 uint64_t random_id(ph_core* core);
+/* A message id, which is also the ticket of its call. Only who gets the message learns it, so no
+ * other agent can answer or report it. It is a positive int64_t, as are those that follow it in a
+ * pack. */
+uint64_t next_ticket(ph_core* core);
 /* Three quarters of the time, up to all of it. Agents that failed together drift apart. */
 uint64_t jitter(ph_core* core, uint64_t time);
 /* Any part of the time. */
@@ -71,8 +75,8 @@ bool core_take_event(ph_core* core, struct queued* taken);
 ph_message* reason_for(const ph_core* core, ph_error error);
 
 /* --- receipts.c --- */
-/* Takes the next message id for it, and so enters its receipt. */
-uint64_t number_for(ph_core* core, struct outgoing* message);
+/* Enters its receipt under this message id, if it has one. */
+void receipt_enter(ph_core* core, struct outgoing* message, uint64_t number);
 /* The message has a new id. */
 void receipt_move(ph_core* core, uint64_t from, uint64_t to);
 /* Returns its ticket. 0: the message has no receipt. */

@@ -13,8 +13,7 @@ static struct receipt* take(ph_core* core, uint64_t number) {
     return OWNER(found, struct receipt, entry);
 }
 
-uint64_t number_for(ph_core* core, struct outgoing* message) {
-    const uint64_t number = next_ticket(core);
+void receipt_enter(ph_core* core, struct outgoing* message, uint64_t number) {
     struct receipt* const receipt = message->receipt;
     if (receipt != NULL) {
         assert(receipt->kind != NO_RECEIPT);
@@ -23,7 +22,6 @@ uint64_t number_for(ph_core* core, struct outgoing* message) {
         table_add_number(&core->receipts.table, &receipt->entry, number);
         core->receipts.unawaited += receipt->kind == RECEIPT ? 1 : 0;
     }
-    return number;
 }
 
 void receipt_move(ph_core* core, uint64_t from, uint64_t to) {

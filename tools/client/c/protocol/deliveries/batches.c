@@ -32,6 +32,7 @@ struct batch {
     ph_address to;
     uint64_t conversation; /* 0: each message has its own */
     uint64_t salt;         /* of those */
+    uint64_t number;       /* of the first message */
     bool acknowledge;
     uint64_t timeout;
     uint64_t due_at;
@@ -119,6 +120,7 @@ static struct batch* begin_batch(ph_core* core, const struct batch* like) {
     if (batch != NULL) {
         *batch = *like;
         batch->salt = random_id(core);
+        batch->number = next_ticket(core);
         batch->due_at = core->now + kBatchWait;
         batch->records_max = records;
         batch->room = room;
@@ -170,9 +172,10 @@ bool batch_add(ph_core* core, struct outgoing* message) {
         (!soon || others >= OPEN_BATCHES_MAX || (batch = begin_batch(core, &like)) == NULL)) {
         return false;
     }
-    const uint64_t number = message->acknowledge && message->receipt != NULL
-                                ? number_for(core, message)
-                                : next_ticket(core);
+    const uint64_t number = batch->number + batch->records;
+    if (message->acknowledge && message->receipt != NULL) {
+        receipt_enter(core, message, number);
+    }
     uint8_t* at = write16(batch->bytes + batch->used, (uint16_t)(OWN_IDS | bytes));
     *at++ = 0; /* the performative */
     at = write64(at, conversation != 0 ? conversation : hash_add(batch->salt, number));

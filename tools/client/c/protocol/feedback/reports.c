@@ -19,8 +19,9 @@ static struct delivery* find(ph_core* core,
                              bool taken) {
     struct delivery* at = NULL;
     while ((at = delivery_find(core, read64(ids), read64(ids + 8), at)) != NULL) {
-        if (at->state != WAITING && (at->path == peer || is_redirected(at) ||
-                                     (is_for_any(at) && (taken || !is_direct(at))))) {
+        if (at->state != WAITING && !is_taken_by_another(at, &peer->id) &&
+            (at->path == peer || is_redirected(at) ||
+             (is_for_any(at) && (taken || !is_direct(at))))) {
             break;
         }
     }

@@ -71,7 +71,7 @@ struct ph_core {
     uint64_t served_at; /* of the last datagram or ph_core_due() */
     uint64_t seed;      /* of hashes */
     uint32_t incarnation;
-    uint64_t number;
+    uint64_t coming_ticket; /* the next result of next_ticket() */
     uint64_t own; /* conversation of all messages to agents, so that packed ones need no ids */
     uint64_t random[RANDOM_IDS];
     unsigned random_left;
@@ -82,15 +82,6 @@ struct ph_core {
     bool leaving; /* the same, while the program still sends */
     bool ended;   /* sends no messages */
 };
-
-/* The next message id; never 0, so it can be a ticket. */
-static inline uint64_t coming_ticket(const ph_core* core) {
-    return core->number + (core->number == UINT64_MAX ? 2 : 1);
-}
-
-static inline uint64_t next_ticket(ph_core* core) {
-    return core->number = coming_ticket(core);
-}
 
 /* Requests that the program has not freed; or messages that the handlers of a binding have. */
 static inline size_t unfinished_work(const ph_core* core) {

@@ -242,6 +242,13 @@ static inline bool is_bound(const struct delivery* delivery) {
     return is_redirected(delivery) ? delivery->redirect.state == TAKER_KNOWN : is_direct(delivery);
 }
 
+/* Whether another provider has taken the request. This agent may have seen its ids in a copy that
+ * it did not keep. */
+static inline bool is_taken_by_another(const struct delivery* request, const ph_id* agent) {
+    return request->state == IN_HAND && request->repeat != PH_IF_SILENT &&
+           !same_id(&request->path->id, agent);
+}
+
 /* Whether a copy may have reached the program where it is sent to now. */
 static inline bool may_have_arrived(const struct delivery* delivery) {
     return is_wholly_sent(delivery) && delivery->copies.open != 0;

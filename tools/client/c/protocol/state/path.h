@@ -48,6 +48,7 @@ struct sizing {
     unsigned longest_probe; /* that was reported in these rounds */
     ph_address* to;         /* of probes to a capability; else NULL */
     uint64_t conversation;
+    uint32_t secret;   /* in the message ids of the probes; 0: none was sent */
     uint64_t probe_at; /* no round begins before */
     uint64_t raise_at; /* then larger sizes are tried */
 };

@@ -148,9 +148,6 @@ void delivery_rewrite(ph_core* core, struct delivery* pack, size_t bytes, unsign
     struct table* const by_ids = &core->deliveries.by_ids;
     table_remove(by_ids, &pack->by_ids);
     pack->number = next_ticket(core);
-    for (unsigned i = 1; i < records; ++i) {
-        next_ticket(core);
-    }
     table_add(by_ids, &pack->by_ids, hash_ids(core, pack->conversation, pack->number));
     count_unreported(core, pack, false);
     pack->bytes = pack->fragments.payload_bytes = bytes;

@@ -3,7 +3,7 @@
  *
  * Probes leave in rounds, the longest first. A round ends with an empty probe. When that is
  * reported, the others count as lost; so a dead path says nothing about sizes. The message id of a
- * probe has the agent's incarnation, the number of the round, and the probe's size. */
+ * probe has the path's secret, the number of the round, and the probe's size. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -61,8 +61,8 @@ static struct path* recall(ph_core* core, uint64_t conversation, uint64_t number
     return NULL;
 }
 
-static uint64_t number_of_round(const ph_core* core, unsigned round) {
-    return (uint64_t)core->incarnation << 32 | (uint64_t)round << 16;
+static uint64_t number_of_round(const struct sizing* sizing) {
+    return (uint64_t)sizing->secret << 32 | (uint64_t)sizing->round << 16;
 }
 
 static void send_probe(ph_core* core, const struct path* path, unsigned size) {
@@ -73,7 +73,7 @@ static void send_probe(ph_core* core, const struct path* path, unsigned size) {
     const struct frame frame = {
         .to = path->id,
         .conversation = sizing->conversation,
-        .number = number_of_round(core, sizing->round) | size,
+        .number = number_of_round(sizing) | size,
         .flags = ACKNOWLEDGE | EXTENDED | PROBE,
         .type = TYPE_MESSAGE,
         .performative = INFORM,
@@ -107,9 +107,10 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
         *sizing->to = about->to;
         sizing->conversation = about->conversation;
     }
+    sizing->secret = sizing->secret != 0 ? sizing->secret : (uint32_t)random_id(core) | 1;
     sizing->round = all->round = all->round % 0xffff + 1;
     if (sizing->to != NULL) {
-        remember(core, path, sizing->conversation, number_of_round(core, sizing->round));
+        remember(core, path, sizing->conversation, number_of_round(sizing));
     }
     sizing->probe_at =
         core->now + earlier(kCheck, path_timeout(core, path) << sizing->rounds_silent);
@@ -187,13 +188,13 @@ static void end_round(ph_core* core, struct path* path) {
 
 void size_reported(ph_core* core, const uint8_t* report, struct path* peer) {
     const uint64_t number = read64(report + 8);
-    if (number >> 32 != core->incarnation) {
-        return;
-    }
     const unsigned size = number & 0xffff;
     struct path* const capability = recall(core, read64(report), number - size);
     struct path* const path = capability != NULL ? capability : peer;
     struct sizing* const sizing = &path->sizing;
+    if (sizing->secret == 0 || number >> 32 != sizing->secret) {
+        return;
+    }
     if (size != 0) {
         sizing->longest_probe = (unsigned)latest(sizing->longest_probe, size);
         if (size > size_of(core, path)) {
