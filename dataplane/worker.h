@@ -181,7 +181,8 @@ class alignas(64) Worker {
                 options_.pool,
                 basic_messages_,
                 policy_inbox_,
-                options_.policy_inboxes.get()};
+                options_.policy_inboxes.get(),
+                fib_};
     }
 
     unsigned serve_inject() noexcept;

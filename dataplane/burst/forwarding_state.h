@@ -21,6 +21,7 @@
 
 namespace posthaste::routing {
 class AccessTable;
+class NameOwners;
 class PolicySet;
 struct RateLimits;
 }  // namespace posthaste::routing
@@ -116,6 +117,7 @@ struct ForwardingState {
     std::shared_ptr<const routing::RateLimits> rate_limits;  // null: none; shared like `policies`
     // Null: everyone may send to everyone. Shared like `policies`.
     std::shared_ptr<const routing::AccessTable> access;
+    std::shared_ptr<const routing::NameOwners> name_owners;  // null: none; shared like `policies`
     // Traces and captures that run, at most kRecordingsMax. Shared like `policies`.
     std::vector<std::shared_ptr<Recording>> recordings;
 

@@ -80,6 +80,9 @@ std::uint16_t error_flags(const Burst& burst,
     if (why == Drop::access) {
         return answer_flag::final;
     }
+    if (why == Drop::revoked) {
+        return answer_flag::final | answer_flag::unreachable;
+    }
     if (why == Drop::policy) {
         return burst.unchecked.has(lane) ? 0 : answer_flag::final;
     }

@@ -70,6 +70,8 @@ ErrorText::ErrorText(const Burst& burst, unsigned lane) noexcept {
         text = "the receiver's tenant does not accept this sender";
     } else if (why == Drop::no_way_back) {
         text = "the receiver has not asked, and its tenant does not accept this sender";
+    } else if (why == Drop::revoked) {
+        text = "the caller is forbidden";
     } else if (why == Drop::too_large) {
         const std::uint16_t limit = burst.bytes_max[lane];
         text = limit_text(limit - std::min(limit, view.header_bytes), buffer);

@@ -31,6 +31,7 @@ struct PolicyTables {
     BasicMessages& basic_messages;
     PolicyInbox& inbox;
     const PolicyInboxes* inboxes;  // of all workers; null: there is no other
+    const routing::Fib& fib;
 };
 
 // The functions do nothing if no policies are configured.

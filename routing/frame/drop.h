@@ -59,6 +59,7 @@ enum class Drop : std::uint8_t {
     policy_redirect,
     access,
     no_way_back,
+    revoked,
     agent_stopped,
     not_here,
     too_large,
@@ -166,6 +167,8 @@ inline constexpr DropReason kDropReasons[] = {
     {Drop::no_way_back, "no_way_back", ErrorCode::unauthorised,
      "The receiver's tenant does not accept the sender of this answer, and the receiver has not "
      "asked."},
+    {Drop::revoked, "revoked", ErrorCode::unauthorised,
+     "The tenant of this answer's sender no longer accepts the caller."},
     {Drop::agent_stopped, "agent_stopped", ErrorCode::no_available_provider,
      "The receiver is in the state stopped."},
     {Drop::not_here, "not_here", ErrorCode::unknown_agent,
