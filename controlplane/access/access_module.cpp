@@ -2,11 +2,13 @@
 #include "controlplane/access/access_module.h"
 
 #include <cstring>
+#include <utility>
 
 #include "controlplane/access/access_text.h"
 #include "controlplane/config/tenant_rules.h"
 #include "routing/capability/capability_name.h"
 #include "routing/lookup/key_hash.h"
+#include "routing/pattern/name_owners.h"
 
 namespace posthaste::controlplane {
 
@@ -103,6 +105,10 @@ tl::expected<void, std::string> AccessModule::configure(const Config& config,
     parts_.publisher.invalidate_if(table_ != nullptr || rules_.any());
     table_ = rules_.any() ? std::make_shared<routing::AccessTable>(rules_, slots, ways_, counts_)
                           : nullptr;
+    routing::ExclusiveNames names = exclusive_names_of(config.tenants, true);
+    parts_.publisher.invalidate_if(owners_ != nullptr || !names.empty());
+    owners_ =
+        names.empty() ? nullptr : std::make_shared<routing::NameOwners>(std::move(names), slots);
     return {};
 }
 
@@ -115,6 +121,7 @@ bool AccessModule::poll(Phase phase, std::uint64_t now_ms) {
 
 void AccessModule::contribute(dataplane::ForwardingState& state) const {
     state.access = table_;
+    state.name_owners = owners_;
 }
 
 void AccessModule::report(Json& snapshot) {

@@ -51,6 +51,7 @@ class AccessModule final : public Module {
     std::shared_ptr<routing::AccessCounts> counts_ = std::make_shared<routing::AccessCounts>();
     std::shared_ptr<routing::WaysBack> ways_;            // null until there is a rule
     std::shared_ptr<const routing::AccessTable> table_;  // null while there is none
+    std::shared_ptr<const routing::NameOwners> owners_;  // null while no name is exclusive
 };
 
 }  // namespace posthaste::controlplane

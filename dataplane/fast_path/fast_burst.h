@@ -98,8 +98,9 @@ struct FastBurst {
     LaneMask ipv6;
     LaneMask to_agents;
     LaneMask anycast;
-    LaneMask sticky;  // subset of anycast
-    LaneMask named;   // subset of anycast: with the capability's name
+    LaneMask sticky;           // subset of anycast
+    LaneMask named;            // subset of anycast: with the capability's name
+    LaneMask named_to_agents;  // subset of to_agents: with the name of a capability
     LaneMask heartbeats;
     alignas(64) std::array<std::uint8_t*, kBurstMax> start;  // of the frame
     Column bytes;                                            // of the message, with its header

@@ -90,6 +90,9 @@ POSTHASTE_IN_LOOP void check_and_choose(FastBurst& fast,
 
 // For lanes whose destination was found. Returns those that it has rewritten.
 POSTHASTE_IN_LOOP LaneMask forward_lanes(FastBurst& fast, LaneMask lanes) noexcept {
+    if (fast.forwarding.name_owners != nullptr) [[unlikely]] {
+        lanes = check_owners(fast, lanes);
+    }
     if (fast.forwarding.access != nullptr) {
         lanes = check_rights(fast, lanes);
     }

@@ -3,6 +3,7 @@
 
 #include "routing/access/access_table.h"
 #include "routing/access/way_back_frames.h"
+#include "routing/pattern/name_owners.h"
 
 namespace posthaste::dataplane {
 
@@ -67,13 +68,14 @@ POSTHASTE_IN_LOOP void open_ways_back(const FastBurst& fast, LaneMask lanes) noe
         const unsigned place = relayed ? 64U + fast.senders.next_hop(lane).router() : burst.ingress;
         const routing::TenantIndex from = access.index_of(fast.sender_tenant[lane]);
         if (routing::way_back::opens_for_answers(header)) {
-            ways.open(way[lane], WaysBack::opener(place, from, false), burst.now_ms);
+            ways.open(way[lane], WaysBack::opener(place, from, false), burst.now_ms, header.source);
         }
         if (routing::way_back::opens_conversation(
                 header, tenants[fast.destinations.entry[lane]] != 0)) [[unlikely]] {
             ways.open(namer.within(way[lane], header.conversation),
                       WaysBack::opener(place, from, true),
-                      burst.now_ms);
+                      burst.now_ms,
+                      header.source);
         }
     }
 }
@@ -115,6 +117,19 @@ POSTHASTE_AVX2_AES void find_tenants(FastBurst& fast) noexcept {
     }
 }
 
+POSTHASTE_AVX2_AES LaneMask check_owners(FastBurst& fast, LaneMask lanes) noexcept {
+    const std::uint16_t* const tenants = fast.tables.fib.tenants();
+    LaneMask foreign;
+    for (const unsigned lane : (lanes & fast.named_to_agents)) {
+        if (fast.forwarding.name_owners->is_foreign(fast.header(lane),
+                                                    tenants[fast.destinations.entry[lane]])) {
+            foreign.set(lane);
+        }
+    }
+    fast.leave(foreign, SlowReason::access);
+    return lanes - foreign;
+}
+
 POSTHASTE_AVX2_AES LaneMask check_rights(FastBurst& fast, LaneMask lanes) noexcept {
     const AccessTable& access = *fast.forwarding.access;
     const std::uint16_t* const tenants = fast.tables.fib.tenants();
@@ -132,10 +147,17 @@ POSTHASTE_AVX2_AES LaneMask check_rights(FastBurst& fast, LaneMask lanes) noexce
     }
     const LaneMask allowed(may_send);
     LaneMask left = lanes - allowed;
-    if (const LaneMask answers = left & fast.to_agents; answers.any()) {
+    const LaneMask answers = (left & fast.to_agents & LaneMask(may_answer)) - fast.named_to_agents;
+    if (answers.any()) {
         left = (left - answers) | take_ways_back(fast, answers);
     }
     LaneMask one_way = allowed - LaneMask(may_answer);
+    for (const unsigned lane : (one_way & fast.to_agents)) {
+        if (routing::way_back::serves_request(fast.header(lane))) [[unlikely]] {
+            left.set(lane);  // its caller is no longer accepted
+        }
+    }
+    one_way = one_way - left;
     one_way |= guarded_for_far_providers(fast, (allowed & fast.anycast) - one_way);
     if (one_way.any()) {
         open_ways_back(fast, one_way);

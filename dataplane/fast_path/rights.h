@@ -14,6 +14,10 @@ namespace posthaste::dataplane {
 // this kind of port.
 POSTHASTE_AVX2_AES void find_tenants(FastBurst& fast) noexcept;
 
+// For lanes whose destination was found. Leaves those that go to a foreign provider of an exclusive
+// capability, and returns the others.
+[[nodiscard]] POSTHASTE_AVX2_AES LaneMask check_owners(FastBurst& fast, LaneMask lanes) noexcept;
+
 // For lanes whose destination was found. Returns those that pass, and opens their ways back.
 [[nodiscard]] POSTHASTE_AVX2_AES LaneMask check_rights(FastBurst& fast, LaneMask lanes) noexcept;
 

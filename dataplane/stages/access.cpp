@@ -9,6 +9,7 @@
 #include "dataplane/stages/segments.h"
 #include "routing/access/way_back_frames.h"
 #include "routing/capability/capability_name.h"
+#include "routing/pattern/name_owners.h"
 
 namespace posthaste::dataplane {
 
@@ -77,13 +78,42 @@ bool may_ask_for_sender(const Burst& burst,
     return known != Known::nowhere;
 }
 
+// Whether the receiver may not call the sender, and no policy has redirected a call between them.
+bool lacks_right_to_call(const Burst& burst, unsigned lane, const AccessTable& access) noexcept {
+    const AccessNote& note = burst.access[lane];
+    const WireHeader& header = header_in(burst, lane);
+    const WaysBack& ways = access.ways();
+    return access.rules().judge(note.to, note.from) == AccessVerdict::refused &&
+           !ways.is_open(ways.namer().redirect(header.destination, header.source), burst.now_ms) &&
+           !ways.is_open(ways.namer().redirect(header.source, header.destination), burst.now_ms);
+}
+
+// Whether the frame goes on with a call that the rules no longer allow. A failure passes, since it
+// tells the caller. Only the provider's router knows all redirects, so other routers stop only
+// streams.
+bool is_revoked(const Burst& burst, unsigned lane, const ForwardingState& forwarding) noexcept {
+    const WireHeader& header = header_in(burst, lane);
+    const bool is_part =
+        (header.flags & (routing::flag::part | routing::flag::probe)) == routing::flag::part;
+    return (is_part ||
+            (header.performative != routing::kFailure && !comes_over_fabric(burst, forwarding))) &&
+           lacks_right_to_call(burst, lane, *forwarding.access);
+}
+
 bool is_on_way_back(const Burst& burst, unsigned lane, const ForwardingState& forwarding) noexcept {
     const WaysBack& ways = forwarding.access->ways();
     const WireHeader& header = header_in(burst, lane);
+    const bool is_answer = routing::way_back::is_answer(header);
+    const bool is_report = is_answer && (header.flags & routing::flag::report) != 0;
+    const bool is_closed = is_revoked(burst, lane, forwarding);
     const auto takes = [&](WaysBack::Way way) {
-        return (routing::way_back::is_answer(header) && ways.is_open(way, burst.now_ms)) ||
-               (routing::way_back::may_continue_conversation(header) &&
-                ways.is_open(ways.namer().within(way, header.conversation), burst.now_ms));
+        if (is_report && ways.is_open(ways.namer().for_reports(way), burst.now_ms)) {
+            return true;
+        }
+        return !is_closed &&
+               ((is_answer && ways.is_open(way, burst.now_ms)) ||
+                (routing::way_back::may_continue_conversation(header) &&
+                 ways.is_open(ways.namer().within(way, header.conversation), burst.now_ms)));
     };
     const FibEntry* const sender = burst.src_route[lane];
     if (sender != nullptr && is_at_router(*sender) && comes_over_fabric(burst, forwarding) &&
@@ -117,17 +147,44 @@ void disallow(Burst& burst, unsigned lane, Drop why, const ForwardingState& forw
     }
 }
 
+// It counts as a refusal of the caller. An extended provider then sends a failure instead.
+void refuse_answer(Burst& burst, unsigned lane, const AccessTable& access) noexcept {
+    AccessNote& note = burst.access[lane];
+    note = {.from = note.to, .to = note.from, .outcome = AccessOutcome::refused};
+    access.counts().add(note.from, note.to, AccessVerdict::refused);
+    const bool is_extended = (header_in(burst, lane).flags & routing::flag::extended) != 0;
+    burst.drop(lane, is_extended ? Drop::revoked : Drop::access);
+}
+
 void judge_for_agent(Burst& burst, unsigned lane, const ForwardingState& forwarding) noexcept {
     const AccessTable& access = *forwarding.access;
+    const WireHeader& header = header_in(burst, lane);
     AccessNote& note = burst.access[lane];
-    if (access.rules().accepts(note.from, note.to)) {
+    if (routing::way_back::serves_request(header) && is_revoked(burst, lane, forwarding)) {
+        refuse_answer(burst, lane, access);
+    } else if (access.rules().accepts(note.from, note.to)) {
         note.outcome = AccessOutcome::allowed;
+    } else if (routing::has_tlv(header, routing::Tlv::capability_name)) {
+        disallow(burst, lane, Drop::access, forwarding);
     } else if (is_on_way_back(burst, lane, forwarding)) {
         note.outcome = AccessOutcome::way_back;
     } else {
         // After a move or a restart, the next frame of the caller opens the way again.
-        const bool may_open = routing::way_back::is_answer(header_in(burst, lane));
+        const bool may_open =
+            routing::way_back::is_answer(header) && !routing::way_back::is_ping_of_caller(header);
         disallow(burst, lane, may_open ? Drop::no_way_back : Drop::access, forwarding);
+    }
+}
+
+// The error makes a library send the message, and its conversation, to the capability again.
+void refuse_foreign_providers(Burst& burst, const routing::NameOwners& owners) noexcept {
+    for (const unsigned lane : burst.live - burst.to_capability) {
+        const WireHeader& header = header_in(burst, lane);
+        const bool is_message = header.type == static_cast<std::uint8_t>(routing::Type::message);
+        const FibEntry* const target = is_message ? agent_or_null(burst.dst_route[lane]) : nullptr;
+        if (target != nullptr && owners.is_foreign(header, target->tenant)) {
+            burst.drop(lane, Drop::no_provider);
+        }
     }
 }
 
@@ -219,10 +276,13 @@ void open_way_to_target(const Burst& burst,
     const routing::AgentId& target = burst.dst_route[lane]->agent;
     if (!forwarding.access->rules().accepts(note.from, note.to)) {
         const bool is_far = sender != nullptr && sender->kind == routing::RouteKind::remote;
-        ways.open(is_far ? ways.namer().from_router(sender->router, target)
-                         : ways.namer().from_agent(header_in(burst, lane).source, target),
-                  WaysBack::opener(burst.ingress, note.from, false),
-                  burst.now_ms);
+        const routing::AgentId& source = header_in(burst, lane).source;
+        const WaysBack::Namer& namer = ways.namer();
+        for (const WaysBack::Way way :
+             {is_far ? namer.from_router(sender->router, target) : namer.from_agent(source, target),
+              namer.redirect(source, target)}) {
+            ways.open(way, WaysBack::opener(burst.ingress, note.from, false), burst.now_ms, source);
+        }
     }
 }
 
@@ -244,6 +304,9 @@ void check_access(Burst& burst,
                   const CapabilityTables& tables,
                   routing::NegativeCache& negatives) noexcept {
     const ForwardingState& forwarding = tables.forwarding;
+    if (forwarding.name_owners != nullptr) {
+        refuse_foreign_providers(burst, *forwarding.name_owners);
+    }
     if (forwarding.access == nullptr) [[likely]] {
         return;
     }
@@ -300,7 +363,8 @@ void guide_access(Burst& burst, const CapabilityTables& tables) noexcept {
             judge_for_provider(burst, lane, tables);
         }
         if (burst.live.has(lane) && note.outcome != AccessOutcome::none &&
-            note.outcome != AccessOutcome::way_back) {
+            (note.outcome != AccessOutcome::way_back ||
+             routing::way_back::serves_request(header_in(burst, lane)))) {
             open_way_back(burst, lane, *burst.dst_route[lane], forwarding);
         }
     }
@@ -341,12 +405,17 @@ void open_way_back(const Burst& burst,
     const unsigned place = is_far && sender != nullptr ? 64U + sender->router : burst.ingress;
     const auto open = [&](WaysBack::Way way) {
         if (routing::way_back::opens_for_answers(header)) {
-            ways.open(way, WaysBack::opener(place, from, false), burst.now_ms);
+            ways.open(
+                routing::way_back::serves_request(header) ? ways.namer().for_reports(way) : way,
+                WaysBack::opener(place, from, false),
+                burst.now_ms,
+                header.source);
         }
         if (routing::way_back::opens_conversation(header, recipient.tenant != 0)) {
             ways.open(ways.namer().within(way, header.conversation),
                       WaysBack::opener(place, from, true),
-                      burst.now_ms);
+                      burst.now_ms,
+                      header.source);
         }
     };
     if (recipient.kind == routing::RouteKind::local) {

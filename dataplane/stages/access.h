@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // access: enforces who may send to whom (tools/docs/security.md). Runs on the lcore. Without
-// rules a burst pays two branches.
+// rules a burst pays three branches.
 //
 // Each router on a frame's way judges it by its own rules, and keeps its own ways back.
 #pragma once
@@ -11,8 +11,9 @@
 
 namespace posthaste::dataplane {
 
-// Judges messages to agents. If the port has ingress policies, it also refuses messages that no
-// provider accepts, so that no policy sees them. Runs before policy_in().
+// Judges messages to agents, also by the exclusive capabilities that they name. If the port has
+// ingress policies, it also refuses messages that no provider accepts, so that no policy sees them.
+// Runs before policy_in().
 void check_access(Burst& burst,
                   const CapabilityTables& tables,
                   routing::NegativeCache& negatives) noexcept;

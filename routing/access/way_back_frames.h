@@ -26,6 +26,21 @@ namespace posthaste::routing::way_back {
     return (header.performative == kInform || header.performative == kFailure) && is_single(header);
 }
 
+// What a library sends only for a request of the receiver: an answer, a failure, a part, or a
+// provider's ping.
+[[nodiscard]] inline bool serves_request(const WireHeader& header) noexcept {
+    const std::uint16_t flags = header.flags;
+    return (header.performative == kInform || header.performative == kFailure) &&
+           (flags & (flag::acknowledge | flag::report | flag::packed)) == flag::acknowledge &&
+           (flags & (flag::probe | flag::part)) != flag::probe && header.addressing_strategy == 0;
+}
+
+// The probe with which a caller watches a provider, or prepares a request.
+[[nodiscard]] inline bool is_ping_of_caller(const WireHeader& header) noexcept {
+    constexpr std::uint16_t kPing = flag::probe | flag::want_error;
+    return (header.flags & (kPing | flag::part)) == kPing && header.payload_length == 0;
+}
+
 // What a client without a library may send as its answer.
 [[nodiscard]] inline bool may_continue_conversation(const WireHeader& header) noexcept {
     return header.performative != kRequest && is_single(header);

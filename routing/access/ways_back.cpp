@@ -24,7 +24,7 @@ std::size_t WaysBack::entries_for(std::uint32_t agents_max) noexcept {
 
 std::unique_ptr<WaysBack> WaysBack::create(std::size_t entries, std::uint64_t secret) {
     const std::size_t count = std::bit_ceil(std::clamp(entries, kEntriesMin, kEntriesMax));
-    const std::size_t bytes = count * sizeof(std::uint64_t);
+    const std::size_t bytes = count * kEntryBytes;
     void* const memory =
         mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (memory == MAP_FAILED) {
@@ -36,7 +36,7 @@ std::unique_ptr<WaysBack> WaysBack::create(std::size_t entries, std::uint64_t se
 }
 
 WaysBack::~WaysBack() {
-    munmap(words_, capacity() * sizeof *words_);
+    munmap(words_, capacity() * kEntryBytes);
 }
 
 // The entries of a line are `at ^ i`, so each way has an order of its own in them.
@@ -51,7 +51,10 @@ bool WaysBack::is_open_beside(Way way, std::uint32_t now_ms) const noexcept {
 }
 
 // If other lcores win the line each time, the way stays closed until the sender's next frame.
-void WaysBack::put(Way way, std::uint64_t wanted, std::uint32_t now_ms) noexcept {
+void WaysBack::put(Way way,
+                   std::uint64_t wanted,
+                   std::uint32_t now_ms,
+                   const AgentId& sender) noexcept {
     const std::size_t home = way & mask_;
     for (std::size_t tries = 0; tries < kLineEntries; ++tries) {
         std::array<std::uint64_t, kLineEntries> line{};
@@ -64,12 +67,15 @@ void WaysBack::put(Way way, std::uint64_t wanted, std::uint32_t now_ms) noexcept
         }
         bool replaces = false;
         if (at == kLineEntries) {
+            const std::uint8_t own = namer_.mark_of(sender);
+            const std::uint32_t by = std::uint32_t{static_cast<Opener>(wanted)} << kMarkBits | own;
             const auto free = std::ranges::find_if(line, [now_ms](std::uint64_t word) {
                 return word == 0 || ticks_left(word, now_ms) <= 0;
             });
             replaces = free == line.end();
-            at = replaces ? victim(line, static_cast<Opener>(wanted), now_ms)
+            at = replaces ? victim(line, home, by, now_ms)
                           : static_cast<std::size_t>(free - line.begin());
+            mark(home ^ at).store(own, std::memory_order_relaxed);
         }
         std::uint64_t seen = line[at];
         if (seen == wanted) {
@@ -85,29 +91,38 @@ void WaysBack::put(Way way, std::uint64_t wanted, std::uint32_t now_ms) noexcept
     }
 }
 
-// The new entry counts for its opener, which also loses if shares are equal.
+// `by`: the opener and the mark of the new entry. That counts for them, and they also lose if
+// shares are equal.
 std::size_t WaysBack::victim(const std::array<std::uint64_t, kLineEntries>& line,
-                             Opener by,
-                             std::uint32_t now_ms) noexcept {
-    if (std::ranges::all_of(line, [by](auto word) { return static_cast<Opener>(word) == by; })) {
+                             std::size_t home,
+                             std::uint32_t by,
+                             std::uint32_t now_ms) const noexcept {
+    std::array<std::uint32_t, kLineEntries> owners{};
+    for (std::size_t at = 0; at < kLineEntries; ++at) {
+        owners[at] = std::uint32_t{static_cast<Opener>(line[at])} << kMarkBits |
+                     mark(home ^ at).load(std::memory_order_relaxed);
+    }
+    if (std::ranges::all_of(owners, [by](std::uint32_t owner) { return owner == by; })) {
         const auto left = [now_ms](std::uint64_t word) { return ticks_left(word, now_ms); };
         return static_cast<std::size_t>(std::ranges::min_element(line, {}, left) - line.begin());
     }
-    const auto share = [&line, by](Opener of, unsigned shift) {
+    const auto share = [&owners, by](std::uint32_t of, unsigned shift) {
         int count = by >> shift == of >> shift ? 3 : 0;
-        for (const std::uint64_t word : line) {
-            count += static_cast<Opener>(word) >> shift == of >> shift ? 2 : 0;
+        for (const std::uint32_t owner : owners) {
+            count += owner >> shift == of >> shift ? 2 : 0;
         }
         return count;
     };
-    const auto rank = [&share, now_ms](std::uint64_t word) {
-        const auto of = static_cast<Opener>(word);
-        return std::tuple(share(of, kPlaceShift), share(of, 0), -ticks_left(word, now_ms));
+    const auto rank = [&](std::size_t at) {
+        return std::tuple(share(owners[at], kMarkBits + kPlaceShift),
+                          share(owners[at], kMarkBits),
+                          share(owners[at], 0),
+                          -ticks_left(line[at], now_ms));
     };
     std::size_t worst = 0;
-    auto worst_rank = rank(line[0]);
+    auto worst_rank = rank(0);
     for (std::size_t at = 1; at < kLineEntries; ++at) {
-        if (const auto next = rank(line[at]); next > worst_rank) {
+        if (const auto next = rank(at); next > worst_rank) {
             worst = at;
             worst_rank = next;
         }

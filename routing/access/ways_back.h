@@ -3,8 +3,8 @@
 //
 // An entry is one atomic word: a keyed hash of the way, the time at which it ends, and who has
 // opened it. Eight entries share a cache line. If all eight are in use, a new one replaces the
-// oldest of the port that has most of them, and there of the tenant that has most. So a flood
-// replaces its own entries.
+// oldest of the port that has most of them, there of the tenant, and there of the sender that has
+// most. So a flood replaces its own entries.
 #pragma once
 
 #include <array>
@@ -52,6 +52,19 @@ class WaysBack {
             return folded_product(way ^ keys_[4], mix(conversation ^ keys_[5]));
         }
 
+        // The same for reports only.
+        [[nodiscard]] Way for_reports(Way way) const noexcept { return mix(way ^ keys_[2]); }
+
+        // Open while a policy redirects messages of the sender to the target.
+        [[nodiscard]] Way redirect(const AgentId& sender, const AgentId& target) const noexcept {
+            return mix(from_agent(sender, target) ^ keys_[3]);
+        }
+
+        // Tells the senders of one Opener apart.
+        [[nodiscard]] std::uint8_t mark_of(const AgentId& sender) const noexcept {
+            return static_cast<std::uint8_t>(mix(of_id(sender, keys_[0], keys_[1])));
+        }
+
       private:
         [[nodiscard]] static std::uint64_t of_id(const AgentId& id,
                                                  std::uint64_t first,
@@ -97,10 +110,10 @@ class WaysBack {
     }
 
     // Writes at most once in a tick for a way that is open.
-    void open(Way way, Opener by, std::uint32_t now_ms) noexcept {
+    void open(Way way, Opener by, std::uint32_t now_ms, const AgentId& sender = {}) noexcept {
         const std::uint64_t wanted = word_of(way, by, now_ms);
         if (load(way & mask_) != wanted) {
-            put(way, wanted, now_ms);
+            put(way, wanted, now_ms, sender);
         }
     }
 
@@ -122,6 +135,8 @@ class WaysBack {
 
   private:
     static constexpr std::size_t kLineEntries = 8;
+    static constexpr std::size_t kEntryBytes = 9;  // a word and a mark
+    static constexpr unsigned kMarkBits = 8;
     static constexpr unsigned kPlaceShift = 9;  // within an Opener
     static constexpr unsigned kEndShift = 16;
     static constexpr unsigned kEndBits = 12;
@@ -158,10 +173,17 @@ class WaysBack {
     }
 
     [[nodiscard]] bool is_open_beside(Way way, std::uint32_t now_ms) const noexcept;
-    void put(Way way, std::uint64_t wanted, std::uint32_t now_ms) noexcept;
-    [[nodiscard]] static std::size_t victim(const std::array<std::uint64_t, kLineEntries>& line,
-                                            Opener by,
-                                            std::uint32_t now_ms) noexcept;
+    void put(Way way, std::uint64_t wanted, std::uint32_t now_ms, const AgentId& sender) noexcept;
+    [[nodiscard]] std::size_t victim(const std::array<std::uint64_t, kLineEntries>& line,
+                                     std::size_t home,
+                                     std::uint32_t by,
+                                     std::uint32_t now_ms) const noexcept;
+
+    // The marks of the senders lie behind all words. Only a new way reads or writes them.
+    [[nodiscard]] std::atomic_ref<std::uint8_t> mark(std::size_t at) const noexcept {
+        return std::atomic_ref<std::uint8_t>(
+            reinterpret_cast<std::uint8_t*>(words_ + capacity())[at]);
+    }
 
     std::uint64_t* words_;
     std::size_t mask_;

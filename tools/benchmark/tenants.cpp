@@ -13,15 +13,25 @@ namespace {
 constexpr unsigned kFirstOfProviders = kTenants / 2;
 constexpr unsigned kFirstOfOthers = kTenants / 4 * 3;
 
+bool is_provider(const Population& population, std::uint32_t number) noexcept {
+    const std::uint32_t receiver = population.many_senders ? number / 2 : number;
+    return receiver < std::uint64_t{population.capabilities} * population.providers;
+}
+
+bool answers_provider(const Population& population, std::uint32_t sender) noexcept {
+    const std::uint32_t pair = population.many_senders ? population.senders() - 1 - sender / 2 : 0;
+    return pair < population.partners() && is_provider(population, population.partner(pair).second);
+}
+
 }  // namespace
 
 routing::TenantSlot tenant_slot_of(const Population& population, std::uint32_t number) noexcept {
-    const std::uint32_t receiver = population.many_senders ? number / 2 : number;
-    const bool provides = receiver < std::uint64_t{population.capabilities} * population.providers;
+    const bool sends = population.is_sender(number);
+    const bool provides =
+        sends ? answers_provider(population, number) : is_provider(population, number);
     const unsigned first = provides ? kFirstOfProviders : kFirstOfOthers;
-    const unsigned tenant = population.is_sender(number)
-                                ? agent_seed(number) % kFirstOfProviders
-                                : first + agent_seed(number) % (kTenants / 4);
+    const unsigned tenant = sends && !provides ? agent_seed(number) % kFirstOfProviders
+                                               : first + agent_seed(number) % (kTenants / 4);
     return static_cast<routing::TenantSlot>(tenant + 1);
 }
 
@@ -33,6 +43,11 @@ void add_tenants(controlplane::Config& config, bool one_way) {
         tenant.secret_file = "/etc/posthaste/" + tenant.name + ".secret";  // never read
         const bool accepts = !one_way || (i >= kFirstOfProviders && i < kFirstOfOthers);
         tenant.accept_from = {accepts ? std::string(routing::kAllTenantsWord) : tenant.name};
+        if (one_way && i < kFirstOfProviders) {
+            for (unsigned other = kFirstOfOthers; other < kTenants; ++other) {
+                tenant.accept_from.push_back("team" + std::to_string(other));
+            }
+        }
     }
 }
 

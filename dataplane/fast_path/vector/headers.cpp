@@ -295,7 +295,9 @@ POSTHASTE_VECTOR_INLINE void check_tlvs(FastBurst& fast, LaneMask lanes, Group g
         at = reads ? next : at;
     }
     group[fast.name_at] = name_at;
-    fast.named |= group.lanes(name_at != 0) & fast.anycast;
+    const LaneMask named = group.lanes(name_at != 0);
+    fast.named |= named & fast.anycast;
+    fast.named_to_agents |= named & fast.to_agents;
     fast.leave(group.lanes(too_long), SlowReason::headers);
     fast.leave(group.lanes(named_twice) & fast.anycast, SlowReason::destination);
 }

@@ -77,6 +77,18 @@ TEST(ways_back, a_flood_replaces_no_way_of_another_port_or_tenant) {
     EXPECT_EQ(open_of(*ways, 0, 2 * kFew, 60'000), 2 * kFew);
 }
 
+TEST(ways_back, a_flood_replaces_no_way_of_another_sender_of_its_tenant) {
+    constexpr unsigned kFew = 60;
+    const auto ways = WaysBack::create(4'096, 3);
+    for (unsigned i = 0; i < 20'000; ++i) {
+        ways->open(numbered_way(*ways, i),
+                   0,
+                   i < kFew ? 0 : 60'000,
+                   i < kFew ? AgentId{{1}} : AgentId{{2}});
+    }
+    EXPECT_EQ(open_of(*ways, 0, kFew, 60'000), kFew);
+}
+
 TEST(ways_back, workers_lose_none_of_each_others_ways) {
     constexpr unsigned kEach = 2'000;
     const auto ways = WaysBack::create(1U << 16, 4);
