@@ -66,6 +66,7 @@ routing_lib = static_library(
     'policy/expression.cpp',
     'policy/fragment_digest.cpp',
     'policy/kept_frames.cpp',
+    'policy/library_bytes.cpp',
     'policy/long_messages.cpp',
     'policy/message_search.cpp',
     'policy/pack_edit.cpp',

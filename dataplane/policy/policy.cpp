@@ -10,6 +10,7 @@
 #include "routing/frame/fragment_place.h"
 #include "routing/frame/pack.h"
 #include "routing/policy/examiner.h"
+#include "routing/policy/library_bytes.h"
 #include "routing/policy/sender_workers.h"
 
 namespace posthaste::dataplane {
@@ -59,12 +60,17 @@ bool redirects_again(LaneActions& lane, unsigned rank) noexcept {
     return copies > 1;
 }
 
-// A message in one frame, or a frame that is no well-formed pack.
-void police_whole(LaneActions& lane, PolicyMask among) noexcept {
+// A message in one frame, a frame that is no well-formed pack, or a frame `of_library`.
+void police_whole(LaneActions& lane, PolicyMask among, bool of_library = false) noexcept {
     routing::RuleScanner& scanner = lane.set().scanner(lane.tables().worker);
     scanner.begin();
-    const PolicyMask overruled = routing::search_payload(
-        scanner, lane.set().actions(), among, lane.header().flags, lane.frame().payload());
+    PolicyMask overruled = 0;
+    if (of_library) {
+        scanner.search(among, lane.frame().payload(), routing::rule_kind::text);
+    } else {
+        overruled = routing::search_payload(
+            scanner, lane.set().actions(), among, lane.header().flags, lane.frame().payload());
+    }
     if (scanner.failed()) [[unlikely]] {
         return lane.refuse_after_failed_scan();
     }
@@ -156,7 +162,8 @@ void police_fragment(LaneActions& lane,
         .is_for_agent = is_for_agent(header),
         .follows_redirect =
             egress == 0 && follows_redirect(header) && routing::sender_can_resend(header.flags),
-        .is_released = burst.revisit == Revisit::released};
+        .is_released = burst.revisit == Revisit::released,
+        .senders = &lane.tables().fib};
     act_on_fragment(lane, lane.set().examiner(own).examine(fragment, burst.now_ms), place, among);
 }
 
@@ -211,10 +218,13 @@ const routing::AgentId* police_lane(Burst& burst,
         const bool has_records =
             (header.flags & (routing::flag::packed | routing::flag::headers)) ==
             routing::flag::packed;
-        if (has_records && police_pack(lane, among)) {
+        const bool of_library =
+            (header.flags & (routing::flag::report | routing::flag::probe)) != 0 &&
+            routing::is_library_frame(header, lane.frame().payload());
+        if (has_records && !of_library && police_pack(lane, among)) {
             return nullptr;
         }
-        is_provider_pack ? lane.refuse(Drop::policy) : police_whole(lane, among);
+        is_provider_pack ? lane.refuse(Drop::policy) : police_whole(lane, among, of_library);
     }
     return lane.new_destination();
 }

@@ -37,6 +37,7 @@ void FragmentArray::set(ChunkPool& pool,
     for (unsigned level = levels_; level > 0; --level) {
         if (*number == 0) {
             *number = pool.make<Node>(port);
+            ++chunks_;
         }
         number = &pool.at<Node>(*number).numbers[digit(index, level)];
     }

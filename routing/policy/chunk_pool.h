@@ -97,7 +97,10 @@ class FragmentArray {
     void clear(ChunkPool& pool, std::uint16_t port, const Use& use) noexcept {
         clear_level<3>(pool, port, root_, levels_, use);
         root_ = 0;
+        chunks_ = 0;
     }
+
+    [[nodiscard]] std::uint32_t chunks() const noexcept { return chunks_; }
 
   private:
     static constexpr unsigned kBits = 6;
@@ -128,7 +131,8 @@ class FragmentArray {
     }
 
     ChunkId root_ = 0;
-    unsigned levels_ = 1;
+    std::uint16_t levels_ = 1;
+    std::uint16_t chunks_ = 0;
 };
 
 }  // namespace posthaste::routing

@@ -11,6 +11,8 @@
 #include <vector>
 
 #include "routing/base/mix.h"
+#include "routing/policy/holdings.h"
+#include "routing/policy/policy.h"
 
 namespace posthaste::routing {
 
@@ -18,12 +20,13 @@ class EvictedMessages {
   public:
     EvictedMessages(std::size_t bytes, unsigned ports)
         : buckets_(std::max<std::size_t>(bytes / sizeof(Bucket), 1)),
-          of_one_port_(ports > 1 ? kEntries * 3 / 4 : kEntries) {}
+          of_one_port_(ports > 1 ? kEntries * 3 / 4 : kEntries - 2) {}
 
     // Remembers the hash until that time, or up to a second longer. False: there is no room, or
-    // the rest is for other ports.
+    // the rest is for others. `asking` needs the room of the message.
     [[nodiscard]] bool add(std::uint64_t hash,
                            std::uint16_t port,
+                           Holder asking,
                            std::uint32_t until_ms,
                            std::uint32_t now_ms) noexcept {
         std::uint64_t* unused = nullptr;
@@ -35,9 +38,10 @@ class EvictedMessages {
                 ++own;
             }
         }
-        if (unused == nullptr || own >= of_one_port_) {
+        if (unused == nullptr || own >= entries_for(asking, now_ms)) {
             return false;
         }
+        caused_.change(asking, 0, 1);
         *unused = hash << kHashShift | (port & kPortMask) << kTimeBits | tick_of(until_ms);
         is_used_ = true;
         return true;
@@ -70,6 +74,18 @@ class EvictedMessages {
         return entry != 0 && static_cast<std::uint16_t>(entry - tick_of(now_ms)) < kTicksMax;
     }
 
+    // A bucket keeps one entry for tenants that have caused few evictions, and one for such
+    // senders.
+    [[nodiscard]] unsigned entries_for(Holder asking, std::uint32_t now_ms) noexcept {
+        if (now_ms - halved_ms_ >= kLongMessageMs) {
+            halved_ms_ = now_ms;
+            caused_.halve();
+        }
+        const auto [of_tenant, of_sender] = caused_.of(asking);
+        const std::size_t few = buckets_.size() / 2;
+        return of_one_port_ + (of_tenant <= few ? 2 : of_sender <= few ? 1 : 0);
+    }
+
     [[nodiscard]] std::size_t place_of(std::uint64_t hash) const noexcept {
         return scaled(static_cast<std::uint32_t>(mix(hash)),
                       static_cast<std::uint32_t>(buckets_.size()));
@@ -77,6 +93,8 @@ class EvictedMessages {
 
     std::vector<Bucket> buckets_;
     unsigned of_one_port_;  // entries in a bucket
+    Holdings caused_;
+    std::uint32_t halved_ms_ = 0;
     bool is_used_ = false;
 };
 

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "routing/frame/client_flags.h"
+#include "routing/lookup/fib.h"
+#include "routing/policy/library_bytes.h"
 
 namespace posthaste::routing {
 
@@ -21,7 +23,19 @@ constexpr unsigned kReplayFrames = 32;
 constexpr std::uint32_t kReplayPauseMs = 2;
 
 std::uint16_t form_of(const Fragment& fragment) noexcept {
+    if (has_library_headers(fragment.flags)) {
+        return flag::headers | flag::extended | flag::acknowledge;
+    }
     return fragment.flags & (flag::packed | flag::headers);
+}
+
+std::uint16_t tenant_of_sender(const Fragment& fragment) noexcept {
+    const AgentId* const id = &fragment.key.source;
+    const FibEntry* sender = nullptr;
+    if (fragment.senders != nullptr) {
+        fragment.senders->lookup({&id, 1}, &sender);
+    }
+    return sender == nullptr ? 0 : sender->tenant;
 }
 
 bool is_last(const Fragment& fragment) noexcept {
@@ -111,10 +125,13 @@ FragmentDecision Examiner::examine_first(const Fragment& fragment,
         return {Fate::pass};
     }
     const bool may_pass = (fragment.among & actions_.stopping()) == 0;
-    LongMessage* const message =
-        found.divisions < LongMessages::kDivisionsMax
-            ? messages_.add(fragment.key, fragment.count, found, fragment.frame.facts.ingress)
-            : nullptr;
+    LongMessage* const message = found.divisions < LongMessages::kDivisionsMax
+                                     ? messages_.add(fragment.key,
+                                                     fragment.count,
+                                                     found,
+                                                     fragment.frame.facts.ingress,
+                                                     tenant_of_sender(fragment))
+                                     : nullptr;
     if (message == nullptr) {
         return not_examined(may_pass, Fate::no_room);
     }
@@ -178,8 +195,9 @@ FragmentDecision Examiner::decide(LongMessage& message,
                                   Arrival arrival) noexcept {
     if (arrival.is_recorded) {
         const bool is_unsearched = message.is_searching && fragment.index >= message.searched;
-        arrival.is_suspect = is_unsearched && (arrival.is_new || message.is_enforced) &&
-                             search_.search_early(message, fragment.frame.payload());
+        arrival.is_suspect =
+            is_unsearched && (arrival.is_new || message.is_enforced) &&
+            search_.search_early(message, fragment.index, fragment.frame.payload());
         judge(message);
     }
     FragmentDecision decision;
@@ -223,7 +241,7 @@ bool Examiner::record(LongMessage& message,
         // Copies for a mirror port leave room for the messages that need it.
         const std::size_t spare = is_needed ? 0 : pool.shares().places() / 8;
         const std::size_t more = message.kept.chunks_for(pool, fragment.index, fragment.frame);
-        keeps = messages_.make_room(message, chunks + more + spare);
+        keeps = messages_.make_room(message, chunks + more + spare, is_needed);
     }
     if (!keeps && (is_needed || !messages_.make_room(message, chunks))) {
         return false;

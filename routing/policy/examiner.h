@@ -17,6 +17,8 @@
 
 namespace posthaste::routing {
 
+class Fib;
+
 struct Fragment {
     MessageKey key;
     std::uint16_t index = 0;
@@ -28,6 +30,7 @@ struct Fragment {
     bool is_for_agent = false;
     bool follows_redirect = false;  // its sender says so
     bool is_released = false;       // it comes from FragmentSink::resubmit()
+    const Fib* senders = nullptr;   // has the sender's tenant; null: it has none
 };
 
 enum class Fate : std::uint8_t {

@@ -61,9 +61,10 @@ void KeptFrames::add(ChunkPool& pool,
         FrameRest& rest = pool.at<FrameRest>(*link);
         std::memcpy(rest.bytes.data(), frame.data + at, std::min(bytes - at, kRestBytes));
         link = &rest.rest;
+        ++chunks_;
     }
     heads_.set(pool, port, index, id);
-    ++count_;
+    ++chunks_;
 }
 
 FrameFacts* KeptFrames::facts(const ChunkPool& pool, std::uint32_t index) const noexcept {
@@ -83,8 +84,9 @@ WholeFrame KeptFrames::read(const ChunkPool& pool,
 }
 
 void KeptFrames::remove(ChunkPool& pool, std::uint16_t port, std::uint32_t index) noexcept {
+    const std::size_t before = pool.used();
     heads_.set(pool, port, index, free_frame(pool, port, heads_.get(pool, index)));
-    --count_;
+    chunks_ -= static_cast<std::uint32_t>(before - pool.used());
 }
 
 void KeptFrames::clear(ChunkPool& pool, std::uint16_t port) noexcept {
@@ -93,7 +95,7 @@ void KeptFrames::clear(ChunkPool& pool, std::uint16_t port) noexcept {
             id = free_frame(pool, port, id);
         }
     });
-    count_ = 0;
+    chunks_ = 0;
 }
 
 }  // namespace posthaste::routing

@@ -51,7 +51,9 @@ class KeptFrames {
 
     explicit KeptFrames(std::uint16_t count) noexcept : heads_(count) {}
 
-    [[nodiscard]] bool empty() const noexcept { return count_ == 0; }
+    [[nodiscard]] bool empty() const noexcept { return chunks_ == 0; }
+
+    [[nodiscard]] std::uint32_t chunks() const noexcept { return heads_.chunks() + chunks_; }
 
     // The chunks that add() would take.
     [[nodiscard]] std::size_t chunks_for(const ChunkPool& pool,
@@ -75,7 +77,7 @@ class KeptFrames {
 
   private:
     FragmentArray heads_;
-    std::uint32_t count_ = 0;
+    std::uint32_t chunks_ = 0;  // of the frames
 };
 
 }  // namespace posthaste::routing

@@ -11,6 +11,7 @@ namespace posthaste::routing {
 namespace {
 
 constexpr unsigned kEvictionsMax = 64;  // for one frame, and of expired messages in a millisecond
+constexpr unsigned kComparedMax = 64;   // messages, for one eviction
 
 }  // namespace
 
@@ -32,7 +33,8 @@ LongMessages::Found LongMessages::find(const MessageKey& key, std::uint16_t coun
     const auto& secret = secret_.words;
     const std::uint64_t sender = folded_product(source[0] ^ secret[0], source[1] ^ secret[1]);
     const std::uint64_t ids = folded_product(key.conversation ^ secret[2], key.message ^ secret[3]);
-    Found found{.hash = folded_product(sender ^ secret[4], (ids + key.egress) ^ secret[5])};
+    Found found{.hash = folded_product(sender ^ secret[4], (ids + key.egress) ^ secret[5]),
+                .sender_hash = sender};
     for (ChunkId id = bucket_of(found.hash); id != 0 && found.message == nullptr;) {
         LongMessage& message = pool_.at<LongMessage>(id);
         id = message.next_in_bucket;
@@ -54,9 +56,13 @@ LongMessages::Found LongMessages::find(const MessageKey& key, std::uint16_t coun
 LongMessage* LongMessages::add(const MessageKey& key,
                                std::uint16_t count,
                                const Found& found,
-                               std::uint16_t port) noexcept {
+                               std::uint16_t port,
+                               std::uint16_t tenant) noexcept {
     constexpr std::size_t kChunks = 4;  // with the digest of a first fragment
-    if (!evict_for_slot(port) || !evict_for(port, kChunks, nullptr)) {
+    const Holder holder{port,
+                        static_cast<std::uint16_t>(tenant % Holder::kTenants),
+                        static_cast<std::uint16_t>(mix(found.sender_hash) % Holder::kSenders)};
+    if (!evict_for_slot(holder) || !evict_for(holder, kChunks, nullptr, true)) {
         return nullptr;
     }
     const ChunkId id = pool_.make<LongMessage>(port);
@@ -68,7 +74,9 @@ LongMessage* LongMessages::add(const MessageKey& key,
     message.used_ms = message.pause_until_ms = now_ms_;
     message.slot = streams_.take(port);
     message.count = count;
-    message.port = port;
+    static_cast<Holder&>(message) = holder;
+    held_slots_.change(holder, 0, 1);
+    charge(message, 1);
     message.digests = FragmentArray(count);
     message.kept = message.waiting = KeptFrames(count);
     list_of(message).push_back(message);
@@ -79,6 +87,7 @@ void LongMessages::end_search(LongMessage& message) noexcept {
     message.is_searching = false;
     if (message.slot != Streams::kNoSlot) {
         streams_.give_back(message.port, std::exchange(message.slot, Streams::kNoSlot));
+        held_slots_.change(message, 1, 0);
     }
 }
 
@@ -141,44 +150,72 @@ bool LongMessages::stands_still(const LongMessage* message) const noexcept {
     return message != nullptr && now_ms_ - message->used_ms >= kStandstillMs;
 }
 
-bool LongMessages::evict_for(std::uint16_t port,
+// Compares some open messages of the port; the next call goes on behind them. Null: none of their
+// holders must yield.
+LongMessage* LongMessages::of_largest_holder(const Holdings& held,
+                                             Holder asking,
+                                             std::size_t wanted) noexcept {
+    PortLists& port = ports_[asking.port];
+    LongMessage* found = nullptr;
+    for (unsigned left = kComparedMax; left > 0 && !port.open.empty(); --left) {
+        LongMessage& message =
+            port.next_compared != nullptr ? *port.next_compared : *port.open.first();
+        port.next_compared = AgeList::after(message);
+        if (held.must_yield(message, asking, wanted) &&
+            (found == nullptr || held.of(message) > held.of(*found))) {
+            found = &message;
+        }
+    }
+    return found;
+}
+
+bool LongMessages::evict_for(Holder asking,
                              std::size_t chunks,
-                             const LongMessage* spared) noexcept {
+                             const LongMessage* spared,
+                             bool needed) noexcept {
+    const std::uint16_t port = asking.port;
     const FairShares* others = &pool_.shares();
     for (unsigned left = kEvictionsMax; left > 0 && pool_.room_for(port) < chunks; --left) {
         LongMessage* victim = oldest(&PortLists::finished, port, others, spared);
         if (victim == nullptr) {
             victim = oldest(&PortLists::open, port, others, spared);
             if (!stands_still(victim)) {
-                return false;
+                victim = needed ? of_largest_holder(held_chunks_, asking, chunks) : nullptr;
             }
         }
-        others = evict(*victim) ? others : nullptr;
+        if (victim == nullptr) {
+            return false;
+        }
+        others = evict(*victim, asking) ? others : nullptr;
     }
     return pool_.room_for(port) >= chunks;
 }
 
-bool LongMessages::evict_for_slot(std::uint16_t port) noexcept {
+bool LongMessages::evict_for_slot(Holder asking) noexcept {
     const FairShares* others = &streams_.shares();
-    for (unsigned left = kEvictionsMax; left > 0 && !streams_.has_room(port); --left) {
-        LongMessage* const victim = oldest(&PortLists::open, port, others, nullptr);
+    for (unsigned left = kEvictionsMax; left > 0 && !streams_.has_room(asking.port); --left) {
+        LongMessage* victim = oldest(&PortLists::open, asking.port, others, nullptr);
         if (!stands_still(victim)) {
+            victim = of_largest_holder(held_slots_, asking, 1);
+        }
+        if (victim == nullptr) {
             return false;
         }
-        others = evict(*victim) ? others : nullptr;
+        others = evict(*victim, asking) ? others : nullptr;
     }
-    return streams_.has_room(port);
+    return streams_.has_room(asking.port);
 }
 
 // False: it stays, at the end of its list, since there is no room to remember it as evicted.
-bool LongMessages::evict(LongMessage& message) noexcept {
+bool LongMessages::evict(LongMessage& message, Holder asking) noexcept {
     const bool is_early = !is_over(message);
     if (is_early && message.is_enforced &&
         !evicted_.add(message.hash + message.count,
                       message.port,
+                      asking,
                       message.used_ms + kLongMessageMs,
                       now_ms_)) {
-        list_of(message).remove(message);
+        unlist(message);
         list_of(message).push_back(message);
         return false;
     }
@@ -193,7 +230,8 @@ void LongMessages::remove(LongMessage& message) noexcept {
         link = &pool_.at<LongMessage>(*link).next_in_bucket;
     }
     *link = message.next_in_bucket;
-    list_of(message).remove(message);
+    unlist(message);
+    charge(message, 0);
     if (message.is_queued) {
         queue_.remove(message);
     }

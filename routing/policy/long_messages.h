@@ -3,7 +3,8 @@
 //
 // A message is kept for kLongMessageMs after its last frame, since a receiver keeps fragments for
 // 30 s. If room is short, finished messages are evicted first, and then those that stand still. A
-// port evicts the messages of another one only if that has more than its share.
+// port evicts the messages of another one only if that has more than its share. Last, it evicts
+// those of its own tenant or sender that holds most.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +16,7 @@
 #include "routing/base/intrusive_list.h"
 #include "routing/lookup/key_hash.h"
 #include "routing/policy/evicted_messages.h"
+#include "routing/policy/holdings.h"
 #include "routing/policy/kept_frames.h"
 #include "routing/policy/policy_set.h"
 #include "routing/policy/streams.h"
@@ -31,7 +33,8 @@ struct MessageKey {
     friend bool operator==(const MessageKey&, const MessageKey&) = default;
 };
 
-struct LongMessage {
+// Its Holder pays for its memory.
+struct LongMessage : Holder {
     static constexpr std::uint8_t kNoVerdict = 0xff;
 
     // --- set by LongMessages ---
@@ -43,8 +46,8 @@ struct LongMessage {
     ChunkId next_in_bucket = 0;
     std::uint32_t used_ms = 0;
     Streams::Slot slot = Streams::kNoSlot;
+    std::uint32_t charged = 0;  // chunks; none once it is finished
     std::uint16_t count = 0;
-    std::uint16_t port = 0;  // pays for its memory
     bool is_finished = false;
     bool is_queued = false;
 
@@ -59,12 +62,12 @@ struct LongMessage {
     PolicyMask counted = 0;
     std::uint64_t searched_bytes = 0;
     std::uint64_t ready_bytes = 0;
-    std::uint64_t data_end = 0;
+    std::uint64_t data_end = Streams::kNoHeaders;
     std::uint16_t ready = 0;              // fragments that have come without a gap
     std::uint16_t searched = 0;           // of those
     std::uint16_t acting_rule = kNoRule;  // the first that has matched, for traces
     std::uint16_t counting_rule = kNoRule;
-    std::uint16_t form = 0;             // the flags packed and headers
+    std::uint16_t form = 0;             // the flags that say how receivers read it
     std::uint8_t verdict = kNoVerdict;  // rank of the policy that acts
     std::uint8_t changes = 0;           // repetitions that had other contents
     bool is_searching = true;
@@ -96,6 +99,7 @@ class LongMessages {
         LongMessage* stopped = nullptr;  // with another count, and a verdict
         unsigned divisions = 0;          // with another count
         std::uint64_t hash = 0;
+        std::uint64_t sender_hash = 0;
     };
 
     LongMessages(RuleScanner& scanner, std::size_t bytes, unsigned ports);
@@ -110,17 +114,26 @@ class LongMessages {
     [[nodiscard]] LongMessage* add(const MessageKey& key,
                                    std::uint16_t count,
                                    const Found& found,
-                                   std::uint16_t port) noexcept;
+                                   std::uint16_t port,
+                                   std::uint16_t tenant) noexcept;
 
-    // Evicts other messages until the port of this one has room for so many chunks.
-    [[nodiscard]] bool make_room(const LongMessage& message, std::size_t chunks) noexcept {
-        return pool_.room_for(message.port) >= chunks || evict_for(message.port, chunks, &message);
+    // Evicts other messages until the port of this one has room for so many chunks. Only for chunks
+    // that are `needed` does it evict messages that go on.
+    [[nodiscard]] bool make_room(const LongMessage& message,
+                                 std::size_t chunks,
+                                 bool needed = true) noexcept {
+        return pool_.room_for(message.port) >= chunks ||
+               evict_for(message, chunks, &message, needed);
     }
 
     // The message is not evicted for a while, unless it is finished.
     void touch(LongMessage& message, bool is_finished) noexcept {
+        charge(message,
+               is_finished ? 0
+                           : 1 + message.digests.chunks() + message.kept.chunks() +
+                                 message.waiting.chunks());
         if (message.used_ms != now_ms_ || message.is_finished != is_finished) {
-            list_of(message).remove(message);
+            unlist(message);
             message.used_ms = now_ms_;
             message.is_finished = is_finished;
             list_of(message).push_back(message);
@@ -158,7 +171,22 @@ class LongMessages {
     struct PortLists {
         AgeList open;
         AgeList finished;
+        LongMessage* next_compared = nullptr;  // in `open`; null: the first
     };
+
+    void unlist(LongMessage& message) noexcept {
+        if (ports_[message.port].next_compared == &message) {
+            ports_[message.port].next_compared = AgeList::after(message);
+        }
+        list_of(message).remove(message);
+    }
+
+    void charge(LongMessage& message, std::uint32_t chunks) noexcept {
+        if (chunks != message.charged) {
+            held_chunks_.change(message, message.charged, chunks);
+            message.charged = chunks;
+        }
+    }
 
     [[nodiscard]] AgeList& list_of(const LongMessage& message) noexcept {
         return message.is_finished ? ports_[message.port].finished : ports_[message.port].open;
@@ -173,13 +201,17 @@ class LongMessages {
                                       std::uint16_t asking,
                                       const FairShares* others,
                                       const LongMessage* spared) noexcept;
-    [[nodiscard]] bool evict_for(std::uint16_t port,
+    [[nodiscard]] LongMessage* of_largest_holder(const Holdings& held,
+                                                 Holder asking,
+                                                 std::size_t wanted) noexcept;
+    [[nodiscard]] bool evict_for(Holder asking,
                                  std::size_t chunks,
-                                 const LongMessage* spared) noexcept;
-    [[nodiscard]] bool evict_for_slot(std::uint16_t port) noexcept;
+                                 const LongMessage* spared,
+                                 bool needed) noexcept;
+    [[nodiscard]] bool evict_for_slot(Holder asking) noexcept;
     [[nodiscard]] bool stands_still(const LongMessage* message) const noexcept;
     void expire() noexcept;
-    [[nodiscard]] bool evict(LongMessage& message) noexcept;
+    [[nodiscard]] bool evict(LongMessage& message, Holder asking) noexcept;
     void remove(LongMessage& message) noexcept;
 
     KeyHash::Key secret_;
@@ -190,6 +222,8 @@ class LongMessages {
     std::vector<PortLists> ports_;
     IntrusiveList<LongMessage, &LongMessage::in_queue> queue_;
     std::uint32_t now_ms_ = 0;
+    Holdings held_slots_;
+    Holdings held_chunks_;
     Counter slots_used_;
     Counter chunks_used_;
     Counter evictions_;

@@ -2,8 +2,11 @@
 #include "routing/policy/message_search.h"
 
 #include <algorithm>
+#include <cstring>
 
+#include "routing/base/big_endian.h"
 #include "routing/frame/pack.h"
+#include "routing/policy/library_bytes.h"
 
 namespace posthaste::routing {
 
@@ -13,10 +16,48 @@ constexpr std::size_t kHeadersLengthBytes = 2;
 constexpr std::size_t kHeadersBytesMax = 16'384 + kHeadersLengthBytes;
 constexpr unsigned kFragmentsPerCall = 64;
 
-// Where the data of a message ends, whose last two bytes are `length`. 0: it has no valid headers.
+// Where the data of a message ends, whose last two bytes are `length`.
 std::uint64_t data_end_of(std::uint64_t message_bytes, std::size_t length) noexcept {
     const std::size_t headers = length + kHeadersLengthBytes;
-    return headers > kHeadersBytesMax || headers > message_bytes ? 0 : message_bytes - headers;
+    return headers > kHeadersBytesMax || headers > message_bytes ? Streams::kNoHeaders
+                                                                 : message_bytes - headers;
+}
+
+// A receiver that knows no headers takes them for data. So the payload is searched as a whole, too.
+PolicyMask search_one_message(RuleScanner& scanner,
+                              PolicyMask among,
+                              std::uint16_t flags,
+                              RuleScanner::Bytes payload) noexcept {
+    const std::uint64_t data_end =
+        (flags & flag::headers) != 0 && payload.size() >= kHeadersLengthBytes
+            ? data_end_of(payload.size(), read_u16(payload, payload.size() - kHeadersLengthBytes))
+            : Streams::kNoHeaders;
+    if (data_end == Streams::kNoHeaders) {
+        return scanner.search(among, payload);
+    }
+    PolicyMask matched = scanner.search(among, payload.first(data_end));
+    const std::size_t texts =
+        has_library_headers(flags) ? texts_of_headers(payload.subspan(data_end)).size() : 0;
+    if (texts != 0) {
+        matched |= scanner.search_headers(among, payload.first(data_end + texts), {data_end});
+    }
+    return matched | scanner.search(among, payload, texts != 0 ? rule_kind::text : rule_kind::all);
+}
+
+// Searches the data of the records in the first fragment of a pack.
+PolicyMask search_first_records(RuleScanner& scanner,
+                                PolicyMask among,
+                                RuleScanner::Bytes rest) noexcept {
+    PolicyMask matched = 0;
+    for (PackReader pack(rest); pack.next(); rest = rest.subspan(pack.bytes().size())) {
+        matched |= pack.is_filler() ? 0 : scanner.search(among, pack.data());
+    }
+    const bool has_ids = !rest.empty() && (rest[0] & PackReader::kHasOwnIds) != 0;
+    const std::size_t head = PackReader::kLengthBytes + (has_ids ? PackReader::kOwnIdsBytes : 0);
+    rest = rest.subspan(std::min(head, rest.size()));
+    const bool may_be_filler =
+        has_ids && std::ranges::all_of(rest, [](std::uint8_t byte) { return byte == 0; });
+    return may_be_filler ? matched : matched | scanner.search_fragment(among, rest, rule_kind::all);
 }
 
 }  // namespace
@@ -35,15 +76,8 @@ PolicyMask search_payload(RuleScanner& scanner,
     while ((flags & flag::packed) != 0 && pack.next()) {
         note(scanner.search(among, pack.is_filler() ? RuleScanner::Bytes() : pack.data()));
     }
-    // A receiver that knows no headers takes them for data.
     if ((flags & (flag::packed | flag::headers)) != flag::packed || !pack.ok()) {
-        PolicyMask matched = scanner.search(among, payload);
-        if ((flags & flag::headers) != 0 && payload.size() >= kHeadersLengthBytes) {
-            const auto length = payload.last(kHeadersLengthBytes);
-            const std::size_t headers = std::size_t{length[0]} << 8 | length[1];
-            matched |= scanner.search(among, payload.first(data_end_of(payload.size(), headers)));
-        }
-        note(matched);
+        note(search_one_message(scanner, among, flags, payload));
     }
     for (const PolicyMask action : {actions.drop, actions.redirect}) {
         if ((deciding & action) != 0) {
@@ -80,7 +114,8 @@ void FragmentSearch::add(LongMessage& message,
     }
     if ((message.form & flag::packed) != 0 && message.ready_bytes > kPackBytesMax) {
         message.is_unreadable = true;
-    } else if (message.form == flag::headers && message.ready == message.count) {
+    } else if ((message.form & (flag::packed | flag::headers)) == flag::headers &&
+               message.ready == message.count) {
         find_data_end(message);
     }
 }
@@ -94,7 +129,7 @@ bool FragmentSearch::is_behind(const LongMessage& message) const noexcept {
     }
     // The end of the data may lie in a fragment that the longest headers would reach.
     const FrameFacts& next = *message.kept.facts(messages_.pool(), message.searched);
-    return message.form == flag::headers &&
+    return (message.form & flag::packed) == 0 &&
            message.ready_bytes - message.searched_bytes - next.payload_bytes > kHeadersBytesMax;
 }
 
@@ -105,16 +140,51 @@ void FragmentSearch::catch_up(LongMessage& message, bool keeps) noexcept {
             return search_pack(message);
         }
         const std::uint16_t index = message.searched;
-        search_next(message, message.kept.read(pool, index, frame_.data()).payload());
+        const RuleScanner::Bytes headers = headers_of_next(message);
+        search_next(message, message.kept.read(pool, index, frame_.data()).payload(), headers);
         if (!keeps) {
             message.kept.remove(pool, message.port, index);
         }
     }
 }
 
-bool FragmentSearch::search_early(LongMessage& message, RuleScanner::Bytes payload) noexcept {
+// Empty, unless a library's headers begin in the fragment whose turn it is.
+RuleScanner::Bytes FragmentSearch::headers_of_next(const LongMessage& message) noexcept {
+    const ChunkPool& pool = messages_.pool();
+    std::uint64_t data = message.data_end - message.searched_bytes;
+    if (!has_library_headers(message.form) || message.data_end < message.searched_bytes ||
+        data >= message.kept.facts(pool, message.searched)->payload_bytes) {
+        return {};
+    }
+    auto end = pack_.begin();
+    for (unsigned index = message.searched; index < message.count; ++index, data = 0) {
+        const WholeFrame frame = message.kept.read(pool, index, frame_.data());
+        end = std::ranges::copy(frame.payload().subspan(data), end).out;
+    }
+    return texts_of_headers({pack_.begin(), end});
+}
+
+bool FragmentSearch::search_early(LongMessage& message,
+                                  std::uint16_t index,
+                                  RuleScanner::Bytes payload) noexcept {
+    const bool has_headers = has_library_headers(message.form);
+    const bool begins_pack = message.form == flag::packed && index == 0;
     scanner_.begin();
-    const PolicyMask matched = scanner_.search(message.among, payload);
+    PolicyMask matched = scanner_.search_fragment(
+        message.among, payload, has_headers || begins_pack ? rule_kind::text : rule_kind::all);
+    bool has_nul = false;
+    if (begins_pack) {
+        matched |= search_first_records(scanner_, message.among, payload);
+    } else if (has_headers) {
+        // The length of the headers may begin in the last fragment but one.
+        const std::size_t later =
+            std::min<std::size_t>(message.count - 1U - index, kHeadersLengthBytes);
+        payload =
+            payload.first(payload.size() - std::min(payload.size(), kHeadersLengthBytes - later));
+        has_nul = !payload.empty() && std::memchr(payload.data(), 0, payload.size()) != nullptr;
+        matched |=
+            has_nul ? 0 : scanner_.search_fragment(message.among, payload, rule_kind::not_text);
+    }
     if (matched != 0 && (message.form & flag::packed) == 0) {
         const PolicyMask news = scanner_.matched_anywhere() & matched & ~message.matched;
         scanner_.count_rules(news);
@@ -122,17 +192,23 @@ bool FragmentSearch::search_early(LongMessage& message, RuleScanner::Bytes paylo
         message.matched_early |= news;
         note_rules(message, news);
     }
+    if (has_nul) {  // it may be the program's, so a match without it is not sure
+        matched |=
+            scanner_.search_headers(message.among, payload, {.headers_at = 0, .is_fragment = true});
+    }
     return (matched & actions_.stopping()) != 0 || scanner_.failed();
 }
 
-void FragmentSearch::search_next(LongMessage& message, RuleScanner::Bytes payload) noexcept {
+void FragmentSearch::search_next(LongMessage& message,
+                                 RuleScanner::Bytes payload,
+                                 RuleScanner::Bytes headers) noexcept {
     const auto direction = message.key.egress == 0 ? PolicyDirection::in : PolicyDirection::out;
     ++message.searched;
     scanner_.begin();
     messages_.streams().search(
         message.slot,
         direction,
-        {payload, message.searched_bytes, message.data_end, message.is_searched()});
+        {payload, message.searched_bytes, message.data_end, message.is_searched(), headers});
     message.searched_bytes += payload.size();
     take_findings(message);
 }

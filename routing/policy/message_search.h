@@ -38,10 +38,15 @@ class FragmentSearch {
 
     // Searches a fragment by itself, before its turn. Notes the matches that the whole message is
     // sure to have. True: a policy that drops or redirects may match it.
-    [[nodiscard]] bool search_early(LongMessage& message, RuleScanner::Bytes payload) noexcept;
+    [[nodiscard]] bool search_early(LongMessage& message,
+                                    std::uint16_t index,
+                                    RuleScanner::Bytes payload) noexcept;
 
-    // Searches the fragment whose turn it is, and does nothing else.
-    void search_next(LongMessage& message, RuleScanner::Bytes payload) noexcept;
+    // Searches the fragment whose turn it is, and does nothing else. `headers`: as in
+    // Streams::Piece.
+    void search_next(LongMessage& message,
+                     RuleScanner::Bytes payload,
+                     RuleScanner::Bytes headers = {}) noexcept;
 
     // Searches kept fragments whose turn has come, but not too many for one call. `keeps`: they
     // are needed afterwards.
@@ -49,6 +54,7 @@ class FragmentSearch {
     [[nodiscard]] bool is_behind(const LongMessage& message) const noexcept;
 
   private:
+    [[nodiscard]] RuleScanner::Bytes headers_of_next(const LongMessage& message) noexcept;
     void search_pack(LongMessage& message) noexcept;
     void find_data_end(LongMessage& message) noexcept;
     void note_rules(LongMessage& message, PolicyMask among) const noexcept;
@@ -58,7 +64,7 @@ class FragmentSearch {
     PolicyActions actions_;
     LongMessages& messages_;
     std::vector<std::uint8_t> frame_;
-    std::vector<std::uint8_t> pack_;
+    std::vector<std::uint8_t> pack_;  // or the headers of a message
 };
 
 }  // namespace posthaste::routing

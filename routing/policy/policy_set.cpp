@@ -11,6 +11,7 @@
 #include "routing/base/hyperscan_handles.h"
 #include "routing/frame/message.h"
 #include "routing/policy/examiner.h"
+#include "routing/policy/library_bytes.h"
 #include "routing/policy/sender_workers.h"
 
 namespace posthaste::routing {
@@ -186,6 +187,15 @@ tl::expected<void, PolicyFault> PolicySet::make_scanners(const PolicySetOptions&
         }
         scanners_.push_back(
             std::make_unique<RuleScanner>(groups_, rules_, HyperscanScratch(clone)));
+    }
+    find_rule_kinds(*scanners_.back(), rules_);
+    for (RuleGroup& group : groups_) {
+        group.kinds = 0;
+        for (const RuleFacts& rule : rules_) {
+            if ((group.policies >> rule.rank & 1) != 0) {
+                group.kinds |= rule.kind;
+            }
+        }
     }
     message_bytes_ = options.message_bytes;
     const auto ports = static_cast<unsigned>(std::max<std::size_t>(options.ports, 1));

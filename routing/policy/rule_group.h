@@ -9,10 +9,20 @@
 #include <span>
 
 #include "routing/base/hyperscan_handles.h"
-#include "routing/base/text.h"
 #include "routing/policy/policy.h"
 
 namespace posthaste::routing {
+
+// The kind of a rule says which bytes of the client libraries it sees (README.md). A bit for each.
+using RuleKinds = std::uint8_t;
+
+namespace rule_kind {
+inline constexpr RuleKinds text = 1;
+inline constexpr RuleKinds binary = 2;  // it matches random bytes, or zeros
+inline constexpr RuleKinds blank = 4;   // it also matches a space
+inline constexpr RuleKinds not_text = binary | blank;
+inline constexpr RuleKinds all = text | not_text;
+}  // namespace rule_kind
 
 struct RuleGroup {
     static constexpr std::size_t kNoLimit = SIZE_MAX;
@@ -21,6 +31,7 @@ struct RuleGroup {
     std::size_t depth = kNoLimit;          // searched bytes of each fragment
     std::size_t message_depth = kNoLimit;  // searched bytes of the message
     bool utf8 = false;
+    RuleKinds kinds = rule_kind::all;  // of its rules
     PolicyMask policies = 0;
     HyperscanDatabase block;   // for a message in one piece
     HyperscanDatabase stream;  // for a message in fragments
@@ -30,12 +41,10 @@ struct RuleGroup {
         return depth == kNoLimit && message_depth == kNoLimit && !utf8;
     }
 
-    // The searched part of a message in one piece. In UTF-8 mode it ends before the first invalid
-    // byte, because Hyperscan's behaviour is undefined for invalid UTF-8.
+    // The searched part of a message in one piece.
     [[nodiscard]] std::span<const std::uint8_t> part_of(
         std::span<const std::uint8_t> message) const noexcept {
-        const auto part = message.first(std::min({message.size(), depth, message_depth}));
-        return utf8 ? part.first(utf8_prefix(part)) : part;
+        return message.first(std::min({message.size(), depth, message_depth}));
     }
 };
 

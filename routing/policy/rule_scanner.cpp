@@ -15,6 +15,9 @@ RuleScanner::RuleScanner(std::span<const RuleGroup> groups,
     : groups_(groups),
       rules_(facts),
       scratch_(std::move(scratch)),
+      repaired_(std::ranges::any_of(groups, &RuleGroup::utf8) ? Utf8Repair::room_for(kPieceBytesMax)
+                                                              : 0),
+      without_nuls_(kPieceBytesMax),
       found_(facts.size()),
       is_found_(facts.size()),
       hits_(std::make_unique<Counter[]>(facts.size())) {}
@@ -26,6 +29,9 @@ int RuleScanner::note_match(unsigned rule,
                             void* scanner) noexcept {
     RuleScanner& self = *static_cast<RuleScanner*>(scanner);
     self.reports_.add(1);
+    if ((self.rules_[rule].kind & self.heeded_) == 0) {
+        return 0;
+    }
     if (self.is_found_[rule] == 0) {
         self.is_found_[rule] = 1;
         self.found_[self.found_count_++] = rule;
@@ -44,10 +50,45 @@ void RuleScanner::begin() noexcept {
     failed_ = false;
 }
 
-PolicyMask RuleScanner::search(PolicyMask among, Bytes message) noexcept {
+RuleScanner::Bytes RuleScanner::repaired(Utf8Repair& repair, Bytes piece, bool ends) noexcept {
+    if (piece.size() > kPieceBytesMax) [[unlikely]] {
+        failed_ = true;
+        return {};
+    }
+    return repair.next(piece, ends, repaired_.data());
+}
+
+RuleScanner::Bytes RuleScanner::without_nuls(Bytes bytes,
+                                             std::size_t headers_at,
+                                             RuleKinds kind) noexcept {
+    const Bytes texts = bytes.subspan(headers_at);
+    const auto to = std::copy_n(bytes.begin(), headers_at, without_nuls_.begin());
+    return {without_nuls_.begin(),
+            kind == rule_kind::blank
+                ? std::ranges::remove_copy(texts, to, 0).out
+                : std::ranges::replace_copy(texts, to, 0, std::uint8_t{' '}).out};
+}
+
+PolicyMask RuleScanner::search_groups(PolicyMask among,
+                                      Bytes bytes,
+                                      RuleKinds kinds,
+                                      Shape shape) noexcept {
     matched_now_ = 0;
+    heeded_ = kinds;
     for (const RuleGroup& group : groups_) {
-        const Bytes part = (group.policies & among) == 0 ? Bytes() : group.part_of(message);
+        if ((group.policies & among) == 0 || (group.kinds & kinds) == 0) {
+            continue;
+        }
+        Bytes part = group.part_of(bytes);
+        const bool ends = part.size() == bytes.size() && !shape.is_fragment;
+        if (shape.headers_at < part.size()) {
+            part = without_nuls(part, shape.headers_at, kinds);
+        }
+        if (group.utf8) {
+            Utf8Repair repair;
+            part = repaired(
+                repair, shape.is_fragment ? Utf8Repair::from_first_character(part) : part, ends);
+        }
         if (part.empty()) {
             continue;
         }
@@ -63,7 +104,8 @@ PolicyMask RuleScanner::search(PolicyMask among, Bytes message) noexcept {
     return matched_now_ & among;
 }
 
-void RuleScanner::search(hs_stream_t* stream, Bytes bytes) noexcept {
+void RuleScanner::search(hs_stream_t* stream, Bytes bytes, RuleKinds kinds) noexcept {
+    heeded_ = kinds;
     if (bytes.empty()) {
         return;
     }
@@ -77,7 +119,8 @@ void RuleScanner::search(hs_stream_t* stream, Bytes bytes) noexcept {
                               this) != HS_SUCCESS;
 }
 
-void RuleScanner::end(hs_stream_t* stream) noexcept {
+void RuleScanner::end(hs_stream_t* stream, RuleKinds kinds) noexcept {
+    heeded_ = kinds;
     failed_ |= hs_reset_stream(stream, 0, scratch_.get(), note_match, this) != HS_SUCCESS;
 }
 

@@ -15,6 +15,7 @@
 
 #include "routing/base/counter.h"
 #include "routing/policy/rule_group.h"
+#include "routing/policy/utf8_repair.h"
 
 namespace posthaste::routing {
 
@@ -42,6 +43,7 @@ struct PolicyWork {
 struct RuleFacts {
     std::uint8_t rank = 0;          // of its policy
     bool matches_anywhere = false;  // a match holds whatever comes before and after it
+    RuleKinds kind = rule_kind::text;
 };
 
 class alignas(64) RuleScanner {
@@ -58,11 +60,34 @@ class alignas(64) RuleScanner {
 
     // Searches a message in one piece with the groups that have a policy of `among`. Returns the
     // policies of `among` that match it.
-    PolicyMask search(PolicyMask among, Bytes message) noexcept;
+    PolicyMask search(PolicyMask among, Bytes message, RuleKinds kinds = rule_kind::all) noexcept {
+        return search_groups(among, message, kinds, {});
+    }
+
+    // The same for a fragment, which may begin and end within a character.
+    PolicyMask search_fragment(PolicyMask among, Bytes fragment, RuleKinds kinds) noexcept {
+        return search_groups(among, fragment, kinds, {.is_fragment = true});
+    }
+
+    struct Shape {
+        std::size_t headers_at = SIZE_MAX;  // from here on, each NUL is the library's
+        bool is_fragment = false;
+    };
+
+    // The same with the rules that must not see the NULs of headers.
+    PolicyMask search_headers(PolicyMask among, Bytes bytes, Shape shape) noexcept {
+        const PolicyMask matched = search_groups(among, bytes, rule_kind::binary, shape);
+        return matched | search_groups(among, bytes, rule_kind::blank, shape);
+    }
 
     // Searches the next bytes of a stream. end() also finds what matches at its end, and resets it.
-    void search(hs_stream_t* stream, Bytes bytes) noexcept;
-    void end(hs_stream_t* stream) noexcept;
+    void search(hs_stream_t* stream, Bytes bytes, RuleKinds kinds) noexcept;
+    void end(hs_stream_t* stream, RuleKinds kinds) noexcept;
+
+    // The result of each of these two lasts until its next call.
+    [[nodiscard]] Bytes repaired(Utf8Repair& repair, Bytes piece, bool ends) noexcept;
+    // The bytes as rules of this kind see them: a NUL of the headers is a space, or is left out.
+    [[nodiscard]] Bytes without_nuls(Bytes bytes, std::size_t headers_at, RuleKinds kind) noexcept;
 
     // --- what was found since begin() ---
     // Hyperscan failed, so matched() may be incomplete.
@@ -103,6 +128,9 @@ class alignas(64) RuleScanner {
     [[nodiscard]] PolicyWork work() const noexcept { return {bytes_.read(), reports_.read()}; }
 
   private:
+    static constexpr std::size_t kPieceBytesMax = 65'536;  // a frame, or a pack in fragments
+
+    PolicyMask search_groups(PolicyMask among, Bytes bytes, RuleKinds kinds, Shape shape) noexcept;
     static int note_match(unsigned rule,
                           unsigned long long from,
                           unsigned long long to,
@@ -115,6 +143,9 @@ class alignas(64) RuleScanner {
     PolicyMask matched_ = 0;
     PolicyMask matched_now_ = 0;  // by the last search of a message in one piece
     bool failed_ = false;
+    RuleKinds heeded_ = rule_kind::all;   // by the search that runs
+    std::vector<std::uint8_t> repaired_;  // empty if no group has utf8
+    std::vector<std::uint8_t> without_nuls_;
     std::vector<std::uint32_t> found_;  // room for all rules
     std::size_t found_count_ = 0;
     std::vector<std::uint8_t> is_found_;  // by rule

@@ -4,7 +4,7 @@
 #include <hs/hs.h>
 
 #include <algorithm>
-#include <bit>
+#include <array>
 
 namespace posthaste::routing {
 
@@ -21,11 +21,6 @@ void reset_stream(const HyperscanStream& stream) noexcept {
     static_cast<void>(hs_reset_stream(stream.get(), 0, nullptr, nullptr, nullptr));
 }
 
-// The length of the UTF-8 character that begins with this byte, which is not ASCII.
-std::size_t character_bytes(std::uint8_t first) noexcept {
-    return std::min<std::size_t>(static_cast<std::size_t>(std::countl_one(first)), 4);
-}
-
 }  // namespace
 
 Streams::Streams(RuleScanner& scanner, std::size_t bytes, unsigned ports)
@@ -35,7 +30,8 @@ Streams::Streams(RuleScanner& scanner, std::size_t bytes, unsigned ports)
         std::size_t stream_bytes = 0;
         is_open_ &= hs_stream_size(group.stream.get(), &stream_bytes) == HS_SUCCESS;
         slot_bytes += stream_bytes + sizeof(Stream);
-        is_open_ &= spares_.emplace_back(open_stream(group)) != nullptr;
+        spares_.emplace_back().handle = open_stream(group);
+        is_open_ &= spares_.back().handle != nullptr;
     }
     const std::size_t slots = std::clamp<std::size_t>(bytes / slot_bytes, ports, kSlotsMax);
     streams_.resize(slots * groups_);
@@ -63,7 +59,8 @@ void Streams::give_back(std::uint16_t port, Slot slot) noexcept {
             reset_stream(stream.handle);
         }
         stream.state = State::unused;
-        stream.carried = 0;
+        stream.kinds = rule_kind::all;
+        stream.repair = {};
     }
     free_.push_back(slot);
     shares_.remove(port);
@@ -80,9 +77,9 @@ void Streams::search(Slot slot, PolicyDirection direction, const Piece& piece) n
 
 void Streams::search_group(std::size_t number, Stream& stream, const Piece& piece) noexcept {
     const RuleGroup& group = scanner_.groups()[number];
-    if (group.is_plain() && !piece.is_last && piece.data_end == 0) [[likely]] {
+    if (group.is_plain() && !piece.is_last && piece.data_end == kNoHeaders) [[likely]] {
         stream.state = State::open;
-        return scanner_.search(stream.handle.get(), piece.bytes);
+        return scanner_.search(stream.handle.get(), piece.bytes, stream.kinds);
     }
     const std::size_t left = group.message_depth - std::min(group.message_depth, piece.offset);
     RuleScanner::Bytes part = piece.bytes.first(std::min({piece.bytes.size(), group.depth, left}));
@@ -92,36 +89,32 @@ void Streams::search_group(std::size_t number, Stream& stream, const Piece& piec
         resume(group, stream, part);
     }
     stream.state = State::open;
-    if (piece.data_end > part_end - part.size() && piece.data_end <= part_end) {
-        // `$` also matches where the data ends and the headers begin.
-        const std::size_t headers = part_end - piece.data_end;
-        write(group, stream, part.first(part.size() - headers));
+    if (piece.data_end >= piece.offset &&
+        piece.data_end - piece.offset < std::min(piece.bytes.size(), left) &&
+        (piece.data_end <= part_end || !piece.headers.empty())) {
+        const std::size_t headers =
+            std::min(part.size(), part_end - std::min(part_end, piece.data_end));
+        write(group, stream, part.first(part.size() - headers), false);
         part = part.last(headers);
-        hs_stream_t* const spare = spares_[number].get();
-        if (hs_reset_and_copy_stream(spare, stream.handle.get(), nullptr, nullptr, nullptr) ==
-            HS_SUCCESS) {
-            scanner_.end(spare);
-        }
+        end_data(number, stream, piece);
     }
-    write(group, stream, part);
-    if (stream.state == State::ended) {
-        return;
-    }
+    write(group, stream, part, piece.is_last && part_end == piece.offset + piece.bytes.size());
     if (!skips) {
         if (piece.is_last || left <= piece.bytes.size()) {
-            end(stream);
+            scanner_.end(stream.handle.get(), stream.kinds);
+            stream.state = State::ended;
         }
         return;
     }
     // The first fragment is searched like a message in one piece, where `$` matches at the depth.
     if (piece.offset == 0) {
-        scanner_.end(stream.handle.get());
+        scanner_.end(stream.handle.get(), stream.kinds);
     } else {
         reset_stream(stream.handle);
     }
     stream.state = left <= piece.bytes.size() ? State::ended : State::skipped;
     stream.byte_before = piece.bytes.back();
-    stream.carried = 0;
+    stream.repair = {};
 }
 
 // Begins a stream in the middle of a message. The byte before the piece keeps `\b` true. It comes
@@ -129,54 +122,58 @@ void Streams::search_group(std::size_t number, Stream& stream, const Piece& piec
 void Streams::resume(const RuleGroup& group, Stream& stream, RuleScanner::Bytes& part) noexcept {
     if (group.utf8 && stream.byte_before >= 0x80) {
         stream.byte_before = '?';
-        for (int i = 0; i < 3 && !part.empty() && (part.front() & 0xc0) == 0x80; ++i) {
-            part = part.subspan(1);
-        }
+        part = Utf8Repair::from_first_character(part);
     }
-    scanner_.search(stream.handle.get(), std::array{stream.byte_before, stream.byte_before});
+    write(group, stream, std::array{stream.byte_before, stream.byte_before}, false);
 }
 
-void Streams::write(const RuleGroup& group, Stream& stream, RuleScanner::Bytes bytes) noexcept {
-    if (!group.utf8) {
-        scanner_.search(stream.handle.get(), bytes);
-    } else if (stream.state == State::open) {
-        write_utf8(stream, bytes);
-    }
+void Streams::write(const RuleGroup& group,
+                    Stream& stream,
+                    RuleScanner::Bytes bytes,
+                    bool ends) noexcept {
+    scanner_.search(stream.handle.get(),
+                    group.utf8 ? scanner_.repaired(stream.repair, bytes, ends) : bytes,
+                    stream.kinds);
 }
 
-// Gives Hyperscan whole characters only, and ends the search at the first invalid byte.
-void Streams::write_utf8(Stream& stream, RuleScanner::Bytes bytes) noexcept {
-    if (stream.carried != 0) {
-        const std::size_t whole = character_bytes(stream.character[0]);
-        for (; stream.carried < whole && !bytes.empty(); bytes = bytes.subspan(1)) {
-            stream.character[stream.carried++] = bytes.front();
-        }
-        if (stream.carried < whole) {
-            return;
-        }
-        stream.carried = 0;
-        const RuleScanner::Bytes character(stream.character.data(), whole);
-        if (utf8_prefix(character) != whole) {
-            return end(stream);
-        }
-        scanner_.search(stream.handle.get(), character);
+// `$` also matches where the data ends. Rules that must not see the NULs of the headers get all of
+// those now, and nothing later.
+void Streams::end_data(std::size_t number, Stream& stream, const Piece& piece) noexcept {
+    const RuleGroup& group = scanner_.groups()[number];
+    if (piece.data_end - piece.offset <= group.depth) {
+        end_copy(number, stream, rule_kind::all, {}, true);
     }
-    const std::size_t valid = utf8_prefix(bytes);
-    scanner_.search(stream.handle.get(), bytes.first(valid));
-    const RuleScanner::Bytes rest = bytes.subspan(valid);
-    if (rest.empty()) {
+    if (piece.headers.empty()) {
         return;
     }
-    if (rest.size() >= character_bytes(rest.front())) {
-        return end(stream);
+    const RuleScanner::Bytes texts =
+        piece.headers.first(std::min(piece.headers.size(), group.message_depth - piece.data_end));
+    for (const RuleKinds kind : {rule_kind::binary, rule_kind::blank}) {
+        if ((group.kinds & kind) != 0) {
+            end_copy(number,
+                     stream,
+                     kind,
+                     scanner_.without_nuls(texts, 0, kind),
+                     texts.size() == piece.headers.size());
+        }
     }
-    std::ranges::copy(rest, stream.character.begin());
-    stream.carried = static_cast<std::uint8_t>(rest.size());
+    stream.kinds = rule_kind::text;
 }
 
-void Streams::end(Stream& stream) noexcept {
-    scanner_.end(stream.handle.get());
-    stream.state = State::ended;
+// Finds what would match if only `rest` followed.
+void Streams::end_copy(std::size_t number,
+                       const Stream& stream,
+                       RuleKinds kinds,
+                       RuleScanner::Bytes rest,
+                       bool ends) noexcept {
+    Stream& copy = spares_[number];
+    // Without a callback, it fails only for streams of different databases.
+    static_cast<void>(hs_reset_and_copy_stream(
+        copy.handle.get(), stream.handle.get(), nullptr, nullptr, nullptr));
+    copy.kinds = kinds;
+    copy.repair = stream.repair;
+    write(scanner_.groups()[number], copy, rest, ends);
+    scanner_.end(copy.handle.get(), kinds);
 }
 
 }  // namespace posthaste::routing

@@ -5,7 +5,6 @@
 // message takes a slot that has one for each RuleGroup. One thread uses them.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -21,13 +20,15 @@ class Streams {
     using Slot = std::uint32_t;
     static constexpr Slot kNoSlot = UINT32_MAX;
     static constexpr std::size_t kSlotsMax = 8'192;
+    static constexpr std::uint64_t kNoHeaders = UINT64_MAX;
 
     // The fragment of a message whose turn it is.
     struct Piece {
         RuleScanner::Bytes bytes;
-        std::uint64_t offset = 0;    // in the message
-        std::uint64_t data_end = 0;  // where the message's headers begin; 0: none
+        std::uint64_t offset = 0;             // in the message
+        std::uint64_t data_end = kNoHeaders;  // where the message's headers begin
         bool is_last = false;
+        RuleScanner::Bytes headers;  // if they begin in this piece: all of texts_of_headers()
     };
 
     // Opens as many slots as fit into `bytes`, at least one for each port.
@@ -62,21 +63,28 @@ class Streams {
     struct Stream {
         HyperscanStream handle;
         State state = State::unused;
-        std::uint8_t byte_before = 0;  // the next piece, if skipped
-        std::uint8_t carried = 0;      // bytes of a UTF-8 character that the next piece completes
-        std::array<std::uint8_t, 4> character{};
+        std::uint8_t byte_before = 0;      // the next piece, if skipped
+        RuleKinds kinds = rule_kind::all;  // that see its next bytes
+        Utf8Repair repair;
     };
 
     void search_group(std::size_t group, Stream& stream, const Piece& piece) noexcept;
     void resume(const RuleGroup& group, Stream& stream, RuleScanner::Bytes& part) noexcept;
-    void write(const RuleGroup& group, Stream& stream, RuleScanner::Bytes bytes) noexcept;
-    void write_utf8(Stream& stream, RuleScanner::Bytes bytes) noexcept;
-    void end(Stream& stream) noexcept;
+    void write(const RuleGroup& group,
+               Stream& stream,
+               RuleScanner::Bytes bytes,
+               bool ends) noexcept;
+    void end_data(std::size_t group, Stream& stream, const Piece& piece) noexcept;
+    void end_copy(std::size_t group,
+                  const Stream& stream,
+                  RuleKinds kinds,
+                  RuleScanner::Bytes rest,
+                  bool ends) noexcept;
 
     RuleScanner& scanner_;
     std::size_t groups_;
-    std::vector<Stream> streams_;          // by slot, then by group
-    std::vector<HyperscanStream> spares_;  // by group
+    std::vector<Stream> streams_;  // by slot, then by group
+    std::vector<Stream> spares_;   // by group
     std::vector<Slot> free_;
     FairShares shares_;
     bool is_open_ = true;

@@ -6,6 +6,7 @@
 #include "routing/policy/long_messages.h"
 #include "tests/support/policy_router.h"
 
+using namespace std::string_literals;
 using namespace posthaste;
 using namespace posthaste::test;
 
@@ -32,6 +33,47 @@ class policy_messages : public ::testing::Test {
         for (std::size_t index = 0; index < parts.size(); ++index) {
             router.send(fragment_spec(id, index, parts.size(), parts[index], flags));
         }
+    }
+
+    // Whether the message arrives. That must not depend on the length of its fragments.
+    [[nodiscard]] bool arrives(const std::string& payload, int flags) {
+        FrameSpec spec = message_spec(++last_id, payload);
+        spec.flags = static_cast<std::uint16_t>(flags);
+        router.send(spec);
+        const bool in_one_frame = router.receiver.messages.contains(last_id);
+        for (std::size_t each = 1; each < payload.size(); ++each) {
+            std::vector<std::string> parts;
+            for (std::size_t at = 0; at < payload.size(); at += each) {
+                parts.push_back(payload.substr(at, each));
+            }
+            send(++last_id, parts, flags);
+            EXPECT_EQ(router.receiver.messages.contains(last_id), in_one_frame) << each;
+        }
+        return in_one_frame;
+    }
+
+    [[nodiscard]] bool passes(const std::string& payload,
+                              int flags,
+                              std::uint8_t performative = 0) {
+        const std::uint64_t before = router.drops(kEdge, routing::Drop::policy);
+        FrameSpec spec = message_spec(++last_id, payload);
+        spec.flags = static_cast<std::uint16_t>(flags);
+        spec.performative = performative;
+        router.send(spec);
+        return router.drops(kEdge, routing::Drop::policy) == before;
+    }
+
+    // Of so many messages of this agent, whose fragments come in reverse order.
+    [[nodiscard]] std::size_t arriving_from(std::uint32_t sender, std::uint64_t count) {
+        router.receiver = {};
+        for (const std::size_t index : {1U, 0U}) {
+            for (std::uint64_t id = 0; id < count; ++id) {
+                FrameSpec spec = fragment_spec(id, index, 2, std::string(1'000, '.'));
+                spec.source = agent(sender);
+                send_elsewhere(spec);
+            }
+        }
+        return router.receiver.messages.size();
     }
 
     void send_pack(const std::vector<std::string>& texts,
@@ -71,6 +113,7 @@ class policy_messages : public ::testing::Test {
     }
 
     PolicyRouter router;
+    std::uint64_t last_id = 0;
 };
 
 }  // namespace
@@ -98,6 +141,105 @@ TEST_F(policy_messages, the_data_ends_where_long_headers_begin) {
     }
     EXPECT_EQ(router.receiver.messages.size(), 1U);
     EXPECT_TRUE(router.receiver.messages.contains(2));
+}
+
+TEST_F(policy_messages, utf8_searches_on_after_an_invalid_byte) {
+    routing::Policy policy = policy_for("bäd|^x\\x{fffd}{2}$", Action::drop);
+    policy.rules[0].expression.flags.utf8 = true;
+    ASSERT_TRUE(router.use({policy}));
+    for (const std::string invalid :
+         {"\xff", "\x80", "\xf0", "\xe2\x82", "\xed\xa0\x80", "\xc0\x80"}) {
+        EXPECT_FALSE(arrives(invalid + "bäd", 0));
+        EXPECT_FALSE(arrives(invalid + "n\0bäd\0\0\7"s, kNew | routing::flag::headers));
+        EXPECT_FALSE(arrives(packed({invalid + "bäd"}), routing::flag::packed));
+        EXPECT_TRUE(arrives(invalid + "güt", 0));
+        EXPECT_EQ(arrives("x" + invalid, 0), invalid.size() != 2);
+    }
+}
+
+TEST_F(policy_messages, a_rule_against_control_characters_sees_only_the_texts_of_headers) {
+    constexpr int kFlags = kNew | routing::flag::headers;
+    for (const std::string rule : {"[\\x00-\\x08]", "[^!-~]", "^[^dn]|[[:cntrl:]]"}) {
+        SCOPED_TRACE(rule);
+        ASSERT_TRUE(
+            router.use({policy_for(rule, Action::drop), policy_for("key\\x00bad", Action::drop)}));
+        EXPECT_TRUE(arrives("data:k\0v\0e\0\0\0\7"s, kFlags));
+        EXPECT_TRUE(arrives("n\0v\0\0\4"s, kFlags));
+        for (const std::string& payload : {"d\0tan\0v\0\0\4"s,
+                                           "data\1\0v\0\0\4"s,
+                                           "datan\0\1\0\0\4"s,
+                                           "data\0\0\0\2"s,
+                                           "datan\0\0\2"s,
+                                           "data\0\0"s,
+                                           "datakey\0bad\0\0\10"s}) {
+            EXPECT_FALSE(arrives(payload, kFlags));
+        }
+        EXPECT_FALSE(arrives("datan\0v\0\0\4"s, kBasic | routing::flag::headers));
+    }
+}
+
+TEST_F(policy_messages, no_first_fragment_waits_for_the_bytes_of_a_library) {
+    use("[\\x00-\\x08]");
+    for (const std::string text : {"fine", "\1bad"}) {
+        router.send(fragment_spec(++last_id, 0, 3, "n\0"s + text, kNew | routing::flag::headers));
+        router.send(fragment_spec(
+            ++last_id, 0, 3, packed({"one", text}).substr(0, 9), kNew | routing::flag::packed));
+        EXPECT_EQ(router.receiver.frames.size(), 2U);
+    }
+}
+
+TEST_F(policy_messages, only_rules_for_text_see_reports_and_probes) {
+    constexpr int kReport = routing::flag::report | routing::flag::extended;
+    constexpr int kProbe = kNew | routing::flag::probe;
+    const std::string taken = "\1\1\0\0\0\0"s;
+    const std::string ids = "<\x1b\xff"s + std::string(13, '\0');
+    for (const std::string rule : {"[\\x00-\\x08]", "^[^{]", "\\x00{4}", "<\\x1b|\\x01{9}"}) {
+        SCOPED_TRACE(rule);
+        ASSERT_TRUE(
+            router.use({policy_for(rule, Action::drop), policy_for("password", Action::drop)}));
+        EXPECT_TRUE(passes(ids + taken, kReport));
+        EXPECT_TRUE(passes(ids + taken, kReport | routing::flag::packed));
+        EXPECT_TRUE(passes(ids + "\0\1\0\1\0\0"s, routing::flag::report));
+        EXPECT_TRUE(passes("\2" + ids.substr(0, 8), kProbe, routing::kInform));
+        EXPECT_TRUE(passes(std::string(900, '\0'), kProbe, routing::kInform));
+        EXPECT_FALSE(passes("password........" + taken, kReport));
+        EXPECT_FALSE(passes("\2password", kProbe, routing::kInform));
+        EXPECT_FALSE(passes(ids + taken + "more", kReport));
+        EXPECT_FALSE(passes(ids, kProbe, routing::kInform));
+        EXPECT_FALSE(passes("\2" + ids.substr(0, 8), kProbe, routing::kRequest));
+        EXPECT_FALSE(passes(
+            "\2" + ids.substr(0, 8), kProbe & ~routing::flag::acknowledge, routing::kInform));
+    }
+}
+
+TEST_F(policy_messages, a_sender_that_fills_the_state_leaves_room_for_others_of_its_port) {
+    enum Flood : std::uint8_t { open_messages, early_fragments, finished_messages };
+
+    for (const Flood flood : {open_messages, early_fragments, finished_messages}) {
+        use("password");
+        const std::uint64_t enough = unexamined() + (flood == finished_messages ? 500 : 1);
+        for (std::uint64_t id = 1; unexamined() < enough; ++id) {
+            send_elsewhere(flood == early_fragments ? fragment_spec(1, id, 9'000, ".")
+                                                    : fragment_spec(id, 0, 2, "."));
+            if (flood == finished_messages) {
+                send_elsewhere(fragment_spec(id, 1, 2, "."));
+            }
+        }
+        EXPECT_EQ(arriving_from(60, 20), 20U) << int{flood};
+    }
+}
+
+TEST_F(policy_messages, many_ids_give_a_tenant_no_larger_share) {
+    use("password");
+    routing::FibEntry other = edge_agent(60);
+    other.tenant = 1;
+    ASSERT_TRUE(router.fib().set(other, 0));
+    for (std::uint32_t id = 1'000; unexamined() == 0; ++id) {
+        FrameSpec spec = fragment_spec(id, 0, 2, ".");
+        spec.source = agent(id);
+        send_elsewhere(spec);
+    }
+    EXPECT_EQ(arriving_from(60, 20), 20U);
 }
 
 TEST_F(policy_messages, depth_covers_each_fragment_and_message_depth_does_not) {

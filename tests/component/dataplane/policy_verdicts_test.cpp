@@ -43,7 +43,8 @@ class RandomTraffic {
     std::string text(std::size_t letters) {
         std::string made;
         for (; letters > 0; --letters) {
-            made += below(300) == 0 ? "\xff" : pick({"a", "b", "c", "d", " ", "\n", "é", "€"});
+            made += below(30) == 0 ? pick({"\xff", "\x80", "\xe2\x82", "\xf0", "\xed\xa0\x80"})
+                                   : pick({"a", "b", "c", "d", " ", "\n", "é", "€"});
         }
         return made;
     }

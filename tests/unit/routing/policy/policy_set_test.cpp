@@ -145,7 +145,7 @@ TEST(policy_set, flags_change_what_matches) {
 }
 
 // Hyperscan promises nothing for expressions of characters over bytes that are none.
-TEST(policy_set, with_utf8_the_payload_ends_where_it_is_no_utf8) {
+TEST(policy_set, with_utf8_an_invalid_byte_is_one_character) {
     Policy characters = policy("characters", {"^.b", "tail"});
     for (PolicyRule& rule : characters.rules) {
         rule.expression.flags.utf8 = true;
@@ -158,8 +158,9 @@ TEST(policy_set, with_utf8_the_payload_ends_where_it_is_no_utf8) {
                       "b"),
               0b11U);
     EXPECT_EQ(matched(*set, "some text, tail"), 0b11U);
-    EXPECT_EQ(matched(*set, "some \xff text, tail"), 0b10U);
-    EXPECT_EQ(matched(*set, "\x80 tail"), 0b10U);
+    EXPECT_EQ(matched(*set, "some \xff text, tail"), 0b11U);
+    EXPECT_EQ(matched(*set, "\x80 tail"), 0b11U);
+    EXPECT_EQ(matched(*set, "\360b"), 0b01U);
 }
 
 TEST(policy_set, hits_are_counted_by_rule_once_a_payload) {
