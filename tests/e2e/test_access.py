@@ -3,6 +3,7 @@
 frames that pose as answers.
 
 `vault` accepts nobody else, `billing` accepts `vault`, and `shop` has no rule."""
+import contextlib
 import itertools
 import json
 import subprocess
@@ -20,8 +21,8 @@ from steady_cluster import steady_cluster
 
 PACKED, ACKNOWLEDGE, REPORT, EXTENDED, PROBE, PART, FINAL = 32, 64, 128, 256, 1024, 32768, 32768
 LIBRARY, UNSETTLED = ACKNOWLEDGE | EXTENDED, 1024
-INFORM, REQUEST = 0x08, 0x13
-UNAUTHORISED, FORBIDDEN = 7, 16
+FAILURE, INFORM, REQUEST = 0x07, 0x08, 0x13
+NO_PROVIDER, UNAUTHORISED, FORBIDDEN = 3, 7, 16
 RULES = {"vault": {"accept_from": "vault"}, "billing": {"accept_from": "vault"}, "shop": {}}
 NAMES = (f"job{number}/work" for number in itertools.count())
 
@@ -101,6 +102,20 @@ class Teams:
             router.configure([*router.sections, (f"tenant {tenant}", keys)])
             router.command("reload")
 
+    @contextlib.contextmanager
+    def changed(self, section, **keys):
+        before = {router: router.sections for router in self.routers.values()}
+
+        def load(*more):
+            for router, sections in before.items():
+                router.configure([*sections, *more])
+                router.command("reload")
+        try:
+            load((section, keys))
+            yield
+        finally:
+            load()
+
     def counted(self, tenant, key):
         return sum(row[key] for router in self.routers.values()
                    for row in router.command("show", "access") if row["tenant"] == tenant)
@@ -127,10 +142,10 @@ def slow(*values):
     return pytest.param(*values, marks=pytest.mark.slow)
 
 
-def passes(sender, receiver, to=None, **fields):
+def passes(sender, receiver, to=None, data=b"..", **fields):
     """Sends a frame. Returns 0 if it arrives, and else the error."""
     fields["flags"] = fields.get("flags", 0) | client.WANT_ERROR
-    sent = sender.call(to, b"..", **fields) if to else sender.send(receiver.id, b"..", **fields)
+    sent = sender.call(to, data, **fields) if to else sender.send(receiver.id, data, **fields)
     outcomes = []
 
     def decided():
@@ -207,6 +222,78 @@ def test_a_client_without_a_library_answers_within_the_conversation(teams):
     assert passes(vault, plain, conversation=2) == 0
     assert [passes(plain, vault, conversation=each) for each in (1, 2, 3)] == [0, 0, FORBIDDEN]
     assert passes(plain, vault, performative=REQUEST, conversation=1) == FORBIDDEN
+
+
+@pytest.mark.parametrize("there", [1, 2])
+def test_a_frame_on_a_way_back_names_no_capability(teams, there):
+    vault, plain = teams.raw("vault", 1), teams.raw("", there)
+    assert passes(vault, plain, performative=REQUEST, flags=LIBRARY, conversation=1) == 0
+    other, name = (99, b"x"), (client.TLV_CAPABILITY, b"vault/open")
+    for fields in ({}, {"performative": INFORM, "flags": LIBRARY}):
+        assert [passes(plain, vault, conversation=1, tlvs=tlvs, **fields)
+                for tlvs in ([other], [name], [other, name])] == [0, FORBIDDEN, FORBIDDEN]
+
+
+@pytest.mark.parametrize("calling, tenant, there", [("c", "vault", 2), ("blocking", "shop", 1)])
+def test_a_narrowed_rule_ends_an_open_stream(teams, calling, tenant, there):
+    with teams.changed("tenant billing", accept_from="vault, shop"):
+        provider = teams.provider("c", "billing", there, name := next(NAMES))
+        caller = teams.caller(calling, tenant, 1)
+        caller.begin("stream", name, "count 1000000 5", timeout=10 * HANG_SECONDS)
+        assert (provider.got().word, caller.next_part().name) == ("count", "ok")
+        with teams.changed("tenant billing", accept_from="billing"):
+            provider.expect("stopped")
+            assert caller.rest()[1].name == "Forbidden"
+
+
+def test_a_narrowed_rule_ends_only_the_requests_that_it_forbids(teams):
+    providers = [teams.provider("c", "shop", 2, next(NAMES)) for _ in range(2)]
+    callers = [teams.caller("blocking", "vault", 1), teams.caller("c", "billing", 1)]
+    for caller, provider in zip(callers, providers):
+        caller.begin("request", provider.id, "pause", timeout=HANG_SECONDS)
+        assert provider.got().word == "pause"
+    with teams.changed("tenant shop", accept_from="billing"):
+        # It is Gone if the rule has come before the provider's report.
+        assert callers[0].outcome()[:2] in (("Forbidden", True), ("Gone", True))
+        providers[1].write("\n")
+        assert callers[1].outcome().name == "ok"
+
+
+def test_no_frame_of_a_provider_renews_the_right_of_a_caller(teams):
+    provider, caller = teams.raw("billing", 1), teams.raw("shop", 1)
+    for flags in (LIBRARY, LIBRARY | PART, LIBRARY | PROBE | PART):
+        assert passes(provider, caller, performative=INFORM, flags=flags) == UNAUTHORISED
+    assert passes(provider, caller, performative=FAILURE, flags=LIBRARY) == 0
+    assert passes(caller, provider, flags=REPORT | EXTENDED) == 0
+    assert passes(caller, provider, data=b"", performative=INFORM,
+                  flags=LIBRARY | PROBE) == FORBIDDEN
+
+
+def test_a_conversation_leaves_a_foreign_provider_of_an_exclusive_name(teams):
+    foreign = teams.provider("c", "shop", 2, name := next(NAMES))
+    caller = teams.caller("c", "vault", 1)
+    assert caller.request(name, "hello", conversation=5).source == foreign.id
+    owner = teams.provider("c", "billing", 1, name, 2)
+    sender, plain = teams.raw("vault", 1), teams.raw("", 1)
+    names = [(client.TLV_CAPABILITY, each.encode()) for each in ("free", name)]
+    with teams.changed("tenant billing", capabilities=name, exclusive=True):
+        teams.await_providers(name, 1)
+        assert passes(sender, plain, tlvs=names) == NO_PROVIDER
+        assert passes(sender, plain, tlvs=names[:1]) == 0
+        for size in (5, 60_000):
+            assert caller.request(name, "hello", size, conversation=5).source == owner.id
+
+
+def test_a_rule_against_control_characters_stops_only_those_of_programs(teams):
+    with teams.changed("policy control", expression=r"[\x00-\x08]", action="drop"):
+        teams.provider("c", "billing", 2, name := next(NAMES))
+        caller = teams.caller("c", "vault", 1)
+        wait_until(lambda: caller.request(name, "\1").name == "Refused", what="the policy holds")
+        for size in (5, 60_000):
+            assert caller.request(name, "hello", size, headers={"a": "b"}).headers == {"a": "b"}
+            assert caller.request(name, "hello", size, headers={"a": "\1"}).name != "ok"
+        caller.post(name, [10, 30] * 300)
+        assert caller.outcome().name == "ok"
 
 
 def test_a_capability_goes_only_to_providers_that_accept_the_sender(teams):

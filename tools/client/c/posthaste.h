@@ -63,7 +63,8 @@ typedef enum ph_error {
     PH_LIMITED_NO_ANSWER = 115 /* rate-limited until the timeout; it may have arrived */
 } ph_error;
 
-/* False: no program has got the message, so it can be sent again without harm. */
+/* False: no program has got the message, so it can be sent again without harm. Only
+ * PH_FORBIDDEN also ends requests that were begun before an access rule changed. */
 bool ph_may_have_arrived(ph_error error);
 const char* ph_error_text(ph_error error); /* its name, in English */
 

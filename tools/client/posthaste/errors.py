@@ -166,6 +166,8 @@ def exception_of(error: int, text: str, code: int, cause: int,
     made: PosthasteError
     if error in (native.RATE_LIMITED, native.LIMITED_NO_ANSWER):
         made = RateLimited(RateLimited.REASON)
+    elif error == ERROR_NAMES.index("forbidden"):  # a new rule also ends requests in hand
+        made = refusal(error, text)
     elif error < native.NO_ANSWER:
         return refusal(error, text)
     elif error == native.ID_IN_USE:

@@ -6,6 +6,9 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
+/* In a failure: an access rule has ended the request. No program can set it there. */
+static const char kForbiddenHeader[] = "forbidden";
+
 /* The probe has ended that precedes a message. */
 static void finder_ended(ph_core* core, struct delivery* probe, struct path* peer, ph_error error) {
     struct delivery* const delivery = probe->route.probe;
@@ -72,7 +75,9 @@ static void tell_blocked(ph_core* core, const struct delivery* answer) {
     char text[64];
     snprintf(text, sizeof text, "the answer was not delivered: %s", ph_error_text(answer->code));
     job_abandon(core, job);
-    const ph_header code[] = {{PH_CODE_HEADER, "undelivered"}, {0}};
+    const ph_header code[] = {{PH_CODE_HEADER, "undelivered"},
+                              {answer->code == PH_FORBIDDEN ? kForbiddenHeader : NULL, ""},
+                              {0}};
     struct delivery* const failure =
         delivery_new(AN_ANSWER, &to, text, strlen(text), job->extended ? code : NULL);
     if (failure != NULL) {
@@ -93,7 +98,8 @@ static void answer_ended(ph_core* core, const struct delivery* answer, ph_error 
     assert(core->deliveries.answer_bytes >= answer->bytes);
     core->deliveries.answer_bytes -= answer->bytes;
     if (job != NULL && !job->abandoned && answer->performative == INFORM &&
-        (answer->code == PH_UNAUTHORISED || answer->code == PH_TOO_LARGE)) {
+        (answer->code == PH_UNAUTHORISED || answer->code == PH_FORBIDDEN ||
+         answer->code == PH_TOO_LARGE)) {
         tell_blocked(core, answer);
     }
     if (job != NULL && answer->role == AN_ANSWER) {
@@ -167,7 +173,11 @@ void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, p
         assert(delivery->sequence->users != 0);
         --delivery->sequence->users;
     }
-    if (delivery->role == A_REQUEST) {
+    if (answer != NULL && answer->performative == FAILURE &&
+        ph_header_value(answer, kForbiddenHeader) != NULL) {
+        ph_free(answer);
+        request_ended(core, delivery, PH_FORBIDDEN, NULL);
+    } else if (delivery->role == A_REQUEST) {
         request_ended(core, delivery, error, answer);
     } else if (delivery->role == FINDER) {
         finder_ended(core, delivery, path, error);

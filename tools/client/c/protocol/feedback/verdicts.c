@@ -81,8 +81,28 @@ static void follow(ph_core* core, struct delivery* delivery) {
         .state = TAKER_UNKNOWN, .has_former = is_direct(delivery), .former = delivery->path->id};
 }
 
+/* The provider's tenant no longer accepts this agent. The target of a redirect need not. */
+static void end_requests_in_hand(ph_core* core, struct path* peer) {
+    struct link ended;
+    list_clear(&ended);
+    for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
+        struct delivery* const request = OWNER(at, struct delivery, route.in_path);
+        if (request->state == IN_HAND && !is_redirected(request)) {
+            list_append(&ended, &request->picked);
+        }
+    }
+    for (struct delivery* request; (request = take_picked(&ended)) != NULL;) {
+        delivery_finish(core, request, PH_FORBIDDEN, NULL);
+    }
+}
+
 static void obey_policy(ph_core* core, struct delivery* delivery, const struct frame* error) {
     ph_error code = error->performative < PH_NO_ANSWER ? error->performative : MALFORMED;
+    if (code == PH_FORBIDDEN && delivery == delivery->path->ping) {
+        end_requests_in_hand(core, delivery->path);
+    } else if (code == PH_UNAUTHORISED && (error->flags & UNREACHABLE) != 0) {
+        code = PH_FORBIDDEN; /* this agent's tenant no longer accepts the caller */
+    }
     if ((delivery->flags & PACKED) != 0 && (code == PH_UNAUTHORISED || code == REDIRECT)) {
         size_t bytes = 0;
         const uint8_t* const struck = tlv_find(error->data, error->bytes, TLV_STRUCK, &bytes);
