@@ -345,8 +345,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
                                  .words = "caseless, multiline, dotall, utf8",
                                  .reloadable = true,
                                  .example = "caseless",
-                                 .help = "Flags of all expressions of this policy. With utf8 the "
-                                         "search ends at the first byte that is not UTF-8."}),
+                                 .help = "Flags of all expressions of this policy. With utf8 each "
+                                         "byte that is not UTF-8 counts as U+FFFD."}),
     field<&PolicyConfig::ports>({.name = "ports",
                                  .max = kPortsMax,
                                  .item_max = 32,
