@@ -111,9 +111,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
     CHECK(listed == matched);
     CHECK(scan(**set, 1, payload) == (matched & 1));
-    // Beyond its depth a policy sees nothing.
+    // Beyond its depth a policy sees only that the payload goes on.
     if ((*set)->policies().size() == 2 && payload.size() > 16) {
-        CHECK((scan(**set, 2, payload.first(16)) & 2) == (matched & 2));
+        CHECK((scan(**set, 2, payload.first(17)) & 2) == (matched & 2));
     }
     return 0;
 }

@@ -109,7 +109,8 @@ class policy_messages : public ::testing::Test {
     }
 
     [[nodiscard]] std::uint64_t unexamined() const {
-        return router.drops(kEdge, routing::Drop::policy_unexamined);
+        return router.drops(kEdge, routing::Drop::policy_unexamined) +
+               router.drops(kIpv4Only, routing::Drop::policy_unexamined);
     }
 
     PolicyRouter router;
